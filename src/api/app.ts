@@ -57,6 +57,8 @@ export type ApiDeps = {
   version: string;
   controls: RolloutRouteDeps["controls"];
   temporal: { reachable: () => Promise<boolean> };
+  /** Aborted when the process begins to end: a balancer must not bring back the agents that it sends away. */
+  ending?: AbortSignal;
   /** Folder of the page's files. */
   webDir: string;
   /** Absent: people sign in with API tokens. */

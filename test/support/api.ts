@@ -32,6 +32,8 @@ export type TestApi = {
 };
 
 type Options = {
+  /** Aborted: the process has begun to end. */
+  ending?: AbortSignal;
   guarded?: (pool: Pool) => FastifyPluginAsync[];
   ownCredential?: FastifyPluginAsync[];
   /** The database and the controls of a world that a test has already; they stay when this is closed. */
@@ -93,6 +95,7 @@ export async function createTestApi(options: Options = {}): Promise<TestApi> {
     webDir: fileURLToPath(new URL("../../web/dist", import.meta.url)),
     identity: options.identity,
     limits: options.limits,
+    ...(options.ending !== undefined && { ending: options.ending }),
     plugins: { guarded: options.guarded?.(pool) ?? [], ownCredential: options.ownCredential ?? [], root: [] },
   });
   const tokens = { viewer: "", operator: "", admin: "" };

@@ -7,12 +7,13 @@ import type { Pool } from "../../store/database.ts";
 import type { Listener } from "../../store/listen.ts";
 import { createClientAddress } from "../client-address.ts";
 import { createAdmission } from "./admission.ts";
-import { CLOSE, type Connection } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 import { createCredentials, type Credentials } from "./credentials.ts";
 import { createDelivery } from "./deliver-offers.ts";
 import { createFold } from "./fold.ts";
 import { createFollowUps } from "./follow-ups.ts";
 import { createForgetAway } from "./forget-away.ts";
+import { closeAll, spreadGoodbyes } from "./goodbyes.ts";
 import { createIdentityAudit } from "./identity-audit.ts";
 import { createLiveness, type Liveness } from "./liveness.ts";
 import { createPeers } from "./peers.ts";
@@ -56,7 +57,7 @@ export type OpampServer = {
   attach(server: Server): void;
   /** Answers a request at /v1/opamp that is no upgrade: the plain HTTP transport. */
   answer(request: IncomingMessage, response: ServerResponse): void;
-  /** Tells agents to come back elsewhere, writes what is in memory; at most 10 s. */
+  /** Sends agents elsewhere one after the other, within 10 s, then writes what is in memory. */
   close(): Promise<void>;
   connections(): number;
   /** Of this process since it started. */
@@ -70,7 +71,6 @@ export type OpampStats = {
   messages: Readonly<{ plain: number; full: number }>;
 };
 
-const CLOSE_MS = 5_000;
 const DEFAULT_HEARTBEAT_MS = 30_000;
 const LATE = { code: "malformed_message", because: "a message took too long to become whole" } as const;
 const HOLDS_MOST = { code: "server_busy", because: "too much waits to be whole" } as const;
@@ -127,6 +127,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
     stats: () => ({ connections: connections.size, ...count, messages: talk.handled }),
     async close() {
       admission.shut();
+      await spreadGoodbyes(connections, acceptPerSecond);
       await Promise.all([liveness.stop(), delivery.stop(), talk.stop()]);
       await closeAll(connections);
       await fold.stop();
@@ -219,15 +220,4 @@ function createIdentity({ pool, listener, now }: Pick<OpampDeps, "pool" | "liste
     await audited.stop();
   };
   return { who, told: () => peers.told(), stop };
-}
-
-/** Says goodbye to all; whoever has not answered within the bound is cut. */
-async function closeAll(connections: ReadonlySet<Connection>): Promise<void> {
-  const all = Array.from(connections);
-  for (const connection of all) connection.close(CLOSE.goingAway, "the server is going away");
-  const cut = setTimeout(() => {
-    for (const connection of all) connection.cut();
-  }, CLOSE_MS);
-  await Promise.all(all.filter((it) => it instanceof WebSocketConnection).map((it) => it.whenGone()));
-  clearTimeout(cut);
 }

@@ -24,9 +24,9 @@ type SystemDeps = {
   temporal: { reachable: () => Promise<boolean> };
 };
 
-/** `/healthz`: the process answers. `/readyz`: 503 without the database; ready and `degraded` without Temporal. */
+/** `/healthz`: the process answers. `/readyz`: 503 without the database and while it ends; ready and `degraded` without Temporal. */
 export const healthRoutes =
-  (deps: Pick<SystemDeps, "pool" | "temporal">): FastifyPluginAsyncZod =>
+  (deps: Pick<SystemDeps, "pool" | "temporal"> & { ending?: AbortSignal }): FastifyPluginAsyncZod =>
   async (app) => {
     const tags = ["system"];
     app.route({
@@ -51,9 +51,10 @@ export const healthRoutes =
           deps.temporal.reachable(),
         ]);
         const draining = database ? await countDraining(deps.pool) : null;
+        const isReady = database && deps.ending?.aborted !== true;
         return reply
-          .code(database ? 200 : 503)
-          .send({ ready: database, degraded: !temporal, database, temporal, draining });
+          .code(isReady ? 200 : 503)
+          .send({ ready: isReady, degraded: !temporal, database, temporal, draining });
       },
     });
   };

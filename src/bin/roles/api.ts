@@ -24,7 +24,7 @@ const now = (): Date => new Date();
 
 /** Serves until the process is told to end. Prints one ready line on stdout when it listens. */
 export async function runApi(settings: ServerSettings, log: Logger): Promise<void> {
-  const { onEnd } = endsGracefully(log);
+  const { onEnd, signal: ending } = endsGracefully(log);
   const shared = await openShared(settings, log, POOL_SIZE);
   onEnd(() => shared.close());
   const { pool, listener, client, keys } = shared;
@@ -53,6 +53,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
     version,
     controls: createRolloutControls({ pool, client, now }),
     temporal,
+    ending,
     onAnswered: metrics.answered,
     webDir: `${ROOT}web/dist`,
     identity: await identityOf(settings),

@@ -1,0 +1,16 @@
+/**
+ * When each agent is sent away by a server that ends. The upstream supervisor reconnects at once and ignores a time that it
+ * is told, so the jitter has to be in the moment of the close.
+ */
+
+/** With the wait for their answers still within the time that service managers give a process. */
+const LONGEST_MS = 5_000;
+
+/**
+ * Milliseconds from now for each of `count` agents: no faster than another replica admits them, as far as five seconds
+ * allow, each at a random moment of its own slot. `chance` is in [0, 1).
+ */
+export function planGoodbyes(count: number, acceptPerSecond: number, chance: () => number): number[] {
+  const slotMs = Math.min(1000 / acceptPerSecond, LONGEST_MS / count);
+  return Array.from({ length: count }, (_, i) => Math.floor((i + chance()) * slotMs));
+}
