@@ -196,6 +196,20 @@ export const ERRORS = {
     tell: "operator",
     says: (d: { issues: string }) => `the configuration is not valid:\n${d.issues}`,
   },
+  // --- upgrade and restore
+  schema_too_new: {
+    status: 500,
+    handling: "halt",
+    tell: "operator",
+    says: (d: { ahead: number }) =>
+      `the database schema is ${d.ahead} releases ahead of this program, which supports one; run a newer release, or restore a backup made before the upgrade`,
+  },
+  restore_refused: {
+    status: 409,
+    handling: "halt",
+    tell: "operator",
+    says: (d: { because: string }) => `after-restore is refused: ${d.because}`,
+  },
   // --- Git
   sync_failed: {
     status: 502,

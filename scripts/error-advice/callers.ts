@@ -1,0 +1,147 @@
+/** Cause and advice for the errors of requests, the server itself and its notifications. */
+
+export const REQUESTS = {
+  unauthenticated: {
+    cause: "The token or session is missing, unknown, expired or revoked.",
+    advice: "Sign in again, or have an admin create a token.",
+  },
+  forbidden: {
+    cause: "The credential's role is too low for this call.",
+    advice: "Use a credential with the named role: see [access](access.md).",
+  },
+  not_found: {
+    cause: "The name or path is wrong, or the object was deleted.",
+    advice: "List the objects and check the spelling.",
+  },
+  invalid_request: {
+    cause: "A parameter or the body does not fit the call.",
+    advice: "Correct what the message and its `issues` name.",
+  },
+  reason_required: {
+    cause: "This action is audited with a reason, and none was given.",
+    advice: "Add `--reason`, or `reason` in the body.",
+  },
+  already_exists: { cause: "The name is taken.", advice: "Choose another name." },
+  login_link_invalid: {
+    cause: "A quickstart link works once, for 15 minutes.",
+    advice: "Restart the quickstart, or sign in with an API token.",
+  },
+  login_link_not_local: {
+    cause: "The link was opened from another machine.",
+    advice: "Open it on the server's machine, or use an API token.",
+  },
+  sign_in_not_configured: {
+    cause: "This replica has no `auth.oidc` section.",
+    advice: "Use an API token, or [set up OIDC](operating.md#people).",
+  },
+  sign_in_unknown: {
+    cause: "The sign-in expired, was used, or its cookie is missing.",
+    advice: "Start again in one browser, at `server.publicUrl`.",
+  },
+  sign_in_refused: {
+    cause: "The provider refused, or its answer failed a check.",
+    advice: "Try again; then check the client registration and both clocks.",
+  },
+  sign_in_no_role: {
+    cause: "None of the person's groups maps to a role.",
+    advice: "Check `auth.oidc.roles`, and that the scopes include groups.",
+  },
+  sign_in_name_refused: {
+    cause: "The name is missing, unverified, reserved or another account's.",
+    advice: "Correct it at the provider, or change `auth.oidc.nameClaim`.",
+  },
+  identity_provider_unavailable: {
+    cause: "The provider is unreachable or rejects this client.",
+    advice: "Check issuer, client secret and CA; the log has the cause.",
+  },
+  cross_origin: {
+    cause: "A change came with a session cookie from another origin.",
+    advice: "Open the pages at `server.publicUrl`; use tokens in scripts.",
+  },
+  payload_too_large: {
+    cause: "The request or agent message exceeds its limit.",
+    advice: "Send less; upload archives with `myrctl artifacts upload`.",
+  },
+  malformed_request: {
+    cause: "The bytes are not HTTP, for example TLS sent to a plain port.",
+    advice: "Check the scheme and port in the client or proxy.",
+  },
+  headers_too_large: {
+    cause: "The URL, cookies and other headers are too long.",
+    advice: "Shorten the filters, or clear this site's cookies.",
+  },
+  unsupported_media_type: {
+    cause: "The body has a type or encoding that this call does not take.",
+    advice: "Send what the message names.",
+  },
+  idempotency_key_reused: {
+    cause: "One key was used for two different requests.",
+    advice: "Generate a key for each distinct request.",
+  },
+  idempotency_in_progress: {
+    cause: "A retry overtook the original request.",
+    advice: "Repeat it with the same key after the stated time.",
+  },
+  rate_limited: {
+    cause: "A principal or address exceeded its request limit.",
+    advice: "Wait as told. Behind a proxy, check `server.trustedProxies`.",
+  },
+};
+
+export const SERVER = {
+  internal: {
+    cause: "An unexpected failure, probably a defect.",
+    advice: "Find the request id in the server's log and report that entry.",
+  },
+  database_unavailable: {
+    cause: "PostgreSQL is down, unreachable or out of connections.",
+    advice: "Bring it back; the servers reconnect by themselves.",
+  },
+  temporal_unavailable: {
+    cause: "Temporal is down or unreachable.",
+    advice: "Follow the [runbook](runbooks.md#temporal-is-down).",
+  },
+  config_invalid: {
+    cause: "A setting is unknown, missing or wrong.",
+    advice: "Correct each listed issue: see [configuration](configuration.md).",
+  },
+  schema_too_new: {
+    cause: "A release two or more ahead has migrated this database.",
+    advice: "Run that release or the one before it: see [upgrade](upgrade.md#going-back).",
+  },
+  restore_refused: {
+    cause: "A precondition of this step of the restore does not hold.",
+    advice: "Do what the message says and repeat [the step](backup.md#restore-the-database).",
+  },
+  sync_failed: {
+    cause: "Git could not fetch the branch. The last snapshot stays in force.",
+    advice: "Check URL, branch and credentials; see `myrctl gitops status`.",
+  },
+  webhook_not_configured: {
+    cause: "The webhook is off without a secret.",
+    advice: "Set `gitops.webhookSecretFile`, or rely on polling.",
+  },
+};
+
+export const NOTIFICATIONS = {
+  notification_refused: {
+    cause: "The receiver rejected the message for good.",
+    advice: "Correct its address or credential, then `myrctl notifications resend ID`.",
+  },
+  notification_unreachable: {
+    cause: "The receiver is down or busy.",
+    advice: "It is retried. Check with `myrctl notifications test NAME`.",
+  },
+  notification_target_broken: {
+    cause: "The worker cannot use the target's settings or secret.",
+    advice: "Correct the [target](notifications.md) on every worker.",
+  },
+  notification_recipients_refused: {
+    cause: "The mail server rejected some addresses.",
+    advice: "Find them in its log and correct the recipients.",
+  },
+  notification_given_up: {
+    cause: "Delivery was abandoned; the message says why.",
+    advice: "Repair the target, then `myrctl notifications resend ID`.",
+  },
+};
