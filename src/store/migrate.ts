@@ -1,26 +1,43 @@
 /** Forward-only migrations: numbered SQL files, applied once each, under one advisory lock (docs/adr/0006). */
 import { readdir, readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { transaction, type Pool } from "./database.ts";
+import { failure } from "../domain/errors.ts";
+import { transaction, type Db, type Pool } from "./database.ts";
 
 const FOLDER = fileURLToPath(new URL("./migrations/", import.meta.url));
 /** Any process of any replica that migrates takes this lock first. */
 const LOCK = 7_319_042;
+/** Every release so far, oldest first, this one last. Patch releases remove nothing from the schema and do not count. */
+export const RELEASES: readonly string[] = ["0.1"];
 
-/** Brings the schema up to this release. Afterwards every migration file is applied; concurrent callers wait. */
-export async function migrate(pool: Pool, folder = FOLDER): Promise<{ applied: string[] }> {
+/**
+ * Brings the schema up to this release. Afterwards every migration file is applied; concurrent callers wait. Fails with
+ * `schema_too_new`, changing nothing, when a release after the next one has migrated it: that may have removed what we read.
+ */
+export async function migrate(pool: Pool, folder = FOLDER, release = RELEASES.length): Promise<{ applied: string[] }> {
   const files = (await readdir(folder)).filter((name) => /^\d{4}-.*\.sql$/.test(name)).toSorted();
   return transaction(pool, async (tx) => {
     await tx.query("select pg_advisory_xact_lock($1)", [LOCK]);
     await tx.query(
       "create table if not exists migrations (name text primary key, at timestamptz not null default now())",
     );
+    const ahead = (await newestRelease(tx)) - release;
+    if (ahead > 1) throw failure("schema_too_new", { ahead });
     const done = new Set((await tx.query<{ name: string }>("select name from migrations")).rows.map((row) => row.name));
     const applied = files.filter((name) => !done.has(name));
     for (const name of applied) {
       await tx.query(await readFile(folder + name, "utf8"));
       await tx.query("insert into migrations (name) values ($1)", [name]);
     }
+    await tx.query("update migrations set release = $1 where name = any($2)", [release, applied]);
     return { applied };
   });
+}
+
+/** Read through JSON, because the column itself comes with a migration. */
+async function newestRelease(tx: Db): Promise<number> {
+  const { rows } = await tx.query<{ release: number | null }>(
+    "select max((to_jsonb(m)->>'release')::int) as release from migrations m",
+  );
+  return rows[0]?.release ?? 0;
 }
