@@ -15,6 +15,8 @@ import {
   writeFleetStates,
   type FleetDecision,
 } from "../store/plan-write.ts";
+import { readRestoreHolds } from "../store/restore.ts";
+import { endRolloutRow } from "../store/rollout-end.ts";
 import type { HeldChange } from "../store/rollouts.ts";
 import { isWanted, putConfigs, writeWanted, type Wanted } from "../store/wanted.ts";
 import type { FleetInput } from "./plan-input.ts";
@@ -57,7 +59,24 @@ export async function writePlans(
   }
   // Last: whoever appends waits for this transaction from here on, and may hold a rollout that is needed above.
   await appendAudits(tx, entries, now);
+  await proveRestored(tx, planned, context);
   return { created: rollouts.map(({ fleet, n }) => `${fleet}/${n}`), superseded };
+}
+
+/**
+ * A change that hosts have already, because a restore took away the rollout that brought it, gets a rollout that has succeeded.
+ * Else the state of the backup would stay the proven one, and hosts would be brought back to it when a later change is held.
+ */
+async function proveRestored(tx: Db, planned: readonly PlannedFleet[], { commit, now }: WriteContext): Promise<void> {
+  const reached = planned.filter(({ decided, work }) => decided.settles && work.hosts.length > 0);
+  if (reached.length === 0 || (await readRestoreHolds(tx)).operator === undefined) return;
+  const rollouts = reached.map((one): NewRollout => {
+    const nobody = { targets: [], leftOut: [], chosen: null };
+    return { ...commonOf(one, commit), ...nobody, n: one.row.nextN, wantedKey: one.decided.changeKey };
+  });
+  await appendAudits(tx, await createRollouts(tx, rollouts, now), now);
+  for (const { fleet, n } of rollouts)
+    await endRolloutRow(tx, fleet, n, "succeeded", "no host had to change when the database was restored", now);
 }
 
 const commonOf = ({ work: { fleet, policy, wants } }: PlannedFleet, commit: string) => ({

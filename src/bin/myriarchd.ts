@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { createLogger } from "../api/logger.ts";
 import { runCheckConfig } from "../cli/check-config.ts";
 import { isFailure } from "../domain/errors.ts";
+import { afterRestore, type RestoreOptions } from "./roles/after-restore.ts";
 import { runApi } from "./roles/api.ts";
 import { loadSettings } from "./roles/load.ts";
 import { EXIT_CONFIG, supervise } from "./roles/supervise.ts";
@@ -22,6 +23,15 @@ command
   .description("check the configuration file and print it, secrets left out; exit 0 valid, 1 invalid")
   .action(async () => {
     process.exitCode = await runCheckConfig(command.opts<{ config: string }>().config);
+  });
+command
+  .command("after-restore")
+  .description("make a restored database safe to run on, before any server starts; see docs/backup.md")
+  .option("--without-depot <node...>", "depots that are lost and are not asked")
+  .option("--finish", "when the servers run again: let new rollouts start by themselves")
+  .action(async (options: RestoreOptions) => {
+    const settings = await loadSettings(command.opts<{ config: string }>().config);
+    console.log((await afterRestore(settings, options, createLogger({ name: "myriarchd", level: "warn" }))).join("\n"));
   });
 
 async function run(options: { config: string; roles?: string }): Promise<void> {
@@ -50,5 +60,5 @@ try {
 } catch (error) {
   console.error(`myriarchd: ${error instanceof Error ? error.message : String(error)}`);
   // What was opened so far would keep a process alive that does nothing; whoever supervises it starts it again.
-  process.exit(isFailure(error) && error.code === "config_invalid" ? EXIT_CONFIG : 1);
+  process.exit(isFailure(error) && ["config_invalid", "schema_too_new"].includes(error.code) ? EXIT_CONFIG : 1);
 }

@@ -32,6 +32,8 @@ export type ListOf = Omit<wire.DepotBits, "bits"> & { copies: Copies[] };
 export type DepotClient = {
   /** The configuration that should be in effect. Sent by digest first, whole only when the node asks. */
   putConfig(config: DepotConfig, peers: Peers): Promise<void>;
+  /** The configuration that is in effect. Fails with `not_found` when it has none. */
+  config(): Promise<DepotConfig>;
   list(): Promise<wire.DepotList>;
   /** What it has of exactly this sorted set, in its order. Fails with `depot_set` when it keeps another. */
   listOf(artifacts: readonly string[]): Promise<ListOf>;
@@ -72,6 +74,7 @@ export function createDepotClient({ controlUrl, readUrl }: DepotAddress, options
   const control: Ask = async (path, schema, init) => parse(base + path, schema, await tell(path, init));
   return {
     putConfig: (config, peers) => putConfig(tell, config, peers, options.confirmTimeoutMs),
+    config: () => control(wire.PATHS.config, wire.configAnswer, { method: "GET" }),
     list: () => control(wire.PATHS.list, wire.listAnswer, { method: "GET" }),
     listOf: (artifacts) => listOf(base, control, artifacts),
     partial: async (sha256) => (await control(wire.PATHS.partial(sha256), wire.partialAnswer, { method: "GET" })).bytes,

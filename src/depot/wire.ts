@@ -77,6 +77,7 @@ export const listAnswer = z.object({
 export const bitsAnswer = listAnswer.omit({ list: true }).extend({ bits: z.base64() });
 /** A put whose predecessor was cut goes on after the bytes that `partial` says are there. */
 export const putQuery = z.object({ offset: z.coerce.number().int().nonnegative().default(0) });
+export const configAnswer = z.object({ epoch, generation, artifacts: z.array(digest) });
 export const partialAnswer = z.object({ bytes: z.int().nonnegative() });
 export const putAnswer = z.object({ datasets: z.int(), successful_writes: z.int() });
 export const copyBody = z.strictObject({ depot_base_url: z.url() });

@@ -4,6 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import pg, { escapeIdentifier } from "pg";
+import type { Db } from "./database.ts";
 
 export type Listener = {
   /** Names this process in rows. Others see by its connection whether it lives (`isListening`). */
@@ -27,6 +28,15 @@ const NAME = "myriarch-listen";
  */
 export const isListening = (id: string): string =>
   `exists (select from pg_stat_activity where datname = current_database() and application_name = '${NAME} ' || ${id})`;
+
+/** How many processes beside the one named `id` listen to this database. */
+export async function countOtherListeners(db: Db, id: string): Promise<number> {
+  const { rowCount } = await db.query(
+    "select from pg_stat_activity where datname = current_database() and application_name like $1 and application_name <> $2",
+    [`${NAME} %`, `${NAME} ${id}`],
+  );
+  return rowCount ?? 0;
+}
 
 /** Resolves once every channel is listened to. */
 export const createListener = (options: Options): Promise<Listener> => listenAs(randomUUID(), options);

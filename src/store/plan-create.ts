@@ -9,6 +9,7 @@ import type { AuditEntry } from "./audit.ts";
 import type { Db } from "./database.ts";
 import { appendEvents } from "./events.ts";
 import { jsonb } from "./jsonb.ts";
+import { readRestoreHolds } from "./restore.ts";
 
 export type NewRollout = {
   fleet: string;
@@ -27,13 +28,14 @@ export type NewRollout = {
 
 /**
  * Creates rollouts of fleets whose rows the caller has locked, and takes their numbers. One of a revoked release is held from
- * its first moment. Returns what belongs into the audit log.
+ * its first moment, and so is each during a restore. Returns what belongs into the audit log.
  */
 export async function createRollouts(tx: Db, rollouts: readonly NewRollout[], now: Date): Promise<AuditEntry[]> {
   if (rollouts.length === 0) return [];
   const held = await readRevokedHolds(tx, rollouts);
+  const restoring = await readRestoreHolds(tx);
   const begun = rollouts.map((it) => {
-    const holds = held.get(`${it.distribution} ${it.version}`) ?? {};
+    const holds = { ...restoring, ...held.get(`${it.distribution} ${it.version}`) };
     return { ...it, holds, derived: beginState(it, holds, now) };
   });
   await insertRollouts(tx, begun, now);

@@ -4,6 +4,7 @@ import type { AuditEntry } from "./audit.ts";
 import type { Db } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
 import { insertTargets, type NewRollout } from "./plan-create.ts";
+import { readRestoreHolds } from "./restore.ts";
 import { refreshState } from "./rollout-state.ts";
 import { readRollout, type HeldChange } from "./rollouts.ts";
 
@@ -71,13 +72,15 @@ export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<v
   const standing = await readRollout(tx, it.fleet, 0, "update");
   // A person has aborted it: that ends first, and is seen by the next plan.
   if (standing !== undefined && standing.ending !== null && standing.finishedAt === null) return;
+  // One that stood at a restore was paused then, and may have been resumed since.
+  const holds = standing === undefined ? await readRestoreHolds(tx) : {};
   await tx.query(
     `insert into rollouts (fleet, n, kind, wanted_key, commit, distribution, version, policy, size, created_at, state, prepared_at, holds)
-     values ($1, 0, 'catch_up', 'catch-up', $2, $3, $4, $5, $6, $7, 'running', $7, coalesce(revoked_hold($3, $4), '{}'))
+     values ($1, 0, 'catch_up', 'catch-up', $2, $3, $4, $5, $6, $7, 'running', $7, coalesce(revoked_hold($3, $4), '{}') || $8::jsonb)
      on conflict (fleet, n) do update set commit = excluded.commit, distribution = excluded.distribution,
        version = excluded.version, policy = excluded.policy, size = excluded.size,
        holds = (rollouts.holds - 'revoked') || excluded.holds, ending = null, ended_by = null, finished_at = null, state = case when rollouts.finished_at is null then rollouts.state else 'running' end`,
-    [it.fleet, it.commit, it.distribution, it.version, jsonb(it.policy), it.targets.length, now],
+    [it.fleet, it.commit, it.distribution, it.version, jsonb(it.policy), it.targets.length, now, jsonb(holds)],
   );
   await tx.query(
     `insert into waves (fleet, n, k, name, state, started_at, size) values ($1, 0, 0, 'catch-up', 'running', $2, $3)

@@ -9,7 +9,7 @@ import type { Logger } from "pino";
 export const ROLES = ["api", "worker"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** A child that exits with this code has a configuration that no restart mends. */
+/** A child that exits with this code has a configuration, or a database schema, that no restart mends. */
 export const EXIT_CONFIG = 78;
 const FIRST_BACKOFF_MS = 250;
 const MAX_BACKOFF_MS = 15_000;

@@ -1,0 +1,134 @@
+/**
+ * Rows that came from a backup are older than what hosts run, and than what people decided since. Nothing is offered from
+ * them until a person has looked: what is open is paused, and so is whatever is planned until the restore is finished
+ * (docs/adr/0019).
+ */
+import { platformOf, type ArtifactRef } from "../domain/artifact/asset.ts";
+import { failure } from "../domain/errors.ts";
+import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
+import { appendAudit } from "./audit.ts";
+import { transaction, type Db, type Pool } from "./database.ts";
+import { jsonb } from "./jsonb.ts";
+import { refreshState } from "./rollout-state.ts";
+
+/** Tells the pauses of a restore from those of people. */
+const BY = "after-restore";
+const AUDITED = { principal: "system", object: "installation", outcome: "accepted" } as const;
+type Name = { fleet: string; n: number };
+const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
+
+/** What a rollout that is planned now begins with: a pause during a restore, else nothing. */
+export async function readRestoreHolds(db: Db): Promise<Holds> {
+  const { rows } = await db.query<{ hold: HoldEntry | null }>("select restore_hold as hold from installation");
+  const hold = rows[0]?.hold ?? null;
+  return hold === null ? {} : { operator: hold };
+}
+
+/**
+ * Makes restored rows safe to run on, in one transaction; safe to repeat. `depotGeneration`: the highest that a depot has.
+ * Returns the open rollouts, all paused now.
+ */
+export async function beginRestore(pool: Pool, depotGeneration: number, now: Date): Promise<string[]> {
+  const hold = jsonb({ at: now.toISOString(), by: BY, reason: "the database was restored" });
+  return transaction(pool, async (tx) => {
+    await tx.query("update installation set restore_hold = $1", [hold]);
+    // A catch-up that has ended is opened again with the holds that it had.
+    await tx.query(
+      `update rollouts set holds = jsonb_build_object('operator', $1::jsonb) || holds
+        where finished_at is null or kind = 'catch_up'`,
+      [hold],
+    );
+    await forgetInFlight(tx, now);
+    await tx.query("update artifact_config set generation = greatest(generation, $1) + 1", [depotGeneration]);
+    // Pins and sign-outs since the backup are lost: retention counts anew, and everybody signs in again.
+    await tx.query("update releases set unneeded_since = null");
+    await tx.query("delete from sessions");
+    const open = await tx.query<Name>("select fleet, n from rollouts where finished_at is null order by fleet, n");
+    for (const { fleet, n } of open.rows) await refreshState(tx, fleet, n, now);
+    await appendAudit(tx, { ...AUDITED, action: "restore.begin", detail: { paused: open.rows.length } }, now);
+    return open.rows.map(nameOf);
+  });
+}
+
+/** An offer that was sent passes a pause, and its deadline is long over: its attempt waits again as if it had not begun. */
+async function forgetInFlight(tx: Db, now: Date): Promise<void> {
+  await tx.query("update offers set closed_at = $1, close_reason = 'restored' where closed_at is null", [now]);
+  await tx.query("update executor_jobs set state = 'ended', ended_at = $1 where ended_at is null", [now]);
+  await tx.query("update replication_executions set state = 'superseded', finished_at = $1 where state = 'running'", [
+    now,
+  ]);
+  await tx.query(
+    `update attempts a set phase = 'cancelled', code = 'aborted', since = $1, finished_at = $1 from rollouts r
+      where (r.fleet, r.n) = (a.fleet, a.n) and r.finished_at is not null and a.finished_at is null and a.phase <> 'pending'`,
+    [now],
+  );
+  await tx.query(
+    `update attempts set phase = 'pending', part = null, since = $1, progress_at = $1, offered_at = null, deadline_at = null,
+        host_attempt_nanos = null, steps = '[]', percent = 0, health_from = null, silent_from = null, failure_class = null,
+        error = ''
+      where finished_at is null and phase <> 'pending'`,
+    [now],
+  );
+}
+
+/**
+ * During a restore: what hosts run as their fleet wants it, and the rows have no archive of. No rollout would fetch it, and
+ * the next one would have no way back.
+ */
+export async function forgottenArtifacts(db: Db): Promise<ArtifactRef[]> {
+  const { rows } = await db.query<ArtifactRef>(
+    `select distinct w.distribution, w.version, c.os, c.arch from installation i, wanted w join agents c on c.uid = w.host
+      where i.restore_hold is not null and (c.service_name, c.version) = (w.distribution, w.version)
+        and not exists (select from artifacts f where f.state = 'verified'
+          and (f.distribution, f.version, f.os, f.arch) = (w.distribution, w.version, c.os, c.arch))`,
+  );
+  return rows.filter(({ os, arch }) => platformOf(os, arch) !== undefined);
+}
+
+/**
+ * New rollouts start by themselves again, and catch-ups that would move no host go on. Returns what stays paused: each would
+ * change hosts, which a person decides. Fails with `restore_refused` while the rows may still be behind Git.
+ */
+export async function finishRestore(pool: Pool, now: Date): Promise<string[]> {
+  return transaction(pool, async (tx) => {
+    // In the planner's order: a plan that is under way ends first, and the next one sees that the restore is over.
+    await tx.query("select from fleets order by name for update");
+    const because = await whyUnfinished(tx);
+    if (because !== undefined) throw failure("restore_refused", { because });
+    await tx.query("update installation set restore_hold = null");
+    const idle = await tx.query<Name>(
+      `update rollouts r set holds = holds - 'operator' where kind = 'catch_up' and holds->'operator'->>'by' = $1
+          and not exists (select from attempts a where (a.fleet, a.n) = (r.fleet, r.n) and a.finished_at is null)
+        returning fleet, n`,
+      [BY],
+    );
+    for (const { fleet, n } of idle.rows) await refreshState(tx, fleet, n, now);
+    const { rows } = await tx.query<Name>(
+      "select fleet, n from rollouts where finished_at is null and holds->'operator'->>'by' = $1 order by fleet, n",
+      [BY],
+    );
+    await appendAudit(tx, { ...AUDITED, action: "restore.finish", detail: { paused: rows.length } }, now);
+    return rows.map(nameOf);
+  });
+}
+
+async function whyUnfinished(tx: Db): Promise<string | undefined> {
+  const { operator } = await readRestoreHolds(tx);
+  if (operator === undefined) return "no restore is under way, so there is none to finish";
+  const read = await tx.query(
+    "select from gitops_state where state = 'ok' and seen_commit = applied_commit and checked_at > $1",
+    [operator.at],
+  );
+  if (read.rowCount === 0)
+    return "the head of the repository is not in force yet; start a worker, and see myrctl gitops status";
+  const { rows } = await tx.query<{ name: string }>(
+    `select o->>'name' as name from gitops_state g join snapshots s on s.commit = g.applied_commit
+         cross join jsonb_array_elements(s.objects) o left join fleets f on f.name = o->>'name'
+      where o->>'kind' = 'Fleet'
+        and (f.seen_commit is distinct from s.commit or (f.planned_key is distinct from f.change_key and f.held is null))
+      order by 1`,
+  );
+  if (rows.length === 0) return undefined;
+  const names = rows.map(({ name }) => name).join(", ");
+  return `the newest change of ${names} is not planned yet; wait a moment, or abort the older rollout that it waits for`;
+}
