@@ -1,9 +1,8 @@
-/** docs/operating.md and the runbooks tell of commands, routes, signals and configuration files that exist. */
+/** docs/operating.md and the runbooks tell of controls, signals and files that exist. Commands and links: pages.test.ts. */
 import { existsSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { runMyrctl } from "../src/cli/program.ts";
 import { enrolmentSnippet } from "../src/domain/agents/enrolment-snippet.ts";
 import { parseServerConfig } from "../src/domain/config/server-config.ts";
 import { CONTROL_EFFECTS } from "../src/domain/rollout/judge-control.ts";
@@ -22,29 +21,6 @@ const pages = [
 const page = readFileSync(`${root}docs/operating.md`, "utf8");
 const blocks = Array.from(page.matchAll(/```yaml\n(.*?)```/gs), ([, text = ""]) => text);
 const everything = pages.map((path) => readFileSync(root + path, "utf8")).join("\n");
-
-/** The words of a command up to its first argument, flag or placeholder. */
-const commands = new Set(
-  Array.from(everything.matchAll(/\bmyrctl ((?:--[\w-]+ \S+ )*)([a-z][a-z ]*[a-z])/g), ([, , words = ""]) =>
-    words.trim(),
-  ),
-);
-
-test("each myrctl command is one", async () => {
-  expect(commands.size).toBeGreaterThan(5);
-  for (const words of commands) {
-    const [group = "", sub] = words.split(" ");
-    const help = async (args: string[]): Promise<string> => {
-      const out: string[] = [];
-      const io = { out: (text: string) => void out.push(text), err: (text: string) => void out.push(text) };
-      await runMyrctl([...args, "--help"], {}, io, "0");
-      return out.join("\n");
-    };
-    expect(await help([])).toMatch(new RegExp(`^  ${group}\\b`, "m"));
-    const children = await help([group]);
-    if (sub !== undefined && children.includes("Commands:")) expect(children).toMatch(new RegExp(`^  ${sub}\\b`, "m"));
-  }
-});
 
 test("the server's configuration in the text holds, without a warning", () => {
   const result = parseServerConfig(blocks[0] ?? "", "server.yaml", {});
@@ -72,22 +48,9 @@ test("the signal of the example goes to the workflow of a rollout", () => {
   expect(page).toContain(`--workflow-id ${WORKFLOW_IDS.rollout("demo", 3)} --name pause`);
 });
 
-/** As GitHub and GitLab make addresses of them. */
-const headingsOf = (path: string): string[] =>
-  Array.from(readFileSync(`${root}docs/${path}`, "utf8").matchAll(/^##+ (.*)$/gm), ([, title = ""]) =>
-    title
-      .toLowerCase()
-      .replaceAll(/[^\w -]/g, "")
-      .replaceAll(" ", "-"),
-  );
-
 test("files and pages that are named exist", () => {
   const named = everything.matchAll(/\b((?:deploy|examples|docs)\/[\w./-]+\w)/g);
   const absent = Array.from(named, ([, path = ""]) => path).filter((path) => !existsSync(root + path));
   // an operator puts it there
   expect(absent.filter((path) => path !== "deploy/compose/trusted_root.json")).toEqual([]);
-  for (const [, path = "", heading] of everything.matchAll(/\]\(([\w.-]+\.md)(?:#([\w-]+))?\)/g)) {
-    expect(existsSync(`${root}docs/${path}`), path).toBe(true);
-    if (heading !== undefined) expect(headingsOf(path), `${path}#${heading}`).toContain(heading);
-  }
 });

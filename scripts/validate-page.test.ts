@@ -1,4 +1,4 @@
-/** docs/validate.md tells of commands, options, files and codes that exist. */
+/** docs/validate.md tells of formats and files that exist. Commands and links: pages.test.ts. */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,23 +10,6 @@ import { sampleAgent } from "../src/domain/gitops/kinds/sample-agent.ts";
 
 const path = fileURLToPath(new URL("../docs/validate.md", import.meta.url));
 const page = readFileSync(path, "utf8");
-/** Each call of myrctl in the text: its command, and the options up to the end of line, comment or code. */
-const calls = Array.from(
-  page.matchAll(/myrctl(?:\.mjs"?)? (validate|render|diff|schema|init)\b([^\n`#]*)/g),
-  ([, command = "", rest = ""]) => ({ command, options: rest.match(/--[a-z-]+/g) ?? [] }),
-);
-
-test("each command has the options that the page gives it", async () => {
-  expect(new Set(calls.map(({ command }) => command))).toEqual(
-    new Set(["validate", "render", "diff", "schema", "init"]),
-  );
-  for (const { command, options } of calls) {
-    const out: string[] = [];
-    const io = { out: (text: string) => void out.push(text), err: (text: string) => void out.push(text) };
-    await runMyrctl([command, "--help"], {}, io, "0");
-    for (const option of options) expect(out.join("\n"), command).toMatch(new RegExp(`${option}\\b`));
-  }
-});
 
 test("every format stands in its table, and no other", async () => {
   const out: string[] = [];
@@ -54,18 +37,4 @@ test("its commands for CI are those of the files that myrctl init writes", () =>
       files.some((text) => text.includes(command)),
       command,
     ).toBe(true);
-});
-
-test("each of its links leads somewhere", () => {
-  const headings = (text: string): string[] =>
-    Array.from(text.matchAll(/^#+ (.+)$/gm), ([, title = ""]) =>
-      title
-        .toLowerCase()
-        .replaceAll(/[^\w\- ]/g, "")
-        .replaceAll(" ", "-"),
-    );
-  for (const [, file = "", anchor] of page.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)) {
-    const text = readFileSync(file === "" ? path : join(dirname(path), file), "utf8");
-    if (anchor !== undefined) expect(headings(text), file).toContain(anchor);
-  }
 });

@@ -1,0 +1,24 @@
+/** Runs the shell blocks of a page as they stand. */
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+/** What `npx` does in a clone, without its look at the installation. */
+const NPX = 'npx() { program="$1"; shift; "$OWN_NODE" "$OWN_ROOT/src/bin/$program.ts" "$@"; }';
+
+/** The one `sh` block of the page that holds `words`. */
+export function blockOf(page: string, words: string): string {
+  const blocks = Array.from(readFileSync(ROOT + page, "utf8").matchAll(/```sh\n(.*?)```/gs), ([, text = ""]) => text);
+  const [block, ...more] = blocks.filter((text) => text.includes(words));
+  if (block === undefined || more.length > 0) throw new Error(`${page} has not exactly one block with "${words}"`);
+  return block;
+}
+
+/** Resolves with the standard output; rejects at the first command that fails. */
+export async function runShell(commands: string, cwd: string, env: Record<string, string>): Promise<string> {
+  const { PATH, NODE_COMPILE_CACHE } = process.env;
+  const all = { PATH, NODE_COMPILE_CACHE, OWN_NODE: process.execPath, OWN_ROOT: ROOT, ...env };
+  return (await promisify(execFile)("/bin/sh", ["-euc", `${NPX}\n${commands}`], { cwd, env: all })).stdout;
+}

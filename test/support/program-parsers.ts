@@ -1,0 +1,33 @@
+/** The command line parsers of our programs, as the programs build them, with nothing behind them. */
+import { Command } from "commander";
+import { vi } from "vitest";
+import { runMyrctl } from "../../src/cli/program.ts";
+import { createSimCommand } from "../../src/sim/command.ts";
+import { runCommand } from "../../src/updater/commands.ts";
+
+const nothing = (): void => undefined;
+
+/** By the name of the program. Each is started and stopped where it would read its arguments; once per test file. */
+export async function loadParsers(): Promise<Map<string, Command>> {
+  const programs = [createSimCommand({ run: async () => undefined, check: async () => undefined })];
+  const parse = vi.spyOn(Command.prototype, "parseAsync").mockImplementation(async function (this: Command) {
+    programs.push(this);
+    return this;
+  });
+  try {
+    await runMyrctl([], {}, { out: nothing, err: nothing }, "0");
+    await runCommand({ argv: [], env: {}, version: "0", program: [process.execPath], signal: AbortSignal.abort() });
+    await import("../../src/bin/myriarchd.ts");
+    await import("../../src/bin/myriarch-depot.ts");
+  } finally {
+    parse.mockRestore();
+  }
+  return new Map(programs.map((program) => [program.name(), disarm(program)]));
+}
+
+function disarm(command: Command): Command {
+  for (const child of command.commands) disarm(child);
+  // it reads its arguments itself
+  if (command.name() === "verify-bundle") command.allowUnknownOption().allowExcessArguments();
+  return command.action(nothing).exitOverride().configureOutput({ writeOut: nothing, writeErr: nothing });
+}
