@@ -148,24 +148,25 @@ async function waitForSource(
 ): Promise<{ id: string; readUrl: string }> {
   const signal = cancellationSignal();
   const since = performance.now();
+  const nodeId = row.source ?? "";
   for (;;) {
     signal.throwIfAborted();
     const changed = listener.next(CHANNELS.artifacts, 1_000, (payload) => payload === row.sha256, signal);
-    const [have, works] = await Promise.all([
-      rows.sourcesOf(pool, task.execution, row.sha256),
-      rows.workOn(pool, task.execution, row.sha256),
-    ]);
-    const usable = have.filter((source) => !tried.has(source.id) && source.id !== task.node);
-    const planned = usable.find((source) => source.id === row.source);
+    const planned = tried.has(nodeId) ? undefined : await rows.sourceAt(pool, { ...keyOf(task, row), nodeId });
     if (planned !== undefined) return planned;
-    const comes = works.some((other) => other.nodeId === row.source && other.state === "pending");
-    const me = { id: task.node, zone: have.find((source) => source.id === task.node)?.zone ?? "" };
-    const other = nextSource(me, usable, tried);
+    const works = await rows.workOn(pool, task.execution, row.sha256);
+    const comes = !tried.has(nodeId) && works.some((other) => other.nodeId === nodeId && other.state === "pending");
     const late = performance.now() - since > PLANNED_SOURCE_MS;
-    if (other !== undefined && (!comes || tried.has(row.source ?? "") || late))
-      return usable.find((source) => source.id === other) as { id: string; readUrl: string };
-    if (usable.length === 0 && !mayCome(task.node, works, have.length > 0 && !late))
-      throw failure("no_source", { sha256: row.sha256 });
+    if (!comes || late) {
+      // After the work was read: a transfer that ends in between would else be neither pending nor a copy.
+      const have = await rows.sourcesOf(pool, task.execution, row.sha256);
+      const usable = have.filter((source) => !tried.has(source.id) && source.id !== task.node);
+      const me = { id: task.node, zone: have.find((source) => source.id === task.node)?.zone ?? "" };
+      const best = nextSource(me, usable, tried);
+      const source = usable.find(({ id }) => id === nodeId) ?? usable.find(({ id }) => id === best);
+      if (source !== undefined) return source;
+      if (!mayCome(task.node, works, have.length > 0 && !late)) throw failure("no_source", { sha256: row.sha256 });
+    }
     await changed;
   }
 }

@@ -272,6 +272,19 @@ export async function sourcesOf(
   return rows;
 }
 
+/** That node, when it answered this execution and has the artifact. Unlike `sourcesOf` it costs the same however large the plan is. */
+export async function sourceAt(
+  db: Db,
+  { execution, nodeId, sha256 }: { execution: string; nodeId: string; sha256: string },
+): Promise<{ id: string; readUrl: string } | undefined> {
+  const { rows } = await db.query<{ id: string; readUrl: string }>(
+    `select d.node_id as id, d.read_url as "readUrl" from copies c join depots d using (node_id)
+     where c.node_id = $2 and c.sha256 = decode($3, 'hex') and c.disks > 0 and d.execution = $1`,
+    [execution, nodeId, sha256],
+  );
+  return rows[0];
+}
+
 export type ExecutionResult = {
   nodes: number;
   skipped: string[];
