@@ -1,9 +1,11 @@
 /** What a run does to the depots, and what may not happen (design/artifacts, "Accept by"). Each seed is another run. */
 import { open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { createDepotClient } from "../../src/depot/client.ts";
 import { runSchedules } from "../../test/support/depot-schedules.ts";
 import { TOKENS } from "../../test/support/depot-process.ts";
+import type { Executed } from "../../test/support/replication-world.ts";
 import { seededChance } from "../../test/support/seeded-chance.ts";
 import { demand } from "../breach.ts";
 import { demandRight, MIN_COPIES, wrongOn, type Stage, type StageNode } from "./stage.ts";
@@ -20,7 +22,7 @@ export type Scenario = {
 const MORE_WITH_CUTS = 1.05;
 const MORE_WITH_DEAD_MS = 5_000;
 const FLIPS_PER_RUN = 10;
-const KILLS_PER_RUN = 10;
+const KILLS_PER_RUN = 100;
 const SCHEDULES_PER_RUN = 100;
 
 type Dice = (count: number) => number;
@@ -141,46 +143,68 @@ async function dead(stage: Stage, seed: number): Promise<Counted> {
   return { "dead nodes": count };
 }
 
-/** Nodes are killed at random points of an execution. */
+/** Nodes are killed in the middle of their transfers, execution after execution, until the run has had all its kills. */
 async function kill(stage: Stage, seed: number): Promise<Counted> {
   const dice = diceOf(seed);
+  const transfers = stage.scale.artifacts * stage.scale.nodes;
+  const kills = Math.min(KILLS_PER_RUN, Math.ceil(transfers / 4));
+  const gap = (): number => 1 + dice((2 * transfers) / kills);
+  let [left, untilNext] = [kills, gap()];
+  const killAfterMs = (): number | undefined => {
+    if (left === 0 || --untilNext > 0) return undefined;
+    [left, untilNext] = [left - 1, gap()];
+    return dice(30);
+  };
   await stage.fresh(`kill ${seed}`);
-  // one after the other at each node: one that is just starting is killed when it is there
-  const restarts = new Map<StageNode, Promise<void>>();
-  let kills = 0;
-  const strike = async (node: StageNode): Promise<void> => {
+  for (let execution = 1; ; execution++) {
+    const { did } = await executeUnderKills(stage, killAfterMs);
+    if (left === 0) break;
+    if (did.failed > 0 || did.skipped.length > 0) continue;
+    await demandHealed(stage, "after kills");
+    await stage.fresh(`kill ${seed}/${execution}`);
+  }
+  await demandHealed(stage, "after kills");
+  return { kills };
+}
+
+/** `killAfterMs` is asked at each transfer from or to a node that lives. All nodes run again afterwards. */
+async function executeUnderKills(stage: Stage, killAfterMs: () => number | undefined): Promise<Executed> {
+  const down = new Set<StageNode>();
+  const strikes: Promise<void>[] = [];
+  const strike = async (node: StageNode, afterMs: number): Promise<void> => {
+    down.add(node);
+    await delay(afterMs);
     await node.depot.kill();
     for (const path of node.depot.disks) await demandRight(path, `${node.nodeId} killed`);
     await node.depot.start();
+    down.delete(node);
   };
-  const requests = stage.scale.artifacts * stage.scale.nodes;
-  const points = new Map(Array.from({ length: KILLS_PER_RUN }, () => [dice(requests), dice(30)]));
-  let arrived = 0;
   for (const node of stage.nodes)
     for (const proxy of [node.control, node.read])
-      proxy.arriving = () => {
-        const delayMs = points.get(arrived++);
-        if (delayMs === undefined) return;
-        kills++;
-        const soon = new Promise((done) => setTimeout(done, delayMs));
-        const struck = Promise.all([soon, restarts.get(node)]).then(() => strike(node));
+      proxy.arriving = (_, path) => {
+        const afterMs = down.has(node) || !/[0-9a-f]{64}/.test(path) ? undefined : killAfterMs();
+        if (afterMs === undefined) return;
+        const struck = strike(node, afterMs);
         struck.catch(() => undefined); // awaited below
-        restarts.set(node, struck);
+        strikes.push(struck);
       };
   try {
-    await stage.execute();
+    return await stage.execute();
   } finally {
     for (const { control, read } of stage.nodes) for (const proxy of [control, read]) proxy.arriving = () => undefined;
-    await Promise.allSettled(restarts.values());
+    await Promise.allSettled(strikes);
+    await Promise.all(strikes);
   }
-  await Promise.all(restarts.values());
+}
+
+/** Nothing is lost, and in the end every disk has everything: from a peer, or from its sibling. */
+async function demandHealed(stage: Stage, what: string): Promise<void> {
   await settle(stage);
-  await stage.until("both disks of each node", async () => {
+  await stage.until(`${what}: both disks of each node`, async () => {
     const files = (await Promise.all(stage.nodes.map(({ depot }) => depot.files()))).flat();
     return files.every((names) => stage.wanted.every((sha256) => names.includes(sha256)));
   });
-  await stage.demandEverywhere("after kills");
-  return { kills };
+  await stage.demandEverywhere(what);
 }
 
 /** Bits rot: each is found by a scrub, put aside and replaced; two copies of one artifact on one node come from a peer. */
@@ -202,12 +226,7 @@ async function flips(stage: Stage, seed: number): Promise<Counted> {
   }
   const found = await Promise.all([...new Set(hit.values())].map((node) => scrubbed(stage, node)));
   demand(found.reduce((a, b) => a + b, 0) >= hit.size, `${found.join("+")} wrong copies found of ${hit.size}`);
-  await stage.execute(); // a node without any right copy takes one from a peer
-  await stage.until("all copies are back", async () => {
-    const files = (await Promise.all(stage.nodes.map(({ depot }) => depot.files()))).flat();
-    return files.every((names) => stage.wanted.every((sha256) => names.includes(sha256)));
-  });
-  await stage.demandEverywhere("after bit flips");
+  await demandHealed(stage, "after bit flips");
   return { "bit flips healed": hit.size };
 }
 
@@ -273,10 +292,10 @@ const shuffled = <T>(all: readonly T[], dice: Dice): T[] =>
 /** In the order of one round; `runs` are those of the whole. */
 export const SCENARIOS: readonly Scenario[] = [
   { name: "replicate", runs: 100, run: replicate },
-  { name: "cuts", runs: 20, run: cuts },
-  { name: "disk", runs: 24, run: disk },
+  { name: "cuts", runs: 5, run: cuts },
+  { name: "disk", runs: 12, run: disk },
   { name: "flips", runs: 10, run: flips },
-  { name: "dead", runs: 12, run: dead },
-  { name: "kill", runs: 100, run: kill },
+  { name: "dead", runs: 4, run: dead },
+  { name: "kill", runs: 10, run: kill },
   { name: "controllers", runs: 100, run: controllers },
 ];

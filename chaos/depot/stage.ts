@@ -19,7 +19,7 @@ export type StageNode = { nodeId: string; depot: DepotProcess; control: DepotPro
 
 export const MIN_COPIES = 3;
 /** What is unwanted goes soon, so that many runs fit on one disk. */
-const SETTINGS = { trashGrace: "1s", reconcileInterval: "2s" };
+const SETTINGS = { trashGrace: "1s", reconcileInterval: "20s" };
 const SETTLE_MS = 60_000;
 
 export class Stage {
