@@ -9,15 +9,15 @@ import { openPool } from "../../src/store/database.ts";
 import { migrate } from "../../src/store/migrate.ts";
 import { ASKED_WRONGLY, endsBySignal, readOptions, type Values } from "../options.ts";
 import { createProgress } from "../progress.ts";
-import { SCENARIOS, type Counted, type Scenario } from "./scenarios.ts";
-import { Stage } from "./stage.ts";
+import { SCENARIOS, type Scenario } from "./scenarios.ts";
+import { Stage, type Counted } from "./stage.ts";
 
-export const DEPOT_USAGE = `chaos depot [--scenario NAME] [--seed N --seconds S] [--runs N] [--nodes N] [--artifacts N] [--kib N]
+export const DEPOT_USAGE = `chaos depot [--scenario NAME]… [--seed N --seconds S] [--runs N] [--nodes N] [--artifacts N] [--kib N]
   without --seconds every scenario has all its runs; with it, rounds of all scenarios until the time is over
   scenarios: ${SCENARIOS.map(({ name, runs }) => `${name} (${runs})`).join(", ")}`;
 
 const OPTIONS = {
-  scenario: { type: "string" },
+  scenario: { type: "string", multiple: true },
   seed: { type: "string", default: "1" },
   seconds: { type: "string" },
   runs: { type: "string" },
@@ -47,8 +47,8 @@ export async function chaosDepot(args: readonly string[]): Promise<number> {
 }
 
 function problemOf({ scenario, nodes }: Options): string | undefined {
-  if (scenario !== undefined && !SCENARIOS.some(({ name }) => name === scenario))
-    return `there is no scenario ${scenario}`;
+  const unknown = scenario?.find((asked) => !SCENARIOS.some(({ name }) => name === asked));
+  if (unknown !== undefined) return `there is no scenario ${unknown}`;
   return Number(nodes) < 4 ? "--nodes must be at least 4: three copies, and one more" : undefined;
 }
 
@@ -76,9 +76,10 @@ async function onServers(work: (servers: Parameters<typeof Stage.open>[0]) => Pr
 /** Round by round while there is time, else scenario by scenario. */
 function* planOf(options: Options): Generator<Run> {
   const first = Number(options.seed);
-  const all = SCENARIOS.filter(({ name }) => options.scenario === undefined || name === options.scenario);
+  const all = SCENARIOS.filter(({ name }) => options.scenario?.includes(name) ?? true);
   if (options.seconds !== undefined) {
-    for (let seed = first; ; seed++) for (const scenario of all) yield { scenario, seed };
+    const round = all.filter(({ isFixed }) => !isFixed || options.scenario !== undefined);
+    for (let seed = first; ; seed++) for (const scenario of round) yield { scenario, seed };
   }
   for (const scenario of all) {
     const runs = Number(options.runs ?? scenario.runs);

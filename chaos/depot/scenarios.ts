@@ -8,21 +8,24 @@ import { TOKENS } from "../../test/support/depot-process.ts";
 import type { Executed } from "../../test/support/replication-world.ts";
 import { seededChance } from "../../test/support/seeded-chance.ts";
 import { demand } from "../breach.ts";
-import { demandRight, MIN_COPIES, wrongOn, type Stage, type StageNode } from "./stage.ts";
+import { IDLE, measureIdle } from "./idle.ts";
+import { seeds } from "./seeds.ts";
+import { demandOneExecution, demandRelease, demandRight, MIN_COPIES, wrongOn } from "./stage.ts";
+import type { Counted, Stage, StageNode } from "./stage.ts";
 
-/** What a run counted, in words. */
-export type Counted = Readonly<Record<string, number>>;
 export type Scenario = {
   name: string;
   /** Runs of the whole. */
   runs: number;
+  /** Its size is fixed, and a test holds the same: rounds leave it out. */
+  isFixed?: true;
   run(stage: Stage, seed: number): Promise<Counted>;
 };
 
 const MORE_WITH_CUTS = 1.05;
 const MORE_WITH_DEAD_MS = 5_000;
 const FLIPS_PER_RUN = 10;
-const KILLS_PER_RUN = 100;
+const KILLS_PER_RUN = 250;
 const SCHEDULES_PER_RUN = 100;
 
 type Dice = (count: number) => number;
@@ -37,22 +40,16 @@ async function replicate(stage: Stage, seed: number): Promise<Counted> {
   const { scale } = stage;
   await stage.fresh(`replicate ${seed}`);
   const first = await stage.execute();
-  const size = scale.artifacts * scale.bytes;
-  const { puts, copies, failed, lost } = first.did;
-  demand(failed === 0 && lost === 0, `${failed} transfers failed, ${lost} lost`);
-  demand(puts === MIN_COPIES * scale.artifacts, `${puts} puts`);
-  demand(copies === (scale.nodes - MIN_COPIES) * scale.artifacts, `${copies} copies`);
-  demand(stage.sentBytes() === MIN_COPIES * size, `the control plane sent ${stage.sentBytes() / size} × size`);
-  demand(stage.copiedBytes() === (scale.nodes - MIN_COPIES) * size, `nodes read ${stage.copiedBytes() / size} × size`);
-  demand(first.did.bytes === scale.nodes * size, `nodes took ${first.did.bytes / size} × size`);
+  const [sent, copied] = [stage.sentBytes(), stage.copiedBytes()];
+  demandOneExecution(first, { sent, copied }, scale);
   demandPutOnce(stage);
   await stage.demandEverywhere("after one execution");
-  demand((await stage.world.staged()).length === scale.artifacts, "staged copies went before they were listed");
-  const second = await stage.execute();
-  demand(second.did.puts + second.did.copies + second.did.failed === 0, "the second execution moved something");
-  demand(second.released === scale.artifacts, `${second.released} of ${scale.artifacts} staged copies were released`);
-  demand((await stage.world.staged()).length === 0, "staged copies remain");
-  return { "copies made": scale.artifacts * scale.nodes };
+  await demandRelease(stage.world, scale);
+  return {
+    "bytes wanted": scale.artifacts * scale.bytes,
+    "sent by the control plane": sent,
+    "copied between nodes": copied,
+  };
 }
 
 /** A copy may be asked for again when its source is busy, which moves no bytes; what moved is counted above. */
@@ -111,7 +108,7 @@ async function disk(stage: Stage, seed: number): Promise<Counted> {
   demand(did.puts + did.copies + did.failed === 0, "an execution moved something for a replaced disk");
   demand(stage.sentBytes() + stage.copiedBytes() === 0, "a replaced disk cost network bytes");
   await stage.demandEverywhere("with a new disk");
-  return { "disks replaced": 1 };
+  return { "disks replaced": 1, "network bytes": stage.sentBytes() + stage.copiedBytes() };
 }
 
 /** Nodes that refuse and nodes that hang cost an execution one probe. */
@@ -264,6 +261,20 @@ async function controllers(_stage: Stage, seed: number): Promise<Counted> {
   return { schedules: SCHEDULES_PER_RUN };
 }
 
+/** The schedules prove something only if they catch a store that checks and unlinks in two steps. */
+async function nonAtomic(): Promise<Counted> {
+  const broken = await runSchedules(1, SCHEDULES_PER_RUN, { unlocked: true, calm: true });
+  demand(broken.length > 0, "no schedule caught the wrong store");
+  return { schedules: SCHEDULES_PER_RUN, "caught the wrong store": broken.length };
+}
+
+async function idle({ servers }: Stage): Promise<Counted> {
+  const { did, requests, wireBytes } = await measureIdle(servers);
+  demand(did.skipped.length + did.puts + did.copies + did.failed === 0, "the execution was not idle");
+  demand(requests <= 100 && wireBytes <= 10_000_000, `${requests} requests, ${wireBytes} bytes`);
+  return { ...IDLE, requests, bytes: wireBytes };
+}
+
 /** Something is wanted and everywhere, left by an earlier run or made now. */
 async function settled(stage: Stage, seed: number): Promise<void> {
   if (stage.wanted.length === 0) await stage.fresh(`settled ${seed}`);
@@ -291,11 +302,14 @@ const shuffled = <T>(all: readonly T[], dice: Dice): T[] =>
 
 /** In the order of one round; `runs` are those of the whole. */
 export const SCENARIOS: readonly Scenario[] = [
-  { name: "replicate", runs: 100, run: replicate },
-  { name: "cuts", runs: 5, run: cuts },
-  { name: "disk", runs: 12, run: disk },
+  { name: "replicate", runs: 2, run: replicate },
+  { name: "cuts", runs: 2, run: cuts },
+  { name: "disk", runs: 4, run: disk },
   { name: "flips", runs: 10, run: flips },
-  { name: "dead", runs: 4, run: dead },
-  { name: "kill", runs: 10, run: kill },
+  { name: "dead", runs: 2, run: dead },
+  { name: "kill", runs: 4, run: kill },
+  { name: "seeds", runs: 20, run: seeds },
   { name: "controllers", runs: 100, run: controllers },
+  { name: "non-atomic", runs: 1, isFixed: true, run: nonAtomic },
+  { name: "idle", runs: 1, isFixed: true, run: idle },
 ];

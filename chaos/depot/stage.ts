@@ -2,12 +2,14 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { createTestDatabase } from "../../test/support/database.ts";
 import { startDepotProxy, type DepotProxy, type Passed } from "../../test/support/depot-proxy.ts";
 import { startDepots, type DepotProcess } from "../../test/support/depot-process.ts";
 import {
   createReplicationWorld,
   sha256Of,
   type Executed,
+  type Given,
   type ReplicationWorld,
 } from "../../test/support/replication-world.ts";
 import type { Pool } from "../../src/store/database.ts";
@@ -15,6 +17,8 @@ import { Breach, demand } from "../breach.ts";
 
 export type Servers = { pool: Pool; databaseUrl: string; temporalAddress: string };
 export type Scale = { nodes: number; artifacts: number; bytes: number };
+/** What a run counted, in words. */
+export type Counted = Readonly<Record<string, number>>;
 export type StageNode = { nodeId: string; depot: DepotProcess; control: DepotProxy; read: DepotProxy };
 
 export const MIN_COPIES = 3;
@@ -23,6 +27,7 @@ const SETTINGS = { trashGrace: "1s", reconcileInterval: "20s" };
 const SETTLE_MS = 60_000;
 
 export class Stage {
+  readonly servers: Servers;
   readonly scale: Scale;
   readonly world: ReplicationWorld;
   readonly nodes: readonly StageNode[];
@@ -30,7 +35,14 @@ export class Stage {
   wanted: string[] = [];
   private readonly removeDepots: () => Promise<void>;
 
-  private constructor(scale: Scale, world: ReplicationWorld, nodes: StageNode[], removeDepots: () => Promise<void>) {
+  private constructor(
+    servers: Servers,
+    scale: Scale,
+    world: ReplicationWorld,
+    nodes: StageNode[],
+    removeDepots: () => Promise<void>,
+  ) {
+    this.servers = servers;
     this.scale = scale;
     this.world = world;
     this.nodes = nodes;
@@ -53,7 +65,7 @@ export class Stage {
       readUrl: read.url,
     }));
     await world.register(addresses);
-    return new Stage(scale, world, nodes, () => group.remove());
+    return new Stage(servers, scale, world, nodes, () => group.remove());
   }
 
   async close(): Promise<void> {
@@ -64,10 +76,8 @@ export class Stage {
 
   /** Other artifacts than before are wanted, staged and nowhere else. Counting begins anew. */
   async fresh(name: string): Promise<void> {
-    const { artifacts, bytes } = this.scale;
-    const contents = Array.from({ length: artifacts }, (_, i) => Buffer.alloc(bytes, `${name}/${i}/`));
     await this.world.unwantAll();
-    this.wanted = await this.world.want(contents);
+    this.wanted = await this.world.want(contentsOf(name, this.scale));
     this.forget();
   }
   forget(): void {
@@ -104,6 +114,55 @@ export class Stage {
       if (await holds()) return;
     throw new Breach(`not within ${SETTLE_MS} ms: ${what}`);
   }
+}
+
+/** Other bytes for each name. */
+export const contentsOf = (name: string, { artifacts, bytes }: Scale): Buffer[] =>
+  Array.from({ length: artifacts }, (_, i) => Buffer.alloc(bytes, `${name}/${i}/`));
+
+/** For a run with nodes of its own: a controller on an empty database, both gone afterwards. */
+export async function inOwnWorld<T>(
+  { databaseUrl, temporalAddress }: Omit<Servers, "pool">,
+  given: Pick<Given, "patienceMs" | "depots">,
+  work: (world: ReplicationWorld) => Promise<T>,
+): Promise<T> {
+  const database = await createTestDatabase(databaseUrl);
+  try {
+    const world = await createReplicationWorld({
+      ...given,
+      pool: database.pool,
+      databaseUrl: database.url,
+      temporalAddress,
+    });
+    return await work(world).finally(() => world.close());
+  } finally {
+    await database.drop();
+  }
+}
+
+/** The control plane `sent` three times the size, and each other node `copied` each artifact once, whatever disks it has. */
+export function demandOneExecution(
+  { did }: Executed,
+  { sent, copied }: { sent: number; copied: number },
+  scale: Scale,
+): void {
+  const size = scale.artifacts * scale.bytes;
+  const { puts, copies, failed, lost } = did;
+  demand(failed === 0 && lost === 0, `${failed} transfers failed, ${lost} lost`);
+  demand(puts === MIN_COPIES * scale.artifacts, `${puts} puts`);
+  demand(copies === (scale.nodes - MIN_COPIES) * scale.artifacts, `${copies} copies`);
+  demand(sent === MIN_COPIES * size, `the control plane sent ${sent / size} × size`);
+  demand(copied === (scale.nodes - MIN_COPIES) * size, `nodes read ${copied / size} × size`);
+  demand(did.bytes === scale.nodes * size, `nodes took ${did.bytes / size} × size`);
+}
+
+/** What was staged is there after the first execution; the second moves nothing and releases all of it. */
+export async function demandRelease(world: ReplicationWorld, scale: Scale): Promise<void> {
+  demand((await world.staged()).length === scale.artifacts, "staged copies went before they were listed");
+  const second = await world.execute();
+  demand(second.did.puts + second.did.copies + second.did.failed === 0, "the second execution moved something");
+  demand(second.released === scale.artifacts, `${second.released} of ${scale.artifacts} staged copies were released`);
+  demand((await world.staged()).length === 0, "staged copies remain");
 }
 
 /** No name on this disk has other bytes. */

@@ -18,6 +18,9 @@ afterAll(async () => {
 });
 
 // schedules of one node have their own tests
-test.each(SCENARIOS.filter(({ name }) => name !== "controllers"))("$name: a run ends as it may", async (scenario) => {
-  expect(await scenario.run(stage, 1)).toBeDefined();
-});
+test.each(SCENARIOS.filter(({ name, isFixed }) => name !== "controllers" && !isFixed))(
+  "$name: a run ends as it may",
+  async (scenario) => {
+    expect(await scenario.run(stage, 1)).toBeDefined();
+  },
+);

@@ -92,6 +92,8 @@ export async function createTestNode(
     floor?: Floor;
     /** Disks in memory instead of folders; `fault` is not asked then. */
     memory?: ForgetfulDisks;
+    /** Other nodes instead of `peers`. */
+    readFrom?: (origin: string) => ReadSource;
   } = {},
 ): Promise<TestNode> {
   const root = await mkdtemp(join(tmpdir(), "myriarch-depot-"));
@@ -114,7 +116,7 @@ export async function createTestNode(
     createDepotNode({
       disks: folders,
       fs: options.memory?.boot() ?? faultyFs(fault),
-      readFrom,
+      readFrom: options.readFrom ?? readFrom,
       log: (message, fields) => logs.push(`${message} ${JSON.stringify(fields)}`),
       monotonicMs: () => clock.ms,
       trashGraceMs: 600_000,

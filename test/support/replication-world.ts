@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { Client } from "@temporalio/client";
 import { bundleWorkflowCode, NativeConnection, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { createStaging, type Staging } from "../../src/activities/artifact-staging.ts";
-import { createDepotClients } from "../../src/activities/depot-clients.ts";
+import { createDepotClients, type DepotClients } from "../../src/activities/depot-clients.ts";
 import { createReplicationActivities, type ReplicationActivities } from "../../src/activities/replication.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { transaction, type Pool } from "../../src/store/database.ts";
@@ -43,13 +43,15 @@ export type ReplicationWorld = {
   execute(cause?: string): Promise<Executed>;
   close(): Promise<void>;
 };
-type Given = {
+export type Given = {
   pool: Pool;
   databaseUrl: string;
   temporalAddress: string;
   minCopies?: number;
   /** How long a node may be silent or take no connection. */
   patienceMs?: number;
+  /** How nodes are reached, if not over HTTP. */
+  depots?: DepotClients;
 };
 
 export const sha256Of = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
@@ -73,7 +75,7 @@ export async function createReplicationWorld(given: Given): Promise<ReplicationW
     patienceMs === undefined
       ? {}
       : { connectTimeoutMs: patienceMs, idleTimeoutMs: patienceMs, confirmTimeoutMs: patienceMs };
-  const depots = createDepotClients(TOKENS, patience);
+  const depots = given.depots ?? createDepotClients(TOKENS, patience);
   const staging = createStaging({ folder, holder, pool, maxBytes: 1024 ** 3 });
   await staging.prepare();
   const activities = createReplicationActivities({ pool, listener, client, depots, staging, minCopies, log });

@@ -1,0 +1,112 @@
+/**
+ * Full replication on many seeds, each with other zones, contents and another plan. Workflow, activities, database and nodes
+ * are the real ones, but the nodes live in this process on disks in memory, and bytes pass without HTTP: between processes a
+ * hundred seeds take an hour. `replicate` demands the same of processes.
+ */
+import { Readable } from "node:stream";
+import { createDepotClient, type DepotClient } from "../../src/depot/client.ts";
+import type { ReadSource } from "../../src/depot/drain.ts";
+import { buildControlServer } from "../../src/depot/server.ts";
+import { seededChoose } from "../../src/domain/depot/plan-replication.ts";
+import { failure } from "../../src/domain/errors.ts";
+import { TOKENS } from "../../test/support/depot-process.ts";
+import { createTestNode, type TestNode } from "../../test/support/depot.ts";
+import { createForgetfulDisks, type ForgetfulDisks } from "../../test/support/forgetful-disks.ts";
+import type { ReplicationWorld } from "../../test/support/replication-world.ts";
+import { demand } from "../breach.ts";
+import {
+  contentsOf,
+  demandOneExecution,
+  demandRelease,
+  inOwnWorld,
+  type Counted,
+  type Scale,
+  type Stage,
+} from "./stage.ts";
+
+const SEEDS_PER_RUN = 5;
+const MOST_ZONES = 4;
+const PATIENCE_MS = 120_000;
+
+type Near = TestNode & { url: string; disks: ForgetfulDisks; client: DepotClient; close(): Promise<void> };
+
+export async function seeds({ servers, scale }: Stage, seed: number): Promise<Counted> {
+  const nodes: Near[] = [];
+  const at = (url: string): Near =>
+    known(
+      nodes.find((node) => node.url === url),
+      url,
+    );
+  const readFrom =
+    (origin: string): ReadSource =>
+    async (sha256, offset) => {
+      const opened = known(await at(origin).node.open(sha256), sha256);
+      return { size: opened.size, offset, body: Readable.from(opened.read(offset, opened.size)) };
+    };
+  const depots = {
+    of: ({ controlUrl }: { controlUrl: string }) => at(controlUrl).client,
+    close: async () => undefined,
+  };
+  try {
+    while (nodes.length < scale.nodes) nodes.push(await startNear(readFrom));
+    await inOwnWorld(servers, { depots }, async (world) => {
+      for (let i = 0; i < SEEDS_PER_RUN; i++) await replicate(world, nodes, scale, seed * SEEDS_PER_RUN + i);
+    });
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+  return { "seeds replicated in one execution and released in the second": SEEDS_PER_RUN };
+}
+
+async function replicate(world: ReplicationWorld, nodes: readonly Near[], scale: Scale, seed: number): Promise<void> {
+  const choose = seededChoose(seed);
+  const zones = 1 + choose(MOST_ZONES);
+  await world.register(
+    nodes.map(({ url }, i) => ({ nodeId: `n${i}`, zone: `z${choose(zones)}`, controlUrl: url, readUrl: url })),
+  );
+  const contents = contentsOf(`seed ${seed}`, scale);
+  await world.unwantAll();
+  const wanted = await world.want(contents);
+  const taken = (peer: "controller" | "depot"): number =>
+    nodes.reduce((sum, { node }) => sum + node.meter.bytes({ dir: "in", peer }), 0);
+  const [sent, copied] = [taken("controller"), taken("depot")];
+  const first = await world.execute();
+  demandOneExecution(first, { sent: taken("controller") - sent, copied: taken("depot") - copied }, scale);
+  for (const { disks, clock, node } of nodes) {
+    const isOn = (disk: number): boolean =>
+      contents.every((bytes, i) => disks.read(disk, `artifacts/${wanted[i]}`, "lasting")?.equals(bytes));
+    demand(isOn(0) && isOn(1), "after one execution a disk lacks an artifact, or would lose it in a power cut");
+    // What the seed before left in the trash goes: it is noticed, and an hour passes.
+    await node.reconcile();
+    clock.ms += 3_600_000;
+    await node.reconcile();
+  }
+  await demandRelease(world, scale);
+}
+
+/** Configurations and lists go over its control listener; transfers are calls. */
+async function startNear(readFrom: (origin: string) => ReadSource): Promise<Near> {
+  const disks = createForgetfulDisks(2, async () => undefined);
+  const test = await createTestNode({ memory: disks, readFrom, diskTimeoutMs: PATIENCE_MS });
+  const { node } = test;
+  const server = buildControlServer(node, { token: TOKENS.control, idleTimeoutMs: PATIENCE_MS, log: () => undefined });
+  const url = await server.listen({ host: "127.0.0.1", port: 0 });
+  const patience = { connectTimeoutMs: PATIENCE_MS, idleTimeoutMs: PATIENCE_MS, confirmTimeoutMs: PATIENCE_MS };
+  const client: DepotClient = {
+    ...createDepotClient({ controlUrl: url, readUrl: url }, { tokens: TOKENS, ...patience }),
+    put: (sha256, fence, size, body, offset = 0) => node.put(sha256, fence, size - offset, body, offset),
+    copyFromDepot: async (sha256, fence, source) => ({ job: (await node.copyFromDepot(sha256, fence, source)).id }),
+    job: async (id, waitMs) => known(await node.job(id, waitMs), `job ${id}`),
+  };
+  const close = async (): Promise<void> => {
+    await client.close();
+    await server.close();
+    await test.remove();
+  };
+  return { ...test, url, disks, client, close };
+}
+
+function known<T>(found: T | undefined, what: string): T {
+  if (found === undefined) throw failure("not_found", { what });
+  return found;
+}
