@@ -7,7 +7,8 @@ import { StepError } from "../domain/update/step-error.ts";
 import { retryAfterMs } from "../protocol/backoff.ts";
 import type { Download } from "./context.ts";
 
-const TRIES = 60;
+/** Some five minutes, as a real updater waits for a server that is away. */
+const TRIES = 200;
 const BUSY_MS = 1_000;
 
 /** `atOnce`: downloads of the whole simulator at the same time. */

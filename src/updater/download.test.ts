@@ -176,6 +176,7 @@ describe("a download", () => {
       /^download: the download was cut/,
       5,
     ],
+    ["a proxy with nobody behind it", (_, response) => response.writeHead(502).end(), /^download: .*502/, 25],
     ["404", (_, response) => response.writeHead(404).end(), /^download: .*404/, 3],
     ["a refused token", (_, response) => response.writeHead(403).end(), /^download: the server answers 403/, 1],
     [
@@ -201,6 +202,20 @@ describe("a download", () => {
     await expect(get(base)).rejects.toThrow(error);
     expect([requests.length, files()]).toEqual([tries, []]);
     expect(logged.join()).not.toContain("hunter2");
+  });
+
+  it.each([500, 502, 503, 504])("outlasts four minutes in which the server answers %i", async (code) => {
+    const backAt = clock.monotonicMs() + 240_000;
+    const { base } = await serve((_, response) =>
+      clock.monotonicMs() < backAt ? response.writeHead(code, { "retry-after": "1" }).end() : response.end(BODY),
+    );
+    expect(await get(base)).toMatchObject({ sha256: sha256(BODY) });
+  });
+
+  it("asks for five minutes where nobody listens", async () => {
+    const before = clock.monotonicMs();
+    await expect(get("http://127.0.0.1:1")).rejects.toThrow(/^download: .*ECONNREFUSED/);
+    expect(clock.monotonicMs() - before).toBeGreaterThanOrEqual(300_000);
   });
 
   it("waits as long as a throttling server asks, and longer by chance", async () => {

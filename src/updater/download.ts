@@ -31,6 +31,9 @@ export type Downloader = (download: Download) => Promise<Spooled>;
 
 /** Tries in a row that bring no further byte. */
 const MAX_FRUITLESS = 4;
+/** The same while the server is away: five minutes at least, so that its restart or a database failover fails no host. */
+const MAX_AWAY = 24;
+const NOBODY_THERE: ReadonlySet<string> = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN"]);
 const MAX_NOT_FOUND = 3;
 /** Tries that a server may put off by 429 or 503. */
 const MAX_THROTTLED = 12;
@@ -77,7 +80,7 @@ class Transfer {
   private etag: string | undefined;
   /** Furthest point reached: a server that starts over each time makes no progress. */
   private best = 0;
-  private fruitless = 0;
+  private fruitless = { cut: 0, away: 0 };
   private notFound = 0;
   private throttled = 0;
   private sentHeaders = "";
@@ -102,22 +105,27 @@ class Transfer {
   /** True when the file is complete; false when another try is due (it has waited already). */
   private async tryOnce(): Promise<boolean> {
     let cause: unknown;
+    let isAway: boolean;
     try {
       const answer = await this.follow();
       const verdict = await this.take(answer);
       if (verdict !== "again") return verdict === "complete";
       cause = `answer ${answer.statusCode}`;
+      isAway = answer.statusCode >= 500; // what a proxy says in its place
     } catch (error) {
       if (error instanceof StepError || isLocal(error)) throw error;
       this.download.signal.throwIfAborted();
       cause = error;
+      isAway = NOBODY_THERE.has(reasonOf(error));
     }
-    this.fruitless = this.spool.bytes > this.best ? 1 : this.fruitless + 1;
+    if (this.spool.bytes > this.best) this.fruitless = { cut: 0, away: 0 };
+    const tries = ++this.fruitless[isAway ? "away" : "cut"];
     this.best = Math.max(this.best, this.spool.bytes);
     const reason = reasonOf(cause);
-    if (this.fruitless > MAX_FRUITLESS) throw new StepError("download", `the download was cut: ${reason}`, cause);
+    if (tries > (isAway ? MAX_AWAY : MAX_FRUITLESS))
+      throw new StepError("download", `the download was cut: ${reason}`, cause);
     this.deps.log.info({ bytes: this.spool.bytes, reason }, "the download was cut; it goes on from here");
-    await this.wait(Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** (this.fruitless - 1)));
+    await this.wait(Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** (tries - 1)));
     return false;
   }
 
@@ -237,7 +245,8 @@ class Transfer {
     const asked = /^\d+$/.test(text)
       ? Number(text) * 1_000
       : Date.parse(text) - Number(this.deps.clock.nowNanos() / 1_000_000n);
-    const floor = Number.isFinite(asked) ? Math.max(0, asked) : FIRST_WAIT_MS * 2 ** Math.min(this.throttled, 6);
+    // A server without its database asks for seconds, for minutes on end: the tries must outlast that.
+    const floor = Math.max(Number.isFinite(asked) ? asked : 0, FIRST_WAIT_MS * 2 ** Math.min(this.throttled, 6));
     await this.wait(Math.min(LONGEST_THROTTLE_MS, floor), 1);
     return "waited";
   }
