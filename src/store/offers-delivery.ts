@@ -5,6 +5,7 @@
  */
 import { CHANNELS } from "../domain/channels.ts";
 import type { OfferDirection } from "../domain/agents/offer-gate.ts";
+import { CONFIG_STATUS } from "../domain/rollout/attempt-facts.ts";
 import type { Holds } from "../domain/rollout/holds.ts";
 import type { Db } from "./database.ts";
 
@@ -25,8 +26,9 @@ export type OpenOffer = {
   tokenAt: Date | null;
   holds: Holds;
   ending: string | null;
-  /** Its rollout waits for a window, and nothing of this attempt was sent before. */
-  outside: boolean;
+  waitsForWindow: boolean;
+  /** Another offer of this attempt was sent before: the host is between the two parts of its change. */
+  isSecondPart: boolean;
 };
 
 type Row = Omit<OpenOffer, "artifact"> & {
@@ -46,8 +48,9 @@ export async function lockOpenOffers(tx: Db, recipients: readonly string[]): Pro
     `select o.id, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
        o.packages_hash as "packagesHash", a.id as "artifactId", a.file_name as "fileName", a.sha256, a.bundle,
        o.sent_at as "sentAt", o.token_at as "tokenAt", r.holds, r.ending,
-       r.state = 'waiting_window' and not exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-         and e.attempt = o.attempt and e.id <> o.id and e.sent_at is not null) as outside
+       r.state = 'waiting_window' as "waitsForWindow",
+       exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
+         and e.attempt = o.attempt and e.id <> o.id and e.sent_at is not null) as "isSecondPart"
      from offers o join rollouts r using (fleet, n)
        left join configs c on c.hash = o.config_hash left join artifacts a on a.id = o.artifact
      where o.recipient = any($1::uuid[]) and o.closed_at is null
@@ -78,8 +81,8 @@ export async function markAllSent(tx: Db, sendings: readonly Sending[], now: Dat
 }
 
 /**
- * Offers that never arrived, under a hold: closed, and their attempts wait as if they had not been opened. An attempt that had
- * another offer before goes on. Whoever calls holds the locks of `lockOpenOffers`.
+ * Offers that never arrived, under a hold: closed, and their attempts wait as if they had not been opened. Whoever calls
+ * holds the locks of `lockOpenOffers`.
  */
 export async function takeBackLost(tx: Db, offers: readonly string[], now: Date): Promise<void> {
   if (offers.length === 0) return;
@@ -87,8 +90,6 @@ export async function takeBackLost(tx: Db, offers: readonly string[], now: Date)
     `with closed as (
        update offers o set closed_at = $2, close_reason = 'held before it arrived'
         where o.id = any($1::uuid[]) and o.closed_at is null
-          and not exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-            and e.attempt = o.attempt and e.id <> o.id and e.sent_at is not null)
         returning o.fleet, o.n, o.host, o.attempt),
      waiting as (
        update attempts a set phase = 'pending', part = null, since = $2, offered_at = null, deadline_at = null
@@ -108,15 +109,21 @@ export const markSent = async (tx: Db, offer: string, now: Date, withToken: bool
   (await markAllSent(tx, [{ offer, withToken }], now)).has(offer);
 
 /**
- * Recipients with an open offer that was never sent, or whose token was minted before `halfSpentBefore` (null: tokens
- * never age). At most `limit`, oldest first.
+ * Recipients with an open offer that was never sent, whose token was minted before `halfSpent` (null: tokens never age),
+ * or whose configuration left before `unanswered` and is still being applied. At most `limit`, oldest first.
  */
-export async function recipientsDue(db: Db, halfSpentBefore: Date | null, limit: number): Promise<string[]> {
+export async function recipientsDue(
+  db: Db,
+  before: { halfSpent: Date | null; unanswered: Date },
+  limit: number,
+): Promise<string[]> {
   const { rows } = await db.query<{ recipient: string }>(
     `select recipient from offers where closed_at is null and job is null
-       and (sent_at is null or (kind <> 'config' and token_at < $1::timestamptz))
+       and (sent_at is null or (kind <> 'config' and token_at < $1::timestamptz)
+         or (kind = 'config' and sent_at < $3
+           and exists (select from agents a where a.uid = recipient and a.remote_config_status = $4)))
      order by opened_at limit $2`,
-    [halfSpentBefore, limit],
+    [before.halfSpent, limit, before.unanswered, CONFIG_STATUS.applying],
   );
   return rows.map((row) => row.recipient);
 }

@@ -334,6 +334,18 @@ describe("holds", () => {
     await comesBackWithout(uid, offer);
   });
 
+  it("the second part of a change that never arrived is sent again during a pause: the host has begun", async () => {
+    const uid = newUid();
+    await db.pool.query(
+      `insert into offers (host, recipient, kind, direction, fleet, n, attempt, version, sent_at, closed_at)
+       select host, recipient, kind, direction, fleet, n, attempt, version, now(), now() from offers where id = $1`,
+      [await lostOffer(uid)],
+    );
+    await hold(PAUSED);
+    const second = startUpdater(uid);
+    await eventually("the offer again", () => offersIn(second).length === 1);
+  });
+
   it("an offer that left in a window and never arrived goes back when that has closed", async () => {
     const uid = newUid();
     const offer = await lostOffer(uid);
@@ -370,6 +382,20 @@ describe("a configuration offer", () => {
     const file = message?.remoteConfig?.config.get("");
     expect(Buffer.from(file?.body ?? []).toString()).toBe("receivers: {}\n");
     expect(file?.contentType).toBe("text/yaml");
+  });
+
+  it("is repeated to a supervisor that came back and has said APPLYING for too long", async () => {
+    const uid = newUid();
+    const first = start(COLLECTOR, "otelcol-contrib", uid);
+    const hash = await configured("processors: {}\n");
+    const offer = await open(uid, { kind: "config", configHash: hash });
+    await eventually("the offer", () => offersIn(first).length === 1);
+    await first.stop();
+    await db.pool.query("update offers set sent_at = sent_at - interval '1 minute' where id = $1", [offer]);
+    const second = start(COLLECTOR, "otelcol-contrib", uid, opamp.endpoint, {
+      remoteConfigStatus: { lastRemoteConfigHash: hash, status: 2, errorMessage: "" },
+    });
+    await eventually("the offer again", () => offersIn(second).length === 1);
   });
 
   it("is not repeated to a collector that reports its hash, whatever became of it", async () => {

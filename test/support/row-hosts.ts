@@ -90,7 +90,8 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
     const offer = await transaction(pool, async (tx) => {
       const found = await lockOpenOffer(tx, recipient);
       if (found === undefined) return undefined;
-      const { direction, holds, ending, outside, sentAt } = found;
+      const { direction, holds, ending, waitsForWindow, isSecondPart, sentAt } = found;
+      const outside = waitsForWindow && !isSecondPart;
       const facts = { direction, holds, ending: ending !== null, outside, sentBefore: sentAt !== null };
       if (!mayLeave(facts)) return undefined;
       if (sentAt !== null) return undefined;

@@ -4,11 +4,12 @@
  * with its rollout's hold, and `sent_at` is committed before a byte leaves. A crash in between sends it again at the next
  * connect; the hashes are the same, so an agent that has begun takes it as the same offer.
  */
+import { UNANSWERED_MS } from "../../domain/agents/config-state.ts";
 import { isLost, mayLeave, tokenIsHalfSpent, type GateFacts } from "../../domain/agents/offer-gate.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { UpdateAttempt } from "../../domain/update/health-report.ts";
-import { AGENT_CAPABILITY, hasBit } from "../../protocol/messages.ts";
+import { AGENT_CAPABILITY, hasBit, REMOTE_CONFIG_STATUS } from "../../protocol/messages.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
 import { forgetPackageFailures, noteConfigsSent, type SentConfig } from "../../store/agent-config.ts";
 import type { AgentRecord } from "../../store/agents.ts";
@@ -95,8 +96,9 @@ export function createDelivery(deps: Deps): Delivery {
     wake,
     async sweep() {
       const { downloadTokenTtlMs: ttlMs } = deps.settings;
-      const halfSpentBefore = ttlMs > 0 ? new Date(deps.now().getTime() - ttlMs / 2) : null;
-      for (const uid of await recipientsDue(deps.pool, halfSpentBefore, SWEEP_ROWS)) void wake(uid);
+      const ago = (ms: number): Date => new Date(deps.now().getTime() - ms);
+      const before = { halfSpent: ttlMs > 0 ? ago(ttlMs / 2) : null, unanswered: ago(UNANSWERED_MS) };
+      for (const uid of await recipientsDue(deps.pool, before, SWEEP_ROWS)) void wake(uid);
     },
     async stop() {
       ending.abort();
@@ -169,11 +171,11 @@ function pack(uid: string, offer: OpenOffer, deps: Deps): Parcel[] {
   return what === undefined ? [] : [{ uid, offer, what, record, connection }];
 }
 
-const gateOf = ({ direction, holds, ending, outside, sentAt }: OpenOffer): GateFacts => ({
+const gateOf = ({ direction, holds, ending, waitsForWindow, isSecondPart, sentAt }: OpenOffer): GateFacts => ({
   direction,
   holds,
   ending: ending !== null,
-  outside,
+  outside: waitsForWindow && !isSecondPart,
   sentBefore: sentAt !== null,
 });
 
@@ -183,7 +185,8 @@ function cameToNothing(uid: string, offer: OpenOffer, { registry }: Deps): boole
   const { connection, record } = agent ?? {};
   // Who was asked for its whole state may have something to say yet.
   if (connection === undefined || record === undefined || agent?.askedFull === true) return false;
-  return isLost(gateOf(offer), connection.sent?.offer === offer.id || knowsOf(record, offer));
+  // Who is between two parts has begun, and finishes: the second is sent again.
+  return isLost(gateOf(offer), offer.isSecondPart || connection.sent?.offer === offer.id || knowsOf(record, offer));
 }
 
 function knowsOf(record: AgentRecord, { configHash, packagesHash, version, sentAt }: OpenOffer): boolean {
@@ -214,12 +217,22 @@ function isNews(offer: OpenOffer, what: Sendable, { sent }: Connection, record: 
   if (what.kind === "config")
     // The hash counts, whatever became of it: a configuration that FAILED was received too, also by an agent that returned
     // to the one before since.
-    return sent?.offer !== offer.id && !wasReceived(record, what.configHash);
+    return (
+      sent?.offer !== offer.id &&
+      (!wasReceived(record, what.configHash) || isLeftApplying(record, offer.sentAt, deps.now()))
+    );
   const tokenAtMs = sent?.offer === offer.id ? sent.tokenAtMs : (offer.tokenAt?.getTime() ?? 0);
   // The host has it and failed: its backoff decides when it tries again, a reconnect is no reason to send it once more.
   if (sent?.offer !== offer.id && !hasFailed(record, what.packagesHash)) return true;
   return tokenIsHalfSpent(tokenAtMs, deps.settings.downloadTokenTtlMs, deps.now().getTime());
 }
+
+/**
+ * A supervisor that was killed while it applied a configuration runs it after its restart, and says APPLYING for ever. It
+ * answers when it gets the same bytes again.
+ */
+const isLeftApplying = ({ remoteConfigStatus }: AgentRecord, sentAt: Date, now: Date): boolean =>
+  remoteConfigStatus === REMOTE_CONFIG_STATUS.applying && now.getTime() - sentAt.getTime() >= UNANSWERED_MS;
 
 const wasReceived = ({ remoteConfigHash, failedConfigHash }: AgentRecord, hash: Buffer): boolean =>
   remoteConfigHash?.equals(hash) === true || failedConfigHash?.equals(hash) === true;

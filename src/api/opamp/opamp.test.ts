@@ -114,7 +114,8 @@ describe("what an offer becomes on the wire", () => {
     tokenAt: null,
     holds: {},
     ending: null,
-    outside: false,
+    waitsForWindow: false,
+    isSecondPart: false,
     ...more,
   });
 
