@@ -1,5 +1,6 @@
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -101,5 +102,28 @@ describe("a download to staging", () => {
     const downloaded = await download(source({ validator: "v1" }));
     if (downloaded) await staging.discard(downloaded);
     expect(await readdir(join(folder, "partial"))).toEqual([]);
+  });
+});
+
+describe("a real disk that takes no more", () => {
+  test.for([
+    ["is full at once", "size=4k"],
+    ["fills in the middle", "size=48k"],
+    ["fills within the last piece", "size=96k"],
+    ["is read-only", "ro"],
+  ] as const)("that %s is named, keeps nothing, and the next try works", async ([, options], { skip }) => {
+    const isMounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=1m", "tmpfs", folder]).status === 0;
+    if (!isMounted) skip("this account may not mount a tmpfs");
+    try {
+      await staging.prepare();
+      execFileSync("mount", ["-o", `remount,${options}`, folder]);
+      expect(await code(download(source({ validator: "v" })))).toBe("staging_unwritable");
+      expect((await readdir(folder, { recursive: true })).filter((name) => name !== "partial")).toEqual([]);
+      execFileSync("mount", ["-o", "remount,rw,size=1m", folder]);
+      const { path = "" } = (await download(source({ validator: "v" }))) ?? {};
+      expect(BYTES.equals(await readFile(path))).toBe(true);
+    } finally {
+      execFileSync("umount", ["--lazy", folder]);
+    }
   });
 });

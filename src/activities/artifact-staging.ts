@@ -59,17 +59,17 @@ export function createStaging({ folder, holder, pool, maxBytes }: Options): Stag
           if ((await stagedAt(client, sha256, holder)) === undefined) await rm(nameOf(sha256), { force: true });
         });
     },
-    download: async (id, url, source, progress, signal) =>
-      keepingWhatHelps(await claimPartial(partials, id), (path) =>
-        fetchInto(path, url, { source, progress, signal, maxBytes }),
-      ),
+    download: (id, url, source, progress, signal) =>
+      claimPartial(partials, id)
+        .then((mine) => keepingWhatHelps(mine, (path) => fetchInto(path, url, { source, progress, signal, maxBytes })))
+        .catch(nameDiskFault),
     place: ({ path, sha256 }) =>
       withStagingLock(pool, sha256, async (client) => {
         await rename(path, nameOf(sha256));
         await rm(`${path}.json`, { force: true });
         await syncFolder(folder);
         await noteStaged(client, sha256, holder, nameOf(sha256));
-      }),
+      }).catch(nameDiskFault),
     discard: ({ path }) => removePartial(path),
     open: async (sha256, offset = 0) => {
       try {
@@ -106,7 +106,16 @@ async function release(pool: Pool, holder: string, proof: Proof, nameOf: (sha256
   return released;
 }
 
-/** A download that can go on later is kept; what does not exist, or no retry mends, is not. */
+const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? "";
+const isFull = (error: unknown): boolean => ["ENOSPC", "EDQUOT"].includes(codeOf(error));
+const isDiskFault = (error: unknown): boolean => isFull(error) || codeOf(error) === "EROFS";
+
+/** Only a failure with a code is shown on the rollout that waits. */
+function nameDiskFault(error: unknown): never {
+  throw isDiskFault(error) ? failure("staging_unwritable", { code: codeOf(error) }, error) : error;
+}
+
+/** A download that can go on later is kept; what does not exist, fills the disk, or no retry mends, is not. */
 async function keepingWhatHelps(
   path: string,
   fetch: (path: string) => Promise<Downloaded | undefined>,
@@ -116,7 +125,7 @@ async function keepingWhatHelps(
     if (downloaded === undefined) await removePartial(path);
     return downloaded;
   } catch (error) {
-    if (isFailure(error) && error.handling === "halt") await removePartial(path);
+    if (isFull(error) || (isFailure(error) && error.handling === "halt")) await removePartial(path);
     throw error;
   }
 }
@@ -185,13 +194,15 @@ async function writeBody(
     for await (const piece of opened.body as AsyncIterable<Buffer>) {
       if (position + piece.length > maxBytes) throw failure("artifact_too_large", { maxBytes });
       hash.update(piece);
-      await file.write(piece, 0, piece.length, position);
+      // A disk that fills takes a part without an error; it is the next write that fails.
+      for (let done = 0; done < piece.length;)
+        done += (await file.write(piece, done, piece.length - done, position + done)).bytesWritten;
       position += piece.length;
       progress(position);
     }
   } catch (error) {
     signal.throwIfAborted();
-    if (isFailure(error) || (error as NodeJS.ErrnoException).code === "ENOSPC") throw error;
+    if (isFailure(error) || isDiskFault(error)) throw error;
     throw failure("artifact_unreachable", { url, message: `cut after ${position} bytes` }, error);
   }
   if (opened.size !== undefined && position < opened.size)

@@ -606,6 +606,13 @@ export const ERRORS = {
     tell: "caller",
     says: (d: { release: string; users: string }) => `${d.release} is needed by ${d.users}`,
   },
+  staging_unwritable: {
+    status: 507,
+    handling: "retry",
+    tell: "operator",
+    says: (d: { code: string }) =>
+      `artifacts.stagingDir of a worker cannot be written (${d.code}): make room there, or make it writable`,
+  },
   staging_gone: {
     status: 503,
     handling: "retry",
