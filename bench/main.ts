@@ -30,6 +30,14 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 for (const name of NAMES.filter((known) => asked.length === 0 || asked.includes(known))) {
+  // One that cannot run here (no Go, no Chromium) does not keep the others from it.
+  await measure(name).catch((error: Error) => {
+    console.error(`${name} was not measured, and its section of RESULTS.md stays as it is: ${error.message}`);
+    process.exitCode = 1;
+  });
+}
+
+async function measure(name: string): Promise<void> {
   const script = fileURLToPath(new URL(`./${name}.ts`, import.meta.url));
   const { stdout } = await run(process.execPath, [script], { timeout: LIMIT_MS, maxBuffer: 64 * 1024 ** 2 });
   const lines = stdout.split("\n").filter((line) => line !== "");
@@ -48,7 +56,7 @@ async function keep(name: string, section: string): Promise<void> {
     return "";
   });
   const others = before.split(/^(?=## )/m).filter((part) => part.startsWith("## ") && !part.startsWith(`## ${name}\n`));
-  const head = `# Results\n\nMeasured with \`npm run bench\` on ${cpus().length} cores, Node ${process.version}. Absolute times differ between machines; ratios are of one run.\n\n`;
+  const head = `# Results\n\nMeasured with \`npm run bench\` on ${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}. Absolute times differ between machines; ratios are of one run.\n\n`;
   const parts = [...others, section].toSorted().map((part) => `${part.trimEnd()}\n`);
   await writeFile(RESULTS, head + parts.join("\n"));
 }

@@ -12,7 +12,7 @@ import { startServices } from "../src/embedded/services.ts";
 import type { Pool } from "../src/store/database.ts";
 import { readSnapshot } from "../src/store/gitops.ts";
 import { createTestDatabase } from "../test/support/database.ts";
-import { atMost, atMostTimes } from "./report.ts";
+import { atMost, atMostTimes, growthOf } from "./report.ts";
 
 const SIZES = (process.env["BENCH_AGENTS"] ?? "1000,10000,100000").split(",").map(Number);
 const FLEETS = 200;
@@ -122,6 +122,16 @@ try {
       atMostTimes(`per agent, ${most} against ${least}`, perAgentMs(most), perAgentMs(least), GROWTH, "ms"),
     ),
   );
+  for (const [i, larger] of SIZES.slice(1).entries())
+    for (const [what, key] of [
+      ["commit", "changeS"],
+      ["nothing changed", "idleS"],
+    ] as const) {
+      const at = (work = 0) => ({ work, cost: found.get(work)?.[key] ?? 0 });
+      console.log(
+        JSON.stringify(growthOf(`${what}, ${larger} against ${SIZES[i]} agents`, at(SIZES[i]), at(larger), "s")),
+      );
+    }
 } finally {
   await services.stop();
   await rm(dataDir, { recursive: true, force: true });

@@ -8,6 +8,8 @@ export type Figure = {
   unit: string;
   target: string;
   ok: boolean;
+  /** Where `other` is our own cost at a smaller size: how many times the work grew, and the cost per tenfold work. */
+  growth?: { work: number; perTenfold: number };
 };
 
 /** A figure that must not exceed `max`. */
@@ -51,6 +53,18 @@ export function atLeastTimes(
   };
 }
 
+export type Sized = { work: number; cost: number };
+/** Wherever work grows tenfold its cost may grow elevenfold (design/targets). */
+const MOST_PER_TENFOLD = 11;
+
+/** The cost at one size against that at a smaller one. */
+export function growthOf(name: string, small: Sized, large: Sized, unit: string): Figure {
+  const work = large.work / small.work;
+  const tenfolds = Math.log10(work);
+  const growth = { work: round(work), perTenfold: round((large.cost / small.cost) ** (1 / tenfolds)) };
+  return { ...atMostTimes(name, large.cost, small.cost, round(MOST_PER_TENFOLD ** tenfolds), unit), growth };
+}
+
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
@@ -60,10 +74,10 @@ const round = (value: number): number => Math.round(value * 100) / 100;
 
 export const tableOf = (figures: readonly Figure[]): string =>
   [
-    "| figure | ours | against | ratio | unit | target | |",
-    "|---|---:|---:|---:|---|---|---|",
+    "| figure | ours | against | ratio | unit | work × | cost × per tenfold work | target | |",
+    "|---|---:|---:|---:|---|---:|---:|---|---|",
     ...figures.map(
       (it) =>
-        `| ${it.name} | ${it.ours} | ${it.other ?? ""} | ${it.ratio ?? ""} | ${it.unit} | ${it.target} | ${it.ok ? "met" : "**missed**"} |`,
+        `| ${it.name} | ${it.ours} | ${it.other ?? ""} | ${it.ratio ?? ""} | ${it.unit} | ${it.growth?.work ?? ""} | ${it.growth?.perTenfold ?? ""} | ${it.target} | ${it.ok ? "met" : "**missed**"} |`,
     ),
   ].join("\n");

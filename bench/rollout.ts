@@ -13,7 +13,7 @@ import { openStage, startHosts, type Stage } from "../src/embedded/stage/stage.t
 import { createTourApi, type TourApi } from "../src/embedded/tour/api.ts";
 import { createFacts } from "../src/embedded/tour/facts.ts";
 import { openFilesLimit } from "../src/sim/open-files.ts";
-import { atMost, atMostTimes } from "./report.ts";
+import { atMost, atMostTimes, growthOf } from "./report.ts";
 
 const SIZES = process.env["BENCH_HOSTS"]?.split(",").map(Number) ?? [1_000, 10_000];
 /** Five steps of an attempt, one of which waits as long again for the collector to come up: a host answers in 2 s. */
@@ -25,6 +25,8 @@ const FILES_PER_HOST = 2;
 const OTHER_FILES = 200;
 const HEALTH_WAIT_MS = 2_000;
 const SHARES = [1, 10, 50, 100];
+/** The number of a fleet's catch-up, which gives hosts their first configuration. */
+const CATCH_UP = 0;
 const CAP_SHARE = 10;
 /** Hosts per second, two connections each: below what the server lets in (`agents.acceptRate`, 200). */
 const CONNECTS = 80;
@@ -43,7 +45,28 @@ ${SHARES.slice(0, -1)
   healthWait: ${HEALTH_WAIT_MS / 1000}s
 `;
 
-for (const size of SIZES) await measure(hostsFor(size));
+type Measured = { hosts: number; seconds: number; events: number };
+
+let smaller: Measured | undefined;
+for (const size of SIZES) {
+  const measured = await measure(hostsFor(size));
+  if (smaller !== undefined) reportGrowth(smaller, measured);
+  smaller = measured;
+}
+
+function reportGrowth(small: Measured, large: Measured): void {
+  for (const [what, unit] of [
+    ["wall time", "seconds"],
+    ["longest history", "events"],
+  ] as const) {
+    const sized = (it: Measured) => ({ work: it.hosts, cost: it[unit] });
+    console.log(
+      JSON.stringify(
+        growthOf(`${what}, ${large.hosts} against ${small.hosts} hosts`, sized(small), sized(large), unit),
+      ),
+    );
+  }
+}
 
 /** As many as this machine lets one process hold connections of. */
 function hostsFor(size: number): number {
@@ -55,27 +78,34 @@ function hostsFor(size: number): number {
   return most;
 }
 
-async function measure(hosts: number): Promise<void> {
+async function measure(hosts: number): Promise<Measured> {
   const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
   const stage = await openStage({ dataDir, log: (line) => console.error(line), simulated: hosts });
   try {
     const api = createTourApi(stage.server.url, stage.credentials.adminToken);
     await startHosts(stage, {
       realHosts: [],
-      simArgs: [`--step-ms=${STEP_MS}`, `--connect-per-second=${CONNECTS}`, "--downloads=64"],
+      simArgs: [
+        `--step-ms=${STEP_MS}`,
+        `--connect-per-second=${CONNECTS}`,
+        "--downloads=64",
+        "--initial-version=0.161.0",
+      ],
     });
     await configureEverybody(stage, api);
-    report(hosts, await rollOut(stage, api, hosts, "0.162.0"));
-    await reportHistories(stage, hosts);
+    const wallMs = await rollOut(stage, api, hosts, "0.162.0");
+    report(hosts, wallMs);
+    const events = await reportHistories(stage, hosts);
     const load = loadavg()[0] ?? 0;
     console.log(`Load average of the machine, this benchmark included: ${load.toFixed(1)}.`);
+    return { hosts, seconds: wallMs / 1000, events };
   } finally {
     await stage.stop();
     await rm(dataDir, { recursive: true, force: true });
   }
 }
 
-/** First commit: every host gets its configuration and 0.161.0; what is measured starts from a settled fleet. */
+/** First commit: every host gets its configuration; what is measured starts from a settled fleet. */
 async function configureEverybody(at: Stage, api: TourApi): Promise<void> {
   await at.repository.commit("The bench fleet", async (work) => {
     await writeFile(join(work, "policies", "bench.yaml"), policy);
@@ -87,8 +117,9 @@ async function configureEverybody(at: Stage, api: TourApi): Promise<void> {
     () => undefined,
     () => performance.now(),
   );
-  await until("settled", async () => (await api.rollout("demo", 1)).state === "succeeded", PATIENTLY);
-  await until("configured", async () => (await api.fleet("demo"))?.configPending === 0, PATIENTLY);
+  const isConfigured = async (): Promise<boolean> =>
+    (await api.rollout("demo", CATCH_UP)).counts.succeeded === at.simulated;
+  await until("configured", isConfigured, PATIENTLY);
 }
 
 /** From the push until the rollout has succeeded, in milliseconds. */
@@ -100,15 +131,15 @@ async function rollOut(at: Stage, api: TourApi, hosts: number, version: string):
   await at.repository.commit(version, (work) =>
     editYaml(join(work, "fleets", "demo.yaml"), ["spec", "version", "target"], version),
   );
-  await until("begun", async () => (await api.rollout("demo", 2)).state === "running", PATIENTLY);
+  await until("begun", async () => (await api.rollout("demo", 1)).state === "running", PATIENTLY);
   const startedAt = performance.now();
   let controlMs = 0;
-  await until("in the last wave", async () => (await api.rollout("demo", 2)).wave === SHARES.length - 1, PATIENTLY);
+  await until("in the last wave", async () => (await api.rollout("demo", 1)).wave === SHARES.length - 1, PATIENTLY);
   const asked = performance.now();
-  await api.control("demo", 2, "pause", { reason: "bench" });
+  await api.control("demo", 1, "pause", { reason: "bench" });
   controlMs = performance.now() - asked;
-  await api.control("demo", 2, "resume", {});
-  await until("succeeded", async () => (await api.rollout("demo", 2)).state === "succeeded", PATIENTLY);
+  await api.control("demo", 1, "resume", {});
+  await until("succeeded", async () => (await api.rollout("demo", 1)).state === "succeeded", PATIENTLY);
   console.log(JSON.stringify(atMost(`${hosts} hosts: pause answered in the last wave`, controlMs, 1_000, "ms")));
   return performance.now() - startedAt;
 }
@@ -127,11 +158,12 @@ function report(hosts: number, wallMs: number): void {
   );
 }
 
-async function reportHistories(at: Stage, hosts: number): Promise<void> {
+/** Resolves with the events of the longest. */
+async function reportHistories(at: Stage, hosts: number): Promise<number> {
   const connection = await Connection.connect({ address: at.services.temporalAddress });
   const client = new Client({ connection });
   let [events, bytes] = [0, 0];
-  for await (const { workflowId } of client.workflow.list({ query: 'WorkflowId STARTS_WITH "rollout/demo/2"' })) {
+  for await (const { workflowId } of client.workflow.list({ query: 'WorkflowId STARTS_WITH "rollout/demo/1"' })) {
     const { historyLength, raw } = await client.workflow.getHandle(workflowId).describe();
     const size = Number(raw.workflowExecutionInfo?.historySizeBytes ?? 0);
     console.log(`${workflowId}: ${historyLength} events, ${(size / 1024).toFixed(1)} KiB`);
@@ -141,4 +173,5 @@ async function reportHistories(at: Stage, hosts: number): Promise<void> {
   await connection.close();
   console.log(JSON.stringify(atMost(`${hosts} hosts: events in the longest history`, events, 4_000, "events")));
   console.log(JSON.stringify(atMost(`${hosts} hosts: bytes of the largest history`, bytes / 1024 ** 2, 4, "MB")));
+  return events;
 }

@@ -22,7 +22,7 @@ import { migrate } from "../src/store/migrate.ts";
 import { startDepots, TOKENS, type DepotProcess } from "../test/support/depot-process.ts";
 import { startReplicas } from "../test/support/replicas.ts";
 import { peakKib, residentKib } from "./opamp-process.ts";
-import { atLeastTimes, atMost } from "./report.ts";
+import { atLeastTimes, atMost, growthOf, median } from "./report.ts";
 
 const MIB = Number(process.env["BENCH_MIB"] ?? 300);
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 50);
@@ -58,6 +58,9 @@ async function measure(): Promise<void> {
   // the first one of a process is read twice: once to learn what its pieces are
   await downloadAll(downloads.slice(0, 1));
   const before = await residentKib(pid);
+  const few = downloads.slice(0, Math.ceil(HOSTS / 10));
+  const sized = (hosts: number, mibPerS: number) => ({ work: hosts, cost: (hosts * MIB) / mibPerS });
+  const small = sized(few.length, await downloadAll(few));
   const rounds: { ours: number; other: number }[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     const ours = await downloadAll(downloads);
@@ -70,6 +73,8 @@ async function measure(): Promise<void> {
   console.log(`Load average of the machine, this benchmark included: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
   console.log(JSON.stringify(atLeastTimes(`served to ${HOSTS} at once`, rounds, SHARE, "MiB/s")));
   console.log(JSON.stringify(atMost("most memory above that of before", growth, GROWTH_MIB, "MiB")));
+  const large = sized(HOSTS, median(rounds.map(({ ours }) => ours)));
+  console.log(JSON.stringify(growthOf(`${HOSTS} against ${few.length} at once`, small, large, "s")));
 }
 
 async function store(depot: DepotProcess, file: string, sha256: string, size: number): Promise<void> {

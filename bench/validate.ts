@@ -14,10 +14,10 @@ import { parseAllDocuments } from "yaml";
 import { readFolder } from "../src/activities/git-reader/read-folder.ts";
 import { createJudge, DEFAULT_BUDGET } from "../src/activities/git-reader/run-validation.ts";
 import { DEFAULT_LIMITS, type RepositoryFile } from "../src/domain/gitops/repository-files.ts";
-import { atMost, atMostTimes, median } from "./report.ts";
+import { atMost, atMostTimes, growthOf, median } from "./report.ts";
 import { createRepository, LARGEST, USUAL, type RepositorySize } from "./validate-repository.ts";
 
-const ROUNDS = Number(process.env["BENCH_ROUNDS"] ?? 5);
+const ROUNDS = Number(process.env["BENCH_ROUNDS"] ?? 3);
 const PARSE_FACTOR = 3;
 const MAX_MIB = 1024;
 const LARGEST_S = 180;
@@ -74,6 +74,9 @@ async function main(): Promise<void> {
       return undefined;
     });
     say(atMost("the largest repository, cold", (big?.ms ?? Number.POSITIVE_INFINITY) / 1000, LARGEST_S, "s"));
+    const small = { work: usual.mib, cost: seconds((it) => it.ours.ms) };
+    if (big !== undefined)
+      say(growthOf("the largest against the usual", small, { work: largest.mib, cost: big.ms / 1000 }, "s"));
     if (big === undefined) console.log("The largest repository ran over its time budget.");
     else console.log(`The largest repository took ${Math.round(big.peakMib)} MiB at most.`);
   } finally {

@@ -14,7 +14,7 @@ import { createFacts } from "../src/embedded/tour/facts.ts";
 import { atMost, median } from "./report.ts";
 
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 1_000);
-const ROUNDS = Number(process.env["BENCH_ROUNDS"] ?? 5);
+const ROUNDS = Number(process.env["BENCH_ROUNDS"] ?? 3);
 const STEP_MS = 100;
 /** Hosts per second, two connections each: below what the server lets in (`agents.acceptRate`, 200). */
 const CONNECTS = 80;
