@@ -1,4 +1,4 @@
-/** `npm run chaos -- updater`, `-- depot` and `-- rollout`: breaks the real thing everywhere and looks at what is left. One program per part. */
+/** `npm run chaos -- PART`: breaks the real thing everywhere and looks at what is left. One program per part. */
 import { fileURLToPath } from "node:url";
 import { DEPOT_USAGE, chaosDepot } from "./depot/command.ts";
 import { ROLLOUT_USAGE, chaosRollout } from "./rollout/command.ts";
@@ -7,7 +7,12 @@ import { UPDATER_USAGE, chaosUpdater } from "./updater/command.ts";
 // Programs are started again a thousand times, and half of what a start costs is compiling them.
 process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("../node_modules/.cache/compiled", import.meta.url));
 
-const PARTS = { updater: chaosUpdater, depot: chaosDepot, rollout: chaosRollout };
+const PARTS = {
+  updater: chaosUpdater,
+  depot: chaosDepot,
+  rollout: (args: string[]) => chaosRollout("rollout", args),
+  system: (args: string[]) => chaosRollout("system", args),
+};
 const [part = "", ...args] = process.argv.slice(2);
 const run = Object.hasOwn(PARTS, part) ? PARTS[part as keyof typeof PARTS] : undefined;
 if (run === undefined) {

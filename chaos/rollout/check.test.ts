@@ -12,6 +12,8 @@ const round = (change: Partial<Round> = {}): Round => ({
   healthWaitMs: 1_000,
   expected: [updates("a"), updates("b")],
   pauses: [],
+  waveEnds: [2],
+  realSpans: [],
   ...change,
 });
 
@@ -60,6 +62,13 @@ describe("the checker of a rollout", () => {
       [...update("a", 0), ...update("b", 0), ...update("c", 9_000)],
       {},
       /^c: begun/,
+    ],
+    ["a skipped wave", [...update("a", 0), ...update("b", 1_400)], { waveEnds: [1, 2] }, /^b of wave 1 began before/],
+    [
+      "a real host beyond the cap",
+      [...update("a", 0), ...update("b", 0)],
+      { realSpans: [{ host: "r", from: 5, to: 9 }] },
+      /^3 hosts in flight/,
     ],
     ["more at once than the cap", [...update("a", 0), ...update("b", 1_400)], { cap: 1 }, /^2 hosts in flight at 1400/],
     [

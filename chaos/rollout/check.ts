@@ -26,6 +26,10 @@ export type Round = {
   healthWaitMs: number;
   expected: readonly Expected[];
   pauses: readonly Pause[];
+  /** How many hosts are through at the end of each wave. */
+  waveEnds: readonly number[];
+  /** Of real hosts, which are judged by their own logs and share waves and cap with the others. */
+  realSpans: readonly Span[];
 };
 
 /** What had left the server before it answered is under way this long at most. */
@@ -42,6 +46,7 @@ export function complaintsOf(journal: readonly JournalEntry[], round: Round): st
     ...round.expected.flatMap((host) => aboutHost(host, byHost.get(host.host) ?? [], round)),
     ...aboutStrangers(byHost, round),
     ...aboutCap(spans, round.cap),
+    ...aboutWaves(spans, wavesByBeginning(spans, round.waveEnds)),
     ...aboutPauses(spans, round.pauses),
   ];
 }
@@ -74,11 +79,11 @@ function aboutStrangers(byHost: ReadonlyMap<string, readonly JournalEntry[]>, { 
   );
 }
 
-const isBeginning = ({ what }: JournalEntry): boolean => what === "begun" || what === "config";
+export const isBeginning = ({ what }: JournalEntry): boolean => what === "begun" || what === "config";
 
 /** Only of hosts that began something. One that is never done is in flight for ever. */
 export function spansOf(byHost: ReadonlyMap<string, readonly JournalEntry[]>, round: Round): Span[] {
-  return round.expected.flatMap(({ host, fails }) => {
+  const simulated = round.expected.flatMap(({ host, fails }) => {
     const events = byHost.get(host) ?? [];
     const first = events.find(isBeginning);
     if (first === undefined) return [];
@@ -94,6 +99,7 @@ export function spansOf(byHost: ReadonlyMap<string, readonly JournalEntry[]>, ro
     const waitMs = fails ? 0 : round.healthWaitMs;
     return [{ host, from: first.at, to: last.at + waitMs }];
   });
+  return [...simulated, ...round.realSpans];
 }
 
 /** At no moment are more hosts in flight than the policy allows. */
@@ -121,6 +127,12 @@ function aboutPauses(spans: readonly Span[], pauses: readonly Pause[]): string[]
       .filter(({ from }) => from > answeredAt + UNDER_WAY_MS && from < resumedAt)
       .map(({ host, from }) => `${host} was begun with ${(from - answeredAt).toFixed(0)} ms after an answered pause`),
   );
+}
+
+/** Nobody need be asked who is in which wave: those who begin first must be the first. */
+function wavesByBeginning(spans: readonly Span[], waveEnds: readonly number[]): Map<string, number> {
+  const inOrder = spans.toSorted((a, b) => a.from - b.from);
+  return new Map(inOrder.map(({ host }, i) => [host, waveEnds.filter((end) => end <= i).length]));
 }
 
 /** Waves in their order: nobody of a wave begins before the one before it is through. */

@@ -2,7 +2,9 @@
 import type { Rollout, Target } from "../../src/embedded/tour/api.ts";
 import { PHASES } from "../../src/domain/rollout/phases.ts";
 import type { JournalEntry } from "../../src/sim/journal.ts";
+import { isAt, wasHit, type HostStory } from "../system/check.ts";
 import { aboutWaves, spansOf, type Round } from "./check.ts";
+import type { Goal } from "./plan.ts";
 import { FLEET, type Stage } from "./stage.ts";
 
 /** Rollouts of a change, not the standing catch-up. */
@@ -14,6 +16,7 @@ export async function compareRows(
   n: number,
   round: Round,
   journal: readonly JournalEntry[],
+  stories: readonly HostStory[],
 ): Promise<string[]> {
   const rollout = await stage.api.rollout(FLEET, n);
   const targets = await stage.api.targets(FLEET, n);
@@ -26,9 +29,10 @@ export async function compareRows(
     ...aboutEnd(rollout),
     ...aboutCounts(rollout, targets),
     ...aboutTargets(targets, round),
+    ...stories.flatMap((story) => aboutRealTarget(story, targets, stage.goal)),
     ...aboutWaves(spans, waveOf),
     ...(await aboutRest(stage, n)),
-    ...(await aboutAgents(stage)),
+    ...(await aboutAgents(stage, stories)),
   ];
 }
 
@@ -64,7 +68,7 @@ function aboutCounts({ counts, total, waves }: Rollout, targets: readonly Target
   return complaints;
 }
 
-function aboutTargets(targets: readonly Target[], { expected }: Round): string[] {
+function aboutTargets(targets: readonly Target[], { expected, realSpans }: Round): string[] {
   const byName = new Map(targets.map((target) => [target.hostName, target]));
   const complaints = expected.flatMap(({ host, fails }): string[] => {
     const target = byName.get(host);
@@ -76,8 +80,18 @@ function aboutTargets(targets: readonly Target[], { expected }: Round): string[]
       ...(attempts === 1 ? [] : [`the target ${host} has ${attempts} attempts`]),
     ];
   });
-  const known = new Set(expected.map(({ host }) => host));
+  const known = new Set([...expected, ...realSpans].map(({ host }) => host));
   return [...complaints, ...targets.filter((it) => !known.has(it.hostName)).map((it) => `${it.hostName} is a target`)];
+}
+
+/** `succeeded` is said of a host that is at the goal, and anything else only of one that was hit. */
+function aboutRealTarget(story: HostStory, targets: readonly Target[], goal: Goal): string[] {
+  const target = targets.find(({ hostName }) => hostName === story.host);
+  if (target === undefined) return isAt(story.before, goal) ? [] : [`${story.host} is no target`];
+  const { phase, why } = target;
+  const hasFailed = phase === "failed" || phase === "rolled_back";
+  const isTrue = phase === "succeeded" ? isAt(story.after, goal) : hasFailed && wasHit(story);
+  return isTrue ? [] : [`the target ${story.host} is ${phase} (${why})`];
 }
 
 /** Nothing is left open, and no workflow failed or waits. */
@@ -90,11 +104,15 @@ async function aboutRest({ pool, api }: Stage, n: number): Promise<string[]> {
   ];
 }
 
+/** An agent that lost its server many times in a row waits so long. */
+const LONGEST_RECONNECT_MS = 100_000;
+
 /** What rows say of a host is what the host is. */
-async function aboutAgents({ api, simulation, ...stage }: Stage): Promise<string[]> {
+async function aboutAgents({ api, simulation, ...stage }: Stage, stories: readonly HostStory[]): Promise<string[]> {
+  const real = stories.map(({ host, after }) => ({ name: host, collector: { ...after, connected: true } }));
   const differ = async (): Promise<string[]> => {
     const rows = new Map((await api.collectors()).map((row) => [row.hostName, row]));
-    return simulation.account().flatMap(({ name, collector }) => {
+    return [...simulation.account(), ...real].flatMap(({ name, collector }) => {
       const row = rows.get(name);
       const is = `${row?.version ?? "nothing"}, ${row?.connected === true ? "connected" : "away"}`;
       const should = `${collector.version}, ${collector.connected ? "connected" : "away"}`;
@@ -103,7 +121,7 @@ async function aboutAgents({ api, simulation, ...stage }: Stage): Promise<string
   };
   let last: string[] = [];
   const agree = async (): Promise<boolean> => (last = await differ()).length === 0;
-  return stage.until("rows say what hosts are", agree, 30_000).then(
+  return stage.until("rows say what hosts are", agree, LONGEST_RECONNECT_MS).then(
     () => [],
     () => last,
   );

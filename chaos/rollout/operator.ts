@@ -11,14 +11,14 @@ export type Answer = { outcome: "taken" | "refused"; at: number };
 
 /** Resolves with the first answer, or undefined when `signal` is aborted before one came. */
 export async function control(
-  { api, adminToken }: Pick<Stage, "api" | "adminToken">,
+  { api, credentials }: Pick<Stage, "api" | "credentials">,
   n: number,
   name: "pause" | "resume",
   signal: AbortSignal,
 ): Promise<Answer | undefined> {
   const key = randomUUID();
   const headers = {
-    authorization: `Bearer ${adminToken}`,
+    authorization: `Bearer ${credentials.adminToken}`,
     "content-type": "application/json",
     "idempotency-key": key,
   };

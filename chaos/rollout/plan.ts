@@ -3,6 +3,10 @@ import { draw } from "../../src/sim/draw.ts";
 import type { Expected } from "./check.ts";
 import { VICTIMS, type Victim } from "./servers.ts";
 
+export const VERSIONS = ["0.161.0", "0.162.0"] as const;
+/** Where a configuration has the attribute whose value is its number. */
+export const CONFIG_NUMBER = ["processors", "resource", "attributes", 2] as const;
+
 export type Scale = { hosts: number; cap: number };
 /** What the commit changes. */
 export type Changes = "version" | "config" | "both";
@@ -14,23 +18,36 @@ export type Plan = {
   usualMs: number;
 };
 
-const UP_TO = [0.1, 0.5, 1];
+const UP_TO = [10, 50, 100];
 const PER_BATCH_MS = 2_500;
 const LONGEST_OUTAGE_MS = 4_000;
 
+/** Draws of one seed; another `purpose` gives others. */
+export function diceOf(seed: number, purpose: string) {
+  let drawn = 0;
+  const chance = (): number => draw(seed, purpose, String((drawn += 1)));
+  const between = (least: number, most: number): number => least + Math.floor(chance() * (most - least + 1));
+  const pick = <T>(of: readonly [T, ...T[]]): T => of[between(0, of.length - 1)] ?? of[0];
+  return { chance, between, pick };
+}
+
+/** How many of so many targets are through at the end of each wave of the stage's policy. */
+export const waveEndsOf = (targets: number): number[] => [
+  1,
+  ...UP_TO.map((percent) => Math.ceil((targets * percent) / 100)),
+];
+
 /** Times count from the moment that the rollout is there. */
 export function planRound(seed: number, { hosts, cap }: Scale): Plan {
-  let drawn = 0;
-  const chance = (): number => draw(seed, "round", String((drawn += 1)));
-  const between = (least: number, most: number): number => least + Math.floor(chance() * (most - least + 1));
-  const changes = (["version", "version", "config", "both"] as const)[between(0, 3)] ?? "version";
-  const sizes = [1, ...UP_TO.map((share) => Math.ceil(hosts * share))];
+  const { between, pick } = diceOf(seed, "round");
+  const changes = pick(["version", "version", "config", "both"] as const);
+  const sizes = waveEndsOf(hosts);
   const batches = sizes.reduce((sum, size, i) => sum + Math.ceil((size - (sizes[i - 1] ?? 0)) / cap), 0);
   const usualMs = batches * PER_BATCH_MS;
   const kills = Array.from({ length: between(2, 5) }, () => ({
     atMs: between(0, usualMs),
     // One in five takes everything at once.
-    victims: between(1, 5) === 1 ? [...VICTIMS] : [VICTIMS[between(0, VICTIMS.length - 1)] ?? "api"],
+    victims: between(1, 5) === 1 ? [...VICTIMS] : [pick(VICTIMS)],
     outageMs: between(0, LONGEST_OUTAGE_MS),
   })).toSorted((a, b) => a.atMs - b.atMs);
   const pauses = Array.from({ length: between(0, 2) }, (_, i) => ({

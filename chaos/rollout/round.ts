@@ -1,64 +1,69 @@
 /** One commit, rolled out while everything is killed and somebody pauses; then hosts, journal and rows are held together. */
-import { setTimeout as delay } from "node:timers/promises";
 import { demand } from "../breach.ts";
-import { complaintsOf, type Pause, type Round } from "./check.ts";
+import { aboutRealHost, spanOf, wasHit, type HostStory } from "../system/check.ts";
+import { endure, inflict } from "../system/faults.ts";
+import { planSystem, type SystemPlan } from "../system/plan.ts";
+import { complaintsOf, isBeginning, type Expected, type Pause, type Round } from "./check.ts";
 import { compareRows, rolloutsOf } from "./compare.ts";
 import { control } from "./operator.ts";
-import { expectedOf, planRound, type Goal, type HostState, type Plan } from "./plan.ts";
-import type { Victim } from "./servers.ts";
-import { FLEET, HEALTH_WAIT_MS, SICK, VERSIONS, writeGoal, type Stage } from "./stage.ts";
+import { expectedOf, planRound, VERSIONS, waveEndsOf, type Goal, type HostState, type Plan } from "./plan.ts";
+import { sleep, type Run } from "./run.ts";
+import { FLEET, HEALTH_WAIT_MS, SICK, writeGoal, type Stage } from "./stage.ts";
 
 /** Beyond the time that the rollout needs without any fault. */
 const PATIENCE_MS = 240_000;
 const SHOWN = 12;
 
-type Say = (what: string) => void;
-export type Counted = Record<Victim | "hosts" | "pauses" | "seconds paused", number>;
+const NO_FAULTS: SystemPlan = { faults: [], outage: undefined };
 
-/** Throws a `Breach` that says everything that does not hold. */
-export async function runRound(stage: Stage, seed: number, log: (line: string) => void): Promise<Counted> {
+/** Resolves with the number of hosts that began an update. Throws a `Breach` that says everything that does not hold. */
+export async function runRound(stage: Stage, seed: number, note: Run["note"]): Promise<number> {
   const plan = planRound(seed, stage.scale);
-  const idle = stage.takeJournal().filter(({ what }) => what === "begun" || what === "config");
+  const { faults, outage } = stage.part === "system" ? planSystem(seed, plan.usualMs) : NO_FAULTS;
+  const idle = stage.journal.splice(0).filter(isBeginning);
   demand(idle.length === 0, `between two rollouts ${idle.map(({ host, what }) => `${host} ${what}`).join(", ")}`);
   const goal = nextGoal(stage.goal, plan);
   const expected = expectedOf(statesOf(stage), goal);
   const n = 1 + Math.max(0, ...(await rolloutsOf(stage)).map((one) => one.n));
+  const over = new AbortController();
+  const run: Run = { stage, since: performance.now(), signal: over.signal, note, killedAt: new Map() };
+  const storiesOf = await followRealHosts(run);
   await commit(stage, goal);
   await stage.until("the rollout is there", async () => (await rolloutsOf(stage)).some((one) => one.n === n));
+  note(`commit of ${plan.changes}`, `${goal.version}, configuration ${goal.config}`);
 
-  const startedAt = performance.now();
-  const say: Say = (what) => log(`  ${((performance.now() - startedAt) / 1_000).toFixed(1)} s ${what}`);
-  const over = new AbortController();
-  const counted: Counted = {
-    hosts: expected.length,
-    api: 0,
-    worker: 0,
-    temporal: 0,
-    postgres: 0,
-    pauses: 0,
-    "seconds paused": 0,
-  };
-  const killing = killAll(stage, plan, counted, say, over.signal);
-  const pausing = pauseAndResume(stage, plan, n, say, over.signal);
+  // Alone: what must hold in an outage cannot be told while other things are killed.
+  if (outage !== undefined) await endure(run, outage);
+  const breaking = Promise.all([
+    pauseAndResume(run, plan, n),
+    killAll(run, plan),
+    ...faults.map((fault) => inflict(run, fault)),
+  ]);
+  const settled = Promise.allSettled([breaking]);
   try {
-    say(`${goal.version}, configuration ${goal.config}: ${expected.length} hosts`);
     const isOver = async (): Promise<boolean> => (await stage.api.rollout(FLEET, n)).finishedAt !== null;
     await stage.until("the rollout has ended", isOver, plan.usualMs + PATIENCE_MS);
   } finally {
     over.abort();
-    await Promise.allSettled([killing, pausing]);
+    await settled;
   }
-  await killing;
-  const pauses = await pausing;
-  counted.pauses = pauses.length;
-  counted["seconds paused"] = Math.round(pauses.reduce((sum, it) => sum + it.resumedAt - it.answeredAt, 0) / 1_000);
-  await examine(
-    stage,
-    n,
-    { version: goal.version, cap: stage.scale.cap, healthWaitMs: HEALTH_WAIT_MS, expected, pauses },
-    goal,
-  );
-  return counted;
+  const [pauses] = await breaking;
+  const stories = await storiesOf();
+  for (const { host } of stories.filter(wasHit)) note("real host hit after it had begun", host);
+  return examine(stage, n, expected, pauses, stories);
+}
+
+/** Notes what the real hosts have now. The function that it gives waits until they are well, and tells what they went through. */
+async function followRealHosts({ stage, since, killedAt }: Run): Promise<() => Promise<HostStory[]>> {
+  const hosts = await Promise.all(stage.realHosts.map(async (host) => ({ host, before: await host.state() })));
+  return () =>
+    Promise.all(
+      hosts.map(async ({ host, before }) => {
+        await stage.until(`${host.name} is healthy and its journal cleared`, () => host.isWell());
+        const [after, lines] = [await host.state(), await host.linesSince(since)];
+        return { host: host.name, before, after, lines, killedAt: killedAt.get(host.name) };
+      }),
+    );
 }
 
 const nextGoal = ({ version, config }: Goal, { changes }: Plan): Goal => ({
@@ -79,56 +84,58 @@ async function commit(stage: Stage, goal: Goal): Promise<void> {
   stage.goal = goal;
 }
 
-async function killAll(stage: Stage, { kills }: Plan, counted: Counted, say: Say, signal: AbortSignal): Promise<void> {
+async function killAll({ stage, note, signal }: Run, { kills }: Plan): Promise<void> {
   const startedAt = performance.now();
   for (const { atMs, victims, outageMs } of kills) {
     await sleep(startedAt + atMs - performance.now(), signal);
     if (signal.aborted) return;
-    for (const victim of victims) {
-      if (!stage.servers[victim].kill(outageMs)) continue;
-      counted[victim] += 1;
-      say(`kill -9 of ${victim}, away ${outageMs} ms`);
-    }
+    for (const victim of victims)
+      if (stage.servers[victim].kill(outageMs)) note(`killed ${victim}`, `away ${outageMs} ms`);
   }
 }
 
 /** Pauses that were answered. Whatever became of the asking for one, it is resumed. */
-async function pauseAndResume(
-  stage: Stage,
-  { pauses }: Plan,
-  n: number,
-  say: Say,
-  signal: AbortSignal,
-): Promise<Pause[]> {
+async function pauseAndResume({ stage, note, signal }: Run, { pauses }: Plan, n: number): Promise<Pause[]> {
   const startedAt = performance.now();
   const answered: Pause[] = [];
   for (const { atMs, forMs } of pauses) {
     await sleep(startedAt + atMs - performance.now(), signal);
     const paused = await control(stage, n, "pause", signal);
     if (paused?.outcome !== "taken") return answered;
-    say("paused");
+    note("paused");
     await sleep(forMs, signal);
     answered.push({ answeredAt: paused.at, resumedAt: performance.now() });
     await control(stage, n, "resume", signal);
-    say("resumed");
+    note("resumed");
   }
   return answered;
 }
 
-const sleep = (ms: number, signal: AbortSignal): Promise<unknown> =>
-  delay(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
-
 /** The hosts' journal by itself, then the server's rows against it. */
-async function examine(stage: Stage, n: number, round: Round, goal: Goal): Promise<void> {
+async function examine(
+  stage: Stage,
+  n: number,
+  expected: Expected[],
+  pauses: Pause[],
+  stories: HostStory[],
+): Promise<number> {
+  const { goal, scale } = stage;
+  const realSpans = stories.flatMap((story) => spanOf(story, HEALTH_WAIT_MS));
+  const targets = expected.length + realSpans.length;
+  const policy = { cap: scale.cap, healthWaitMs: HEALTH_WAIT_MS, waveEnds: waveEndsOf(targets) };
+  const round: Round = { ...policy, version: goal.version, expected, pauses, realSpans };
   const isBack = (): boolean => stage.simulation.counts().connected === stage.scale.hosts;
   await stage.until("every host is connected", async () => isBack());
-  const journal = stage.takeJournal();
-  const complaints = complaintsOf(journal, round);
+  // What was killed in the last moment is not back yet.
+  await stage.until("the server is ready", async () => (await fetch(`${stage.api.url}/readyz`)).ok);
+  const journal = stage.journal.splice(0);
+  const complaints = [...stories.flatMap((story) => aboutRealHost(story, goal)), ...complaintsOf(journal, round)];
   const failed = new Set(round.expected.filter(({ fails }) => fails).map(({ host }) => host));
   for (const event of journal)
     if (event.what === "config_ended" && event.applied && !failed.has(event.host))
       stage.configs.set(event.host, goal.config);
-  complaints.push(...(await compareRows(stage, n, round, journal)));
+  complaints.push(...(await compareRows(stage, n, round, journal, stories)));
   const more = complaints.length > SHOWN ? `\n  and ${complaints.length - SHOWN} more` : "";
   demand(complaints.length === 0, `rollout ${n}:\n  ${complaints.slice(0, SHOWN).join("\n  ")}${more}`);
+  return targets;
 }

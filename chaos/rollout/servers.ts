@@ -9,6 +9,8 @@ export type Victim = (typeof VICTIMS)[number];
 export type Kept = {
   /** False when it is down already. It is started again after `outageMs`. */
   kill(outageMs: number): boolean;
+  /** Starts that succeeded so far. */
+  starts(): number;
   stop(): Promise<void>;
 };
 type Server = { child: Child; stop(): Promise<unknown> };
@@ -20,6 +22,7 @@ const AGAIN_MS = 250;
 export async function keepUp(name: string, start: () => Promise<Server>, log: (line: string) => void): Promise<Kept> {
   let server: Server | undefined = await start();
   let outageMs = AGAIN_MS;
+  let starts = 1;
   const ending = new AbortController();
   const again = async (): Promise<Server | undefined> => {
     await delay(outageMs, undefined, { signal: ending.signal }).catch(() => undefined);
@@ -35,6 +38,7 @@ export async function keepUp(name: string, start: () => Promise<Server>, log: (l
       await server?.child.exited;
       server = undefined;
       while (server === undefined && !ending.signal.aborted) server = await again();
+      starts += 1;
     }
   })();
   return {
@@ -44,6 +48,7 @@ export async function keepUp(name: string, start: () => Promise<Server>, log: (l
       server.child.signal("SIGKILL");
       return true;
     },
+    starts: () => starts,
     stop: async () => {
       ending.abort();
       await server?.stop();
@@ -53,11 +58,15 @@ export async function keepUp(name: string, start: () => Promise<Server>, log: (l
   };
 }
 
+/** `keepUp` for a program of ours. */
+export const keepProgramUp = (name: string, start: () => Promise<Child>, log: (line: string) => void): Promise<Kept> =>
+  keepUp(name, () => start().then((child) => ({ child, stop: () => child.stop() })), log);
+
 const END_WITH_PARENT = new URL("../../src/embedded/end-with-parent.ts", import.meta.url).href;
 
 /** One role of the server as a process; who needs it waits for what it answers, not for a line. */
-export async function startRole(role: "api" | "worker", configFile: string, dataDir: string): Promise<Server> {
-  const child = await startChild({
+export function startRole(role: "api" | "worker", configFile: string, dataDir: string): Promise<Child> {
+  return startChild({
     name: role,
     command: process.execPath,
     args: ["--import", END_WITH_PARENT, programPath("myriarchd"), "--config", configFile, "--roles", role],
@@ -68,5 +77,4 @@ export async function startRole(role: "api" | "worker", configFile: string, data
     stopSteps: [{ signal: "SIGKILL", waitMs: 5_000 }],
     endsBy: "stdin",
   });
-  return { child, stop: () => child.stop() };
 }

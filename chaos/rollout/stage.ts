@@ -1,32 +1,21 @@
 /** A whole installation that can be killed part by part, and a fleet of simulated hosts that write down what happens to them. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { parseDocument } from "yaml";
-import { openDataFolder, type DataFolder } from "../../src/embedded/data-folder.ts";
-import { buildDemoMirror } from "../../src/embedded/demo/archives.ts";
-import { startPostgres } from "../../src/embedded/postgres.ts";
-import type { Program } from "../../src/embedded/program.ts";
-import { openCredentials, type Credentials } from "../../src/embedded/stage/credentials.ts";
-import { prepareDepots } from "../../src/embedded/stage/depots.ts";
+import type { Credentials } from "../../src/embedded/stage/credentials.ts";
 import { opampOf } from "../../src/embedded/stage/real-host.ts";
-import { editYaml, openDemoRepository, type DemoRepository } from "../../src/embedded/stage/repository.ts";
-import { prepareServer, type DemoServer } from "../../src/embedded/stage/server.ts";
-import { startTemporal } from "../../src/embedded/temporal.ts";
+import { editYaml } from "../../src/embedded/stage/repository.ts";
 import { createTourApi, type TourApi } from "../../src/embedded/tour/api.ts";
 import { createFacts } from "../../src/embedded/tour/facts.ts";
-import { openSigningAuthority } from "../../src/signing/authority.ts";
 import type { JournalEntry } from "../../src/sim/journal.ts";
 import { startSimulation, type Simulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";
-import { openPool, type Pool } from "../../src/store/database.ts";
-import { registerDepot } from "../../src/store/depots.ts";
-import { migrate } from "../../src/store/migrate.ts";
-import { lowPort } from "../../test/support/low-port.ts";
-import type { Goal, Scale } from "./plan.ts";
-import { keepUp, startRole, type Kept, type Victim } from "./servers.ts";
+import { createLink, type Link } from "../system/link.ts";
+import { DEPOTS, REAL_HOSTS } from "../system/plan.ts";
+import { startRealHost, type RealHost } from "../system/real-host.ts";
+import { install, type Closers, type Installation, type Links } from "./installation.ts";
+import { CONFIG_NUMBER, diceOf, VERSIONS, type Goal, type Scale } from "./plan.ts";
 
 export const FLEET = "demo";
-export const VERSIONS = ["0.161.0", "0.162.0"] as const;
 /** Of a step of a host; its start of the collector takes as long. */
 const STEP_MS = 100;
 /** Hosts that cannot come up with another version. */
@@ -34,25 +23,25 @@ const SICK_SHARE = "2%";
 export const SICK = "sick";
 const SETTLE_MS = 300_000;
 
-export type Stage = {
+/** `system` has three depots instead of one, real hosts beside the simulated ones, and a network that can be broken. */
+export type Part = "rollout" | "system";
+export type Stage = Installation & {
+  part: Part;
   scale: Scale;
   api: TourApi;
-  adminToken: string;
-  pool: Pool;
-  repository: DemoRepository;
   simulation: Simulation;
-  servers: Record<Victim, Kept>;
+  realHosts: readonly RealHost[];
+  links: Links | undefined;
   /** What everybody should have, and who has which configuration: by number, as hosts took them. */
   goal: Goal;
   configs: Map<string, number>;
-  /** Everything since the last time that it was taken. */
-  takeJournal(): JournalEntry[];
+  /** Of the simulated hosts, since a round last emptied it. */
+  journal: JournalEntry[];
   /** Asks again until it holds; servers may be down meanwhile. */
   until(what: string, look: () => Promise<boolean>, withinMs?: number): Promise<void>;
   close(): Promise<void>;
 };
 
-const now = (): Date => new Date();
 const { until } = createFacts(
   () => undefined,
   () => performance.now(),
@@ -62,45 +51,41 @@ const settled: Stage["until"] = async (what, look, withinMs = SETTLE_MS) =>
 
 /** Everything runs, every host has a configuration and the first version afterwards. */
 export async function openStage(
+  part: Part,
   dataDir: string,
   scale: Scale,
   seed: number,
   log: (line: string) => void,
 ): Promise<Stage> {
-  const closers: (() => Promise<unknown> | void)[] = [];
+  const closers: Closers = [];
   const close = async (): Promise<void> => {
     for (const one of closers.toReversed()) await one();
   };
   try {
-    const folder = await openDataFolder(dataDir, log);
-    closers.push(() => folder.release());
-    await takePorts(folder);
-    const { servers, databaseUrl, temporalAddress } = await startServices(folder, log, closers);
-    const pool = openPool(databaseUrl, () => undefined, 2);
-    closers.push(() => pool.end());
-    await migrate(pool);
-    const credentials = await openCredentials(pool, folder.path, now);
-    const repository = await openDemoRepository(join(folder.path, "git"));
-    const server = await prepare(folder, { pool, databaseUrl, temporalAddress, gitUrl: repository.url }, closers);
-    for (const role of ["api", "worker"] as const) {
-      servers[role] = await keepUp(role, () => startRole(role, server.configFile, folder.path), log);
-      closers.push(() => servers[role]?.stop());
-    }
-    await settled("the API is ready", async () => (await fetch(`${server.url}/readyz`)).ok);
+    const isSystem = part === "system";
+    const links = isSystem ? openLinks(seed, closers) : undefined;
+    const installation = await install({ dataDir, depots: isSystem ? DEPOTS.length : 1, links, closers, log });
+    const { url, publicUrl: serverUrl, credentials, trustedRootFile } = installation;
+    await settled("the API is ready", async () => (await fetch(`${url}/readyz`)).ok);
+    const realHosts: RealHost[] = [];
+    closers.push(() => Promise.all(realHosts.map((host) => host.stop())));
+    const { enrollmentTokenFile } = credentials;
+    for (const name of isSystem ? REAL_HOSTS : [])
+      realHosts.push(await startRealHost({ name, dataDir, serverUrl, enrollmentTokenFile, trustedRootFile }, log));
     const journal: JournalEntry[] = [];
-    const simulation = await simulate(server.url, credentials, scale, seed, (entry) => journal.push(entry));
+    const simulation = await simulate(serverUrl, credentials, scale, seed, (entry) => journal.push(entry));
     closers.push(() => simulation.stop());
     const stage: Stage = {
+      ...installation,
+      part,
       scale,
-      api: createTourApi(server.url, credentials.adminToken),
-      adminToken: credentials.adminToken,
-      pool,
-      repository,
+      api: createTourApi(url, credentials.adminToken),
       simulation,
-      servers: servers as Record<Victim, Kept>,
+      realHosts,
+      links,
       goal: { version: VERSIONS[0], config: 0 },
       configs: new Map(simulation.account().map(({ name }) => [name, 0])),
-      takeJournal: () => journal.splice(0),
+      journal,
       until: settled,
       close,
     };
@@ -112,72 +97,13 @@ export async function openStage(
   }
 }
 
-/** A server that is down must find its port free again. */
-async function takePorts({ ports }: DataFolder): Promise<void> {
-  const names = ["postgres", "temporal", "temporal-ui", "server", "metrics", "depot-1-control", "depot-1-read"];
-  for (const name of names) await ports.take(name, await lowPort());
-}
-
-type Closers = (() => Promise<unknown> | void)[];
-
-async function startServices(folder: DataFolder, log: (line: string) => void, closers: Closers) {
-  const shared = { dataDir: folder.path, ports: folder.ports, log };
-  let databaseUrl = "";
-  let temporalAddress = "";
-  const starts = {
-    postgres: async () => {
-      const started = await startPostgres({ ...shared, settings: { fsync: "off" } });
-      databaseUrl = started.url;
-      return started;
-    },
-    temporal: async () => {
-      const started = await startTemporal(shared);
-      temporalAddress = started.address;
-      return started;
-    },
+function openLinks(seed: number, closers: Closers): Links {
+  const open = (name: string): Link => {
+    const link = createLink(diceOf(seed, name).chance);
+    closers.push(() => link.close());
+    return link;
   };
-  const servers: Partial<Record<Victim, Kept>> = {};
-  const up = async (name: "postgres" | "temporal"): Promise<void> => {
-    const kept = await keepUp(name, starts[name], log);
-    servers[name] = kept;
-    closers.push(() => kept.stop());
-  };
-  await Promise.all([up("postgres"), up("temporal")]);
-  return { servers, databaseUrl, temporalAddress };
-}
-
-type Services = { pool: Pool; databaseUrl: string; temporalAddress: string; gitUrl: string };
-
-/** Signed archives, one depot, and the server's configuration. */
-async function prepare(folder: DataFolder, services: Services, closers: Closers): Promise<DemoServer> {
-  const { path, ports } = folder;
-  const authority = await openSigningAuthority(join(path, "authority"));
-  const mirror = join(path, "mirror");
-  const versions = VERSIONS.map((version) => ({ version }));
-  await buildDemoMirror({ folder: mirror, authority, versions, platforms: ["linux_amd64"] });
-  const depots = await prepareDepots(path, ports);
-  const [depot] = depots.nodes;
-  if (depot === undefined) throw new Error("there is no depot");
-  await registerDepot(services.pool, { ...depot, zone: "" });
-  const program: Program = await depot.start();
-  closers.push(() => program.stop());
-  const server = await prepareServer({
-    dataDir: path,
-    port: await ports.take("server"),
-    metricsPort: await ports.take("metrics"),
-    databaseUrl: services.databaseUrl,
-    temporalAddress: services.temporalAddress,
-    temporalUiUrl: undefined,
-    gitUrl: services.gitUrl,
-    webhookSecretFile: join(path, "server", "webhook-secret"),
-    mirror,
-    trustedRootFile: authority.trustedRootFile,
-    depots: { controlTokenFile: depots.controlTokenFile, readTokenFile: depots.readTokenFile },
-  });
-  const config = parseDocument(await readFile(server.configFile, "utf8"));
-  config.setIn(["artifacts", "minCopies"], 1);
-  await writeFile(server.configFile, config.toString());
-  return server;
+  return { api: open("api"), postgres: open("postgres"), temporal: open("temporal"), depots: open("depots") };
 }
 
 async function simulate(
@@ -235,11 +161,13 @@ const BLUEPRINT = ["blueprints", "demo.yaml"] as const;
 export async function writeGoal(work: string, { version, config }: Goal): Promise<void> {
   await editYaml(join(work, ...FLEET_FILE), ["spec", "version", "target"], version);
   const attribute = { key: "chaos", value: String(config), action: "upsert" };
-  await editYaml(join(work, ...BLUEPRINT), ["spec", "config", "processors", "resource", "attributes", 2], attribute);
+  await editYaml(join(work, ...BLUEPRINT), ["spec", "config", ...CONFIG_NUMBER], attribute);
 }
 
 async function configureEverybody(stage: Stage): Promise<void> {
   const { repository, api, simulation, scale, goal } = stage;
+  const agents = 2 * (scale.hosts + stage.realHosts.length);
+  await settled("everybody is known", async () => (await api.agents()).length === agents);
   await repository.commit("The fleet", async (work) => {
     await writeFile(join(work, ...POLICY), policyOf("100%"));
     await editYaml(join(work, ...FLEET_FILE), ["spec", "rolloutPolicy"], "chaos");
@@ -251,5 +179,5 @@ async function configureEverybody(stage: Stage): Promise<void> {
     return fleet?.configPending === 0 && account.every(({ collector }) => collector.config?.status === "applied");
   });
   await repository.commit("Waves, few at a time", (work) => writeFile(join(work, ...POLICY), policyOf(scale.cap)));
-  stage.takeJournal();
+  stage.journal.splice(0);
 }

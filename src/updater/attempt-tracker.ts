@@ -94,6 +94,7 @@ export class AttemptTracker {
   }
 
   private async tell(): Promise<void> {
+    this.deps.log.info({ ...this.versions, status: this.report.status }, "attempt");
     try {
       await this.deps.store(this.report);
     } catch (error) {

@@ -44,7 +44,7 @@ export type Book = {
 };
 
 /** Everything is tried for ever, but a row that does not exist. */
-export const RETRY: RetryPolicy = { nonRetryableErrorTypes: ["not_found"], maximumInterval: "30s" };
+export const RETRY: RetryPolicy = { nonRetryableErrorTypes: ["not_found"], maximumInterval: "10s" };
 const { applyControl, loadRollout } = proxyActivities<RolloutActivities>({
   startToCloseTimeout: "30s",
   retry: RETRY,

@@ -62,14 +62,15 @@ export type RealHost = {
 export const FIRST_VERSION = "0.160.0";
 const BINARY = "otelcol-contrib";
 const SUPERVISOR = fileURLToPath(new URL("../demo/supervisor.ts", import.meta.url));
-const DEMO: HostSoftware = {
+/** The stand-in supervisor, and the demo collector in that version. */
+export const demoSoftware = (version: string): HostSoftware => ({
   supervisor: [process.execPath, SUPERVISOR],
   // several on one machine, and whoever else is on port 8888 of it; an updater asks for that port where nobody says this
   collectorArgs: ["--set=service.telemetry.metrics.level=none"],
   refusesArgs: async (collector) => !(await knowsSet(collector)),
-  version: FIRST_VERSION,
-  writeCollector: (file) => writeDemoBinary(file, FIRST_VERSION),
-};
+  version,
+  writeCollector: (file) => writeDemoBinary(file, version),
+});
 
 /** Prepares the folder the first time, then starts the updater, which starts the supervisor. */
 export async function startRealHost(options: RealHostOptions): Promise<RealHost> {
@@ -88,7 +89,7 @@ export async function startRealHost(options: RealHostOptions): Promise<RealHost>
 
 /** Everything on the disk that a host has before its updater starts, and what is added to the updater's environment. */
 export async function prepareRealHost(options: RealHostOptions) {
-  const { folder, software = DEMO } = options;
+  const { folder, software = demoSoftware(FIRST_VERSION) } = options;
   const paths: Paths = {
     installDir: join(folder, "install"),
     stateDir: join(folder, "updater"),

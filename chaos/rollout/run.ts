@@ -1,0 +1,19 @@
+/** A round while it runs: what those who break things share. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { Stage } from "./stage.ts";
+
+export type Run = {
+  stage: Stage;
+  /** Of the commit, by the clock of `performance.now()`. */
+  since: number;
+  /** Aborted when the rollout has ended. */
+  signal: AbortSignal;
+  /** Counts `what`, and writes it into the story of the round. */
+  note: (what: string, detail?: string) => void;
+  /** When something was killed on a real host, by its name. */
+  killedAt: Map<string, number>;
+};
+
+/** Resolves early when `signal` is aborted. */
+export const sleep = (ms: number, signal: AbortSignal): Promise<unknown> =>
+  delay(Math.max(0, ms), undefined, { signal }).catch(() => undefined);

@@ -1,0 +1,62 @@
+/**
+ * Whether a real host went through a rollout as it may, by the logs of its updater and its supervisor and by its disk.
+ * A host on which nothing was killed reaches the goal. One that was hit in its update may end on the state before: the
+ * contract closes an attempt that a restart cut off as failed.
+ */
+import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
+import type { Span } from "../rollout/check.ts";
+import type { Goal } from "../rollout/plan.ts";
+
+/** A line of either log; `at` by the clock of `performance.now()`. */
+export type LogLine = { at: number; msg: string; version?: string; status?: string | number };
+export type HostStory = {
+  host: string;
+  before: Goal;
+  after: Goal;
+  /** In the order of time. */
+  lines: readonly LogLine[];
+  /** When its updater or its supervisor was killed. */
+  killedAt: number | undefined;
+};
+
+const isStep = ({ msg, status }: LogLine, step: string): boolean => msg === "attempt" && status === step;
+const isConfig = ({ msg }: LogLine): boolean => msg === "remote configuration status";
+export const isBeginning = (line: LogLine): boolean => isStep(line, "downloading") || isConfig(line);
+const isEnd = (line: LogLine): boolean =>
+  isStep(line, "succeeded") || (isConfig(line) && line.status === REMOTE_CONFIG_STATUS.applied);
+
+export const isAt = (state: Goal, goal: Goal): boolean =>
+  state.version === goal.version && state.config === goal.config;
+
+/** Whether it was killed after it had begun. A kill before that is no excuse for anything. */
+export const wasHit = ({ lines, killedAt }: HostStory): boolean =>
+  killedAt !== undefined && lines.some((line) => isBeginning(line) && line.at <= killedAt);
+
+/** One sentence for each thing that must not be. */
+export function aboutRealHost(story: HostStory, goal: Goal): string[] {
+  const { host, before, after, lines } = story;
+  const swaps = lines.filter((line) => isStep(line, "restarting") && line.version === goal.version).length;
+  const ran = lines.filter(({ msg }) => msg === "collector described").map(({ version }) => version);
+  const foreign = [...ran, after.version].filter((version) => version !== before.version && version !== goal.version);
+  const hasBegun = lines.some(isBeginning);
+  const rules: [isBroken: boolean, complaint: string][] = [
+    [swaps > 1, `was updated to ${goal.version} ${swaps} times`],
+    [foreign.length > 0, `ran ${foreign.join(", ")}, outside the plan`],
+    [
+      after.config !== before.config && after.config !== goal.config,
+      `has configuration ${after.config}, outside the plan`,
+    ],
+    [!hasBegun && !isAt(before, goal), "was forgotten"],
+    [hasBegun && isAt(before, goal), "began something, and nothing changes for it"],
+    [!wasHit(story) && !isAt(after, goal), `ended on ${after.version} with configuration ${after.config}`],
+  ];
+  return rules.flatMap(([isBroken, complaint]) => (isBroken ? [`${host} ${complaint}`] : []));
+}
+
+/** The time in which it was surely in flight; none when it began nothing. After a kill its target may end at any moment. */
+export function spanOf(story: HostStory, healthWaitMs: number): Span[] {
+  const { host, lines, killedAt = Infinity } = story;
+  const from = lines.find(isBeginning)?.at;
+  const to = (lines.findLast(isEnd)?.at ?? Infinity) + healthWaitMs;
+  return from === undefined ? [] : [{ host, from, to: wasHit(story) ? Math.min(to, killedAt) : to }];
+}

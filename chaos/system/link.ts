@@ -1,0 +1,68 @@
+/**
+ * The network between two kinds of programs, as TCP relays on loopback. TCP hides packets that come twice or out of order;
+ * what programs see of a bad network is made here: connections that break with a request carried out and its answer lost
+ * (so it comes again), and connections that overtake each other.
+ */
+import { once } from "node:events";
+import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { pipeline, Transform } from "node:stream";
+
+export type Link = {
+  /** The same URL or `host:port`, leading over this link. */
+  over(address: string): Promise<string>;
+  /** Every connection is closed, and so is each new one for that long. */
+  cut(forMs: number): void;
+  /** For that long each piece of each connection is late, by a time of its own. */
+  slow(forMs: number): void;
+  close(): void;
+};
+
+/** A few pieces in a row stay below what the checker grants an offer that is under way. */
+const LATEST_MS = 200;
+const LOOPBACK = /127\.0\.0\.1:(\d+)/;
+
+/** `chance` in [0, 1) draws the delays. */
+export function createLink(chance: () => number): Link {
+  const servers: Server[] = [];
+  const clients = new Set<Socket>();
+  let [cutUntil, slowUntil] = [0, 0];
+  const wire = (): Transform =>
+    new Transform({
+      transform(piece, _, done) {
+        if (performance.now() < slowUntil) setTimeout(() => done(null, piece), chance() * LATEST_MS);
+        else done(null, piece);
+      },
+    });
+  const relay = (client: Socket, port: number): void => {
+    if (performance.now() < cutUntil) return void client.destroy();
+    const backend = connect({ port, host: "127.0.0.1", noDelay: true });
+    clients.add(client);
+    // An error closes both ends, which is how the programs learn of it.
+    pipeline(client, wire(), backend, (error) => error && client.destroy());
+    pipeline(backend, wire(), client, (error) => error && backend.destroy());
+    client.once("close", () => {
+      clients.delete(client);
+      backend.destroy();
+    });
+  };
+  const cut = (forMs: number): void => {
+    cutUntil = performance.now() + forMs;
+    for (const client of clients) client.destroy();
+  };
+  return {
+    async over(address) {
+      const port = Number(LOOPBACK.exec(address)?.[1]);
+      if (Number.isNaN(port)) throw new Error("a link leads to ports of 127.0.0.1 only");
+      const server = createServer({ noDelay: true }, (client) => relay(client, port)).listen(0, "127.0.0.1");
+      servers.push(server);
+      await once(server, "listening");
+      return address.replace(LOOPBACK, `127.0.0.1:${(server.address() as AddressInfo).port}`);
+    },
+    cut,
+    slow: (forMs) => void (slowUntil = performance.now() + forMs),
+    close() {
+      cut(0);
+      for (const server of servers) server.close();
+    },
+  };
+}

@@ -1,0 +1,52 @@
+/** What a round of the whole system has beyond the kills of servers: drawn by its seed alone. */
+import { diceOf } from "../rollout/plan.ts";
+
+export const REAL_HOSTS = ["real-1", "real-2", "real-3"] as const;
+export const DEPOTS = ["depot-1", "depot-2", "depot-3"] as const;
+/** Named by who listens: hosts reach the API, servers the others, depots each other. */
+export const LINKS = ["api", "postgres", "temporal", "depots"] as const;
+export type LinkName = (typeof LINKS)[number];
+export type HostVictim = "updater" | "supervisor";
+
+/** `atMs` counts from the moment that the rollout is there, or from the end of the outage. */
+export type Fault =
+  | { do: "kill depot"; atMs: number; depot: string; outageMs: number }
+  | { do: "cut" | "slow"; atMs: number; link: LinkName; forMs: number }
+  /** With `inUpdate`, `atMs` counts from the first thing that this host begins. */
+  | { do: "kill on host"; atMs: number; host: string; victim: HostVictim; inUpdate: boolean };
+/** It begins when that share of the hosts has begun. */
+export type Outage = { of: "temporal" | "postgres"; afterShare: number; forMs: number };
+export type SystemPlan = { faults: Fault[]; outage: Outage | undefined };
+
+/** By the last digit of the seed: any ten rounds in a row have both. */
+const OUTAGES: Readonly<Record<number, Outage["of"]>> = { 3: "temporal", 8: "postgres" };
+/** Of a real host, from the offer to its last report, roughly. */
+const UPDATE_MS = 6_000;
+
+/** `usualMs`: what the rollout takes without faults. */
+export function planSystem(seed: number, usualMs: number): SystemPlan {
+  const { between, pick } = diceOf(seed, "system");
+  const some = (most: number, one: () => Fault): Fault[] => Array.from({ length: between(1, most) }, one);
+  const onHost = (host: string): Fault => {
+    const inUpdate = between(0, 2) > 0;
+    const victim = pick(["updater", "supervisor"] as const);
+    return { do: "kill on host", atMs: between(0, inUpdate ? UPDATE_MS : usualMs), host, victim, inUpdate };
+  };
+  const faults = [
+    ...some(3, () => ({
+      do: "kill depot",
+      atMs: between(0, usualMs),
+      depot: pick(DEPOTS),
+      outageMs: between(0, 4_000),
+    })),
+    ...some(3, () => ({
+      do: pick(["cut", "slow"] as const),
+      atMs: between(0, usualMs),
+      link: pick(LINKS),
+      forMs: between(0, 5_000),
+    })),
+    ...REAL_HOSTS.filter(() => between(0, 2) > 0).map(onHost),
+  ];
+  const of = OUTAGES[seed % 10];
+  return { faults, outage: of && { of, afterShare: between(12, 30) / 100, forMs: between(120_000, 135_000) } };
+}

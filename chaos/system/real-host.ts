@@ -1,0 +1,98 @@
+/** A host with a real updater, a supervisor and a collector as processes: killed, started again, and read from outside. */
+import { existsSync } from "node:fs";
+import { mkdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { parseDocument } from "yaml";
+import { findProcesses, signalProcess } from "../../src/embedded/processes.ts";
+import { programPath, startProgram } from "../../src/embedded/program.ts";
+import {
+  currentVersion,
+  demoSoftware,
+  prepareRealHost,
+  type RealHostOptions,
+} from "../../src/embedded/stage/real-host.ts";
+import { editYaml } from "../../src/embedded/stage/repository.ts";
+import { JOURNAL_FILE } from "../../src/updater/attempt-journal.ts";
+import { lowPort } from "../../test/support/low-port.ts";
+import { CONFIG_NUMBER, VERSIONS, type Goal } from "../rollout/plan.ts";
+import { keepProgramUp } from "../rollout/servers.ts";
+import type { LogLine } from "./check.ts";
+import type { HostVictim } from "./plan.ts";
+
+export type RealHost = {
+  name: string;
+  /** False when that process is not there at the moment. */
+  kill(victim: HostVictim): boolean;
+  /** What its disk says. */
+  state(): Promise<Goal>;
+  /** The collector answers as healthy, and no update is left half done. */
+  isWell(): Promise<boolean>;
+  /** Of updater and supervisor, since that moment of `performance.now()`. */
+  linesSince(at: number): Promise<LogLine[]>;
+  stop(): Promise<void>;
+};
+type Options = Pick<RealHostOptions, "name" | "dataDir" | "serverUrl" | "enrollmentTokenFile" | "trustedRootFile">;
+
+/** What a service manager waits before it starts the updater again. */
+const RESTART_MS = 1_000;
+
+export async function startRealHost(options: Options, log: (line: string) => void): Promise<RealHost> {
+  const { name, dataDir } = options;
+  const folder = join(dataDir, "hosts", name);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const ports = { supervisorHealth: await lowPort(), collectorHealth: await lowPort() };
+  const attributes = { "demo.health_port": String(ports.collectorHealth) };
+  const software = demoSoftware(VERSIONS[0]);
+  const { updaterFile, paths, env } = await prepareRealHost({ ...options, folder, ports, attributes, software });
+  // A machine on which everything starts at once is slow, and the next round offers the same archive again.
+  await editYaml(updaterFile, ["update", "healthTimeout"], "120s");
+  await editYaml(updaterFile, ["update", "failedRetryBackoff"], "1s");
+  const program = {
+    name,
+    script: programPath("myriarch-updater"),
+    args: ["run", "--config", updaterFile],
+    dataDir,
+    env,
+  };
+  const updater = await keepProgramUp(name, () => startProgram(program), log);
+  const logs = [join(dataDir, "logs", `${name}.log`), join(paths.stateDir, "supervisor.log")];
+  const effectiveFile = join(paths.storageDir, "effective.yaml");
+  const killSupervisor = (): boolean => killWhoNames(join(folder, "supervisor.yaml"));
+  return {
+    name,
+    kill: (victim) => (victim === "updater" ? updater.kill(RESTART_MS) : killSupervisor()),
+    state: async () => ({
+      version: await currentVersion(paths),
+      config: Number(parseDocument(await readFile(effectiveFile, "utf8")).getIn([...CONFIG_NUMBER, "value"])),
+    }),
+    isWell: async () =>
+      (await fetch(`http://127.0.0.1:${ports.collectorHealth}/`)).ok && !existsSync(join(paths.stateDir, JOURNAL_FILE)),
+    linesSince: async (at) =>
+      (await Promise.all(logs.map(readLog)))
+        .flat()
+        .filter((line) => line.at >= at)
+        .toSorted((a, b) => a.at - b.at),
+    stop: async () => {
+      await updater.stop();
+      // An updater that was down just now has left them behind.
+      killSupervisor();
+      killWhoNames(effectiveFile);
+    },
+  };
+}
+
+/** Kills the processes that were started with this file of the host; false when there is none. */
+function killWhoNames(file: string): boolean {
+  const found = findProcesses((args) => args.some((arg) => arg.endsWith(file)));
+  for (const { pid } of found) signalProcess(pid, "SIGKILL");
+  return found.length > 0;
+}
+
+async function readLog(file: string): Promise<LogLine[]> {
+  const lines = (await readFile(file, "utf8")).split("\n").slice(0, -1);
+  const origin = Date.now() - performance.now();
+  return lines
+    .filter((line) => line.startsWith('{"level"'))
+    .map((line) => JSON.parse(line) as Omit<LogLine, "at"> & { time: string })
+    .map(({ time, ...line }) => ({ ...line, at: Date.parse(time) - origin }));
+}
