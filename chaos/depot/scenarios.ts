@@ -1,26 +1,31 @@
 /** What a run does to the depots, and what may not happen (design/artifacts, "Accept by"). Each seed is another run. */
 import { open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { createDepotClient } from "../../src/depot/client.ts";
 import { runSchedules } from "../../test/support/depot-schedules.ts";
 import { TOKENS } from "../../test/support/depot-process.ts";
+import type { Executed } from "../../test/support/replication-world.ts";
 import { seededChance } from "../../test/support/seeded-chance.ts";
 import { demand } from "../breach.ts";
-import { demandRight, MIN_COPIES, wrongOn, type Stage, type StageNode } from "./stage.ts";
+import { IDLE, measureIdle } from "./idle.ts";
+import { seeds } from "./seeds.ts";
+import { demandOneExecution, demandRelease, demandRight, MIN_COPIES, wrongOn } from "./stage.ts";
+import type { Counted, Stage, StageNode } from "./stage.ts";
 
-/** What a run counted, in words. */
-export type Counted = Readonly<Record<string, number>>;
 export type Scenario = {
   name: string;
   /** Runs of the whole. */
   runs: number;
+  /** Its size is fixed, and a test holds the same: rounds leave it out. */
+  isFixed?: true;
   run(stage: Stage, seed: number): Promise<Counted>;
 };
 
 const MORE_WITH_CUTS = 1.05;
 const MORE_WITH_DEAD_MS = 5_000;
 const FLIPS_PER_RUN = 10;
-const KILLS_PER_RUN = 10;
+const KILLS_PER_RUN = 250;
 const SCHEDULES_PER_RUN = 100;
 
 type Dice = (count: number) => number;
@@ -35,22 +40,16 @@ async function replicate(stage: Stage, seed: number): Promise<Counted> {
   const { scale } = stage;
   await stage.fresh(`replicate ${seed}`);
   const first = await stage.execute();
-  const size = scale.artifacts * scale.bytes;
-  const { puts, copies, failed, lost } = first.did;
-  demand(failed === 0 && lost === 0, `${failed} transfers failed, ${lost} lost`);
-  demand(puts === MIN_COPIES * scale.artifacts, `${puts} puts`);
-  demand(copies === (scale.nodes - MIN_COPIES) * scale.artifacts, `${copies} copies`);
-  demand(stage.sentBytes() === MIN_COPIES * size, `the control plane sent ${stage.sentBytes() / size} × size`);
-  demand(stage.copiedBytes() === (scale.nodes - MIN_COPIES) * size, `nodes read ${stage.copiedBytes() / size} × size`);
-  demand(first.did.bytes === scale.nodes * size, `nodes took ${first.did.bytes / size} × size`);
+  const [sent, copied] = [stage.sentBytes(), stage.copiedBytes()];
+  demandOneExecution(first, { sent, copied }, scale);
   demandPutOnce(stage);
   await stage.demandEverywhere("after one execution");
-  demand((await stage.world.staged()).length === scale.artifacts, "staged copies went before they were listed");
-  const second = await stage.execute();
-  demand(second.did.puts + second.did.copies + second.did.failed === 0, "the second execution moved something");
-  demand(second.released === scale.artifacts, `${second.released} of ${scale.artifacts} staged copies were released`);
-  demand((await stage.world.staged()).length === 0, "staged copies remain");
-  return { "copies made": scale.artifacts * scale.nodes };
+  await demandRelease(stage.world, scale);
+  return {
+    "bytes wanted": scale.artifacts * scale.bytes,
+    "sent by the control plane": sent,
+    "copied between nodes": copied,
+  };
 }
 
 /** A copy may be asked for again when its source is busy, which moves no bytes; what moved is counted above. */
@@ -109,7 +108,7 @@ async function disk(stage: Stage, seed: number): Promise<Counted> {
   demand(did.puts + did.copies + did.failed === 0, "an execution moved something for a replaced disk");
   demand(stage.sentBytes() + stage.copiedBytes() === 0, "a replaced disk cost network bytes");
   await stage.demandEverywhere("with a new disk");
-  return { "disks replaced": 1 };
+  return { "disks replaced": 1, "network bytes": stage.sentBytes() + stage.copiedBytes() };
 }
 
 /** Nodes that refuse and nodes that hang cost an execution one probe. */
@@ -141,46 +140,68 @@ async function dead(stage: Stage, seed: number): Promise<Counted> {
   return { "dead nodes": count };
 }
 
-/** Nodes are killed at random points of an execution. */
+/** Nodes are killed in the middle of their transfers, execution after execution, until the run has had all its kills. */
 async function kill(stage: Stage, seed: number): Promise<Counted> {
   const dice = diceOf(seed);
+  const transfers = stage.scale.artifacts * stage.scale.nodes;
+  const kills = Math.min(KILLS_PER_RUN, Math.ceil(transfers / 4));
+  const gap = (): number => 1 + dice((2 * transfers) / kills);
+  let [left, untilNext] = [kills, gap()];
+  const killAfterMs = (): number | undefined => {
+    if (left === 0 || --untilNext > 0) return undefined;
+    [left, untilNext] = [left - 1, gap()];
+    return dice(30);
+  };
   await stage.fresh(`kill ${seed}`);
-  // one after the other at each node: one that is just starting is killed when it is there
-  const restarts = new Map<StageNode, Promise<void>>();
-  let kills = 0;
-  const strike = async (node: StageNode): Promise<void> => {
+  for (let execution = 1; ; execution++) {
+    const { did } = await executeUnderKills(stage, killAfterMs);
+    if (left === 0) break;
+    if (did.failed > 0 || did.skipped.length > 0) continue;
+    await demandHealed(stage, "after kills");
+    await stage.fresh(`kill ${seed}/${execution}`);
+  }
+  await demandHealed(stage, "after kills");
+  return { kills };
+}
+
+/** `killAfterMs` is asked at each transfer from or to a node that lives. All nodes run again afterwards. */
+async function executeUnderKills(stage: Stage, killAfterMs: () => number | undefined): Promise<Executed> {
+  const down = new Set<StageNode>();
+  const strikes: Promise<void>[] = [];
+  const strike = async (node: StageNode, afterMs: number): Promise<void> => {
+    down.add(node);
+    await delay(afterMs);
     await node.depot.kill();
     for (const path of node.depot.disks) await demandRight(path, `${node.nodeId} killed`);
     await node.depot.start();
+    down.delete(node);
   };
-  const requests = stage.scale.artifacts * stage.scale.nodes;
-  const points = new Map(Array.from({ length: KILLS_PER_RUN }, () => [dice(requests), dice(30)]));
-  let arrived = 0;
   for (const node of stage.nodes)
     for (const proxy of [node.control, node.read])
-      proxy.arriving = () => {
-        const delayMs = points.get(arrived++);
-        if (delayMs === undefined) return;
-        kills++;
-        const soon = new Promise((done) => setTimeout(done, delayMs));
-        const struck = Promise.all([soon, restarts.get(node)]).then(() => strike(node));
+      proxy.arriving = (_, path) => {
+        const afterMs = down.has(node) || !/[0-9a-f]{64}/.test(path) ? undefined : killAfterMs();
+        if (afterMs === undefined) return;
+        const struck = strike(node, afterMs);
         struck.catch(() => undefined); // awaited below
-        restarts.set(node, struck);
+        strikes.push(struck);
       };
   try {
-    await stage.execute();
+    return await stage.execute();
   } finally {
     for (const { control, read } of stage.nodes) for (const proxy of [control, read]) proxy.arriving = () => undefined;
-    await Promise.allSettled(restarts.values());
+    await Promise.allSettled(strikes);
+    await Promise.all(strikes);
   }
-  await Promise.all(restarts.values());
+}
+
+/** Nothing is lost, and in the end every disk has everything: from a peer, or from its sibling. */
+async function demandHealed(stage: Stage, what: string): Promise<void> {
   await settle(stage);
-  await stage.until("both disks of each node", async () => {
+  await stage.until(`${what}: both disks of each node`, async () => {
     const files = (await Promise.all(stage.nodes.map(({ depot }) => depot.files()))).flat();
     return files.every((names) => stage.wanted.every((sha256) => names.includes(sha256)));
   });
-  await stage.demandEverywhere("after kills");
-  return { kills };
+  await stage.demandEverywhere(what);
 }
 
 /** Bits rot: each is found by a scrub, put aside and replaced; two copies of one artifact on one node come from a peer. */
@@ -202,12 +223,7 @@ async function flips(stage: Stage, seed: number): Promise<Counted> {
   }
   const found = await Promise.all([...new Set(hit.values())].map((node) => scrubbed(stage, node)));
   demand(found.reduce((a, b) => a + b, 0) >= hit.size, `${found.join("+")} wrong copies found of ${hit.size}`);
-  await stage.execute(); // a node without any right copy takes one from a peer
-  await stage.until("all copies are back", async () => {
-    const files = (await Promise.all(stage.nodes.map(({ depot }) => depot.files()))).flat();
-    return files.every((names) => stage.wanted.every((sha256) => names.includes(sha256)));
-  });
-  await stage.demandEverywhere("after bit flips");
+  await demandHealed(stage, "after bit flips");
   return { "bit flips healed": hit.size };
 }
 
@@ -245,6 +261,20 @@ async function controllers(_stage: Stage, seed: number): Promise<Counted> {
   return { schedules: SCHEDULES_PER_RUN };
 }
 
+/** The schedules prove something only if they catch a store that checks and unlinks in two steps. */
+async function nonAtomic(): Promise<Counted> {
+  const broken = await runSchedules(1, SCHEDULES_PER_RUN, { unlocked: true, calm: true });
+  demand(broken.length > 0, "no schedule caught the wrong store");
+  return { schedules: SCHEDULES_PER_RUN, "caught the wrong store": broken.length };
+}
+
+async function idle({ servers }: Stage): Promise<Counted> {
+  const { did, requests, wireBytes } = await measureIdle(servers);
+  demand(did.skipped.length + did.puts + did.copies + did.failed === 0, "the execution was not idle");
+  demand(requests <= 100 && wireBytes <= 10_000_000, `${requests} requests, ${wireBytes} bytes`);
+  return { ...IDLE, requests, bytes: wireBytes };
+}
+
 /** Something is wanted and everywhere, left by an earlier run or made now. */
 async function settled(stage: Stage, seed: number): Promise<void> {
   if (stage.wanted.length === 0) await stage.fresh(`settled ${seed}`);
@@ -272,11 +302,14 @@ const shuffled = <T>(all: readonly T[], dice: Dice): T[] =>
 
 /** In the order of one round; `runs` are those of the whole. */
 export const SCENARIOS: readonly Scenario[] = [
-  { name: "replicate", runs: 100, run: replicate },
-  { name: "cuts", runs: 20, run: cuts },
-  { name: "disk", runs: 24, run: disk },
+  { name: "replicate", runs: 2, run: replicate },
+  { name: "cuts", runs: 2, run: cuts },
+  { name: "disk", runs: 4, run: disk },
   { name: "flips", runs: 10, run: flips },
-  { name: "dead", runs: 12, run: dead },
-  { name: "kill", runs: 100, run: kill },
+  { name: "dead", runs: 2, run: dead },
+  { name: "kill", runs: 4, run: kill },
+  { name: "seeds", runs: 20, run: seeds },
   { name: "controllers", runs: 100, run: controllers },
+  { name: "non-atomic", runs: 1, isFixed: true, run: nonAtomic },
+  { name: "idle", runs: 1, isFixed: true, run: idle },
 ];
