@@ -40,13 +40,13 @@ function callsIn(line: string, isWhole: boolean): PageCommand[] {
   });
 }
 
-/** Whether a word stands for what the reader puts there: `FLEET/N`, `$NAME`, `<id>`, `{uid}`, `…`. */
-export const isPlaceholder = (word: string): boolean => /^[A-Z][A-Z_/=:.-]*$|[$<{…*]/.test(word);
+/** Whether a word stands for what the reader puts there: `FLEET/N`, `$NAME`, `<id>`, `{uid}`, `:fleet`, `…`. */
+export const isPlaceholder = (word: string): boolean => /^[A-Z][A-Z_/=:.-]*$|^:|[$<{…*]/.test(word);
 
 /** Paths of our API, with the method where one stands before it. */
 export const apiCallsOf = (page: string): { method: string | undefined; path: string }[] =>
   Array.from(
-    page.matchAll(/(?:\b(GET|POST|PUT|PATCH|DELETE) )?(\/api\/v1\/[\w/{}<>$….*-]*[\w}>…*])/g),
+    page.matchAll(/(?:\b(GET|POST|PUT|PATCH|DELETE) )?(\/api\/v1\/[\w/{}<>$….*:-]*[\w}>…*])/g),
     ([, method, path = ""]) => ({ method, path }),
   );
 

@@ -87,6 +87,10 @@ export const RELEASES = {
     cause: "Something still uses the release.",
     advice: "Move the named users off it, or unpin it, then delete it.",
   },
+  staging_unwritable: {
+    cause: "The staging disk is full or read-only, or belongs to another user.",
+    advice: "Free space or correct the permissions of `artifacts.stagingDir`; the fetch is retried.",
+  },
   staging_gone: {
     cause: "The staged file was removed before it was sent to a depot.",
     advice: "Keep staging on a durable disk. Repeat an upload that shows as lost.",

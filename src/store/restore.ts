@@ -62,6 +62,11 @@ async function forgetInFlight(tx: Db, now: Date): Promise<void> {
       where (r.fleet, r.n) = (a.fleet, a.n) and r.finished_at is not null and a.finished_at is null and a.phase <> 'pending'`,
     [now],
   );
+  // Else the attempt's next offer would count as its second part, which no pause takes back.
+  await tx.query(
+    `update offers o set sent_at = null from attempts a
+      where (a.fleet, a.n, a.host, a.attempt) = (o.fleet, o.n, o.host, o.attempt) and a.finished_at is null`,
+  );
   await tx.query(
     `update attempts set phase = 'pending', part = null, since = $1, progress_at = $1, offered_at = null, deadline_at = null,
         host_attempt_nanos = null, steps = '[]', percent = 0, health_from = null, silent_from = null, failure_class = null,
