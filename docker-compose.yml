@@ -1,7 +1,5 @@
-# First version: PostgreSQL, Temporal with schema set-up and UI, three depots, two replicas of myriarchd.
-# Before the first start: put the secrets into a folder outside of this clone and name it in MYRIARCH_SECRETS
-# (deploy/compose/README.md lists them and says what comes after the first start).
-# test/integration/compose.test.ts holds that commands, files and flags are those that the quickstart runs.
+# Myriarch on one machine: nginx in front of two replicas of myriarchd, three depots, PostgreSQL, Temporal with its UI.
+# docs/install.md has the steps; deploy/compose/README.md lists the variables, secrets and TLS switches.
 name: myriarch
 
 x-depot: &depot
@@ -25,9 +23,14 @@ x-myriarchd: &myriarchd
   stop_grace_period: 30s # activities that run get 10 s; staging is durable, so nothing is lost by a stop
   command: ["src/bin/myriarchd.ts", "--config", "/etc/myriarch/server.yaml"]
   environment:
-    TEMPORAL_ADDRESS: temporal:7233
+    MYRIARCH_SERVER_PUBLIC_URL: ${MYRIARCH_PUBLIC_URL:?names the https address that browsers and hosts use}
+    MYRIARCH_SERVER_TRUSTED_PROXIES: ${MYRIARCH_NETWORK:-172.29.87}.10
+    MYRIARCH_GITOPS_URL: ${MYRIARCH_GIT_URL:?names the repository of the fleets}
+    MYRIARCH_ARTIFACTS_SOURCE_BASE_URL: ${MYRIARCH_RELEASES_URL:-https://github.com/open-telemetry/opentelemetry-collector-releases/releases/download}
+    TEMPORAL_ADDRESS: ${MYRIARCH_TEMPORAL_ADDRESS:-temporal:7233}
     TEMPORAL_NAMESPACE: myriarch
-  secrets: [database_url, secrets_key, depot_control_token, depot_read_token, webhook_secret]
+    MYRIARCH_TEMPORAL_TLS: ${MYRIARCH_TEMPORAL_TLS:-false}
+  secrets: [database_url, secrets_key, depot_control_token, depot_read_token, webhook_secret, git_token]
   depends_on:
     postgresql: { condition: service_healthy }
     temporal-namespace: { condition: service_completed_successfully }
@@ -38,8 +41,34 @@ x-myriarchd: &myriarchd
     retries: 12
 
 services:
+  proxy:
+    image: nginx:1.30
+    restart: unless-stopped
+    user: nginx
+    entrypoint: ["/bin/sh", "/compose/proxy.sh"]
+    stop_signal: SIGTERM # the image's SIGQUIT waits for connections to end, and those of agents never do
+    ulimits: { nofile: 65536 }
+    environment:
+      SCHEME: ${MYRIARCH_PROXY_SCHEME:-https}
+      BALANCER: ${MYRIARCH_BALANCER:-}
+      REPLICA_1: ${MYRIARCH_NETWORK:-172.29.87}.11:8080
+      REPLICA_2: ${MYRIARCH_NETWORK:-172.29.87}.12:8080
+    secrets: [tls_certificate, tls_key]
+    volumes: ["./deploy/compose/proxy.sh:/compose/proxy.sh:ro", "./deploy/proxy/nginx.conf:/compose/nginx.conf:ro"]
+    networks: { default: { ipv4_address: "${MYRIARCH_NETWORK:-172.29.87}.10" } }
+    ports: ["${MYRIARCH_PUBLISH:-127.0.0.1:443}:8443"]
+    depends_on:
+      myriarchd-1: { condition: service_started }
+      myriarchd-2: { condition: service_started }
+    healthcheck: # through to a replica; the certificate is for the public name, not for this address
+      test: ["CMD", "curl", "-fsS", "--insecure", "${MYRIARCH_PROXY_SCHEME:-https}://127.0.0.1:8443/readyz"]
+      interval: 10s
+      timeout: 5s
+      retries: 12
+
   postgresql:
     image: postgres:18
+    command: ["postgres", "-c", "max_connections=300"] # the pools of two replicas and Temporal exceed the default of 100
     restart: unless-stopped
     environment:
       POSTGRES_USER: myriarch
@@ -48,24 +77,24 @@ services:
       POSTGRES_INITDB_ARGS: --encoding=UTF8 --locale=C
     secrets: [postgres_password]
     volumes: ["postgres:/var/lib/postgresql"]
-    healthcheck:
-      test: ["CMD", "pg_isready", "-U", "myriarch"]
+    healthcheck: # over TCP: the server that initialises a new volume answers on the socket, and then stops
+      test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "myriarch"]
       interval: 5s
       timeout: 3s
       retries: 20
 
   temporal-schema:
-    image: temporalio/admin-tools:1.30.1
+    image: temporalio/admin-tools:1.32.1
     restart: on-failure
     entrypoint: ["/bin/sh", "/compose/temporal-schema.sh"]
     environment: { POSTGRES_SEEDS: postgresql, POSTGRES_USER: myriarch }
     secrets: [postgres_password]
-    volumes: ["./deploy/compose:/compose:ro"]
+    volumes: ["./deploy/compose/temporal-schema.sh:/compose/temporal-schema.sh:ro"]
     depends_on:
       postgresql: { condition: service_healthy }
 
   temporal:
-    image: temporalio/server:1.30.1
+    image: temporalio/server:1.32.1
     restart: unless-stopped
     entrypoint: ["/bin/sh", "-c", "POSTGRES_PWD=$$(cat /run/secrets/postgres_password) exec /etc/temporal/entrypoint.sh"]
     environment:
@@ -77,26 +106,35 @@ services:
       VISIBILITY_DBNAME: temporal_visibility
       BIND_ON_IP: 0.0.0.0
       NUM_HISTORY_SHARDS: "256" # can never be changed afterwards
+      DYNAMIC_CONFIG_FILE_PATH: /compose/temporal-dynamic.yaml
     secrets: [postgres_password]
+    volumes: ["./deploy/compose/temporal-dynamic.yaml:/compose/temporal-dynamic.yaml:ro"]
+    healthcheck:
+      test: ["CMD", "nc", "-z", "127.0.0.1", "7233"]
+      interval: 5s
+      timeout: 3s
+      retries: 40
     depends_on:
       temporal-schema: { condition: service_completed_successfully }
 
   temporal-namespace:
-    image: temporalio/admin-tools:1.30.1
+    image: temporalio/admin-tools:1.32.1
     restart: on-failure
     entrypoint: ["/bin/sh", "/compose/temporal-namespace.sh"]
     environment: { TEMPORAL_ADDRESS: "temporal:7233", TEMPORAL_NAMESPACE: myriarch, RETENTION: 90d }
-    volumes: ["./deploy/compose:/compose:ro"]
-    depends_on: [temporal]
+    volumes: ["./deploy/compose/temporal-namespace.sh:/compose/temporal-namespace.sh:ro"]
+    depends_on:
+      temporal: { condition: service_healthy }
 
   temporal-ui:
-    image: temporalio/ui:2.34.0
+    image: temporalio/ui:2.55.0
     restart: unless-stopped
     environment:
       TEMPORAL_ADDRESS: temporal:7233
       TEMPORAL_DISABLE_WRITE_ACTIONS: "true" # audited commands go through our API
     ports: ["127.0.0.1:8233:8080"]
-    depends_on: [temporal]
+    depends_on:
+      temporal: { condition: service_healthy }
 
   depot-disks: # a new volume belongs to root, and the depots do not run as root
     build: .
@@ -118,13 +156,21 @@ services:
   myriarchd-1:
     <<: *myriarchd
     hostname: myriarchd-1
-    ports: ["127.0.0.1:8080:8080"]
+    networks: { default: { ipv4_address: "${MYRIARCH_NETWORK:-172.29.87}.11" } }
     volumes: ["./deploy/compose/server.yaml:/etc/myriarch/server.yaml:ro", "./deploy/compose/trusted_root.json:/etc/myriarch/trusted_root.json:ro", "myriarchd-1:/var/lib/myriarch"]
   myriarchd-2:
     <<: *myriarchd
     hostname: myriarchd-2
-    ports: ["127.0.0.1:8081:8080"]
+    networks: { default: { ipv4_address: "${MYRIARCH_NETWORK:-172.29.87}.12" } }
     volumes: ["./deploy/compose/server.yaml:/etc/myriarch/server.yaml:ro", "./deploy/compose/trusted_root.json:/etc/myriarch/trusted_root.json:ro", "myriarchd-2:/var/lib/myriarch"]
+
+# Fixed addresses: nginx resolves a name only when it starts, and replicas trust forwarded headers from the proxy alone.
+networks:
+  default:
+    ipam:
+      config:
+        - subnet: ${MYRIARCH_NETWORK:-172.29.87}.0/24
+          ip_range: ${MYRIARCH_NETWORK:-172.29.87}.128/25
 
 volumes:
   postgres: {}
@@ -144,3 +190,6 @@ secrets:
   depot_control_token: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/depot_control_token" }
   depot_read_token: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/depot_read_token" }
   webhook_secret: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/webhook_secret" }
+  git_token: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/git_token" }
+  tls_certificate: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/tls_certificate" }
+  tls_key: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/tls_key" }

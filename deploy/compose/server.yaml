@@ -1,11 +1,11 @@
 # myriarchd of the compose file. `myriarchd check-config --config FILE` says whether it is valid.
+# The addresses of the server, repository, releases and Temporal come from the environment in docker-compose.yml.
 server:
   listen: 0.0.0.0:8080
-  publicUrl: https://myriarch.example.com # what browsers, agents and links use; TLS ends in front of the replicas
 secrets:
   keyFile: /run/secrets/secrets_key
 gitops:
-  url: https://git.example.com/fleet/collectors.git
+  credentials: { tokenFile: /run/secrets/git_token } # remove this line for a public repository
   webhookSecretFile: /run/secrets/webhook_secret
 artifacts:
   trustedRootFile: /etc/myriarch/trusted_root.json

@@ -7,46 +7,27 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { parse } from "yaml";
-import { z } from "zod";
 import { parseDepotConfig } from "../../src/depot/config.ts";
 import { parseServerConfig } from "../../src/domain/config/server-config.ts";
 import { programPath } from "../../src/embedded/program.ts";
 import { findApiToken } from "../../src/store/tokens.ts";
+import { mounts, parseCompose, type Service } from "../support/compose-file.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const run = promisify(execFile);
 
-const service = z.object({
-  build: z.string().optional(),
-  image: z.string().optional(),
-  command: z.array(z.string()).optional(),
-  entrypoint: z.array(z.string()).optional(),
-  hostname: z.string().optional(),
-  environment: z.record(z.string(), z.string()).default({}),
-  ports: z.array(z.string()).default([]),
-  secrets: z.array(z.string()).default([]),
-  volumes: z.array(z.string()).default([]),
-  healthcheck: z.object({ test: z.array(z.string()) }).optional(),
-  depends_on: z.union([z.array(z.string()), z.record(z.string(), z.object({ condition: z.string() }))]).default([]),
+const file = parseCompose(read("docker-compose.yml"), {
+  MYRIARCH_SECRETS: "/secrets",
+  MYRIARCH_PUBLIC_URL: "https://fleet.example.com",
+  MYRIARCH_GIT_URL: "https://git.example.com/collectors.git",
 });
-const file = z
-  .object({
-    services: z.record(z.string(), service),
-    volumes: z.record(z.string(), z.unknown()),
-    secrets: z.record(z.string(), z.object({ file: z.string() })),
-  })
-  .parse(parse(read("docker-compose.yml"), { merge: true }));
-type Service = z.output<typeof service>;
 
 const services = Object.entries(file.services);
 const ours = services.filter(([, it]) => it.build !== undefined && it.entrypoint === undefined);
 const servers = ours.filter(([, it]) => it.command?.[0] === "src/bin/myriarchd.ts");
 const depots = ours.filter(([, it]) => it.command?.[0] === "src/bin/myriarch-depot.ts");
-/** Source and target of each volume. */
-const mounts = (it: Service) => it.volumes.map((volume) => volume.split(":") as [source: string, target: string]);
 /** What the container finds at `target`, as a path of this repository. */
 const mounted = (it: Service, target: string): string => {
   const found = mounts(it).find(([, at]) => at === target);
@@ -119,11 +100,16 @@ describe("configuration files", () => {
       expect(healthPort(it)).toBe(parseDepotConfig(read(configOf(it)), "").control.listen.port);
   });
 
-  test("published ports lead to the server's port, from this machine only", () => {
-    for (const [, it] of servers) {
-      const { port } = serverSettings(it).settings.server.listen;
-      for (const published of it.ports) expect(published).toMatch(new RegExp(`^127\\.0\\.0\\.1:\\d+:${port}$`));
-    }
+  test("only the proxy and Temporal's UI are published, by default to this machine only", () => {
+    expect(services.flatMap(([name, it]) => it.ports.map((port) => `${name} ${port}`))).toEqual([
+      "proxy 127.0.0.1:443:8443",
+      "temporal-ui 127.0.0.1:8233:8080",
+    ]);
+  });
+
+  test("replicas trust forwarded headers from the proxy alone", () => {
+    const proxy = file.services["proxy"]?.networks?.default.ipv4_address;
+    for (const [, it] of servers) expect(serverSettings(it).settings.server.trustedProxies).toEqual([proxy]);
   });
 
   test("what the server writes lies on its own volume, what it reads is mounted", () => {
@@ -146,11 +132,16 @@ test("every secret that a service or its configuration names exists, and is give
   for (const [name, { file: path }] of Object.entries(file.secrets)) {
     expect(basename(path)).toBe(name);
     // the image is built from the clone: no secret lies in it
-    expect(path.startsWith("${MYRIARCH_SECRETS:?")).toBe(true);
+    expect(path.startsWith("/secrets/")).toBe(true);
   }
   expect(read("deploy/compose/README.md").match(/`[a-z_]+`/g)).toEqual(
     expect.arrayContaining(Object.keys(file.secrets).map((name) => `\`${name}\``)),
   );
+});
+
+test("the page lists every variable", () => {
+  for (const [, name] of read("docker-compose.yml").matchAll(/\$\{(\w+)/g))
+    expect(read("deploy/compose/README.md")).toContain(`| \`${name}\` |`);
 });
 
 test("every volume exists and is used, every mounted file exists but the trusted root, which an operator puts there", () => {
@@ -164,30 +155,28 @@ test("every volume exists and is used, every mounted file exists but the trusted
 
 test("what a service depends on exists, and is healthy only where health is asked", () => {
   for (const [, { depends_on }] of services)
-    for (const [name, condition] of Array.isArray(depends_on)
-      ? depends_on.map((it) => [it, "service_started"] as const)
-      : Object.entries(depends_on).map(([it, { condition: is }]) => [it, is] as const)) {
+    for (const [name, { condition }] of Object.entries(depends_on)) {
       expect(Object.keys(file.services)).toContain(name);
       if (condition === "service_healthy") expect(file.services[name]?.healthcheck).toBeDefined();
     }
 });
 
-test("the two servers differ in name, port and volume only", () => {
+test("the two servers differ in name, address and volume only", () => {
   const alike = servers.map(([name, it]) => ({
     ...it,
     hostname: it.hostname === name,
-    ports: it.ports.length,
+    networks: undefined,
     volumes: it.volumes.map((volume) => volume.replace(name, "SELF")),
   }));
   expect(alike[0]).toEqual(alike[1]);
-  expect(new Set(servers.flatMap(([, it]) => it.ports)).size).toBe(2);
+  expect(new Set(servers.map(([, it]) => it.networks?.default.ipv4_address)).size).toBe(2);
 });
 
 test("every disk of a depot is made writable for the account that the image runs as", () => {
   const prepared = file.services["depot-disks"];
   const disks = depots.flatMap(([, it]) => mounts(it).map(([source]) => source)).filter((it) => it in file.volumes);
-  expect(new Set(mounts(prepared ?? service.parse({})).map(([source]) => source))).toEqual(new Set(disks));
-  expect(prepared?.command).toEqual(mounts(prepared ?? service.parse({})).map(([, target]) => target));
+  expect(new Set(mounts(prepared ?? { volumes: [] }).map(([source]) => source))).toEqual(new Set(disks));
+  expect(prepared?.command).toEqual(mounts(prepared ?? { volumes: [] }).map(([, target]) => target));
   expect(read("Dockerfile")).toMatch(/^USER node$/m);
 });
 
@@ -208,7 +197,7 @@ describe("the first token", () => {
       process.execPath,
       [join(ROOT, "deploy/compose/first-token.ts"), "--config", join(folder, "server.yaml"), "ada"],
       {
-        env: { ...process.env, DATABASE_URL: database.url },
+        env: { ...process.env, ...servers[0]?.[1].environment, DATABASE_URL: database.url },
       },
     );
 
