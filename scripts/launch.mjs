@@ -21,6 +21,7 @@ const OTHER_PROGRAMS = {
   check: "scripts/check.ts",
   bench: "bench/main.ts",
   "build-updater": "scripts/build-executable.ts",
+  "build-deb": "scripts/build-deb.ts",
   chaos: "chaos/main.ts",
   conformance: "scripts/conformance.ts",
 };
