@@ -35,6 +35,14 @@ export default {
     only("depot-column", "depot", ["domain", "verify"], "A depot node knows nothing of the server."),
     only("activities-column", "activities", ["domain", "store", "verify", "depot/client", "workflows/messages"], "Activities are the only effects of workflows; they never load the API."),
     only("api-column", "api", ["domain", "store", "protocol", "verify", "depot/client", "workflows/messages"], "The API meets the worker in Temporal messages and Postgres rows only."),
+    only("telemetry-only-watches", "telemetry", ["domain", "workflows/report-end"], "Spans and metrics describe work; they take no part in it."),
+    {
+      name: "tracing-is-loaded-on-demand",
+      severity: "error",
+      comment: "Without telemetry.otlpEndpoint the OpenTelemetry SDK is not loaded: reach it by import() of export-spans.ts.",
+      from: { path: "^src/", pathNot: "^src/telemetry/export-spans\\." },
+      to: { path: "@opentelemetry/|^src/telemetry/export-spans\\.ts$", dynamic: false },
+    },
     only("client-is-shared", "client", [], "Pages and myrctl load the client; it loads the types of the API and nothing else."),
     only("cli-column", "cli", ["client", "domain", "verify", "activities/git-[a-z-]+"], "myrctl talks to the server through the API; it shares the validator and the reader of Git remotes."),
     {

@@ -7,6 +7,7 @@ import { parseServerConfig, variableOf } from "../src/domain/config/server-confi
 import { serverSchema } from "../src/domain/config/server-schema.ts";
 import { overridablePaths } from "../src/domain/config/strict-yaml.ts";
 import { parseUpdaterConfig, type UpdaterSettings } from "../src/updater/config.ts";
+import { withTables } from "./generate-configuration.ts";
 
 const pageOf = (name: string): string => readFileSync(new URL(`../docs/${name}.md`, import.meta.url), "utf8");
 const page = pageOf("configuration");
@@ -204,6 +205,10 @@ describe.each(programs)("the page of $program", ({ program, keys, required, read
   test("gives a default, *none* or *required* for each key", () => {
     for (const { fallback } of rowsOf(program)) expect(fallback).toMatch(/^(`.+`|\*none\*|\*required\*)$/);
   });
+});
+
+test("the tables are what node scripts/generate-configuration.ts writes", () => {
+  expect(page).toBe(withTables(page));
 });
 
 test("the example of the updater's page is a valid file without warnings", () => {

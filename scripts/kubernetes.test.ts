@@ -133,7 +133,7 @@ describe("ports", () => {
   test("are those on which the programs listen", () => {
     const { server, telemetry } = serverSettings(api).settings;
     expect(portsOf(api)).toEqual({ http: server.listen.port, metrics: telemetry.metricsListen.port });
-    expect(portsOf(worker)).toEqual({});
+    expect(portsOf(worker)).toEqual({ metrics: telemetry.workerMetricsListen?.port });
     for (const { control, read, metrics } of depotSettings.map(({ settings }) => settings))
       expect(portsOf(depot)).toEqual({
         control: control.listen.port,

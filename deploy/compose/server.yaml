@@ -19,3 +19,4 @@ temporal:
   uiUrl: http://127.0.0.1:8233
 telemetry:
   metricsListen: 0.0.0.0:9464
+  workerMetricsListen: 0.0.0.0:9466

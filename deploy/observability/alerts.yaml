@@ -131,8 +131,16 @@ groups:
           summary: "{{ $value }} notifications were given up in the last day: somebody was not told"
           description: "`myrctl notifications list` names receiver and cause; what failed can be sent again."
           page: docs/notifications.md#when-it-does-not-arrive
+      - alert: MyriarchWorkflowTasksWait
+        expr: histogram_quantile(0.95, sum by (le) (rate(myriarch_temporal_workflow_task_wait_seconds_bucket[10m]))) > 5
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Workflow tasks wait more than 5 s for a worker"
+          description: "Rollouts and controls are slow. Check the CPU of the workers and of Temporal; add a worker if they are busy."
+          page: docs/observability.md#metrics
       - alert: MyriarchNotScraped
-        expr: up{job=~"myriarch|myriarch-depot"} == 0
+        expr: up{job=~"myriarch|myriarch-worker|myriarch-depot"} == 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -1,5 +1,5 @@
 # Prometheus for the services of docker-compose.yml: put it into their network, with alerts.yaml beside this file.
-# Neither listener asks for a credential, so neither may be reachable from outside.
+# No listener asks for a credential, so none may be reachable from outside.
 global:
   scrape_interval: 30s
   evaluation_interval: 30s
@@ -8,6 +8,9 @@ scrape_configs:
   - job_name: myriarch # telemetry.metricsListen of every API process
     static_configs:
       - targets: ["myriarchd-1:9464", "myriarchd-2:9464"]
+  - job_name: myriarch-worker # telemetry.workerMetricsListen of every worker
+    static_configs:
+      - targets: ["myriarchd-1:9466", "myriarchd-2:9466"]
   - job_name: myriarch-depot # metrics.listen of every depot
     static_configs:
       - targets: ["depot-1:9465", "depot-2:9465", "depot-3:9465"]

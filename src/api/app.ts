@@ -7,7 +7,9 @@ import rateLimit from "@fastify/rate-limit";
 import { randomUUID } from "node:crypto";
 import { fastify, LogController, type FastifyBaseLogger, type FastifyInstance, type FastifyPluginAsync } from "fastify";
 import { serializerCompiler, validatorCompiler, type ZodTypeProvider } from "fastify-type-provider-zod";
+import type { Keys } from "../domain/config/rotation.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
+import type { RecordWork } from "../domain/trace.ts";
 import { auditHead } from "../store/audit-read.ts";
 import type { Pool } from "../store/database.ts";
 import { auditRefusals } from "./audit-refusals.ts";
@@ -19,6 +21,7 @@ import { idempotent } from "./idempotency.ts";
 import { createListenerServer, type ListenerTls } from "./listener.ts";
 import { describeApi, publishDescription } from "./openapi.ts";
 import { answerBrokenRequest, answerProblems, answerUnroutable } from "./problem.ts";
+import { traceRequests } from "./request-spans.ts";
 import { refuseStrangeRequests } from "./strict-requests.ts";
 import { agentRoutes } from "./routes/agents.ts";
 import { auditRoutes } from "./routes/audit.ts";
@@ -51,7 +54,7 @@ export type ApiDeps = {
   hub: EventHub;
   now: () => Date;
   /** `secrets.keyFile`: the first seals, all of them open. */
-  keys: readonly Uint8Array[];
+  keys: Keys;
   /** A pino logger, see `createLogger`. */
   log: FastifyBaseLogger;
   version: string;
@@ -65,6 +68,8 @@ export type ApiDeps = {
   limits?: Limits | undefined;
   /** Hears of every answer: for metrics. */
   onAnswered?: ((answered: Answered) => void) | undefined;
+  /** Absent: no tracing. */
+  recordWork?: RecordWork | undefined;
   /** Absent: TLS ends in front of the server. */
   tls?: ListenerTls | undefined;
   plugins: {
@@ -106,6 +111,7 @@ export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
   await app.register(describeApi(deps.version, sessionCookieName(secure)));
   logRequests(app);
   if (deps.onAnswered !== undefined) watchAnswers(app, deps.onAnswered);
+  if (deps.recordWork !== undefined) traceRequests(app, deps.recordWork);
   logAuditHead(app, deps.pool);
   const auth = {
     pool: deps.pool,
@@ -220,6 +226,7 @@ function logRequests(app: FastifyInstance): void {
         status: reply.statusCode,
         ms: Math.round(reply.elapsedTime),
         principal: request.principal?.name,
+        ...request.subject,
       },
       "request",
     );

@@ -14,6 +14,7 @@
  */
 import { createHash } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { Keys } from "../domain/config/rotation.ts";
 import { failure } from "../domain/errors.ts";
 import type { Pool } from "../store/database.ts";
 import {
@@ -42,7 +43,7 @@ declare module "fastify" {
     heldKey: { call: CallKey; key: string; renew: NodeJS.Timeout } | null;
   }
 }
-type Deps = { pool: Pool; now: () => Date; keys: readonly Uint8Array[] };
+type Deps = { pool: Pool; now: () => Date; keys: Keys };
 
 const KEY = /^[\x21-\x7e]{1,200}$/;
 /** Larger ones are not kept; no route that changes something answers so much. */

@@ -8,6 +8,8 @@ const REDACTED = [
   "secret",
   "password",
   "apiKey",
+  // Temporal logs it with a failed activity; it lets its holder complete that activity.
+  "taskToken",
   "*.authorization",
   "*.cookie",
   "*.token",
@@ -20,14 +22,25 @@ const REDACTED = [
   "res.headers",
 ];
 
-/** `destination` is for tests; the default is stdout. */
-export function createLogger(options: { name: string; level: string }, destination?: DestinationStream): Logger {
+/** For secrets inside texts, such as the message of a library's error. No pattern crosses a quote: the line stays JSON. */
+const maskSecrets = (line: string): string =>
+  line
+    .replaceAll(/(:\/\/[^\s/:@"\\]*:)[^\s/"\\]+@/g, "$1[redacted]@")
+    .replaceAll(/(Bearer |myr_(?:api|enroll|link|session|signin)_)[\w.~+/=-]{16,}/g, "$1[redacted]");
+
+/** `ids` returns a new object with fields for the line being written. `destination` is for tests; the default is stdout. */
+export function createLogger(
+  options: { name: string; level: string; ids?: () => object },
+  destination?: DestinationStream,
+): Logger {
   return pino(
     {
       name: options.name,
       level: options.level,
       timestamp: pino.stdTimeFunctions.isoTime,
       redact: { paths: REDACTED, censor: "[redacted]" },
+      hooks: { streamWrite: maskSecrets },
+      ...(options.ids && { mixin: options.ids }),
       serializers: { req: requestLine, err: pino.stdSerializers.err },
     },
     ...(destination === undefined ? [] : [destination]),

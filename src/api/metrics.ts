@@ -62,7 +62,7 @@ const labelled = (names: readonly string[], values: readonly string[]): Record<s
 
 /** Serves `/metrics` until `close`. A failing read answers 503 with the cause in the log, not in the answer. */
 export async function serveMetrics(
-  metrics: Metrics,
+  metrics: Pick<Metrics, "contentType" | "read">,
   listen: Address,
   onError: (error: Error) => void,
 ): Promise<{ url: string; close: () => Promise<void> }> {

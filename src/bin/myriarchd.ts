@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { createLogger } from "../api/logger.ts";
 import { runCheckConfig } from "../cli/check-config.ts";
 import { isFailure } from "../domain/errors.ts";
+import { activityIds } from "../telemetry/observe-worker.ts";
 import { runApi } from "./roles/api.ts";
 import { loadSettings } from "./roles/load.ts";
 import { EXIT_CONFIG, supervise } from "./roles/supervise.ts";
@@ -29,6 +30,7 @@ async function run(options: { config: string; roles?: string }): Promise<void> {
   const log = createLogger({
     name: `myriarchd${options.roles ? `-${options.roles}` : ""}`,
     level: settings.telemetry.logLevel,
+    ids: activityIds,
   });
   if (options.roles === undefined) {
     const program = fileURLToPath(import.meta.url);

@@ -5,6 +5,7 @@
 import { type Readable, Transform } from "node:stream";
 import { Agent, request, type Dispatcher } from "undici";
 import type { z } from "zod";
+import { currentOf, type Current } from "../domain/config/rotation.ts";
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
 import { unpackCopies, type Copies } from "../domain/depot/copy-bits.ts";
 import { nodeStatus, scrubStatus, type NodeStatus, type ScrubStatus } from "../domain/depot/node-status.ts";
@@ -14,7 +15,7 @@ import { ERRORS, Failure, failure, type DetailOf, type ErrorCode } from "../doma
 import * as wire from "./wire.ts";
 
 export type DepotAddress = { controlUrl: string; readUrl: string };
-export type DepotTokens = { control: string; read: string };
+export type DepotTokens = { control: Current<string>; read: Current<string> };
 export type DepotClientOptions = {
   tokens: DepotTokens;
   /** Default 3 s. */
@@ -127,7 +128,7 @@ export type DepotReader = {
 
 /** The depot read call alone, for any node: what depots use among themselves and the server for downloads. */
 export function createDepotReader(options: {
-  token: string;
+  token: Current<string>;
   /** For whom: hosts that wait go first, which is `install`. Default `replicate`. */
   transferClass?: TransferClass;
   connectTimeoutMs?: number;
@@ -164,7 +165,7 @@ const agentOf = ({
 
 function readContent(
   dispatcher: Agent,
-  { token, transferClass }: { token: string; transferClass?: TransferClass },
+  { token, transferClass }: { token: Current<string>; transferClass?: TransferClass },
   readUrl: string,
   sha256: string,
   offset: number,
@@ -193,7 +194,10 @@ const json = (method: Dispatcher.HttpMethod, value: unknown, headers: Headers = 
   body: JSON.stringify(value),
   headers: { ...headers, "content-type": "application/json" },
 });
-const bearer = (token: string, headers: Headers = {}): Headers => ({ ...headers, authorization: `Bearer ${token}` });
+const bearer = (token: Current<string>, headers: Headers = {}): Headers => ({
+  ...headers,
+  authorization: `Bearer ${currentOf(token)}`,
+});
 const fenced = ({ epoch }: Fence): Headers => ({ [wire.EPOCH_HEADER]: epoch });
 
 type Ask = <S extends z.ZodType>(path: string, schema: S, init: Init) => Promise<z.infer<S>>;

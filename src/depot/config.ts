@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { z } from "zod";
 import { formatIssue, readStrictYaml } from "../domain/config/strict-yaml.ts";
-import { durationMs, sizeBytes } from "../domain/config/units.ts";
+import { durationMs, rate, sizeBytes } from "../domain/config/units.ts";
 import { failure } from "../domain/errors.ts";
 
 const text = z.string().min(1, "must not be empty");
@@ -18,9 +18,8 @@ const listener = z.strictObject({
   tokenFile: text,
   tls: z.strictObject({ certFile: text, keyFile: text }).optional(),
 });
-/** Slower, and a piece would wait longer than its reader does. */
-const rate = sizeBytes.refine((bytes) => bytes >= 1024 ** 2, "must be at least 1MiB (per second)");
-const schema = z.strictObject({
+/** The keys of the file, with their defaults. */
+export const depotSchema = z.strictObject({
   nodeId: text,
   zone: z.string().default(""),
   disks: z.array(text).min(1, "needs at least one folder"),
@@ -48,11 +47,11 @@ const schema = z.strictObject({
     .prefault({}),
 });
 
-export type DepotSettings = z.output<typeof schema>;
+export type DepotSettings = z.output<typeof depotSchema>;
 
 /** Parses the text of the file named `file`. Fails with `config_invalid`, which lists every issue with its place. */
 export function parseDepotConfig(content: string, file: string): DepotSettings {
-  const read = readStrictYaml(schema, content, file);
+  const read = readStrictYaml(depotSchema, content, file);
   if (!read.ok) throw failure("config_invalid", { issues: read.issues.map(formatIssue).join("\n") });
   const { value, locate } = read;
   const folders = value.disks.map((disk) => resolve(disk));

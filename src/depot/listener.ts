@@ -10,7 +10,8 @@ import { failure, isFailure, type Failure } from "../domain/errors.ts";
 type Log = (message: string, fields: object) => void;
 type Tls = { cert: Buffer; key: Buffer };
 export type ListenerOptions = {
-  token: string;
+  /** The one token, or a function that returns those that are accepted now. */
+  token: string | (() => readonly string[]);
   tls?: Tls | undefined;
   /** Without a byte in either direction for so long, a connection ends. Default a minute. */
   idleTimeoutMs?: number;
@@ -32,7 +33,8 @@ export function baseServer({ token, tls, idleTimeoutMs = 60_000, log }: Listener
   app.server.setTimeout(idleTimeoutMs);
   app.addHook("onRequest", async (request) => {
     const { open } = request.routeOptions.config as { open?: boolean };
-    if (open !== true && !sameSecret(request.headers.authorization ?? "", `Bearer ${token}`))
+    const accepted = typeof token === "string" ? [token] : token();
+    if (open !== true && !accepted.some((one) => sameSecret(request.headers.authorization ?? "", `Bearer ${one}`)))
       throw failure("unauthenticated", undefined);
   });
   app.setErrorHandler((error, _request, reply) => sendProblem(reply, error, log));

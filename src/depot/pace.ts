@@ -1,4 +1,5 @@
 /** Bounds how fast something goes: a token bucket that is waited for. */
+import { setTimeout } from "node:timers/promises";
 import { charge, newBucket, sliceOf, take } from "../domain/depot/token-bucket.ts";
 
 /** Resolves when so many bytes more may go; rejects when `signal` ends the wait. */
@@ -39,3 +40,10 @@ export function createBandwidth(bytesPerSecond: number, monotonicMs: () => numbe
     },
   };
 }
+
+/** Does not keep the process alive. */
+export const realSleep: Sleep = (ms, signal) => setTimeout(ms, undefined, { signal, ref: false });
+
+/** A limit on the real clock; undefined: none. */
+export const bandwidthOf = (bytesPerSecond: number | undefined): Bandwidth =>
+  bytesPerSecond === undefined ? UNLIMITED : createBandwidth(bytesPerSecond, () => performance.now(), realSleep);

@@ -1,7 +1,7 @@
 /** A depot as a program: disks, node and both listeners from its settings. */
 import { readFile } from "node:fs/promises";
-import { setTimeout } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
+import { openRotatingSecret, REREAD_MS, secretValues, type SecretValues } from "../domain/config/rotation.ts";
 import type { NodeStatus } from "../domain/depot/node-status.ts";
 import { failure } from "../domain/errors.ts";
 import { createDepotClient, createDepotReader } from "./client.ts";
@@ -10,7 +10,7 @@ import { nodeFs } from "./files.ts";
 import { createDepotNode } from "./node.ts";
 import { buildMetricsServer } from "./metrics.ts";
 import { createMeter } from "./meter.ts";
-import { createBandwidth, UNLIMITED, type Bandwidth, type Sleep } from "./pace.ts";
+import { bandwidthOf, realSleep, type Bandwidth } from "./pace.ts";
 import { buildReadServer } from "./read-server.ts";
 import type { ScrubOptions } from "./scrub.ts";
 import { buildControlServer } from "./server.ts";
@@ -28,8 +28,11 @@ type Listener = DepotSettings["control"];
 
 /** Resolves when both listeners answer. */
 export async function runDepot(settings: DepotSettings, log: Log): Promise<RunningDepot> {
-  const [controlToken, readToken] = await Promise.all([tokenOf(settings.control), tokenOf(settings.read)]);
-  const reader = createDepotReader({ token: readToken });
+  const [controlToken, readToken] = await Promise.all([
+    openToken(settings.control, log),
+    openToken(settings.read, log),
+  ]);
+  const reader = createDepotReader({ token: () => readToken.values()[0] });
   const { idleTimeout: idleTimeoutMs } = settings;
   const scrubbing = bandwidthOf(settings.scrub.bytesPerSecond);
   const node = createDepotNode({
@@ -50,9 +53,13 @@ export async function runDepot(settings: DepotSettings, log: Log): Promise<Runni
   });
   await node.start();
   const common = { idleTimeoutMs, log };
-  const control = buildControlServer(node, { token: controlToken, tls: await readTls(settings.control), ...common });
+  const control = buildControlServer(node, {
+    token: controlToken.values,
+    tls: await readTls(settings.control),
+    ...common,
+  });
   const read = buildReadServer(node, {
-    token: readToken,
+    token: readToken.values,
     tls: await readTls(settings.read),
     slots: settings.readSlots,
     outlet: bandwidthOf(settings.bandwidth.out),
@@ -62,11 +69,13 @@ export async function runDepot(settings: DepotSettings, log: Log): Promise<Runni
   const controlUrl = await listenOn(control, settings.control);
   const readUrl = await listenOn(read, settings.read);
   const metricsUrl = settings.metrics && (await listenOn(metrics, settings.metrics));
+  const rereading = setInterval(() => void Promise.all([controlToken.reread(), readToken.reread()]), REREAD_MS);
   return {
     controlUrl,
     readUrl,
     metricsUrl,
     close: async () => {
+      clearInterval(rereading);
       await node.close();
       await Promise.all([control.close(), read.close(), metrics.close()]);
       await reader.close();
@@ -76,7 +85,7 @@ export async function runDepot(settings: DepotSettings, log: Log): Promise<Runni
 
 /** Asks the node that runs with these settings on this machine. Fails with `depot_unreachable` when there is none. */
 export async function askStatus({ control, read }: DepotSettings): Promise<NodeStatus> {
-  const tokens = { control: await tokenOf(control), read: await tokenOf(read) };
+  const tokens = { control: (await tokensOf(control))[0], read: (await tokensOf(read))[0] };
   const client = createDepotClient({ controlUrl: addressOf(control), readUrl: addressOf(read) }, { tokens });
   try {
     return await client.status();
@@ -93,14 +102,9 @@ function addressOf({ listen: { host, port }, tls }: Listener): string {
 
 const LOOK_EVERY_MS = 60_000;
 
-const sleep: Sleep = (ms, signal) => setTimeout(ms, undefined, { signal, ref: false });
-
-const bandwidthOf = (bytesPerSecond: number | undefined): Bandwidth =>
-  bytesPerSecond === undefined ? UNLIMITED : createBandwidth(bytesPerSecond, () => performance.now(), sleep);
-
 function scrubOptions({ lightEvery, deepEvery }: DepotSettings["scrub"], { take: pace }: Bandwidth): ScrubOptions {
   const every = { light: lightEvery, deep: deepEvery };
-  return { every, lookEveryMs: LOOK_EVERY_MS, nowMs: Date.now, sleep, pace };
+  return { every, lookEveryMs: LOOK_EVERY_MS, nowMs: Date.now, sleep: realSleep, pace };
 }
 
 async function listenOn(app: FastifyInstance, { listen, tls }: Pick<Listener, "listen" | "tls">): Promise<string> {
@@ -111,11 +115,18 @@ async function listenOn(app: FastifyInstance, { listen, tls }: Pick<Listener, "l
   return `${tls ? "https" : "http"}://${host}:${address.port}`;
 }
 
-async function tokenOf({ tokenFile }: Listener): Promise<string> {
-  const token = (await readSecretFile(tokenFile)).toString("utf8").trim();
-  if (token.length < 16)
+const openToken = (listener: Listener, log: Log) =>
+  openRotatingSecret(
+    `file ${listener.tokenFile}`,
+    () => tokensOf(listener),
+    (_level, fields, message) => log(message, fields),
+  );
+
+async function tokensOf({ tokenFile }: Listener): Promise<SecretValues> {
+  const tokens = secretValues((await readSecretFile(tokenFile)).toString("utf8"), tokenFile);
+  if (tokens.some((token) => token.length < 16))
     throw failure("config_invalid", { issues: `${tokenFile}: a token has at least 16 characters` });
-  return token;
+  return tokens;
 }
 
 async function readTls({ tls }: Listener): Promise<{ cert: Buffer; key: Buffer } | undefined> {

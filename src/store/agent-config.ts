@@ -106,3 +106,24 @@ export async function readAgentConfig(db: Db, uid: string): Promise<AgentConfigR
   );
   return rows[0];
 }
+
+type SealedConfig = { uid: string; sealed: Buffer };
+
+/** One page of the stored effective configurations, in the order of their agents' UIDs. */
+export async function readSealedConfigs(db: Db, after: string | undefined, limit: number): Promise<SealedConfig[]> {
+  const { rows } = await db.query<SealedConfig>(
+    `select uid, effective_config as sealed from agents
+     where effective_config is not null and ($1::uuid is null or uid > $1) order by uid limit $2`,
+    [after ?? null, limit],
+  );
+  return rows;
+}
+
+/** False when the row has changed since it was read: a newer report is never overwritten. */
+export async function replaceSealedConfig(db: Db, { uid, sealed }: SealedConfig, next: Buffer): Promise<boolean> {
+  const { rowCount } = await db.query(
+    "update agents set effective_config = $3 where uid = $1 and effective_config = $2",
+    [uid, sealed, next],
+  );
+  return rowCount === 1;
+}

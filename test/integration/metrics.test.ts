@@ -7,6 +7,7 @@ import { openPool } from "../../src/store/database.ts";
 import { readGitopsState, recordSync } from "../../src/store/gitops.ts";
 import { countAgents } from "../../src/store/system.ts";
 import { metricsIn, readAlerts } from "../../scripts/generate-metrics.ts";
+import { createWorkerMetrics } from "../../src/telemetry/worker-metrics.ts";
 import { insertManyTargets, PER_HUNDRED } from "../support/rollout-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { createTestNode } from "../support/depot.ts";
@@ -119,9 +120,10 @@ test("agents are counted as the pages count them", async () => {
     expect(valueOf(`myriarch_agents{what="${what}"}`), what).toBe(count);
 });
 
-test("alerts and dashboard name metrics that server and depot have", async () => {
+test("alerts and dashboard name metrics that API, worker and depot have", async () => {
   const depot = await createTestNode();
-  const names = namesOf(`${text}\n${await (await nodeMetrics(depot.node)).metrics()}`);
+  const ofWorker = await createWorkerMetrics().registry.metrics();
+  const names = namesOf(`${text}\n${ofWorker}\n${await (await nodeMetrics(depot.node)).metrics()}`);
   await depot.remove();
   const dashboard = readFileSync(new URL("../../deploy/observability/dashboard.json", import.meta.url), "utf8");
   const asked = new Set([...readAlerts().flatMap(({ expr }) => metricsIn(expr)), ...metricsIn(dashboard)]);

@@ -14,6 +14,8 @@ import {
   type WorkflowBundleWithSourceMap,
 } from "@temporalio/worker";
 import { beforeAll, describe, expect, test } from "vitest";
+import { BUNDLED } from "../../src/bin/roles/workflow-bundle.ts";
+import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
 
 const root = fileURLToPath(new URL("../histories/", import.meta.url));
 const releases = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory());
@@ -21,8 +23,7 @@ let workflowBundle: WorkflowBundleWithSourceMap;
 
 beforeAll(async () => {
   Runtime.install({ logger: new DefaultLogger("ERROR") });
-  const workflowsPath = fileURLToPath(new URL("../../src/workflows/index.ts", import.meta.url));
-  workflowBundle = await bundleWorkflowCode({ workflowsPath });
+  workflowBundle = await bundleWorkflowCode(BUNDLED);
 });
 
 /** What an upgrade can find: ended, and in the middle of each thing that a rollout does or waits for. */
@@ -47,6 +48,7 @@ describe.each(releases.map(({ name }) => name))("histories of %s", (release) => 
   test.each(files)("%s replays", async (file) => {
     const recorded: unknown = JSON.parse(readFileSync(join(root, release, file), "utf8"));
     const workflowId = file.replace(/\.json$/, "");
-    await Worker.runReplayHistory({ workflowBundle }, historyFromJSON(recorded), workflowId);
+    const sinks = observeWorkflows(undefined);
+    await Worker.runReplayHistory({ workflowBundle, sinks }, historyFromJSON(recorded), workflowId);
   });
 });

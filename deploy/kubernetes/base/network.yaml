@@ -23,6 +23,12 @@ spec:
   podSelector:
     matchLabels: { app.kubernetes.io/name: myriarch-worker }
   policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: metrics }]
+      from:
+        - podSelector: {}
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: monitoring }
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -15,3 +15,4 @@ database:
   urlFile: /run/secrets/myriarch-server/database_url
 telemetry:
   metricsListen: 0.0.0.0:9464 # takes no credential: network.yaml says who reaches it
+  workerMetricsListen: 0.0.0.0:9466

@@ -7,7 +7,7 @@ spec:
   serviceName: myriarch-worker
   replicas: 2
   podManagementPolicy: Parallel # one that does not start holds no other up
-  minReadySeconds: 20 # it listens nowhere; one that ends at once stops the update here
+  minReadySeconds: 20 # it has no probe; one that ends at once stops the update here
   selector:
     matchLabels: { app.kubernetes.io/name: myriarch-worker }
   template:
@@ -38,6 +38,8 @@ spec:
           args: [src/bin/myriarchd.ts, --config, /etc/myriarch/server.yaml, --roles, worker]
           envFrom:
             - configMapRef: { name: myriarch-installation }
+          ports:
+            - { name: metrics, containerPort: 9466 }
           resources:
             requests: { cpu: 500m, memory: 1Gi } # the largest repository that is allowed takes nearly that to validate
           securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }

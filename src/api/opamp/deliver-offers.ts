@@ -7,6 +7,7 @@
 import { isLost, mayLeave, tokenIsHalfSpent, type GateFacts } from "../../domain/agents/offer-gate.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
+import { keyInUse, type Keys } from "../../domain/config/rotation.ts";
 import type { UpdateAttempt } from "../../domain/update/health-report.ts";
 import { AGENT_CAPABILITY, hasBit } from "../../protocol/messages.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
@@ -47,7 +48,7 @@ type Deps = {
   registry: Registry;
   settings: DeliverySettings;
   /** Signs download tokens: the first of `secrets.keyFile`. */
-  key: Uint8Array;
+  keys: Keys;
   now: () => Date;
   onError: (error: unknown) => void;
 };
@@ -229,6 +230,6 @@ function messageFor(uid: string, what: Sendable, record: AgentRecord, issuedAtMs
   const { agentBaseUrls, publicUrl } = deps.settings;
   const endpoint = record.attributes[BRAND.attributes.serverEndpoint];
   const base = chooseBaseUrl(typeof endpoint === "string" ? endpoint : undefined, agentBaseUrls, publicUrl);
-  const token = mintDownloadToken(deps.key, { artifact: what.artifact.id, agent: uid, issuedAtMs });
+  const token = mintDownloadToken(keyInUse(deps.keys), { artifact: what.artifact.id, agent: uid, issuedAtMs });
   return packageMessage(uid, what, { base, token });
 }

@@ -1,5 +1,6 @@
 /** Encryption at rest of effective configurations: they hold expanded secrets of hosts (design/opamp, 3.5). */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
+import { currentOf, keyInUse, type Keys } from "../../domain/config/rotation.ts";
 
 const VERSION = 1;
 const IV_BYTES = 12;
@@ -12,20 +13,25 @@ export type Seal = { seal(plain: Uint8Array): Buffer; open(sealed: Uint8Array): 
  * `keys`: the first seals, each opens (two during a rotation). `open` answers undefined for what none of them sealed, or was
  * sealed for another purpose or with another salt.
  */
-export function createSeal(keys: readonly Uint8Array[], purpose: string = CONFIGURATIONS, salt = ""): Seal {
-  const derived = keys.map((key) => Buffer.from(hkdfSync("sha256", key, salt, purpose, 32)));
-  const [first] = derived;
-  if (first === undefined) throw new TypeError("sealing needs a key");
+export function createSeal(keys: Keys, purpose: string = CONFIGURATIONS, salt = ""): Seal {
+  const known = new WeakMap<Uint8Array, Buffer>();
+  const derive = (key: Uint8Array): Buffer => {
+    const derived = known.get(key) ?? Buffer.from(hkdfSync("sha256", key, salt, purpose, 32));
+    known.set(key, derived);
+    return derived;
+  };
   return {
     seal(plain) {
       const iv = randomBytes(IV_BYTES);
-      const cipher = createCipheriv("aes-256-gcm", first, iv);
+      const cipher = createCipheriv("aes-256-gcm", derive(keyInUse(keys)), iv);
       const body = Buffer.concat([cipher.update(plain), cipher.final()]);
       return Buffer.concat([Buffer.of(VERSION), iv, cipher.getAuthTag(), body]);
     },
     open(sealed) {
       if (sealed[0] !== VERSION || sealed.length < 1 + IV_BYTES + TAG_BYTES) return undefined;
-      return derived.map((key) => openWith(key, sealed)).find((plain) => plain !== undefined);
+      return currentOf(keys)
+        .map((key) => openWith(derive(key), sealed))
+        .find((plain) => plain !== undefined);
     },
   };
 }

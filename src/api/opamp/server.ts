@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Logger } from "pino";
+import type { Keys } from "../../domain/config/rotation.ts";
 import { uuidV7 } from "../../protocol/uid.ts";
 import type { Pool } from "../../store/database.ts";
 import type { Listener } from "../../store/listen.ts";
@@ -41,7 +42,7 @@ export type OpampDeps = {
   listener: Listener;
   settings: OpampSettings;
   /** `secrets.keyFile`: the first signs and seals, all of them open. */
-  keys: readonly Uint8Array[];
+  keys: Keys;
   log: Pick<Logger, "info" | "warn" | "error">;
   now: () => Date;
   /** Between two looks at who is silent and what is unsent; default 10 s. */
@@ -142,8 +143,6 @@ function createConversation(
   onRefused: (refused: Refused) => void,
   onError: (e: unknown) => void,
 ) {
-  const [key] = keys;
-  if (key === undefined) throw new TypeError("the OpAMP server needs a key");
   const replica = listener.id;
   const reports = createReports({ pool, log, now, onError });
   const registry = createRegistry(pool, replica);
@@ -156,7 +155,7 @@ function createConversation(
   const { downloadTokenTtlMs, agentBaseUrls } = settings.artifacts;
   const publicUrl = settings.server.publicUrl;
   const sending = { downloadTokenTtlMs, agentBaseUrls, publicUrl };
-  const delivery = createDelivery({ pool, listener, registry, key, now, onError, settings: sending });
+  const delivery = createDelivery({ pool, listener, registry, keys, now, onError, settings: sending });
   const identity = createIdentity(
     { pool, listener, now },
     { registry, fold, replica, capabilities, onRenamed: reports.renamed, credentials, cutEnded, onError },

@@ -5,6 +5,7 @@ import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { compareConfig } from "../../domain/agents/config-compare.ts";
 import { redactConfig } from "../../domain/agents/redact-config.ts";
+import type { Keys } from "../../domain/config/rotation.ts";
 import { failure } from "../../domain/errors.ts";
 import * as rest from "../../domain/rest/agent-config.ts";
 import { uid } from "../../domain/rest/common.ts";
@@ -14,7 +15,7 @@ import type { Pool } from "../../store/database.ts";
 import { readEffective, type Effective } from "../opamp/effective-config.ts";
 import { createSeal, type Seal } from "../opamp/seal.ts";
 
-type Deps = { pool: Pool; keys: readonly Uint8Array[] };
+type Deps = { pool: Pool; keys: Keys };
 
 export const agentConfigRoutes =
   ({ pool, keys }: Deps): FastifyPluginAsyncZod =>

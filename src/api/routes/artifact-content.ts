@@ -7,6 +7,7 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { Readable } from "node:stream";
 import { z } from "zod";
 import { rangeOf } from "../../domain/artifact/range.ts";
+import { currentOf, type Keys } from "../../domain/config/rotation.ts";
 import { failure } from "../../domain/errors.ts";
 import { audit } from "../../store/audit.ts";
 import type { Pool } from "../../store/database.ts";
@@ -17,7 +18,7 @@ import type { createArtifactStreams } from "../stream-artifact.ts";
 export type ContentDeps = {
   pool: Pool;
   /** Of `secrets.keyFile`; two during a rotation. */
-  keys: readonly Uint8Array[];
+  keys: Keys;
   streams: ReturnType<typeof createArtifactStreams>;
   /** 0: no age limit. */
   downloadTokenTtlMs: number;
@@ -103,7 +104,7 @@ async function admit(
 ): Promise<Downloadable> {
   const [, token] = /^Bearer (\S+)$/i.exec(request.headers.authorization ?? "") ?? [];
   if (token === undefined) throw failure("unauthenticated", undefined);
-  const claims = readDownloadToken(deps.keys, token);
+  const claims = readDownloadToken(currentOf(deps.keys), token);
   if (claims === undefined) return refuse(undefined, id, "it is not one of this server");
   const { agent } = claims;
   if (claims.artifact !== id) return refuse(agent, id, "it is for another artifact");

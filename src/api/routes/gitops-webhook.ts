@@ -1,12 +1,14 @@
 /**
  * `POST /gitops/webhook`: a push wakes the sync. It has a credential of its own, GitLab's token or GitHub's HMAC over the
- * raw body; what the body says does not count, the remote's head at fetch time does (decisions, Git and Webhook).
+ * raw body; what the body says only labels log and trace, the remote's head at fetch time counts (decisions, Git and Webhook).
  */
 import "@fastify/rate-limit";
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { FastifyInstance, FastifyPluginAsync, FastifyRequest } from "fastify";
+import { secretValues, type SecretValues } from "../../domain/config/rotation.ts";
 import { failure } from "../../domain/errors.ts";
 import { judgeDelivery, judgeHeaders, type ProofHeaders, type Proofs } from "../../domain/gitops/webhook.ts";
+import { subjectOfPush } from "../../domain/trace.ts";
 import { audit } from "../../store/audit.ts";
 import { noteDelivery } from "../../store/gitops.ts";
 import { askForSync, type GitopsRouteDeps } from "./gitops.ts";
@@ -66,15 +68,16 @@ export const gitopsWebhookRoutes =
       },
       // Before the body is read: without a secret there is no webhook, and a stranger's megabyte is not awaited.
       onRequest: async (request) => {
-        const secret = await readSecret(deps);
-        if (judgeHeaders(proofsOf(request), secret, PROOFS) === "refused") return refuse(request);
+        const secrets = await readSecrets(deps);
+        if (secrets.every((it) => judgeHeaders(proofsOf(request), it, PROOFS) === "refused")) return refuse(request);
         return undefined;
       },
       handler: async (request, reply) => {
-        const secret = await readSecret(deps);
+        const secrets = await readSecrets(deps);
         const body = Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0);
-        if (judgeDelivery({ ...proofsOf(request), body }, secret, PROOFS) === "refused") return refuse(request);
-        if (body.length > 0 && !isJson(body)) throw failure("unsupported_media_type", { want: "application/json" });
+        const delivery = { ...proofsOf(request), body };
+        if (secrets.every((it) => judgeDelivery(delivery, it, PROOFS) === "refused")) return refuse(request);
+        request.subject = subjectOfPush(payloadOf(body));
         const limit = await count(request);
         if (!limit.isAllowed && limit.isExceeded) throw failure("rate_limited", { retryAfterS: limit.ttlInSeconds });
         const at = deps.now();
@@ -84,10 +87,10 @@ export const gitopsWebhookRoutes =
     });
   };
 
-async function readSecret({ secret }: GitopsWebhookDeps): Promise<string> {
+async function readSecrets({ secret }: GitopsWebhookDeps): Promise<SecretValues> {
   const text = (await secret())?.trim();
   if (text === undefined || text === "") throw failure("webhook_not_configured", undefined);
-  return text;
+  return secretValues(text, "the webhook secret");
 }
 
 /** The signature is over the bytes, so this scope parses nothing; another content type answers 415. */
@@ -103,12 +106,11 @@ const proofsOf = (request: FastifyRequest): ProofHeaders => ({
   githubSignatures: valuesOf(request, "x-hub-signature-256"),
 });
 
-function isJson(body: Buffer): boolean {
+function payloadOf(body: Buffer): unknown {
   try {
-    JSON.parse(body.toString("utf8"));
-    return true;
+    return body.length === 0 ? undefined : JSON.parse(body.toString("utf8"));
   } catch (error) {
-    if (error instanceof SyntaxError) return false;
+    if (error instanceof SyntaxError) throw failure("unsupported_media_type", { want: "application/json" });
     throw error;
   }
 }

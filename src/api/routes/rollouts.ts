@@ -130,6 +130,7 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     },
     handler: async (request, reply) => {
       const { fleet, n, control } = request.params;
+      request.subject = { fleet, n };
       const key = request.headers["idempotency-key"] ?? randomUUID();
       const input = { reason: request.body?.reason, wave: request.body?.wave };
       const result = await deps.controls.control(fleet, n, control, input, principalOf(request).name, key);

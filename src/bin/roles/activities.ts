@@ -21,10 +21,13 @@ import { createReleaseIndex } from "../../activities/release-index.ts";
 import { createReplicationActivities } from "../../activities/replication.ts";
 import { createRetentionActivities } from "../../activities/retention.ts";
 import { createRolloutActivities } from "../../activities/rollouts.ts";
+import { bandwidthOf } from "../../depot/pace.ts";
 import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
 import type { SecretRules } from "../../domain/gitops/check-secret-names.ts";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
-import { secretOf, type Shared } from "./load.ts";
+import type { Shared } from "./load.ts";
+import { pacedOpen } from "./paced-staging.ts";
+import { followDepotTokens, secretOf } from "./secrets.ts";
 
 const now = (): Date => new Date();
 
@@ -51,10 +54,8 @@ export async function createActivities(
   await staging.prepare();
   const source = createArtifactSource();
   const index = createReleaseIndex();
-  const nodes = createDepotClients({
-    control: await secretOf(depots.controlToken),
-    read: await secretOf(depots.readToken),
-  });
+  const nodes = createDepotClients(await followDepotTokens(depots, log));
+  const paced = { ...staging, open: pacedOpen(staging.open.bind(staging), bandwidthOf(depots.bytesPerSecond)) };
   const judge = createJudge({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
   const { secrets } = settings.executors;
   const executing = executors(secrets, { pool, listener, log });
@@ -72,7 +73,7 @@ export async function createActivities(
       }),
       ...createArtifactActivities({ pool, client, now, log, staging, source, settings: artifacts }),
       ...createDiscoveryActivities({ pool, now, log, index, source, settings: artifacts }),
-      ...createReplicationActivities({ pool, listener, client, depots: nodes, staging, minCopies, log }),
+      ...createReplicationActivities({ pool, listener, client, depots: nodes, staging: paced, minCopies, log }),
       ...telling(settings, { pool, log, sender }),
       ...createRetentionActivities({ pool, now, log, keepForMs: artifacts.keepForMs }),
       ...executing.activities,

@@ -8,15 +8,18 @@ import { createIdentityProvider } from "../../api/identity-provider.ts";
 import { createGitSyncPoke } from "../../api/gitops-poke.ts";
 import { LISTEN_BACKLOG } from "../../api/listener.ts";
 import { createMetrics, serveMetrics } from "../../api/metrics.ts";
+import { keepResealing } from "../../api/opamp/reseal.ts";
 import { createOpampServer } from "../../api/opamp/server.ts";
 import { repeatDeliveries } from "../../api/repeat-deliveries.ts";
 import { opampRoutes } from "../../api/routes/opamp.ts";
 import { createRolloutControls } from "../../api/rollout-controls.ts";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
-import { readListenerTls } from "./listener-tls.ts";
-import { openShared, secretOf } from "./load.ts";
+import { openShared } from "./load.ts";
 import { createPlugins } from "./plugins.ts";
+import { secretOf } from "./secrets.ts";
 import { endsGracefully } from "./supervise.ts";
+import { startTracing } from "./telemetry.ts";
+import { readListenerTls } from "./tls-files.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const POOL_SIZE = 20;
@@ -28,6 +31,8 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   const shared = await openShared(settings, log, POOL_SIZE);
   onEnd(() => shared.close());
   const { pool, listener, client, keys } = shared;
+  const recordWork = await startTracing(settings, "api", { pool, log, onEnd });
+  onEnd(keepResealing(pool, keys, log));
   const hub = await createEventHub({ pool, listener, now, onError: (err) => log.warn({ err }, "events not read") });
   onEnd(() => hub.close());
   const opamp = createOpampServer({ pool, listener, settings, keys, log, now });
@@ -54,6 +59,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
     controls: createRolloutControls({ pool, client, now }),
     temporal,
     onAnswered: metrics.answered,
+    recordWork,
     webDir: `${ROOT}web/dist`,
     identity: await identityOf(settings),
     tls: await readListenerTls(settings.server.tls),

@@ -3,13 +3,15 @@ import { readFile } from "node:fs/promises";
 import { Client, Connection } from "@temporalio/client";
 import type { Logger } from "pino";
 import { CHANNELS } from "../../domain/channels.ts";
-import { readSecret, type Secret } from "../../domain/config/secret.ts";
+import type { Keys } from "../../domain/config/rotation.ts";
 import { parseServerConfig, type ServerSettings } from "../../domain/config/server-config.ts";
 import { formatIssue } from "../../domain/config/strict-yaml.ts";
 import { failure } from "../../domain/errors.ts";
 import { openPool, type Pool } from "../../store/database.ts";
 import { createListener, type Listener } from "../../store/listen.ts";
 import { migrate } from "../../store/migrate.ts";
+import { followKeys, secretOf } from "./secrets.ts";
+import { readTemporalAccess } from "./tls-files.ts";
 
 /** Reads and checks the configuration file. Fails with `config_invalid`, naming every issue. */
 export async function loadSettings(file: string): Promise<ServerSettings> {
@@ -19,15 +21,14 @@ export async function loadSettings(file: string): Promise<ServerSettings> {
   return result.settings;
 }
 
-export const secretOf = (secret: Secret): Promise<string> =>
-  readSecret(secret, { env: process.env, readFile: (path) => readFile(path, "utf8") });
+export { secretOf };
 
 export type Shared = {
   pool: Pool;
   listener: Listener;
   client: Client;
   /** `secrets.keyFile`: the first signs and seals, all of them open. */
-  keys: readonly Uint8Array[];
+  keys: Keys;
   /** Whether the Temporal server answers within a second. */
   temporalReachable: () => Promise<boolean>;
   close(): Promise<void>;
@@ -43,17 +44,12 @@ export async function openShared(settings: ServerSettings, log: Logger, poolSize
   await migrate(pool);
   const listener = await createListener({ url, channels: Object.values(CHANNELS), onError });
   // Lazy: with Temporal away the server starts all the same and says that it is degraded.
-  const connection = Connection.lazy({
-    address: settings.temporal.address,
-    tls: settings.temporal.tls,
-    ...(settings.temporal.apiKey && { apiKey: await secretOf(settings.temporal.apiKey) }),
-  });
-  const secrets = [settings.secrets.key, settings.secrets.previousKey].filter((secret) => secret !== undefined);
+  const connection = Connection.lazy(await readTemporalAccess(settings.temporal));
   return {
     pool,
     listener,
     client: new Client({ connection, namespace: settings.temporal.namespace }),
-    keys: await Promise.all(secrets.map(async (secret) => new TextEncoder().encode(await secretOf(secret)))),
+    keys: await followKeys(settings.secrets, log),
     temporalReachable: () =>
       connection
         .withDeadline(Date.now() + REACHABLE_MS, () => connection.workflowService.getSystemInfo({}))

@@ -22,8 +22,9 @@ import { createDepotReader } from "../../depot/client.ts";
 import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { downloadSources } from "../../store/downloads.ts";
-import { secretOf, type Shared } from "./load.ts";
+import type { Shared } from "./load.ts";
 import { createPreview } from "./preview.ts";
+import { followDepotTokens, secretOf } from "./secrets.ts";
 
 export async function createPlugins(
   settings: ServerSettings,
@@ -33,7 +34,7 @@ export async function createPlugins(
   const { pool, client, keys } = shared;
   const { artifacts, depots, gitops } = settings;
   const now = (): Date => new Date();
-  const tokens = { control: await secretOf(depots.controlToken), read: await secretOf(depots.readToken) };
+  const tokens = await followDepotTokens(depots, log);
   const nodes = createDepotClients(tokens);
   const git = {
     pool,

@@ -12,7 +12,7 @@ import type { Limits, RepositoryFile } from "../../domain/gitops/repository-file
 import { applicable } from "../../domain/gitops/validate.ts";
 import type { Pool } from "../../store/database.ts";
 import { readCommit } from "../../store/gitops.ts";
-import { secretOf } from "./load.ts";
+import { secretOf } from "./secrets.ts";
 
 type PreviewSettings = Pick<ServerSettings, "gitops" | "executors">;
 

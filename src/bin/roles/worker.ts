@@ -1,22 +1,26 @@
 /** The worker process: the Temporal workers of every queue, and the singletons that any replica may start. */
 import { hostname } from "node:os";
 import { Connection } from "@temporalio/client";
-import { NativeConnection, Runtime, Worker, type WorkerOptions } from "@temporalio/worker";
+import { NativeConnection, Worker, type WorkerOptions } from "@temporalio/worker";
 import type { Logger } from "pino";
 import { keepStartingJobs } from "../../activities/executor-start.ts";
 import { keepNotifying } from "../../activities/notify-start.ts";
 import { claimStagingId } from "../../activities/artifact-upload.ts";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
+import type { RecordWork } from "../../domain/trace.ts";
 import { raiseRetention, registerSearchAttributes } from "../../embedded/temporal-namespace.ts";
+import { observeActivities, observeWorkflows } from "../../telemetry/observe-worker.ts";
 import { oldRootWarning } from "../../verify/root-age.ts";
 import { noteWorker } from "../../store/workers.ts";
 import { QUEUES, stagingQueue } from "../../workflows/messages.ts";
 import { createActivities, type WorkerActivities } from "./activities.ts";
 import { drainStaging } from "./drain.ts";
 import { FAILS_WORKFLOW } from "./failing-workflows.ts";
-import { openShared, secretOf, type Shared } from "./load.ts";
+import { openShared, type Shared } from "./load.ts";
 import { keepSingletons, startSingletons } from "./singletons.ts";
 import { endsGracefully } from "./supervise.ts";
+import { startRuntime, startTracing } from "./telemetry.ts";
+import { readTemporalAccess } from "./tls-files.ts";
 import { workflowBundle } from "./workflow-bundle.ts";
 
 const POOL_SIZE = 20;
@@ -38,23 +42,19 @@ const FORCE_MS = 20_000;
 
 /** Works until the process is told to end. Temporal away at the start or later: it waits and tries again. */
 export async function runWorker(settings: ServerSettings, log: Logger): Promise<void> {
-  Runtime.install({
-    logger: bridge(log),
-    telemetryOptions: { logging: { forward: {}, filter: "WARN" } },
-    // ours: by itself it would end every worker at once, and nothing would replicate what is staged
-    shutdownSignals: [],
-  });
   const { onEnd, signal } = endsGracefully(log);
+  await startRuntime(settings, { log, onEnd });
   const oldRoot = await oldRootWarning(settings.artifacts.trustedRootFile, Date.now());
   if (oldRoot !== undefined) log.warn({}, `artifacts.trustedRootFile: ${oldRoot}`);
   const shared = await openShared(settings, log, POOL_SIZE);
   onEnd(() => shared.close());
+  const record = await startTracing(settings, "worker", { pool: shared.pool, log, onEnd });
   const connection = await connect(settings, log, signal);
   onEnd(() => connection.close());
   const { activities, close } = await createActivities(settings, shared, log);
   onEnd(close);
   await prepareNamespace(shared, settings, log, signal);
-  const { io, ...others } = await createWorkers(connection, settings, activities, await workflowBundle(log));
+  const { io, ...others } = await createWorkers(connection, settings, activities, await workflowBundle(log), record);
   const workers = [io, ...Object.values(others)];
   const running = Promise.all(workers.map((worker) => worker.run()));
   const shutDown = (them: readonly Worker[]): void => {
@@ -87,8 +87,7 @@ async function joinStaging({ artifacts }: ServerSettings, { pool, listener }: Sh
 }
 
 async function connect(settings: ServerSettings, log: Logger, signal: AbortSignal): Promise<NativeConnection> {
-  const { address, tls, apiKey } = settings.temporal;
-  const options = { address, tls, ...(apiKey && { apiKey: await secretOf(apiKey) }) };
+  const options = await readTemporalAccess(settings.temporal);
   return untilItWorks("Temporal does not answer yet", () => NativeConnection.connect(options), log, signal);
 }
 
@@ -123,17 +122,16 @@ async function createWorkers(
   settings: ServerSettings,
   activities: WorkerActivities["activities"],
   workflowBundle: NonNullable<WorkerOptions["workflowBundle"]>,
+  record: RecordWork | undefined,
 ): Promise<Record<"control" | "io" | "observe" | "notify" | "executor" | "staging", Worker>> {
-  const base: Pick<
-    WorkerOptions,
-    "connection" | "namespace" | "shutdownGraceTime" | "shutdownForceTime" | "maxHeartbeatThrottleInterval"
-  > = {
+  const base: Omit<WorkerOptions, "taskQueue"> = {
     connection,
     namespace: settings.temporal.namespace,
     shutdownGraceTime: SHUTDOWN_MS,
     shutdownForceTime: FORCE_MS,
     // An activity hears of its cancellation with a heartbeat: let them through often.
     maxHeartbeatThrottleInterval: "2s",
+    interceptors: { activity: [observeActivities(record)] },
   };
   const slots = (taskQueue: string, maxConcurrentActivityTaskExecutions: number): Promise<Worker> =>
     Worker.create({
@@ -149,6 +147,7 @@ async function createWorkers(
       taskQueue: QUEUES.control,
       activities,
       workflowBundle,
+      sinks: observeWorkflows(record),
       workflowFailureErrorTypes: FAILS_WORKFLOW,
       maxCachedWorkflows: CACHED_WORKFLOWS,
       maxConcurrentActivityTaskExecutions: CONTROL_SLOTS,
@@ -174,16 +173,3 @@ async function untilItWorks<T>(trouble: string, work: () => Promise<T>, log: Log
     }
   }
 }
-
-const bridge = (log: Logger) => ({
-  log: (level: string, message: string, meta: object = {}) => log[levelOf(level)](meta, message),
-  trace: (message: string, meta: object = {}) => log.trace(meta, message),
-  debug: (message: string, meta: object = {}) => log.debug(meta, message),
-  info: (message: string, meta: object = {}) => log.info(meta, message),
-  warn: (message: string, meta: object = {}) => log.warn(meta, message),
-  error: (message: string, meta: object = {}) => log.error(meta, message),
-});
-const levelOf = (level: string): "trace" | "debug" | "info" | "warn" | "error" => {
-  const lower = level.toLowerCase();
-  return lower === "trace" || lower === "debug" || lower === "warn" || lower === "error" ? lower : "info";
-};

@@ -13,13 +13,19 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Whatever a workflow may load: see the arrows. */
 const SOURCES = ["src/workflows", "src/domain"];
 
+/** What goes into the bundle. */
+export const BUNDLED = {
+  workflowsPath: join(ROOT, "src/workflows/index.ts"),
+  workflowInterceptorModules: [join(ROOT, "src/workflows/report-end.ts")],
+};
+
 type Log = { info(fields: object, message: string): void; warn(fields: object, message: string): void };
 
 /** The bundle of today's sources: from the folder `build`, or made now and kept there where that is possible. */
 export async function workflowBundle(log: Log): Promise<{ codePath: string } | WorkflowBundleWithSourceMap> {
   const codePath = join(ROOT, "build", `workflows-${await sourcesHash()}.js`);
   if ((await stat(codePath).catch(ifAbsent)) !== undefined) return { codePath };
-  const bundle = await bundleWorkflowCode({ workflowsPath: join(ROOT, "src/workflows/index.ts") });
+  const bundle = await bundleWorkflowCode(BUNDLED);
   try {
     await mkdir(join(ROOT, "build"), { recursive: true });
     await writeFile(`${codePath}.${process.pid}`, bundle.code);

@@ -40,6 +40,20 @@ const settingsOf = (text: string, env: Record<string, string> = {}) => {
   return result.settings;
 };
 
+it.each([
+  [{ "temporal.apiKeyFile": "/k" }, "temporal.apiKeyFile: the API key would be sent unencrypted"],
+  [{ "temporal.apiKeyEnv": "KEY" }, "temporal.apiKeyEnv: the API key would be sent unencrypted"],
+  [{ "temporal.caFile": "/ca" }, "temporal.caFile: has no effect without TLS"],
+  [{ "temporal.tls": true, "temporal.certFile": "/c" }, "needs both certFile and keyFile"],
+  [{ "telemetry.otlpEndpoint": "collector:4318" }, "telemetry.otlpEndpoint: must be an http"],
+  [{ "telemetry.otlpEndpoint": "https://user:word@collector" }, "telemetry.otlpEndpoint: must be an http"],
+  [{ "telemetry.workerMetricsListen": "0.0.0.0:9464" }, "the API process listens on port 9464"],
+  [{ "depots.bandwidth": "1KiB" }, "depots.bandwidth: must be at least 1MiB"],
+])("%j is refused", (keys, message) => {
+  expect(read(withKeys(keys)).ok).toBe(false);
+  expect(issuesOf(withKeys(keys))).toEqual([expect.stringContaining(message)]);
+});
+
 describe("the server's configuration", () => {
   it("has the documented defaults", () => {
     const settings = settingsOf(GOOD);

@@ -7,6 +7,7 @@ import { refusedPattern } from "../identity-pattern.ts";
 import { judgeBranch, judgeGitPath, judgeGitUrl } from "../gitops/remote-names.ts";
 import type { SecretRules } from "../gitops/check-secret-names.ts";
 import { closest } from "./closest.ts";
+import { checkTelemetry, checkTemporal } from "./connections.ts";
 import { judgeExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
 import { judgeOidc, oidcOf, type OidcSettings } from "./oidc.ts";
 import { judgeNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
@@ -66,18 +67,22 @@ export type ServerSettings = {
   notifications: NotifyTarget[];
   /** `oidc` absent: people sign in with API tokens. */
   auth: { apiTokens: boolean; oidc?: OidcSettings };
-  depots: { controlToken: Secret; readToken: Secret };
+  depots: { controlToken: Secret; readToken: Secret; bytesPerSecond?: number };
   database: { url: Secret };
   temporal: {
     address: string;
     namespace: string;
     tls: boolean;
+    caFile?: string;
+    certFile?: string;
+    keyFile?: string;
+    serverName?: string;
     apiKey?: Secret;
     retentionMs: number;
     /** Base of deep links into the Temporal UI, without a slash at the end. */
     uiUrl?: string;
   };
-  telemetry: { metricsListen: Address; logLevel: ServerFile["telemetry"]["logLevel"] };
+  telemetry: ServerFile["telemetry"];
 };
 
 export type ServerConfigResult =
@@ -149,6 +154,8 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
     issues.push({ severity, ...locate(path), path: path.join("."), message });
   checkUrls(it, report);
   checkGit(it, report);
+  checkTemporal(it, report);
+  checkTelemetry(it, report);
   checkSecrets(it, report, overrides);
   const judged = [
     ...judgeExecutorSecrets(it),
@@ -310,21 +317,31 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
     executors: { secrets: secretRulesOf(it) },
     notifications: targetsOf(it.notifications),
     auth: { apiTokens: it.auth.apiTokens, ...some("oidc", oidcOf(it.auth.oidc)) },
-    depots: { controlToken: must(secretOf(depots, "controlToken")), readToken: must(secretOf(depots, "readToken")) },
+    depots: {
+      controlToken: must(secretOf(depots, "controlToken")),
+      readToken: must(secretOf(depots, "readToken")),
+      ...some("bytesPerSecond", depots.bandwidth),
+    },
     database: {
       url: fromEnvironment ? { kind: "env", name: fromEnvironment.name } : must(secretOf(database, "url")),
     },
-    temporal: {
-      address: temporal.address,
-      namespace: temporal.namespace,
-      tls: temporal.tls,
-      retentionMs: temporal.retention,
-      ...some("apiKey", secretOf(temporal, "apiKey")),
-      ...some("uiUrl", temporal.uiUrl?.replace(/\/+$/, "")),
-    },
+    temporal: temporalSettings(temporal),
     telemetry: it.telemetry,
   };
 }
+
+const temporalSettings = (temporal: ServerFile["temporal"]): ServerSettings["temporal"] => ({
+  address: temporal.address,
+  namespace: temporal.namespace,
+  tls: temporal.tls,
+  ...some("caFile", temporal.caFile),
+  ...some("certFile", temporal.certFile),
+  ...some("keyFile", temporal.keyFile),
+  ...some("serverName", temporal.serverName),
+  retentionMs: temporal.retention,
+  ...some("apiKey", secretOf(temporal, "apiKey")),
+  ...some("uiUrl", temporal.uiUrl?.replace(/\/+$/, "")),
+});
 
 /** The upstream has a feed and no listing; what any other source has, its operator says. */
 const feedOf = ({ releasesFeedUrl, sourceBaseUrl }: ServerFile["artifacts"]): string | undefined =>

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import { notificationTargets } from "./notifications.ts";
-import { durationMs, sizeBytes } from "./units.ts";
+import { durationMs, rate, sizeBytes } from "./units.ts";
 
 const duration = (text: string) => durationMs.prefault(text);
 const size = (bytes: number) => sizeBytes.prefault(bytes);
@@ -115,19 +115,26 @@ export const serverSchema = z.strictObject({
     controlTokenEnv: text.optional(),
     readTokenFile: text.optional(),
     readTokenEnv: text.optional(),
+    bandwidth: rate.optional(),
   }),
   database: section({ url: text.optional(), urlFile: text.optional() }).prefault({}),
   temporal: section({
     address: text.default("127.0.0.1:7233"),
     namespace: text.default("default"),
     tls: z.boolean().default(false),
+    caFile: text.optional(),
+    certFile: text.optional(),
+    keyFile: text.optional(),
+    serverName: text.optional(),
     apiKeyFile: text.optional(),
     apiKeyEnv: text.optional(),
     retention: duration("90d"),
     uiUrl: text.optional(),
   }).prefault({}),
   telemetry: section({
+    otlpEndpoint: text.optional(),
     metricsListen: listen.prefault("127.0.0.1:9464"),
+    workerMetricsListen: listen.optional(),
     logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace"]).default("info"),
   }).prefault({}),
 });

@@ -1,0 +1,46 @@
+/** Rewrites the tables of docs/configuration.md. Run `node scripts/generate-configuration.ts` after changing a key. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { parse } from "yaml";
+import { z } from "zod";
+import { depotSchema } from "../src/depot/config.ts";
+import { serverSchema } from "../src/domain/config/server-schema.ts";
+
+const PAGE = new URL("../docs/configuration.md", import.meta.url);
+const MEANINGS = new URL("configuration-meanings.yaml", import.meta.url);
+const SCHEMAS = { myriarchd: serverSchema, "myriarch-depot": depotSchema };
+/** Optional in the schema because a variable may stand in for the file. */
+const REQUIRED_BY_RULE = new Set(["depots.controlTokenFile", "depots.readTokenFile"]);
+const MIB = 1024 ** 2;
+
+/** Each key below `path` with its default; `absent` is what the wrappers around `schema` say about leaving it out. */
+function keysOf(schema: z.core.$ZodType, path: string[] = [], absent = "*required*"): [string, string][] {
+  if (schema instanceof z.ZodOptional) return keysOf(schema.unwrap(), path, "*none*");
+  if (schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault)
+    return keysOf(schema.unwrap(), path, `\`${asWritten(schema.def.defaultValue)}\``);
+  if (schema instanceof z.ZodObject)
+    return Object.entries<z.core.$ZodType>(schema.shape).flatMap(([key, it]) => keysOf(it, [...path, key], absent));
+  const key = path.join(".");
+  return [[key, REQUIRED_BY_RULE.has(key) ? "*required*" : absent]];
+}
+
+function asWritten(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(asWritten).join(",")}]`;
+  if (typeof value === "number" && value > 0 && value % MIB === 0) return `${value / MIB}MiB`;
+  return typeof value === "string" ? value || "''" : JSON.stringify(value);
+}
+
+/** The page with the table below each program's heading replaced. Fails for a key that has no meaning. */
+export function withTables(page: string): string {
+  const meanings = z.record(z.string(), z.record(z.string(), z.string())).parse(parse(readFileSync(MEANINGS, "utf8")));
+  return Object.entries(SCHEMAS).reduce((text, [program, schema]) => {
+    const rows = keysOf(schema).map(([key, absent]) => {
+      const meaning = meanings[program]?.[key];
+      if (meaning === undefined) throw new Error(`describe ${key} of ${program} in configuration-meanings.yaml`);
+      return `| \`${key}\` | ${absent} | ${meaning} |\n`;
+    });
+    const table = new RegExp(`(^## ${program}\\n[^]*?^\\|---.*\\n)(?:\\|.*\\n)*`, "m");
+    return text.replace(table, (_, head: string) => head + rows.join(""));
+  }, page);
+}
+
+if (import.meta.main) writeFileSync(PAGE, withTables(readFileSync(PAGE, "utf8")));

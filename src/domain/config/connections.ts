@@ -1,0 +1,31 @@
+/** Rules over the sections `temporal` and `telemetry`. */
+import type { ServerFile } from "./server-schema.ts";
+
+type Report = (path: string[], message: string) => void;
+
+/** Reports credentials that would travel in clear, and TLS settings that would have no effect. */
+export function checkTemporal({ temporal }: ServerFile, report: Report): void {
+  const withoutTls = (key: keyof typeof temporal): boolean => !temporal.tls && temporal[key] !== undefined;
+  for (const key of (["apiKeyFile", "apiKeyEnv"] as const).filter(withoutTls))
+    report(["temporal", key], "the API key would be sent unencrypted: set temporal.tls: true");
+  for (const key of (["caFile", "certFile", "keyFile", "serverName"] as const).filter(withoutTls))
+    report(["temporal", key], "has no effect without TLS: set temporal.tls: true");
+  if ((temporal.certFile === undefined) !== (temporal.keyFile === undefined))
+    report(["temporal"], "a client certificate needs both certFile and keyFile");
+}
+
+/** Reports an endpoint that is no plain base URL, and a port that the API and the worker would both take. */
+export function checkTelemetry({ telemetry, server }: ServerFile, report: Report): void {
+  const { otlpEndpoint, metricsListen, workerMetricsListen } = telemetry;
+  if (otlpEndpoint !== undefined && !isBaseUrl(URL.parse(otlpEndpoint)))
+    report(
+      ["telemetry", "otlpEndpoint"],
+      "must be an http or https URL without query, fragment or credentials, for example http://collector:4318",
+    );
+  const port = workerMetricsListen?.port ?? 0;
+  if (port !== 0 && [metricsListen.port, server.listen.port].includes(port))
+    report(["telemetry", "workerMetricsListen"], `the API process listens on port ${port}: choose another one`);
+}
+
+const isBaseUrl = (url: URL | null): boolean =>
+  url !== null && ["http:", "https:"].includes(url.protocol) && url.href === url.origin + url.pathname;

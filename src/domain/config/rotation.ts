@@ -1,0 +1,77 @@
+/**
+ * Secrets that change while programs run. Their file holds the value in use, then one `accept: VALUE` line for each other
+ * value that is still, or already, valid. Both are in one file so that one write changes them together.
+ */
+import { failure, isFailure } from "../errors.ts";
+
+/** The first is sent or signs; all are accepted. */
+export type SecretValues = readonly [string, ...string[]];
+/** A fixed value, or a function that returns the present one. */
+export type Current<T> = T | (() => T);
+/** The values of `secrets.keyFile` as bytes. */
+export type Keys = Current<readonly Uint8Array[]>;
+
+/** The present value. Do not keep it beyond one request. */
+export const currentOf = <T extends string | readonly unknown[]>(it: Current<T>): T =>
+  typeof it === "function" ? it() : it;
+
+/** The key that signs and encrypts now. */
+export function keyInUse(keys: Keys): Uint8Array {
+  const [key] = currentOf(keys);
+  if (key === undefined) throw new TypeError("signing and sealing need a key");
+  return key;
+}
+
+/** How often programs read such a file. Polling also sees a mounted Kubernetes secret change, which a watch misses. */
+export const REREAD_MS = 1_000;
+
+/** Splits a secret's text. Fails with `config_invalid`, naming `where` and never a value, when one is empty. */
+export function secretValues(text: string, where: string): SecretValues {
+  const [first = "", ...others] = text.split(/^[ \t]*accept:/m).map((value) => value.trim());
+  if (first === "" || others.includes("")) throw malformed(where);
+  return [first, ...others];
+}
+
+const malformed = (where: string): Error =>
+  failure("config_invalid", {
+    issues: `${where}: write the value in use on the first line, and "accept: VALUE" on each further line`,
+  });
+
+export type RotatingSecret = {
+  /** The same array until the values change. */
+  values: () => SecretValues;
+  /** Reads again. A text that cannot be used is reported once and changes nothing. */
+  reread: () => Promise<void>;
+};
+type Report = (level: "info" | "warn", fields: object, message: string) => void;
+
+/** Reads the secret for the first time, and fails as `read` does. */
+export async function openRotatingSecret(
+  source: string,
+  read: () => Promise<SecretValues>,
+  report: Report,
+): Promise<RotatingSecret> {
+  let values = await read();
+  let problem: string | undefined;
+  let reading: Promise<void> | undefined;
+  const readAgain = async (): Promise<void> => {
+    try {
+      const next = await read();
+      // Most likely a forgotten "accept:", which would otherwise lock out both the old and the new value.
+      if (next.some((value) => value.includes("\n") && !values.includes(value))) throw malformed(source);
+      if (problem === undefined && JSON.stringify(next) === JSON.stringify(values)) return;
+      [values, problem] = [next, undefined];
+      report("info", { source, values: next.length }, "secret reloaded");
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      if (problem === error.message) return;
+      problem = error.message;
+      report("warn", { source, problem }, "secret not reloaded; the previous values stay in use");
+    }
+  };
+  return {
+    values: () => values,
+    // One read at a time: a slow one must not bring older values back.
+    reread: () => (reading ??= readAgain().finally(() => void (reading = undefined))),
+  };
+}

@@ -1,0 +1,33 @@
+/** Tells the worker when a run ends, for its span. A sink adds nothing to the history and is not called during replay. */
+import {
+  ContinueAsNew,
+  isCancellation,
+  proxySinks,
+  TemporalFailure,
+  type WorkflowInterceptorsFactory,
+} from "@temporalio/workflow";
+
+export type EndSinks = { runs: { ended(outcome: "completed" | "continued" | "cancelled" | "failed"): void } };
+
+const { runs } = proxySinks<EndSinks>();
+
+/** Temporal loads this by its name from the modules in `workflowInterceptorModules`. */
+export const interceptors: WorkflowInterceptorsFactory = () => ({
+  inbound: [
+    {
+      execute(input, next) {
+        const result = next(input);
+        // Beside the result, not before it: one more await could change the order of commands in recorded histories.
+        result.then(() => runs.ended("completed"), reportThrown);
+        return result;
+      },
+    },
+  ],
+});
+
+/** Any other error fails only the workflow task, and the run goes on. */
+function reportThrown(error: unknown): void {
+  if (error instanceof ContinueAsNew) runs.ended("continued");
+  else if (isCancellation(error)) runs.ended("cancelled");
+  else if (error instanceof TemporalFailure) runs.ended("failed");
+}
