@@ -76,7 +76,11 @@ async function deliver(replica: string, secret: string, after?: string): Promise
 }
 
 const onBoth = <T>(ask: (replica: string) => Promise<T>): Promise<T[]> => Promise.all(it.replicas.map(ask));
-const trace = () => it.spans.filter(({ traceId }) => commit.startsWith(traceId));
+/** Without the fleet's catch-up, which runs the same activities as a wave. */
+const trace = () =>
+  it.spans.filter(
+    ({ traceId, attributes }) => commit.startsWith(traceId) && attributes["myriarch.rollout"] !== "demo/0",
+  );
 const spanNamed = (name: string) => until(name, async () => trace().find((span) => span.name === name));
 
 test.each([
