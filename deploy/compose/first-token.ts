@@ -4,7 +4,8 @@
  * so it is refused when an admin token that still works exists.
  */
 import { parseArgs } from "node:util";
-import { loadSettings, secretOf } from "../../src/bin/roles/load.ts";
+import { loadSettings } from "../../src/bin/roles/load.ts";
+import { secretOf } from "../../src/bin/roles/secrets.ts";
 import { appendAudit } from "../../src/store/audit.ts";
 import { openPool, transaction } from "../../src/store/database.ts";
 import { migrate } from "../../src/store/migrate.ts";

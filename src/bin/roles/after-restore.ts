@@ -3,14 +3,15 @@ import { WorkflowNotFoundError, type Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { createDepotClients } from "../../activities/depot-clients.ts";
 import { startFetch } from "../../activities/start-workflows.ts";
-import type { DepotClient } from "../../depot/client.ts";
+import type { DepotClient, DepotTokens } from "../../depot/client.ts";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
 import { listDepots, readWantedSet, type WantedSet } from "../../store/depots.ts";
 import { countOtherListeners } from "../../store/listen.ts";
 import { beginRestore, finishRestore, forgottenArtifacts } from "../../store/restore.ts";
 import { QUEUES } from "../../workflows/messages.ts";
-import { openShared, secretOf, type Shared } from "./load.ts";
+import { openShared, type Shared } from "./load.ts";
+import { followDepotTokens } from "./secrets.ts";
 
 export type RestoreOptions = { finish?: boolean; withoutDepot?: string[] };
 /** `unknown`: digests that it keeps and the restored rows do not want. */
@@ -24,7 +25,8 @@ const listed = (names: readonly string[]): string => (names.length === 0 ? "none
 export async function afterRestore(settings: ServerSettings, options: RestoreOptions, log: Logger): Promise<string[]> {
   const shared = await openShared(settings, log, POOL_SIZE);
   try {
-    if (options.finish !== true) return await begin(shared, settings, options.withoutDepot ?? []);
+    if (options.finish !== true)
+      return await begin(shared, await followDepotTokens(settings.depots, log), options.withoutDepot ?? []);
     for (const ref of await forgottenArtifacts(shared.pool)) await startFetch(shared.client, ref);
     const paused = await finishRestore(shared.pool, new Date());
     return ["The restore is finished: new rollouts start by themselves.", `Left to resume or abort: ${listed(paused)}`];
@@ -34,17 +36,14 @@ export async function afterRestore(settings: ServerSettings, options: RestoreOpt
 }
 
 /** Asks everybody before it changes anything. */
-async function begin({ pool, listener, client }: Shared, { depots }: ServerSettings, without: readonly string[]) {
+async function begin({ pool, listener, client }: Shared, tokens: DepotTokens, without: readonly string[]) {
   const others = await countOtherListeners(pool, listener.id);
   if (others > 0) throw refused(`${others} server processes use this database; stop every myriarchd first`);
   const [wanted, all] = await Promise.all([readWantedSet(pool), listDepots(pool)]);
   const names = all.map(({ nodeId }) => nodeId);
   const stranger = without.find((name) => !names.includes(name));
   if (stranger !== undefined) throw refused(`there is no depot ${stranger}; registered are: ${listed(names)}`);
-  const nodes = createDepotClients({
-    control: await secretOf(depots.controlToken),
-    read: await secretOf(depots.readToken),
-  });
+  const nodes = createDepotClients(tokens);
   try {
     const present = all.filter(({ nodeId }) => !without.includes(nodeId));
     const asked = await Promise.all(present.map((depot) => askDepot(depot.nodeId, nodes.of(depot), wanted)));
