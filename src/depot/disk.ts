@@ -79,6 +79,8 @@ export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailu
       if (hanging > 0) throw new DiskError(path, "try again", new Error(`${hanging} operations still hang`));
       try {
         await bounded("make folders", () => probe(fs, folders, join(tmp, ".probe")));
+        // A process that was killed between rename and fsync has left a configuration that can be read and may not last.
+        await bounded("sync", () => fs.syncFolder(path));
       } catch (error) {
         failed = error instanceof Error ? error.message : String(error); // what is shown is the newest cause
         throw error;

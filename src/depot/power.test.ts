@@ -168,3 +168,13 @@ test("a power cut right after an answer loses nothing of it, whatever the disks 
     await it.remove();
   }
 });
+
+test("a configuration that is acknowledged after a kill in the middle of it would outlast a power cut", async () => {
+  const putSecond = (it: TestNode) => it.node.putConfig(configOf(2, [A, B]), []);
+  const putFirst = (it: TestNode) => it.node.putConfig(configOf(1, [A]), []);
+  await atEach("the process is killed", putFirst, putSecond, async ({ it, disks }) => {
+    await putSecond(it); // writes nothing where the new process found it already
+    for (const disk of disks.paths.keys())
+      expect(JSON.parse(String(disks.read(disk, "artifact-config.json", "lasting")))).toMatchObject({ generation: 2 });
+  });
+});
