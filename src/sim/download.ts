@@ -11,9 +11,17 @@ import type { Download } from "./context.ts";
 const TRIES = 200;
 const BUSY_MS = 1_000;
 
-/** `atOnce`: downloads of the whole simulator at the same time. */
-export function createDownload(atOnce: number, chance: () => number): Download & { close(): Promise<void> } {
-  const dispatcher = new Agent({ connections: atOnce, bodyTimeout: CONTRACT_DEFAULTS.idleTimeoutMs });
+/** `atOnce`: downloads of the whole simulator at the same time. `ca`: the authority of the server, if private. */
+export function createDownload(
+  atOnce: number,
+  chance: () => number,
+  ca?: Buffer,
+): Download & { close(): Promise<void> } {
+  const dispatcher = new Agent({
+    connections: atOnce,
+    bodyTimeout: CONTRACT_DEFAULTS.idleTimeoutMs,
+    ...(ca && { connect: { ca } }),
+  });
   const download: Download = async (url, headers, signal) => {
     for (let attempt = 1; ; attempt++) {
       const tried = await tryOnce(dispatcher, url, headers(), signal);

@@ -66,7 +66,7 @@ export async function startSimulation(options: SimOptions): Promise<Simulation> 
   if (tooFew !== undefined) throw new Error(tooFew);
   const ending = new AbortController();
   const memory = await openMemory(options.stateFile);
-  const download = createDownload(scenario.downloadsAtOnce, Math.random);
+  const download = createDownload(scenario.downloadsAtOnce, Math.random, options.ca);
   const http = new Agent({
     maxResponseSize: DEFAULT_MAX_MESSAGE_BYTES,
     ...(options.ca !== undefined && { connect: { ca: options.ca } }),
