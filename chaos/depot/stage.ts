@@ -134,7 +134,11 @@ export async function inOwnWorld<T>(
       databaseUrl: database.url,
       temporalAddress,
     });
-    return await work(world).finally(() => world.close());
+    try {
+      return await work(world);
+    } finally {
+      await world.close();
+    }
   } finally {
     await database.drop();
   }

@@ -22,7 +22,7 @@ test(`${SCHEDULES} seeded schedules: what is listed stays, what is wanted is wha
   expect(await runSchedules(1_000, SCHEDULES)).toEqual([]);
 }, 120_000);
 
-test.each([517, 915, 1_018])("schedule %i, which once broke a rule", async (seed) => {
+test.each([517, 915, 1_018, 1_149])("schedule %i, which once broke a rule", async (seed) => {
   expect(await runSchedules(seed, 1)).toEqual([]);
 });
 

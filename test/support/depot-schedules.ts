@@ -258,10 +258,20 @@ async function list(world: World) {
   const later = world.sent.filter((sent) => sent.generation > generation);
   for (const sha256 of Object.keys(found)) {
     if (config?.wants.has(sha256) !== true) world.tell(`listed ${name(sha256)}, which ${generation} does not want`);
-    if (later.every((sent) => sent.wants.has(sha256))) world.kept.add(sha256);
+    if (hasOnlyRotted(world, sha256)) delete found[sha256];
+    else if (later.every((sent) => sent.wants.has(sha256))) world.kept.add(sha256);
   }
   return { generation, list: found };
 }
+
+/**
+ * A list goes by names and sizes, and cannot see a flipped bit before a scrub does. Where the right copy went while nobody
+ * wanted it, the rotten one is listed: against that there are other nodes, which this world lacks. It promises nothing new;
+ * what earlier lists promised stays.
+ */
+const hasOnlyRotted = (world: World, sha256: string): boolean =>
+  world.numbers().some((disk) => world.rotten.has(`${disk}/${sha256}`)) &&
+  !world.numbers().some((disk) => world.isRight(disk, sha256));
 
 /** K is 1 here: what the list of this generation confirms need not be staged any more (contract, step 4). */
 function release({ database }: World, me: Controller, known: Snapshot, found: Record<string, number>): void {
