@@ -177,6 +177,7 @@ function assemble(options: NodeOptions) {
     catchUp: async () => {
       if (state.isBehind()) await gate.alone(() => state.catchUp());
     },
+    discardExpired: transfers.discardExpired,
     diskReturned: (disk) => gate.alone(() => state.meet(disk)),
     trashGraceMs: options.trashGraceMs,
     everyMs: options.reconcileEveryMs,

@@ -5,11 +5,10 @@ import type { Upload } from "./upload.ts";
 const PARTIAL_MS = 600_000;
 export type Partials = ReturnType<typeof createPartials>;
 
-export function createPartials() {
-  const kept = new Map<string, { upload: Upload; expiry: NodeJS.Timeout }>();
+export function createPartials(monotonicMs: () => number) {
+  const kept = new Map<string, { upload: Upload; untilMs: number }>();
   const take = (sha256: string): Upload | undefined => {
     const partial = kept.get(sha256);
-    clearTimeout(partial?.expiry);
     kept.delete(sha256);
     return partial?.upload;
   };
@@ -25,8 +24,10 @@ export function createPartials() {
       return begin();
     },
     keep: (sha256: string, upload: Upload): void => {
-      const expiry = setTimeout(() => void take(sha256)?.discard(), PARTIAL_MS).unref();
-      kept.set(sha256, { upload, expiry });
+      kept.set(sha256, { upload, untilMs: monotonicMs() + PARTIAL_MS });
+    },
+    discardExpired: async (): Promise<void> => {
+      for (const [sha256, { untilMs }] of kept) if (untilMs <= monotonicMs()) await take(sha256)?.discard();
     },
     discardAll: async (): Promise<void> => {
       for (const sha256 of Array.from(kept.keys())) await take(sha256)?.discard();

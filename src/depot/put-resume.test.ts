@@ -40,6 +40,16 @@ test("a put that was cut is gone on with after the bytes that arrived", async ()
   expect(await wrongNames(it.folders)).toEqual([]);
 });
 
+test("what a cut left is kept for ten minutes of the node's clock, then removed", async () => {
+  await code(cutPut(4_000));
+  it.clock.ms += 599_999;
+  await it.node.reconcile();
+  expect(await it.node.partial(a)).toBe(4_000);
+  it.clock.ms += 1;
+  await it.node.reconcile();
+  expect([await it.node.partial(a), await it.walk()]).toEqual([0, []]);
+});
+
 test.each([
   ["those that the disks did not have yet", "append"],
   ["those that came before the node had looked at its disks", "sizeOf"],

@@ -29,6 +29,8 @@ type Deps = {
   catchUp: () => Promise<void>;
   /** The same for one that came back: it may know better. */
   diskReturned: (disk: Disk) => Promise<void>;
+  /** Removes the parts of cut transfers whose time is over. */
+  discardExpired: () => Promise<void>;
   trashGraceMs: number;
   everyMs: number;
   monotonicMs: () => number;
@@ -49,6 +51,7 @@ export function createReconciler(deps: Deps): Reconciler {
   let closed = false;
 
   const pass = async (): Promise<void> => {
+    await deps.discardExpired();
     await deps.catchUp();
     for (const disk of deps.store.disks) {
       if (closed) return;

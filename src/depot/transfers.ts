@@ -49,6 +49,8 @@ export type Transfers = {
   running(): Job[];
   /** How many ended so since the start. */
   ended(): Readonly<Record<"done" | "failed", number>>;
+  /** Removes what cut transfers left and nobody went on with. */
+  discardExpired: () => Promise<void>;
   /** Ends running copies and waits until nothing writes any more. */
   close(): Promise<void>;
 };
@@ -56,7 +58,7 @@ export type Transfers = {
 export function createTransfers(deps: Deps): Transfers {
   const { store, slots, log } = deps;
   const flights = createFlights({ slots, datasets: store.disks.length, log });
-  const partials = createPartials();
+  const partials = createPartials(deps.monotonicMs);
   const all = { ...deps, partials };
 
   return {
@@ -85,6 +87,7 @@ export function createTransfers(deps: Deps): Transfers {
     cancel: (id) => flights.cancel(id),
     running: () => flights.all(),
     ended: () => flights.ended(),
+    discardExpired: partials.discardExpired,
     close: async () => {
       await flights.stop();
       await partials.discardAll();
