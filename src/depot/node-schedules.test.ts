@@ -27,7 +27,8 @@ test.each([517, 915, 1_018, 1_149])("schedule %i, which once broke a rule", asyn
 });
 
 test("the same schedules notice a store that checks and unlinks in two steps", async () => {
-  const broken = await runSchedules(1, 40, { unlocked: true, calm: true });
+  // About one in fifty gets as far as a loss, and every new file operation of a node changes which.
+  const broken = await runSchedules(1, 300, { unlocked: true, calm: true });
   expect(broken.flatMap((it) => it.broken).join()).toContain("is wanted and LOST");
 }, 120_000);
 
