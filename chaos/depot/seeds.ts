@@ -4,16 +4,13 @@
  * hundred seeds take an hour. `replicate` demands the same of processes.
  */
 import { Readable } from "node:stream";
-import { createDepotClient, type DepotClient } from "../../src/depot/client.ts";
+import type { DepotClient } from "../../src/depot/client.ts";
 import type { ReadSource } from "../../src/depot/drain.ts";
-import { buildControlServer } from "../../src/depot/server.ts";
 import { seededChoose } from "../../src/domain/depot/plan-replication.ts";
 import { failure } from "../../src/domain/errors.ts";
-import { TOKENS } from "../../test/support/depot-process.ts";
-import { createTestNode, type TestNode } from "../../test/support/depot.ts";
-import { createForgetfulDisks, type ForgetfulDisks } from "../../test/support/forgetful-disks.ts";
 import type { ReplicationWorld } from "../../test/support/replication-world.ts";
 import { demand } from "../breach.ts";
+import { startNearNode, type NearNode } from "./near-node.ts";
 import {
   contentsOf,
   demandOneExecution,
@@ -26,13 +23,10 @@ import {
 
 const SEEDS_PER_RUN = 5;
 const MOST_ZONES = 4;
-const PATIENCE_MS = 120_000;
-
-type Near = TestNode & { url: string; disks: ForgetfulDisks; client: DepotClient; close(): Promise<void> };
 
 export async function seeds({ servers, scale }: Stage, seed: number): Promise<Counted> {
-  const nodes: Near[] = [];
-  const at = (url: string): Near =>
+  const nodes: NearNode[] = [];
+  const at = (url: string): NearNode =>
     known(
       nodes.find((node) => node.url === url),
       url,
@@ -44,11 +38,11 @@ export async function seeds({ servers, scale }: Stage, seed: number): Promise<Co
       return { size: opened.size, offset, body: Readable.from(opened.read(offset, opened.size)) };
     };
   const depots = {
-    of: ({ controlUrl }: { controlUrl: string }) => at(controlUrl).client,
+    of: ({ controlUrl }: { controlUrl: string }) => clientOf(at(controlUrl)),
     close: async () => undefined,
   };
   try {
-    while (nodes.length < scale.nodes) nodes.push(await startNear(readFrom));
+    while (nodes.length < scale.nodes) nodes.push(await startNearNode(2, readFrom));
     await inOwnWorld(servers, { depots }, async (world) => {
       for (let i = 0; i < SEEDS_PER_RUN; i++) await replicate(world, nodes, scale, seed * SEEDS_PER_RUN + i);
     });
@@ -58,7 +52,12 @@ export async function seeds({ servers, scale }: Stage, seed: number): Promise<Co
   return { "seeds replicated in one execution and released in the second": SEEDS_PER_RUN };
 }
 
-async function replicate(world: ReplicationWorld, nodes: readonly Near[], scale: Scale, seed: number): Promise<void> {
+async function replicate(
+  world: ReplicationWorld,
+  nodes: readonly NearNode[],
+  scale: Scale,
+  seed: number,
+): Promise<void> {
   const choose = seededChoose(seed);
   const zones = 1 + choose(MOST_ZONES);
   await world.register(
@@ -85,26 +84,12 @@ async function replicate(world: ReplicationWorld, nodes: readonly Near[], scale:
 }
 
 /** Configurations and lists go over its control listener; transfers are calls. */
-async function startNear(readFrom: (origin: string) => ReadSource): Promise<Near> {
-  const disks = createForgetfulDisks(2, async () => undefined);
-  const test = await createTestNode({ memory: disks, readFrom, diskTimeoutMs: PATIENCE_MS });
-  const { node } = test;
-  const server = buildControlServer(node, { token: TOKENS.control, idleTimeoutMs: PATIENCE_MS, log: () => undefined });
-  const url = await server.listen({ host: "127.0.0.1", port: 0 });
-  const patience = { connectTimeoutMs: PATIENCE_MS, idleTimeoutMs: PATIENCE_MS, confirmTimeoutMs: PATIENCE_MS };
-  const client: DepotClient = {
-    ...createDepotClient({ controlUrl: url, readUrl: url }, { tokens: TOKENS, ...patience }),
-    put: (sha256, fence, size, body, offset = 0) => node.put(sha256, fence, size - offset, body, offset),
-    copyFromDepot: async (sha256, fence, source) => ({ job: (await node.copyFromDepot(sha256, fence, source)).id }),
-    job: async (id, waitMs) => known(await node.job(id, waitMs), `job ${id}`),
-  };
-  const close = async (): Promise<void> => {
-    await client.close();
-    await server.close();
-    await test.remove();
-  };
-  return { ...test, url, disks, client, close };
-}
+const clientOf = ({ client, node }: NearNode): DepotClient => ({
+  ...client,
+  put: (sha256, fence, size, body, offset = 0) => node.put(sha256, fence, size - offset, body, offset),
+  copyFromDepot: async (sha256, fence, source) => ({ job: (await node.copyFromDepot(sha256, fence, source)).id }),
+  job: async (id, waitMs) => known(await node.job(id, waitMs), `job ${id}`),
+});
 
 function known<T>(found: T | undefined, what: string): T {
   if (found === undefined) throw failure("not_found", { what });

@@ -1,6 +1,6 @@
 /** An HTTP proxy before one listener of a depot: counts what goes through, and cuts, holds or refuses what it is told to. */
 import { once } from "node:events";
-import { Agent, createServer, request, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer, request, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 
 export type Passed = { method: string; path: string; status: number | undefined; sent: number; received: number };
@@ -21,9 +21,6 @@ export type DepotProxy = {
   hang(on: boolean): void;
   close(): Promise<void>;
 };
-
-/** Keeps connections for less time than a node does, so that none is used while it is being closed. */
-const agent = new Agent({ keepAlive: true, timeout: 1_000 });
 
 /** `target` may change with a restart of the node: it is asked for each request. */
 export async function startDepotProxy(target: () => string): Promise<DepotProxy> {
@@ -89,7 +86,7 @@ async function relay(
   const { method = "", url = "" } = incoming;
   await arriving(method, url);
   const limit = cutAfter(method, url) ?? Number.POSITIVE_INFINITY;
-  const onward = request(target + url, { method, headers: incoming.headers, agent });
+  const onward = request(target + url, { method, headers: incoming.headers, agent: false });
   const cut = (): void => {
     onward.destroy();
     incoming.destroy();
