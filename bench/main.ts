@@ -7,18 +7,19 @@ import { promisify } from "node:util";
 import { tableOf, type Figure } from "./report.ts";
 
 const run = promisify(execFile);
+/** The longest last: each section is kept as soon as it is measured. */
 const NAMES = [
-  "start",
-  "rollout",
+  "download",
+  "depot",
   "validate",
+  "serve",
+  "updater",
+  "ui",
+  "plan",
+  "start",
   "webhook",
   "opamp",
-  "download",
-  "updater",
-  "depot",
-  "serve",
-  "plan",
-  "ui",
+  "rollout",
 ] as const;
 const LIMIT_MS = 30 * 60_000;
 const RESULTS = fileURLToPath(new URL("./RESULTS.md", import.meta.url));
