@@ -79,7 +79,7 @@ type Row = {
   handover: HandoverFacts | null;
 };
 
-/** Every attempt of this rollout from `offered` to the end of its health wait. */
+/** Every attempt of this rollout from `offered` to the end of its health wait. Why `offset 0`: store/statistics. */
 export async function readInFlight(db: Db, fleet: string, n: number): Promise<InFlight[]> {
   const { rows } = await db.query<Row>(
     `select a.host, a.attempt, a.wave, a.phase, a.direction, a.part, a.since, a.deadline_at as "deadlineAt",
@@ -105,8 +105,8 @@ export async function readInFlight(db: Db, fleet: string, n: number): Promise<In
          left join agents c on c.uid = a.host
          left join lateral (select * from agents where collector_uid = a.host and link = 'linked'
            order by connected desc, last_seen_at desc limit 1) u on true
-         left join offers o on o.host = a.host and o.closed_at is null and o.fleet = a.fleet and o.n = a.n
-           and o.attempt = a.attempt ${HANDOVER_JOIN}
+         left join lateral (select * from offers where fleet = a.fleet and n = a.n and host = a.host and attempt = a.attempt
+           offset 0) o on o.closed_at is null ${HANDOVER_JOIN}
       where a.fleet = $1 and a.n = $2 and a.finished_at is null and a.phase <> 'pending'`,
     [fleet, n],
   );

@@ -10,6 +10,7 @@ import type { Db } from "./database.ts";
 import { appendEvents } from "./events.ts";
 import { jsonb } from "./jsonb.ts";
 import { readRestoreHolds } from "./restore.ts";
+import { tellStatistics } from "./statistics.ts";
 
 export type NewRollout = {
   fleet: string;
@@ -148,25 +149,6 @@ export async function insertTargets(
     [jsonb(targets), at.joined, at.wave, at.now],
   );
   await tellStatistics(tx, targets.length);
-}
-
-/** Fewer are no matter, whatever the database believes. */
-const MANY_TARGETS = 200;
-/** Of what the tables had, as the database counted them last. */
-const SHARE = 0.25;
-
-/**
- * The database learns by itself that a table has grown, but up to a minute later. Until then it takes a rollout of ten
- * thousand for one of a few, compares each target with every attempt, and one such question is still being answered minutes
- * after its tables are known.
- */
-async function tellStatistics(tx: Db, added: number): Promise<void> {
-  if (added < MANY_TARGETS) return;
-  const { rows } = await tx.query<{ known: number }>(
-    "select min(reltuples)::float8 as known from pg_class where oid in ('targets'::regclass, 'attempts'::regclass)",
-  );
-  // Another plan that tells of them at this moment is enough; waiting for it could be waiting in a circle.
-  if (added > (rows[0]?.known ?? 0) * SHARE) await tx.query("analyze (skip_locked) targets, attempts");
 }
 
 /** Targets that were cancelled before the rollout began: they count for no share and no threshold. */

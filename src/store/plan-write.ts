@@ -7,6 +7,7 @@ import { insertTargets, type NewRollout } from "./plan-create.ts";
 import { readRestoreHolds } from "./restore.ts";
 import { refreshState } from "./rollout-state.ts";
 import { readRollout, type HeldChange } from "./rollouts.ts";
+import { tellStatistics } from "./statistics.ts";
 
 /** Hosts that came after the plan go to the last wave, at its end; they count for no share. */
 export async function joinRollout(
@@ -107,6 +108,7 @@ export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<v
      select $1, 0, host, attempt, 'forward', 0, $3, $3 from t`,
     [it.fleet, jsonb(it.targets.map((target, ord) => ({ ...target, ord }))), now],
   );
+  await tellStatistics(tx, it.targets.length);
   await refreshState(tx, it.fleet, 0, now);
 }
 

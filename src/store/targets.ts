@@ -55,11 +55,11 @@ const WAITING = `
 
 /**
  * Can be offered now: connected, its archive can be downloaded, backoff over, nothing else open for the host; and going back,
- * no newer wave is on its way. `$3` now, `$4` direction.
+ * no newer wave is on its way. `$3` now, `$4` direction. Why `not in`: store/statistics.
  */
 const READY = `x.connected and not x.lost and (x.not_before is null or x.not_before <= $3)
-  and not exists (select from offers o where o.host = x.host and o.closed_at is null)
-  and not exists (select from attempts y where y.host = x.host and y.finished_at is null and y.phase <> 'pending')
+  and x.host not in (select host from offers where closed_at is null)
+  and x.host not in (select host from attempts where finished_at is null and phase <> 'pending')
   and ($4 = 'forward' or coalesce(x.wave, -1) >= (select max(coalesce(b.wave, -1)) from attempts b join agents d on d.uid = b.host
     where b.fleet = $1 and b.n = $2 and b.finished_at is null
       and (b.phase <> 'pending' or (b.direction = 'back' and d.connected))))`;
@@ -185,8 +185,10 @@ export async function beginAttempts(
   now: Date,
   deadline: { offered: Date; healthWait: Date },
 ): Promise<void> {
+  // As a column, `was` does not make the database expect a single attempt (store/statistics).
   await tx.query(
-    `with b as (select * from jsonb_to_recordset($3) as b(host uuid, attempt int, part text, phase text, unhealthy text[])),
+    `with b as (select *, 'pending' as was from jsonb_to_recordset($3)
+       as b(host uuid, attempt int, part text, phase text, unhealthy text[])),
      seen as (update targets t set unhealthy_before = b.unhealthy from b, attempts a
         where t.fleet = $1 and t.n = $2 and t.host = b.host and a.fleet = t.fleet and a.n = t.n and a.host = t.host
           and a.attempt = b.attempt and a.direction = 'forward')
@@ -194,7 +196,7 @@ export async function beginAttempts(
         seen_attempt = (select u.update_attempt->>'startNanos' from agents u where u.collector_uid = a.host and u.link = 'linked'
           order by u.connected desc, u.last_seen_at desc limit 1),
         deadline_at = case when b.phase = 'offered' then $5::timestamptz else $6 end, not_before = null
-       from b where a.fleet = $1 and a.n = $2 and a.host = b.host and a.attempt = b.attempt and a.phase = 'pending'`,
+       from b where a.fleet = $1 and a.n = $2 and a.host = b.host and a.attempt = b.attempt and a.phase = b.was`,
     [fleet, n, jsonb(begins), now, deadline.offered, deadline.healthWait],
   );
 }
@@ -247,7 +249,7 @@ export async function openBackAttempts(tx: Db, fleet: string, n: number, now: Da
           and a.direction = 'forward' and a.finished_at is not null and a.offered_at is not null and c.uid = t.host
           and (a.phase = 'succeeded' or (t.to_version is not null and c.version = t.to_version)
             or (t.to_config_hash is not null and c.remote_config_hash = t.to_config_hash))
-          and not exists (select from offers o where o.host = t.host and o.closed_at is null)
+          and t.host not in (select host from offers where closed_at is null)
         returning t.host, t.attempt, coalesce(a.wave, t.wave) as wave)
      insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
      select $1, $2, host, attempt, 'back', wave, $3, $3 from changed`,
