@@ -1,5 +1,5 @@
 /** Everything that the planner is told of some fleets, read at once. The preview reads the same, and writes nothing. */
-import type { Objects } from "../domain/gitops/snapshot.ts";
+import { shareBlueprints, type Objects } from "../domain/gitops/snapshot.ts";
 import type { ActiveRollout, PlanHost, PlanInput, WantedState } from "../domain/rollout/plan.ts";
 import type { Db } from "../store/database.ts";
 import {
@@ -146,14 +146,18 @@ async function readProven(
   return createProven(snapshot, fleet.name, row.provenVersion, hosts);
 }
 
-/** Snapshots that were proven; undefined when it is not kept any more. */
+/** Snapshots that were proven, or are about to be; undefined when it is not kept any more. */
 export type ProvenSnapshots = (db: Db, commit: string) => Promise<Objects | undefined>;
 
 /** Most fleets share a few commits: the ones read last stay, so that each is parsed and compiled once. */
 export function createProvenSnapshots(): ProvenSnapshots {
   const kept = new Map<string, Objects>();
+  const read: ProvenSnapshots = async (db, commit) => {
+    const snapshot = await readSnapshotOf(db, commit);
+    return snapshot && shareBlueprints(snapshot, [...kept.values()]);
+  };
   return async (db, commit) => {
-    const known = kept.get(commit) ?? (await readSnapshotOf(db, commit));
+    const known = kept.get(commit) ?? (await read(db, commit));
     kept.delete(commit);
     // One that is not there may come again: a revert applies it once more.
     if (known !== undefined) kept.set(commit, known);
@@ -162,4 +166,4 @@ export function createProvenSnapshots(): ProvenSnapshots {
     return known;
   };
 }
-const KEPT_SNAPSHOTS = 4;
+const KEPT_SNAPSHOTS = 5;

@@ -7,13 +7,13 @@ import { CHANNELS } from "../domain/channels.ts";
 import type { Snapshot } from "../domain/gitops/snapshot.ts";
 import { announceDue } from "../store/announce.ts";
 import { appendAudit } from "../store/audit.ts";
-import { transaction } from "../store/database.ts";
+import { transaction, type Db } from "../store/database.ts";
 import { readSnapshot } from "../store/gitops.ts";
 import { closeWithdrawals } from "../store/offers.ts";
 import { openRollouts, stragglers } from "../store/open-rollouts.ts";
 import { planFingerprint } from "../store/wanted.ts";
 import { planAll, type PlanReport } from "./plan-fleets.ts";
-import { createProvenSnapshots } from "./plan-input.ts";
+import { createProvenSnapshots, type ProvenSnapshots } from "./plan-input.ts";
 import { fetchForWaiting } from "./prepare-artifacts.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { settleRollout } from "./settle.ts";
@@ -31,9 +31,8 @@ export type Watched = { reason: "changed" | "quantum"; fingerprint: string };
 
 export function createPlanActivities(deps: RolloutDeps) {
   const { pool, client, now, log } = deps;
-  // Rendering remembers by snapshot: the same revision must stay the same object.
-  let kept: Snapshot | undefined;
   const proven = createProvenSnapshots();
+  const readInForce = createInForce(pool, proven);
   const isWoken = createWakes();
   return {
     /**
@@ -44,9 +43,7 @@ export function createPlanActivities(deps: RolloutDeps) {
       const startedMs = now().getTime();
       const restMs = (): number => Math.min(LONGEST_REST_MS, REST_PER_PLAN * (now().getTime() - startedMs));
       const fingerprint = await planFingerprint(pool);
-      const read = await readSnapshot(pool);
-      const snapshot = read !== undefined && read.commit === kept?.commit ? kept : read;
-      kept = snapshot;
+      const snapshot = await readInForce();
       if (snapshot === undefined)
         return { commit: null, agents: 0, created: [], superseded: [], fingerprint, restMs: restMs() };
       const report = await planAll(deps, snapshot, () => Context.current().heartbeat(), proven);
@@ -101,6 +98,16 @@ export function createPlanActivities(deps: RolloutDeps) {
         alarm.close();
       }
     },
+  };
+}
+
+/** Rendering remembers by object: a revision keeps its objects while it is in force, and afterwards as the proven one. */
+function createInForce(db: Db, proven: ProvenSnapshots): () => Promise<Snapshot | undefined> {
+  let kept: Snapshot | undefined;
+  return async () => {
+    const read = await readSnapshot(db);
+    if (read?.commit !== kept?.commit) kept = read && { ...read, ...(await proven(db, read.commit)) };
+    return kept;
   };
 }
 

@@ -3,9 +3,11 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SPECS, type GitObject, type Kind, type ObjectOf } from "../gitops/kinds.ts";
 import { encodeKey, type Plain, type PlainMap } from "../gitops/plain.ts";
+import { shareBlueprints, type Objects } from "../gitops/snapshot.ts";
 import { readYaml } from "../gitops/yaml-source.ts";
 import type { FleetAgent } from "./agent.ts";
-import { renderConfig, type Rendered } from "./render.ts";
+import { identifier } from "./assign.ts";
+import { renderConfig, renderText, type Rendered } from "./render.ts";
 
 const dataIn = (text: string): Plain => readYaml(new TextEncoder().encode(text)).documents[0]?.data ?? null;
 const object = <K extends Kind>(kind: K, name: string, spec: Plain): ObjectOf<K> =>
@@ -294,5 +296,29 @@ describe("the same inputs give the same bytes", () => {
       expect(alone[0]).toContain("22: x");
       expect(alone[1]).toContain('"22": x');
     }
+  });
+});
+
+describe("from one snapshot to the next", () => {
+  const snapshotOf = (inParent: string): Objects => ({
+    objects: [
+      blueprint("parent", `{config: {${NOP}, extra: ${inParent}}}`),
+      blueprint("b", `{extends: parent, config: {name: "{{ agent.hostName }}"}}`),
+    ],
+  });
+  const who = agent("u");
+  const renderIn = (snapshot: Objects) => renderText(snapshot, fleetOf(), who, "", identifier(snapshot, [who])(who));
+
+  test("blueprints that stayed as they were are not rendered again", () => {
+    const first = snapshotOf("one");
+    expect(renderIn(shareBlueprints(snapshotOf("one"), [first]))).toBe(renderIn(first));
+  });
+
+  test("a changed parent shows in the child that stayed, and the snapshot before renders as it did", () => {
+    const first = snapshotOf("one");
+    expect(renderIn(first)).toMatchObject({ text: expect.stringContaining("extra: one") });
+    const second = shareBlueprints(snapshotOf("two"), [first]);
+    expect(renderIn(second)).toMatchObject({ text: expect.stringContaining("extra: two") });
+    expect(renderIn(first)).toMatchObject({ text: expect.stringContaining("extra: one") });
   });
 });

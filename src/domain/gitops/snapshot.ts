@@ -1,6 +1,7 @@
 /** What Git says, as one value: every object of the revision that was applied last. */
 import { type Fleet, type GitObject, type Inventory, type Kind, type ObjectOf, type RolloutPolicy } from "./kinds.ts";
 import { rolloutPolicySpec } from "./kinds/rollout-policy.ts";
+import { canonicalJson } from "./plain.ts";
 
 export type Snapshot = { commit: string; generation: number; author: string; subject: string; objects: GitObject[] };
 /** What the decisions on fleets need of a snapshot: a revision that is being validated has no generation yet. */
@@ -14,6 +15,15 @@ export const findObject = <K extends Kind>(snapshot: Objects, kind: K, name: str
 
 export const fleets = (snapshot: Objects): Fleet[] => objectsOf(snapshot, "Fleet");
 export const inventories = (snapshot: Objects): Inventory[] => objectsOf(snapshot, "Inventory");
+
+/**
+ * The same objects, but each blueprint that one of `known` has too is that very object. What was compiled and rendered is
+ * remembered by blueprint, so a commit that leaves it alone renders for no host again.
+ */
+export function shareBlueprints({ objects }: Objects, known: readonly Objects[]): Objects {
+  const same = new Map(known.flatMap((one) => objectsOf(one, "Blueprint")).map((one) => [canonicalJson(one), one]));
+  return { objects: objects.map((one) => (one.kind === "Blueprint" ? (same.get(canonicalJson(one)) ?? one) : one)) };
+}
 
 /** The policy that holds when a fleet names none: one wave, 10% at once, pause at 10% failed. */
 export const DEFAULT_POLICY: RolloutPolicy["spec"] = rolloutPolicySpec.parse({});
