@@ -322,3 +322,31 @@ describe("from one snapshot to the next", () => {
     expect(renderIn(first)).toMatchObject({ text: expect.stringContaining("extra: one") });
   });
 });
+
+describe("when an agent's attributes change", () => {
+  const rendererOf = (template: string) => {
+    const snapshot = { objects: [blueprint("b", `{config: {${NOP}, extra: "{{ ${template} }}"}}`)] };
+    return (attributes: Record<string, unknown>) => {
+      const who = agent("u", attributes);
+      return renderText(snapshot, fleetOf(), who, "", identifier(snapshot, [who])(who));
+    };
+  };
+
+  test("a template that reads an absent one is rendered again only when that one comes", () => {
+    const renderWith = rendererOf("agent.attributes.port | default: 1");
+    expect(renderWith({ other: "a" })).toBe(renderWith({ other: "b" }));
+    expect(renderWith({ port: 2 })).toMatchObject({ text: expect.stringContaining("extra: 2") });
+  });
+
+  test("what an agent reports cannot pass for an absent one, and so reach other hosts", () => {
+    const renderWith = rendererOf("agent.attributes.port | default: 1");
+    renderWith({ port: ["absent at", 2] });
+    expect(renderWith({})).toMatchObject({ text: expect.stringContaining("extra: 1") });
+  });
+
+  test("a template that counts them sees each", () => {
+    const renderWith = rendererOf("agent.attributes.size");
+    expect(renderWith({ a: 1 })).toMatchObject({ text: expect.stringContaining("extra: 1") });
+    expect(renderWith({ a: 1, b: 2 })).toMatchObject({ text: expect.stringContaining("extra: 2") });
+  });
+});

@@ -133,15 +133,20 @@ export function readKey(scope: Record<string, unknown>, paths: readonly (readonl
   return paths.map((path) => canonicalJson(reached(scope, path))).join("\n");
 }
 
+/** Members that Liquid makes up for a map that has none of that name. */
+const COMPUTED = new Set(["size", "first", "last"]);
+
 /** The data at `path`, or where the path leaves it (`list.size`) everything that was reached so far. */
 function reached(scope: Record<string, unknown>, path: readonly string[]): unknown {
   let value: unknown = scope;
-  for (const member of path) {
+  for (const [depth, member] of path.entries()) {
+    // An attribute that an agent lacks is as absent when its others change, as they do with each update.
+    if (isPlainMap(value) && !Object.hasOwn(value, member) && !COMPUTED.has(member)) return ["absent at", depth];
     if (typeof value !== "object" || value === null || Array.isArray(value) || !Object.hasOwn(value, member)) {
       return ["left at", member, value === scope ? null : dataOf(value as Plain)];
     }
     value = (value as Record<string, unknown>)[member];
   }
   // the data, not its view: the keys 22 and "22" look alike to a template and are not the same
-  return dataOf(value as Plain);
+  return ["is", dataOf(value as Plain)];
 }
