@@ -344,6 +344,19 @@ describe("when an agent's attributes change", () => {
     expect(renderWith({})).toMatchObject({ text: expect.stringContaining("extra: 1") });
   });
 
+  test.each([
+    ["true", "true"],
+    [" false ", "false"],
+    ["nil", "null"],
+    ["empty", ""],
+    ["(1..2)", "1,2"],
+  ])("each host has its own value behind the index [%s]", (index, key) => {
+    const renderWith = rendererOf(`agent.attributes[${index}].x`);
+    for (const beside of [{}, { x: 0 }])
+      for (const x of [1, 2])
+        expect(renderWith({ ...beside, [key]: { x } })).toMatchObject({ text: expect.stringContaining(`extra: ${x}`) });
+  });
+
   test("a template that counts them sees each", () => {
     const renderWith = rendererOf("agent.attributes.size");
     expect(renderWith({ a: 1 })).toMatchObject({ text: expect.stringContaining("extra: 1") });

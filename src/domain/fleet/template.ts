@@ -56,7 +56,7 @@ export function compileTemplate(text: string): Compiled {
   const isValue = templates.length === 1 && only instanceof Output;
   const problem = expressionProblem(templates);
   if (problem !== undefined) throw new TemplateError(problem);
-  const reads = guard(() => readsOf(templates));
+  const reads = guard(() => readsOf(templates, source));
   if (!isValue) return { isValue, reads, render: (scope) => guard(() => bounded(run(engine, templates, scope))) };
   const typed = guard(() => typedEngine.parse(source));
   return { isValue, reads, render: (scope) => guard(() => toPlain(run(typedEngine, typed, scope))) };
@@ -155,15 +155,19 @@ function toPlain(value: unknown): Plain {
  * What is read of the scope, at least: a name that an `assign` or `for` covers somewhere may still mean the scope's
  * elsewhere, so every variable that is named like a root counts.
  */
-function readsOf(templates: Template[]): string[][] {
+function readsOf(templates: Template[], source: string): string[][] {
   const { variables, globals } = analyzeSync(templates);
   const covered = Object.entries(variables).filter(([root]) => ROOTS.has(root));
   const paths = [...Object.values(globals), ...covered.map(([, found]) => found)]
     .flat()
     .map(({ segments }) => segments);
   const reads = paths.map((segments) => segments.slice(0, firstComputed(segments)).map(String));
+  if (LITERAL_INDEX.test(source)) reads.push(...reads.map((path) => path.slice(0, 1)));
   return [...new Map(reads.map((path) => [JSON.stringify(path), path])).values()];
 }
+
+/** Liquid's analysis tells `a[true].b` and `a[(1..2)].b` as `a.b`: with such an index, all of each root may be read. */
+const LITERAL_INDEX = /\[\s*(?:\(|(?:true|false|nil|null|empty|blank)\b)/;
 
 /** `a[b.c].d` reads `a`: what follows depends on data. */
 function firstComputed(segments: readonly unknown[]): number {
