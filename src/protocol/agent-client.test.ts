@@ -146,6 +146,19 @@ describe("what an agent says", () => {
     ]);
   });
 
+  it("nothing into a connection that is closing, so that the next one finds no gap", async () => {
+    const opamp = { destinationEndpoint: "", heartbeatIntervalSeconds: 1n };
+    start();
+    await until("the first message", () => server.heard.length === 1);
+    const [socket] = server.sockets;
+    socket?.send(encodeServerToAgent(reply(UID, { connectionSettings: { hash: Buffer.of(1), opamp } })));
+    // A server that begins to close and never finishes.
+    socket?.close(1001);
+    socket?.pause();
+    await until("the second connection", () => server.heard.length >= 2);
+    expect(server.heard[1]?.sequenceNum).toBe(1n);
+  });
+
   it("everything again when the server asks, once", async () => {
     server.answer = ({ sequenceNum }) => ({ flags: sequenceNum === 0n ? 1n : 0n });
     start();

@@ -233,7 +233,8 @@ class Client implements CuttableClient {
     if (this.state === "stopped") return;
     if (this.heartbeatMs === 0 || !hasBit(this.options.capabilities, AGENT_CAPABILITY.reportsHeartbeat)) return;
     this.beat = setTimeout(() => {
-      if (performance.now() - this.heardAt <= SILENT_HEARTBEATS * this.heartbeatMs) this.send();
+      // A closing socket drops what it is given, and the gap would cost a full state at the next connect.
+      if (this.connected && performance.now() - this.heardAt <= SILENT_HEARTBEATS * this.heartbeatMs) this.send();
       else this.socket?.terminate();
     }, this.heartbeatMs);
   }
