@@ -171,6 +171,7 @@ async function stormAtDefault(
   await command(load, "connect");
   await allWritten(pool, STORM_AGENTS);
   // Whoever has just begun is asked again in any case.
+  // The worst moment for a kill: all have just spoken, and their numbers are written only every two seconds.
   await command(load, `${KINDS[0]} ${ROUND_S}`);
   await storm(pool, replica, load, STORM_AGENTS, "at the default rate");
 }

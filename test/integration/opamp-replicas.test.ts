@@ -338,14 +338,13 @@ describe("one replica", () => {
     const wanted = nothingWanted();
     await everythingArrived(at.simulation, wanted);
     await eventually("nobody has just begun", () => allBeyond(EARLY_MESSAGES), 60_000);
-    // Cut before the kill, so that rows know the last number of each: a sign of life is written within two seconds.
+    // Ended before the kill, so that rows know the last number of each: a sign of life is written within two seconds.
     at.front.refuse(true);
-    at.front.cut(1);
-    await eventually("rows know that everybody is cut", async () => (await connected()) === 0);
+    at.front.hangUp();
+    await eventually("rows know that everybody is gone", async () => (await connected()) === 0);
     await again();
     await everythingArrived(at.simulation, wanted);
-    // What was under way when it was cut is lost, and asked for: a few of two connections a host.
-    expect(at.front.said().long).toBeLessThan(hosts / 5);
+    expect(at.front.said().long).toBe(0);
     await offer(at.simulation.account(), wanted, 1);
     await eventually("half of the offers sent", async () => (await unsent()) <= hosts / 2);
     await again();

@@ -12,6 +12,8 @@ export type Front = {
   forget(): void;
   /** The network breaks for a part of the connections, chosen by `chance`. */
   cut(share: number): void;
+  /** Ends every connection and loses nothing that a client said; a cut loses more the busier the machine is. */
+  hangUp(): void;
   /** While it does, nobody gets through any more; whoever is through stays. */
   refuse(on: boolean): void;
   stop(): Promise<void>;
@@ -53,8 +55,11 @@ export async function startFront(ports: readonly number[], chance: () => number)
       const backend = connect(port, "127.0.0.1");
       if (!(await isConnected(backend))) continue;
       backend.on("error", () => backend.destroy());
-      // Whichever end goes takes the other with it.
-      client.once("close", () => backend.destroy());
+      // Whichever end goes takes the other with it; an orderly end is passed on, behind what was said.
+      client.once("close", () => {
+        if (client.readableEnded) backend.unpipe(client).resume();
+        else backend.destroy();
+      });
       backend.once("close", () => {
         pairs.delete(client);
         client.destroy();
@@ -79,6 +84,12 @@ export async function startFront(ports: readonly number[], chance: () => number)
     forget: () => void (said = { connections: 0, long: 0 }),
     cut(share) {
       for (const client of pairs.keys()) if (chance() < share) client.destroy();
+    },
+    hangUp() {
+      for (const [client, { backend }] of pairs) {
+        backend.unpipe(client).resume();
+        client.end();
+      }
     },
     refuse: (on) => void (refusing = on),
     async stop() {
