@@ -9,7 +9,8 @@ import { createTestApi, type TestApi } from "../support/api.ts";
 import { createTestAuthority, type TestAuthority } from "../support/certificates.ts";
 import { httpAgent } from "../support/http-agent.ts";
 import { myrctl } from "../support/myrctl.ts";
-import { description, eventually, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 import { createAgentClient } from "../../src/protocol/agent-client.ts";
 

@@ -19,7 +19,8 @@ import { agentRowWhere } from "../support/agent-rows.ts";
 import { createTestAuthority, type Issued, type TestAuthority } from "../support/certificates.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { httpAgent, post } from "../support/http-agent.ts";
-import { description, eventually, health, newUid, silentLog, upgradeStatus } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, silentLog, upgradeStatus } from "../support/opamp.ts";
 import { ownServices } from "../support/own-services.ts";
 
 const COLLECTOR = 0x7807n;

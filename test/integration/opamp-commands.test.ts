@@ -4,7 +4,8 @@ import { agentCommandRoutes } from "../../src/api/routes/agent-commands.ts";
 import { hasBit, SERVER_FLAG, type ServerToAgent } from "../../src/protocol/messages.ts";
 import { putConfigs } from "../../src/store/wanted.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
-import { description, eventually, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 
 const CAN_ALL = 0x7c07n;

@@ -7,7 +7,8 @@ import type { AgentState } from "../../src/protocol/agent-client.ts";
 import { SERVER_FLAG, hasBit, type ComponentDetails, type ServerToAgent } from "../../src/protocol/messages.ts";
 import { putConfigs, readPlanAgents } from "../../src/store/wanted.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
-import { description, eventually, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 
 const COLLECTOR = 0x7807n | 0x400n;

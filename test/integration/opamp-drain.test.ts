@@ -6,7 +6,8 @@ import { encodeAgentToServer } from "../../src/protocol/codec.ts";
 import { createTestApi } from "../support/api.ts";
 import { createTestDatabase } from "../support/database.ts";
 import { httpAgent } from "../support/http-agent.ts";
-import { description, eventually, newUid, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, newUid, startOpamp } from "../support/opamp.ts";
 
 const SOCKETS = 9;
 const PER_SECOND = 10;

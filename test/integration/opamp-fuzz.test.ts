@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { decodeHealth, encodeAgentToServer } from "../../src/protocol/codec.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { description, eventually, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup } from "../support/opamp.ts";
 import { seededChance } from "../support/seeded-chance.ts";
 

@@ -13,7 +13,8 @@ import { mintDownloadToken } from "../../src/api/download-token.ts";
 import { encodeAgentToServer } from "../../src/protocol/codec.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { post } from "../support/http-agent.ts";
-import { description, eventually, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 
 const MIB = 1024 ** 2;

@@ -8,7 +8,8 @@ import { encodeAgentToServer } from "../../src/protocol/codec.ts";
 import type { AgentToServer } from "../../src/protocol/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { httpAgent, post, type HttpAgent } from "../support/http-agent.ts";
-import { description, eventually, health, newUid, startAgent, startOpamp, type OpampSetup } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, startOpamp, type OpampSetup } from "../support/opamp.ts";
 
 const COLLECTOR = 0x7807n;
 const UPDATER = 0x2819n;

@@ -11,7 +11,8 @@ import { createEnrollmentToken, revokeToken, rotateEnrollmentToken } from "../..
 import { agentRow, agentRowWhere, type AgentRow } from "../support/agent-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { httpAgent } from "../support/http-agent.ts";
-import { description, eventually, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 
 const COLLECTOR = 0x7807n;

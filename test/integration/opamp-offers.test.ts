@@ -5,7 +5,8 @@ import { CHANNELS } from "../../src/domain/channels.ts";
 import type { AgentState } from "../../src/protocol/agent-client.ts";
 import type { ServerToAgent } from "../../src/protocol/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { description, eventually, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();

@@ -9,7 +9,8 @@ import { parseFault } from "../../src/sim/fault.ts";
 import { startSimulation } from "../../src/sim/run.ts";
 import { openOffers } from "../../src/store/offers.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { description, eventually, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 
 const UPDATER = 0x2819n;

@@ -6,7 +6,8 @@ import { decodeServerToAgent, encodeAgentToServer } from "../../src/protocol/cod
 import type { ServerToAgent } from "../../src/protocol/messages.ts";
 import { agentRow, agentRowWhere, type AgentRow } from "../support/agent-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { description, eventually, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent, Transport } from "../support/opamp.ts";
 
 const COLLECTOR = 0x7806n | 1n;

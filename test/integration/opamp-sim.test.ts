@@ -17,7 +17,8 @@ import { parseFault } from "../../src/sim/fault.ts";
 import { parseScenario, type Scenario } from "../../src/sim/scenario.ts";
 import { startSimulation, type Simulation, type SimOptions } from "../../src/sim/run.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { eventually, silentLog, startOpamp, type OpampSetup } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { silentLog, startOpamp, type OpampSetup } from "../support/opamp.ts";
 
 const SIM = fileURLToPath(new URL("../../src/bin/myriarch-sim.ts", import.meta.url));
 const sha256 = (bytes: string | Buffer): Buffer => createHash("sha256").update(bytes).digest();

@@ -11,15 +11,8 @@ import { encodeAgentToServer } from "../../src/protocol/codec.ts";
 import { agentRow } from "../support/agent-rows.ts";
 import { createTestAuthority, type Issued, type TestAuthority } from "../support/certificates.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import {
-  description,
-  eventually,
-  newUid,
-  silentLog,
-  startOpamp,
-  upgradeStatus,
-  type OpampSetup,
-} from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, newUid, silentLog, startOpamp, upgradeStatus, type OpampSetup } from "../support/opamp.ts";
 
 let db: TestDatabase;
 let opamp: OpampSetup;

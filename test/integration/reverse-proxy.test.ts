@@ -15,7 +15,8 @@ import { agentRowWhere, type AgentRow } from "../support/agent-rows.ts";
 import { createTestAuthority, type TestAuthority } from "../support/certificates.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { lowPort } from "../support/low-port.ts";
-import { description, eventually, health, newUid, silentLog } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, silentLog } from "../support/opamp.ts";
 import { ownServices } from "../support/own-services.ts";
 import { enroll, startReplicas, type Replicas } from "../support/replicas.ts";
 

@@ -2,7 +2,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { expect, test } from "vitest";
 import { createListener } from "../../src/store/listen.ts";
 import { createTestDatabase } from "../support/database.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 
 test("a database that is away is asked again once at a time, and there is one connection when it is back", async () => {
   const db = await createTestDatabase();

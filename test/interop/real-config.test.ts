@@ -9,7 +9,7 @@ import { createApiToken } from "../../src/store/tokens.ts";
 import { putConfigs } from "../../src/store/wanted.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
 import { startInteropServer, type InteropServer } from "../support/interop-server.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 import { OLD, openPeers, realSoftware, skipPeers } from "../support/peers.ts";
 
 const START_MS = 90_000;

@@ -10,7 +10,7 @@ import { startRealHost, type HostSoftware, type RealHost } from "../../src/embed
 import { createApiToken } from "../../src/store/tokens.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/interop-server.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 import { OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/peers.ts";
 
 const APPLIED = 1;

@@ -9,7 +9,7 @@ import { stringify } from "yaml";
 import { currentVersion, startRealHost, type RealHost } from "../../src/embedded/stage/real-host.ts";
 import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/interop-server.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 import { NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/peers.ts";
 
 const APPLIED = 1;

@@ -13,7 +13,7 @@ import { stringify } from "yaml";
 import { lowPort } from "../support/low-port.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
 import { savedConfigProblem } from "../../src/updater/saved-config.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 import { OLD, openPeers, skipPeers, type Peers } from "../support/peers.ts";
 import { SAVED_BODIES, savedRemoteConfig } from "../support/saved-config.ts";
 

@@ -7,7 +7,7 @@ import { UPDATER_CAPABILITIES } from "../../src/domain/brand.ts";
 import { lowPort } from "../support/low-port.ts";
 import { startRealHost, type RealHost } from "../../src/embedded/stage/real-host.ts";
 import { openSigningAuthority } from "../../src/signing/authority.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 import { openPeers, skipPeers } from "../support/peers.ts";
 import { startReference, type ReferencePeer, type Said } from "../support/reference-peer.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/interop-server.ts";
-import { eventually } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
 import { openPeers, skipPeers, type Peers } from "../support/peers.ts";
 import { startReference, type ReferencePeer } from "../support/reference-peer.ts";
 

@@ -10,7 +10,8 @@ import {
   encodeServerToAgent,
 } from "../../src/protocol/codec.ts";
 import { uidToBytes } from "../../src/protocol/uid.ts";
-import { description, eventually, health, newUid, startAgent, type TestAgent } from "../support/opamp.ts";
+import { eventually } from "../support/eventually.ts";
+import { description, health, newUid, startAgent, type TestAgent } from "../support/opamp.ts";
 import { openPeers, skipPeers } from "../support/peers.ts";
 import { startReference, type ReferencePeer, type Said } from "../support/reference-peer.ts";
 

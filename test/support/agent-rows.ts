@@ -1,6 +1,6 @@
 /** What the database says of an agent, column by column. */
 import type { Pool } from "../../src/store/database.ts";
-import { eventually } from "./opamp.ts";
+import { eventually } from "./eventually.ts";
 
 export type AgentRow = Record<string, unknown>;
 

@@ -15,7 +15,7 @@ import {
 } from "../../src/embedded/stage/real-host.ts";
 import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
 import type { AgentRow, InteropServer } from "./interop-server.ts";
-import { eventually } from "./opamp.ts";
+import { eventually } from "./eventually.ts";
 import { realSoftware, type Peers } from "./peers.ts";
 
 const WAIT_MS = 120_000;

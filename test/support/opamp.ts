@@ -2,7 +2,6 @@
 import { createHash, randomBytes } from "node:crypto";
 import type { RequestListener, Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { setTimeout as pause } from "node:timers/promises";
 import type { WebSocket } from "ws";
 import { createListenerServer, type ListenerTls } from "../../src/api/listener.ts";
 import { createOpampServer, type OpampDeps, type OpampServer, type OpampSettings } from "../../src/api/opamp/server.ts";
@@ -173,21 +172,6 @@ export function startAgent({ endpoint, token, uid, capabilities, state, transpor
     },
     stop: () => client.stop(),
   };
-}
-
-/** Resolves with the first answer of `probe` that is not undefined or false; fails after `deadlineMs`, naming what it waited for. */
-export async function eventually<T>(
-  what: string,
-  probe: () => Promise<T | undefined | false> | T | undefined | false,
-  deadlineMs = 30_000,
-): Promise<T> {
-  const until = performance.now() + deadlineMs;
-  for (;;) {
-    const found = await probe();
-    if (found !== undefined && found !== false) return found;
-    if (performance.now() > until) throw new Error(`waited ${deadlineMs} ms for: ${what}`);
-    await pause(20);
-  }
 }
 
 /** The status of an upgrade: 101, or the refusal. The socket is ended. */

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { logTail, startChild, within, type Child } from "../../src/embedded/child.ts";
 import { signalProcess } from "../../src/embedded/processes.ts";
-import { eventually } from "./opamp.ts";
+import { eventually } from "./eventually.ts";
 
 export const CLONE = join(import.meta.dirname, "../..");
 /** For anything that starts programs on a busy machine. */

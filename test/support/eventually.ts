@@ -1,0 +1,34 @@
+/** The one polling helper of the tests. */
+import { setTimeout as delay } from "node:timers/promises";
+
+type NotYet = undefined | false;
+
+export type Waiting = {
+  /** Waits between two probes, for example for a notification. The default backs off from 5 to 100 ms. */
+  pause?: () => Promise<unknown>;
+  /** What to add to the error after a timeout, such as a log or the last state seen. */
+  explain?: () => string | Promise<string>;
+};
+
+/**
+ * Resolves with the first result of `probe` that is neither `undefined` nor `false`. An error thrown by `probe` ends the
+ * wait at once. `timeoutMs` only ends a wait that would never end: it is not a bound on speed, so keep it generous.
+ * To wait for a value and see the difference after a timeout, use `expect.poll`.
+ */
+export async function eventually<T>(
+  what: string,
+  probe: () => Promise<T | NotYet> | T | NotYet,
+  timeoutMs = 90_000,
+  { pause, explain }: Waiting = {},
+): Promise<T> {
+  const deadline = performance.now() + timeoutMs;
+  for (let pauseMs = 5; ; pauseMs = Math.min(100, pauseMs * 1.5)) {
+    const found = await probe();
+    if (found !== undefined && found !== false) return found;
+    if (performance.now() > deadline) {
+      const detail = explain === undefined ? "" : `\n${await explain()}`;
+      throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}${detail}`);
+    }
+    await (pause?.() ?? delay(pauseMs));
+  }
+}
