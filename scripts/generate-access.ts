@@ -25,7 +25,7 @@ certificate.
 `;
 
 /** The row of one call. */
-export const accessRow = (call: ApiCall): string =>
+const accessRow = (call: ApiCall): string =>
   `| \`${call}\` | ${ASKERS.map((asker) => (ACCESS[call] === "own" ? "*own*" : mayCall(asker, call) ? "yes" : "–")).join(" | ")} |`;
 
 export const accessPage = (): string => `${HEAD}${CALLS.map(accessRow).join("\n")}\n`;

@@ -89,7 +89,7 @@ describe("the checker of a rollout", () => {
       { expected: [updates("a"), { ...updates("b"), fails: true }] },
       /^b ended rolled_back 0/,
     ],
-  ])("sees %s", (_what, journal, change, complaint) => {
+  ])("sees %s [V6][V10]", (_what, journal, change, complaint) => {
     expect(complaintsOf(journal, round(change))[0]).toMatch(complaint);
   });
   it("lets what was under way when the pause was answered arrive", () => {

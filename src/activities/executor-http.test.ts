@@ -37,7 +37,7 @@ async function trouble(work: Promise<unknown>): Promise<ExecutorTrouble> {
   return error;
 }
 
-test("no redirect is followed, and the token goes nowhere else", async () => {
+test("no redirect is followed, and the token goes nowhere else [V43]", async () => {
   const elsewhere = await createWebReceiver();
   server.fault = () => ({ status: 302, headers: { location: `${elsewhere.url}/steal` } });
   const error = await trouble(awxOf().findTemplate());

@@ -133,7 +133,7 @@ test.each(unreadable)("%s is sync_failed, never an empty revision", async (_, se
   });
 });
 
-test("only what lies at and below gitops.path is listed; symbolic links and submodules come with their mode", async () => {
+test("only what lies at and below gitops.path is listed; symbolic links and submodules come with their mode [G13][G31]", async () => {
   await repository.write({ "deploy/a.yaml": "a: 1\n", "b.yaml": "b: 1\n" });
   await symlink("a.yaml", join(repository.work, "deploy", "link.yaml"));
   await repository.git("add", "-A");

@@ -21,11 +21,11 @@ test.each([
   ["not a url", ["http://fleet.example.com"], PUBLIC],
   ["", ["http://fleet.example.com"], PUBLIC],
   [undefined, ["http://fleet.example.com"], PUBLIC],
-])("an updater that reached %s may use %j: it downloads from %s", (endpoint, bases, expected) => {
+])("an updater that reached %s may use %j: it downloads from %s [U104][U105]", (endpoint, bases, expected) => {
   expect(chooseBaseUrl(endpoint, bases, PUBLIC)).toBe(expected);
 });
 
-test("the url of an archive is below the artifact's path", () => {
+test("the url of an archive is below the artifact's path [U23]", () => {
   expect(downloadUrl(PUBLIC, "id", "a_1_linux_amd64.tar.gz")).toBe(
     "https://public.example.com/api/v1/artifacts/id/content/a_1_linux_amd64.tar.gz",
   );

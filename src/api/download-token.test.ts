@@ -11,7 +11,7 @@ const claims = {
 const token = mintDownloadToken(key, claims);
 
 describe("download tokens", () => {
-  test("a token says for which artifact and which agent it was minted, and when", () => {
+  test("a token says for which artifact and which agent it was minted, and when [U34]", () => {
     expect(readDownloadToken([key], token)).toEqual(claims);
   });
   test("during a rotation the second key counts too", () => {
@@ -21,7 +21,7 @@ describe("download tokens", () => {
     expect(readDownloadToken([randomBytes(32)], token)).toBeUndefined();
     expect(readDownloadToken([], token)).toBeUndefined();
   });
-  test("no flipped bit is accepted, wherever it is", () => {
+  test("no flipped bit is accepted, wherever it is [U34]", () => {
     const bytes = Buffer.from(token, "base64url");
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       const flipped = Buffer.from(bytes);

@@ -181,7 +181,7 @@ describe("a stream", () => {
     expect(asked).toEqual([{ node: "a", offset: 0 }]); // no stream of it counts any more
   });
 
-  test("whatever sources do, is right as far as it goes, and whole when one of them is right", async () => {
+  test("whatever sources do, is right as far as it goes, and whole when one of them is right [A6]", async () => {
     const source = fc.record(
       {
         flip: fc.nat(SIZE - 1),

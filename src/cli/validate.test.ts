@@ -32,13 +32,13 @@ const VALID = FLEET.replace("  blueprnt: base\n", "");
 const PASSWORD =
   "apiVersion: myriarch.dev/v1alpha1\nkind: Blueprint\nmetadata: {name: base}\nspec: {config: {a: {password: x}}}\n";
 
-test("the quickstart's repository is valid: exit 0", async () => {
+test("the quickstart's repository is valid: exit 0 [G41]", async () => {
   const { code, out, err } = await validate(EXAMPLE, "--strict");
   expect([code, err]).toEqual([0, ""]);
   expect(out).toMatch(/^valid: \d+ objects, 0 errors, 0 warnings\n$/);
 });
 
-test("an invalid folder: exit 1, each issue with file, line, code, hint, the source line and a caret", async () => {
+test("an invalid folder: exit 1, each issue with file, line, code, hint, the source line and a caret [G41]", async () => {
   await write("fleets/a.yaml", FLEET);
   const { code, out } = await validate(folder);
   expect(code).toBe(1);
@@ -86,7 +86,7 @@ test("--output writes the document to a file and the text to standard output", a
   expect(JSON.parse(await readFile(output, "utf8"))).toMatchObject([{ check_name: "unknown_field" }]);
 });
 
-test("warnings do not block, unless they are asked to", async () => {
+test("warnings do not block, unless they are asked to [G50]", async () => {
   await write("f.yaml", VALID);
   await write("b.yaml", PASSWORD);
   expect((await validate(folder)).code).toBe(0);
@@ -95,7 +95,7 @@ test("warnings do not block, unless they are asked to", async () => {
   expect(strict.out).toContain("(--strict: warnings are errors)");
 });
 
-test("a component that the collector does not have is invalid_config at its place, with --components", async () => {
+test("a component that the collector does not have is invalid_config at its place, with --components [G42]", async () => {
   await write("f.yaml", VALID);
   await write("s.yaml", "");
   await write(

@@ -62,7 +62,7 @@ describe("a disk that goes wrong while an artifact is written leaves, and the ot
       () => (what, path, chunk) =>
         what === "append" && onDisk0(path) && isUpload(path) ? chunk?.subarray(1) : undefined,
     ],
-  ])("%s", async (_, faultOf) => {
+  ])("%s [D28]", async (_, faultOf) => {
     let armed = false;
     const fault = faultOf({ bytes: 0 });
     const it = await given({ fault: (...args) => (armed ? fault(...args) : undefined) });
@@ -189,7 +189,7 @@ describe("a reader", () => {
     await expect(Readable.from(opened?.read(0, A.length) ?? []).toArray()).rejects.toThrow("ENOENT");
     expect(await readAll(it.node, b)).toEqual(B);
   });
-  test("that got wrong bytes says so: the copy is read again, put aside and replaced", async () => {
+  test("that got wrong bytes says so: the copy is read again, put aside and replaced [D14]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A, B]), []);
     await put(it, A);
@@ -219,7 +219,7 @@ describe("deletion", () => {
     await it.node.reconcile();
     expect(await it.walk()).toEqual([`0/trash/${a}`]);
   });
-  test("reaches a disk that comes late: its unwanted files, orphans and temporary files go", async () => {
+  test("reaches a disk that comes late: its unwanted files, orphans and temporary files go [D22]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), []);
     await put(it, A);
@@ -236,21 +236,24 @@ describe("deletion", () => {
     await it.node.reconcile();
     expect(await it.walk()).toEqual([`0/trash/${a}`, `1/trash/${a}`]);
   });
-  test.each([3_600_000, -3_600_000])("waits its time, whatever the wall clock does meanwhile (%i ms)", async (jump) => {
-    const it = await given();
-    await it.node.putConfig(configOf(1, [A]), []);
-    await put(it, A);
-    await it.node.putConfig(configOf(2, [B]), []);
-    await it.node.reconcile();
-    await it.node.reconcile();
-    it.clock.wallMs += jump;
-    it.clock.ms += 599_999;
-    await it.node.reconcile();
-    expect(await it.walk()).toHaveLength(2);
-    it.clock.ms += 1;
-    await it.node.reconcile();
-    expect(await it.walk()).toEqual([]);
-  });
+  test.each([3_600_000, -3_600_000])(
+    "waits its time, whatever the wall clock does meanwhile (%i ms) [D22]",
+    async (jump) => {
+      const it = await given();
+      await it.node.putConfig(configOf(1, [A]), []);
+      await put(it, A);
+      await it.node.putConfig(configOf(2, [B]), []);
+      await it.node.reconcile();
+      await it.node.reconcile();
+      it.clock.wallMs += jump;
+      it.clock.ms += 599_999;
+      await it.node.reconcile();
+      expect(await it.walk()).toHaveLength(2);
+      it.clock.ms += 1;
+      await it.node.reconcile();
+      expect(await it.walk()).toEqual([]);
+    },
+  );
 });
 
 describe("the network", () => {
@@ -263,7 +266,7 @@ describe("the network", () => {
     const { id } = await it.node.copyFromDepot(sha256, fence(1), PEER);
     return it.node.job(id, 15_000);
   };
-  test("a source that trickles is left, what came is kept, and another source goes on there", async () => {
+  test("a source that trickles is left, what came is kept, and another source goes on there [D27]", async () => {
     const it = await copying({ floor: { windowMs: 50, minBytes: 1_000 } });
     const trickle = (offset: number): Readable => {
       it.clock.ms += 20; // it takes its time for each byte
@@ -284,7 +287,7 @@ describe("the network", () => {
     expect(await copyOf(it, large)).toMatchObject({ state: "done", successful_writes: 2 });
     expect(it.reads.at(-1)?.offset).toBeGreaterThan(0);
   });
-  test("a flipped bit on the way gives no file, and the second try of the same source does", async () => {
+  test("a flipped bit on the way gives no file, and the second try of the same source does [D14]", async () => {
     const it = await copying();
     const flipped = Buffer.from(A);
     flipped.writeUInt8(flipped.readUInt8(500) ^ 1, 500);
@@ -294,7 +297,7 @@ describe("the network", () => {
     it.peers.set(PEER, new Map([[a, served(A)]]));
     expect(await copyOf(it, a)).toMatchObject({ state: "done" });
   });
-  test("a copy of another generation or of something unwanted asks no source; one that is late does not land", async () => {
+  test("a copy of another generation or of something unwanted asks no source; one that is late does not land [R19][R49][D13]", async () => {
     const it = await copying();
     expect(await codeOf(it.node.copyFromDepot(a, fence(2), PEER))).toBe("depot_generation");
     expect(await codeOf(it.node.copyFromDepot(b, fence(1), PEER))).toBe("depot_unwanted");
@@ -308,7 +311,7 @@ describe("the network", () => {
     expect(await it.node.job(id, 15_000)).toMatchObject({ state: "failed", code: "depot_generation" });
     expect(await it.walk()).toEqual([]);
   });
-  test("a put and copies of one artifact at once are one transfer", async () => {
+  test("a put and copies of one artifact at once are one transfer [D26]", async () => {
     const it = await copying();
     it.peers.set(PEER, new Map([[a, served(A)]]));
     const answers = await Promise.all([
@@ -337,7 +340,7 @@ describe("the network", () => {
 });
 
 describe("regressions", () => {
-  test("a foreign installation's configuration at generation 100 is refused by a node that is at 3 (R6)", async () => {
+  test("a foreign installation's configuration at generation 100 is refused by a node that is at 3 [D17]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(3, [A]), []);
     expect(await codeOf(it.node.putConfig(configOf(100, [B], THEIRS), []))).toBe("depot_epoch");
@@ -345,7 +348,7 @@ describe("regressions", () => {
     await it.node.putConfig(configOf(4, [A]), []);
     expect(it.node.config()).toMatchObject({ generation: 4 });
   });
-  test("a node with one disk is complete after the first execution: nine more bring nothing in (R10)", async () => {
+  test("a node with one disk is complete after the first execution: nine more bring nothing in [D23]", async () => {
     const it = await given({ disks: 1 });
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(A)]]));
@@ -357,7 +360,7 @@ describe("regressions", () => {
     expect(it.reads).toHaveLength(1);
     expect(await it.node.status()).toMatchObject({ config: { complete: 1, partial: 0, missing: 0 } });
   });
-  test("five thousand requests neither fail its status nor make it grow (R12)", async () => {
+  test("five thousand requests neither fail its status nor make it grow [D30]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     await put(it, A);
@@ -372,7 +375,7 @@ describe("regressions", () => {
   });
 });
 
-test("what a scrub finds wrong without a sibling comes from a peer: the list asks for it", async () => {
+test("what a scrub finds wrong without a sibling comes from a peer: the list asks for it [D33]", async () => {
   const it = await given({ disks: 1 });
   await it.node.putConfig(configOf(1, [A]), [PEER]);
   await put(it, A);

@@ -36,7 +36,7 @@ const stays = async (it: TestNode): Promise<void> => {
   expect(await it.walk()).toEqual(expect.arrayContaining([`0/artifacts/${a}`]));
 };
 
-test("a configuration that drops a held artifact is refused whole, names it, and takes nothing away", async () => {
+test("a configuration that drops a held artifact is refused whole, names it, and takes nothing away [D15]", async () => {
   const it = await given();
   expect(await refusal(it.node.putConfig(configOf(6, [B]), []))).toEqual(HELD);
   expect(await refusal(it.node.putConfig({ ...configOf(6, [B]), held: [b] }, []))).toEqual(HELD);
@@ -76,7 +76,7 @@ test("a short form that names other holds asks for the whole; one that names non
   ]);
 });
 
-test("holds outlive a restart, and a disk that never heard of them", async () => {
+test("holds outlive a restart, and a disk that never heard of them [D15]", async () => {
   const it = await given();
   await rm(it.folders[0] ?? "", { recursive: true });
   const again = await it.restart();
@@ -87,15 +87,19 @@ test("holds outlive a restart, and a disk that never heard of them", async () =>
 test.each([
   ["garbage", (path: string) => writeFile(path, "\0\0")],
   ["gone", (path: string) => rm(path)],
-])("the first configuration after the lost one (%s) is refused as well when it drops what is held", async (_, lose) => {
-  const it = await given();
-  for (const folder of it.folders) await lose(join(folder, "artifact-config.json"));
-  const again = await it.restart();
-  for (const generation of [6, 7]) expect(await refusal(again.putConfig(configOf(generation, [B]), []))).toEqual(HELD);
-  await stays(it);
-  await again.putConfig(configOf(8, [A, B]), []);
-  expect(again.config()?.held).toEqual([a]);
-});
+])(
+  "the first configuration after the lost one (%s) is refused as well when it drops what is held [D15][D16]",
+  async (_, lose) => {
+    const it = await given();
+    for (const folder of it.folders) await lose(join(folder, "artifact-config.json"));
+    const again = await it.restart();
+    for (const generation of [6, 7])
+      expect(await refusal(again.putConfig(configOf(generation, [B]), []))).toEqual(HELD);
+    await stays(it);
+    await again.putConfig(configOf(8, [A, B]), []);
+    expect(again.config()?.held).toEqual([a]);
+  },
+);
 
 test("a person may let go what no controller can name any more, also while the configuration is lost", async () => {
   const it = await given();

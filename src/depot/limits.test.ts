@@ -46,7 +46,7 @@ async function statusOf(readUrl: string, transferClass: string): Promise<[number
   return [answer.statusCode, answer.headers["retry-after"]];
 }
 
-test("a reader that stops reading is cut after the idle time, and its place is free again", async () => {
+test("a reader that stops reading is cut after the idle time, and its place is free again [D27]", async () => {
   const { readUrl } = await given({ slots: 1, idleTimeoutMs: 500 });
   const stopped = await stoppedReader(readUrl, "install");
   // whoever comes next waits in the queue, and is cut there itself as long as the place is taken
@@ -99,7 +99,7 @@ test("while copies have used up the bandwidth, a download of a host goes on as i
   expect(await copy).toBe("waited");
 }, 60_000);
 
-test("a reader that takes next to nothing is cut", async () => {
+test("a reader that takes next to nothing is cut [D27]", async () => {
   const clock = { ms: 0 };
   const { readUrl } = await given({
     floor: { windowMs: 1_000, minBytes: 100_000_000 },

@@ -157,13 +157,13 @@ function search(variant: Variant, bounds: Bounds): { lossAfter: number | undefin
 const CALM: Bounds = { generations: 3, deletions: 1, restarts: 0 };
 const RESTARTS: Bounds = { generations: 3, deletions: 1, restarts: 1 };
 
-test("atomic and persisted: no interleaving up to the bound loses the artifact, and all of them were looked at", () => {
+test("atomic and persisted: no interleaving up to the bound loses the artifact, and all of them were looked at [R36][D7]", () => {
   const { lossAfter, states } = search({ isAtomic: true, isPersisted: true }, RESTARTS);
   expect(lossAfter).toBeUndefined();
   expect(states).toBeGreaterThan(10_000);
 });
 
-test("check, then unlink: the artifact is lost without any fault", () => {
+test("check, then unlink: the artifact is lost without any fault [D8]", () => {
   expect(search({ isAtomic: false, isPersisted: true }, CALM).lossAfter).toBeGreaterThan(10);
 });
 

@@ -18,7 +18,7 @@ const CONTENTS = ["a", "b"].map((text) => bytesOf(text));
 /** Many more, with other seeds: `npm run chaos -- depot`. */
 const SCHEDULES = 40;
 
-test(`${SCHEDULES} seeded schedules: what is listed stays, what is wanted is what is listed, generations only rise`, async () => {
+test(`${SCHEDULES} seeded schedules: what is listed stays, what is wanted is what is listed, generations only rise [R35][R36][R39][R41][D3][D6][D7][D12]`, async () => {
   expect(await runSchedules(1_000, SCHEDULES)).toEqual([]);
 }, 120_000);
 
@@ -26,7 +26,7 @@ test.each([517, 915, 1_018, 1_149])("schedule %i, which once broke a rule", asyn
   expect(await runSchedules(seed, 1)).toEqual([]);
 });
 
-test("the same schedules notice a store that checks and unlinks in two steps", async () => {
+test("the same schedules notice a store that checks and unlinks in two steps [D8]", async () => {
   // About one in fifty gets as far as a loss, and every new file operation of a node changes which.
   const broken = await runSchedules(1, 300, { unlocked: true, calm: true });
   expect(broken.flatMap((it) => it.broken).join()).toContain("is wanted and LOST");
@@ -80,15 +80,15 @@ async function regressionOne(unlocked: boolean): Promise<{ before: string[]; aft
   }
 }
 
-test("unlink and re-check are one step: what a generation listed is not taken away in it (R1)", async () => {
+test("unlink and re-check are one step: what a generation listed is not taken away in it [R23][R37][R42][D7][D8]", async () => {
   expect(await regressionOne(false)).toEqual({ before: [], after: [] });
 });
 
-test("a store that checks and then unlinks breaks that promise in the same schedule", async () => {
+test("a store that checks and then unlinks breaks that promise in the same schedule [D8]", async () => {
   expect(await regressionOne(true)).toEqual({ before: [expect.any(String)], after: [] });
 });
 
-test("no name ever has other bytes, whatever is cut", async () => {
+test("no name ever has other bytes, whatever is cut [R9][D1]", async () => {
   const it = await createTestNode();
   await it.node.putConfig(configOf(1, CONTENTS), []);
   const choose = seededChoose(7);

@@ -51,7 +51,7 @@ describe("the five calls", () => {
     expect(await code(it.node.list())).toBe("depot_no_config");
     expect(await code(it.node.put(a, fence(1), A.length, stream(A)))).toBe("depot_no_config");
   });
-  test("a put artifact lies on every disk under its digest, and is listed with the generation", async () => {
+  test("a put artifact lies on every disk under its digest, and is listed with the generation [R6][R9][R15][R16][D2]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(3, [A, B]), []);
     expect(await it.node.put(a, fence(3), A.length, stream(A))).toEqual({ datasets: 2, successful_writes: 2 });
@@ -68,13 +68,13 @@ describe("the five calls", () => {
     ["of other bytes", [a, fence(3), A.length, stream(B)], "depot_digest_mismatch"],
     ["of a cut body", [a, fence(3), A.length, stream(A.subarray(1))], "depot_short_body"],
     ["of too many bytes", [a, fence(3), A.length, stream(Buffer.concat([A, A]))], "depot_digest_mismatch"],
-  ])("a put %s is refused and leaves nothing", async (_, args, expected) => {
+  ])("a put %s is refused and leaves nothing [R2][R16][R48][D13][D17]", async (_, args, expected) => {
     const it = await given();
     await it.node.putConfig(configOf(3, [A]), []);
     expect(await code(it.node.put(...args))).toBe(expected);
     expect(await it.walk()).toEqual([]);
   });
-  test("a copy comes from a registered node, as a job with an end", async () => {
+  test("a copy comes from a registered node, as a job with an end [R17][R18]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(A)]]));
@@ -82,14 +82,14 @@ describe("the five calls", () => {
     expect(await it.node.job(id, 5_000)).toMatchObject({ state: "done", bytes: A.length, successful_writes: 2 });
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
   });
-  test("no other origin is ever asked for a copy", async () => {
+  test("no other origin is ever asked for a copy [D18]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     for (const url of ["http://127.0.0.1:7002", "http://127.0.0.1:7001.evil.example", "https://127.0.0.1:7001"])
       expect(await code(it.node.copyFromDepot(a, fence(1), url))).toBe("depot_source_refused");
     expect(it.reads).toEqual([]);
   });
-  test("a source that fails is told before the copy is accepted", async () => {
+  test("a source that fails is told before the copy is accepted [R18]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     expect(await code(it.node.copyFromDepot(a, fence(1), PEER))).toBe("depot_source_failed");
@@ -108,7 +108,7 @@ describe("the five calls", () => {
     expect(it.reads.at(-1)).toEqual({ origin: second, sha256: a, offset: 400 });
     expect(await readAll(it.node, a)).toEqual(A);
   });
-  test("wrong bytes of a source never get a name", async () => {
+  test("wrong bytes of a source never get a name [D14]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(B)]]));
@@ -116,7 +116,7 @@ describe("the five calls", () => {
     expect(await it.node.job(id, 5_000)).toMatchObject({ state: "failed", code: "depot_digest_mismatch" });
     expect(await it.walk()).toEqual([]);
   });
-  test("a second request for the same artifact joins the first", async () => {
+  test("a second request for the same artifact joins the first [D26]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), [PEER]);
     it.peers.set(PEER, new Map([[a, served(A)]]));
@@ -146,14 +146,14 @@ describe("the five calls", () => {
 });
 
 describe("the configuration", () => {
-  test("outlives a restart, and a stale controller is refused then too (R2)", async () => {
+  test("outlives a restart, and a stale controller is refused then too [R10][R12][R13][D3]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(5, [A]), []);
     const again = await it.restart();
     expect(again.config()).toMatchObject({ generation: 5, artifacts: [a] });
     expect(await code(again.putConfig(configOf(4, [B]), []))).toBe("depot_generation");
   });
-  test("the same again writes nothing, whole or short", async () => {
+  test("the same again writes nothing, whole or short [R14][D32]", async () => {
     const writes: string[] = [];
     const it = await given({ fault: (operation, path) => operation === "create" && writes.push(path) });
     await it.node.putConfig(configOf(5, [A]), [PEER]);
@@ -164,7 +164,7 @@ describe("the configuration", () => {
     await it.node.confirmConfig({ ...rest, digest: setDigest(artifacts) }, [PEER]);
     expect(writes).toHaveLength(before);
   });
-  test("after a pass nothing looks at the disks until the configuration changes (contract: waits for a change)", async () => {
+  test("after a pass nothing looks at the disks until the configuration changes (contract: waits for a change) [R24]", async () => {
     let looks = 0;
     const it = await given({ fault: (operation) => operation === "list" && void (looks += 1) });
     await it.node.putConfig(configOf(5, [A]), []);
@@ -188,7 +188,7 @@ describe("the configuration", () => {
     ["zero bytes", "\0".repeat(300)],
     ["another list than was written", undefined],
   ])(
-    "an unreadable one (%s) is an error, not an absence: nothing is deleted before the next higher one",
+    "an unreadable one (%s) is an error, not an absence: nothing is deleted before the next higher one [D9][D16]",
     async (_, text) => {
       const it = await given();
       await withA(it, 5);
@@ -207,7 +207,7 @@ describe("the configuration", () => {
       expect(await it.walk()).toEqual([`0/trash/${a}`, `1/trash/${a}`]);
     },
   );
-  test("a node with files and without configuration or epoch takes none until a person adopts it", async () => {
+  test("a node with files and without configuration or epoch takes none until a person adopts it [D9]", async () => {
     const it = await given();
     await withA(it, 5);
     for (const folder of it.folders)
@@ -219,7 +219,7 @@ describe("the configuration", () => {
     await again.reconcile();
     expect(await it.walk()).toContain(`0/artifacts/${a}`);
   });
-  test("the newest one only on a disk that is pulled before the restart: nothing is deleted by an older one (R3)", async () => {
+  test("the newest one only on a disk that is pulled before the restart: nothing is deleted by an older one [D3]", async () => {
     let failSecond = false;
     const it = await given({
       fault: (operation, path) => {
@@ -242,7 +242,7 @@ describe("the configuration", () => {
     await again.putConfig(configOf(5, [A, B]), []);
     expect(await again.list()).toMatchObject({ generation: 5 });
   });
-  test("a disk that comes back with a newer one is believed", async () => {
+  test("a disk that comes back with a newer one is believed [D3]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(5, [A]), []);
     const aside = `${it.folders[0]}.aside`;
@@ -275,7 +275,7 @@ describe("deletion", () => {
     await it.node.reconcile();
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
   });
-  test("ends after the grace time", async () => {
+  test("ends after the grace time [R22][D22]", async () => {
     const it = await given();
     await withA(it, 1);
     await it.node.putConfig(configOf(2, [B]), []);
@@ -288,7 +288,7 @@ describe("deletion", () => {
     await it.node.reconcile();
     expect(await it.walk()).toEqual([]);
   });
-  test("left-over temporary files and orphans of an earlier life go at the start", async () => {
+  test("left-over temporary files and orphans of an earlier life go at the start [R22][D22]", async () => {
     const it = await given();
     await withA(it, 1);
     await writeFile(join(it.folders[0] ?? "", "tmp", "leftover"), "x");
@@ -296,7 +296,7 @@ describe("deletion", () => {
     await it.restart();
     expect(await it.walk()).toEqual([`0/artifacts/${a}`, `1/artifacts/${a}`, `1/trash/${b}`]);
   });
-  test("unlink decided at generation 2 never takes what generation 3 wants again (R1)", async () => {
+  test("unlink decided at generation 2 never takes what generation 3 wants again [R23]", async () => {
     // the reconciler is held right before its rename; meanwhile 3 wants A again and the writer of 1 has landed
     let reached = Promise.withResolvers<void>();
     const go = Promise.withResolvers<void>();
@@ -322,7 +322,7 @@ describe("deletion", () => {
     for (const sha256 of Object.keys(listed)) expect(Object.keys(later)).toContain(sha256);
     expect(later).toEqual({ [a]: 1 });
   });
-  test("a put that was admitted at an older generation does not land after it", async () => {
+  test("a put that was admitted at an older generation does not land after it [D13]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), []);
     const { PassThrough } = await import("node:stream");
@@ -334,7 +334,7 @@ describe("deletion", () => {
     expect(await put).toBe("depot_generation");
     expect(await it.walk()).toEqual([]);
   });
-  test("four writers of one digest, two of them cut: the name is whole (R4)", async () => {
+  test("four writers of one digest, two of them cut: the name is whole [D1]", async () => {
     const it = await given();
     await it.node.putConfig(configOf(1, [A]), []);
     const bodies = [A, A.subarray(0, 10), A, A.subarray(0, 700)];
@@ -364,7 +364,7 @@ describe("disks that fail", () => {
     ["a write that hangs", onDisk0("append", () => new Promise(() => undefined))],
     ["a write that stores other bytes", onDisk0("append", () => bytesOf("z"))],
     ["a rename that fails", onDisk0("rename", () => Promise.reject(osError("EIO")))],
-  ])("%s: the other disk finishes the put", async (_, fault) => {
+  ])("%s: the other disk finishes the put [D2][D27][D28]", async (_, fault) => {
     const it = await given({ fault, diskTimeoutMs: 300 });
     await it.node.putConfig(configOf(1, [A]), []);
     expect(await it.node.put(a, fence(1), A.length, stream(A))).toEqual({ datasets: 2, successful_writes: 1 });
@@ -372,7 +372,7 @@ describe("disks that fail", () => {
     expect(await readAll(it.node, a)).toEqual(A);
     expect(await wrongNames(it.folders)).toEqual([]);
   });
-  test("no room anywhere is 507 and leaves nothing", async () => {
+  test("no room anywhere is 507 and leaves nothing [D28]", async () => {
     let full = false;
     const it = await given({
       fault: (operation) => full && operation === "append" && Promise.reject(osError("ENOSPC")),
@@ -382,7 +382,7 @@ describe("disks that fail", () => {
     expect(await code(it.node.put(a, fence(1), A.length, stream(A)))).toBe("depot_full");
     expect(await it.walk()).toEqual([]);
   });
-  test("a replaced disk gets everything from its sibling, nothing from the network", async () => {
+  test("a replaced disk gets everything from its sibling, nothing from the network [D24]", async () => {
     const it = await given();
     await withA(it);
     await rm(join(it.folders[0] ?? "", "artifacts"), { recursive: true });
@@ -391,7 +391,7 @@ describe("disks that fail", () => {
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
     expect(it.reads).toEqual([]);
   });
-  test("a corrupt copy beside an intact sibling: no wrong answer, put aside on the spot, repaired (R8)", async () => {
+  test("a corrupt copy beside an intact sibling: no wrong answer, put aside on the spot, repaired [D14]", async () => {
     const it = await given();
     await withA(it);
     await writeFile(join(it.folders[0] ?? "", "artifacts", a), bytesOf("x"));
@@ -401,7 +401,7 @@ describe("disks that fail", () => {
     expect((await it.node.list()).list).toEqual({ [a]: 2 });
     expect(await wrongNames(it.folders)).toEqual([]);
   });
-  test("a cut file is no copy: the list counts the right size only, the reader takes the sibling", async () => {
+  test("a cut file is no copy: the list counts the right size only, the reader takes the sibling [R15]", async () => {
     const it = await given();
     await withA(it);
     await writeFile(join(it.folders[0] ?? "", "artifacts", a), A.subarray(0, 10));

@@ -83,7 +83,7 @@ const withA = async (it: TestNode): Promise<void> => {
 const DEATHS: Death[] = ["the process is killed", "the power goes"];
 
 describe.each(DEATHS)("%s at every operation", (death) => {
-  test("of a put: what was answered is on as many disks as it said, names are whole, nothing else stays", async () => {
+  test("of a put: what was answered is on as many disks as it said, names are whole, nothing else stays [D2]", async () => {
     const put = (it: TestNode) => it.node.put(a, fence(1), A.length, stream(A));
     const operations = await atEach(death, withConfig, put, async (mortal) => {
       expectRightNames(mortal);
@@ -110,7 +110,7 @@ describe.each(DEATHS)("%s at every operation", (death) => {
     });
   });
 
-  test("of a change of the configuration: it is the old or the new one, and what was answered is not forgotten", async () => {
+  test("of a change of the configuration: it is the old or the new one, and what was answered is not forgotten [D3]", async () => {
     const change = (it: TestNode) => it.node.putConfig({ ...configOf(2, [A]), held: [a] }, []);
     await atEach(death, withConfig, change, async ({ it, answered }) => {
       const { generation } = it.node.config() ?? {};
@@ -120,7 +120,7 @@ describe.each(DEATHS)("%s at every operation", (death) => {
     });
   });
 
-  test("of a deletion: the rest of it follows, and nothing of it stays for ever", async () => {
+  test("of a deletion: the rest of it follows, and nothing of it stays for ever [D22]", async () => {
     const drop = async (it: TestNode): Promise<void> => {
       await it.node.putConfig(configOf(2, [B]), []);
       await it.node.reconcile();
@@ -155,7 +155,7 @@ describe.each(DEATHS)("%s at every operation", (death) => {
   });
 });
 
-test("a power cut right after an answer loses nothing of it, whatever the disks keep of the rest", async () => {
+test("a power cut right after an answer loses nothing of it, whatever the disks keep of the rest [D2]", async () => {
   for (let seed = 1; seed <= 50; seed++) {
     const disks = createForgetfulDisks(2, async () => undefined);
     const it = await createTestNode({ memory: disks });

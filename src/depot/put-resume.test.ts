@@ -28,7 +28,7 @@ const code = (work: Promise<unknown>) =>
   );
 const cutPut = (after: number) => it.node.put(a, fence(1), A.length, served(A, after)(0));
 
-test("a put that was cut is gone on with after the bytes that arrived", async () => {
+test("a put that was cut is gone on with after the bytes that arrived [D25]", async () => {
   expect(await code(cutPut(4_000))).toBe("depot_short_body");
   expect(await it.node.partial(a)).toBe(4_000);
   const rest = A.subarray(4_000);
@@ -53,7 +53,7 @@ test("what a cut left is kept for ten minutes of the node's clock, then removed"
 test.each([
   ["those that the disks did not have yet", "append"],
   ["those that came before the node had looked at its disks", "sizeOf"],
-])("bytes that came before a cut count, also %s", async (_, waitsAt) => {
+])("bytes that came before a cut count, also %s [D25]", async (_, waitsAt) => {
   // writes wait until the connection is gone
   const [writing, gone] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let slow = false;

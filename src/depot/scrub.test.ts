@@ -66,7 +66,7 @@ test.each([
   ["a flipped bit", flip, { right: 5, wrong: 1 }],
   ["a cut file", (path: string) => truncate(path, 10), { right: 5, wrong: 1 }],
   ["a copy that is gone", (path: string) => rm(path), { right: 5, missing: 1 }],
-])("%s is found, put aside and replaced by the sibling's", async (_, damage, found) => {
+])("%s is found, put aside and replaced by the sibling's [D33]", async (_, damage, found) => {
   const it = await given();
   await damage(copy(it, 0, a));
   expect((await scrub(it, "deep")).found).toMatchObject(found);
@@ -84,7 +84,7 @@ test("without a sibling the list no longer names it, and the wrong bytes are kep
   expect((await it.walk()).filter((name) => name.startsWith(`0/quarantine/${a}`))).toHaveLength(1);
 });
 
-test("nothing that is right is taken away, whatever the configuration says meanwhile", async () => {
+test("nothing that is right is taken away, whatever the configuration says meanwhile [D33]", async () => {
   const it = await given();
   it.node.scrub.begin("deep");
   await it.node.putConfig(configOf(2, CONTENTS.slice(0, 1)), []);

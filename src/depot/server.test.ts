@@ -135,7 +135,7 @@ describe("a depot over HTTP", () => {
     expect(await code(client.list())).toBe("none");
   });
 
-  test("each listener has its own token; the read listener has one call", async () => {
+  test("each listener has its own token; the read listener has one call [R20]", async () => {
     const { controlUrl, readUrl } = await given();
     expect(await status(`${controlUrl}/healthz`, {}, "")).toEqual([200, undefined]);
     for (const token of ["", READ, `${CONTROL}x`])
@@ -149,7 +149,7 @@ describe("a depot over HTTP", () => {
     ]);
   });
 
-  test("reads have ranges and an ETag that is the digest", async () => {
+  test("reads have ranges and an ETag that is the digest [R21]", async () => {
     const { readUrl, client } = await given();
     await client.putConfig(configOf(1, [A]), []);
     await client.put(a, { epoch: OURS, generation: 1 }, A.length, stream(A));
@@ -189,7 +189,7 @@ describe("a depot over HTTP", () => {
     });
   });
 
-  test("a node that is not there, or does not answer, is unreachable within its time", async () => {
+  test("a node that is not there, or does not answer, is unreachable within its time [D21][D27]", async () => {
     const client = createDepotClient(
       { controlUrl: "http://127.0.0.1:9", readUrl: "http://127.0.0.1:9" },
       { tokens: { control: CONTROL, read: READ } },

@@ -20,7 +20,7 @@ test.each([
   ["legacy signature text", BRAND.legacySignature, "legacy signature format not supported (needs online Rekor)"],
   ["unsupported package text", BRAND.unsupportedPackage, "unsupported package"],
   ["OIDC issuer", CONTRACT_DEFAULTS.oidcIssuer, "https://token.actions.githubusercontent.com"],
-])("%s is the contract's", (_, ours, contract) => {
+])("%s is the contract's [U39][U54][U95]", (_, ours, contract) => {
   expect(ours).toBe(contract);
 });
 
@@ -42,15 +42,15 @@ test.each([
   ["YAML bytes 64 MiB", CONTRACT_DEFAULTS.maxYamlBytes, 67_108_864],
   ["file 4 MiB", CONTRACT_DEFAULTS.maxFileBytes, 4_194_304],
   ["updater capabilities", UPDATER_CAPABILITIES, 0x1 | 0x8 | 0x10 | 0x800 | 0x2000],
-])("default: %s", (_, ours, contract) => {
+])("default: %s [R29][G32][G33][U20][U36][U66][U74][U82]", (_, ours, contract) => {
   expect(ours).toBe(contract);
 });
 
-test("the steps of an attempt are the contract's, in its order", () => {
+test("the steps of an attempt are the contract's, in its order [U60]", () => {
   expect(STEPS).toEqual(["downloading", "verifying", "installing", "restarting", "health_check", "rolling_back"]);
 });
 
-test("the default identity pattern accepts plain release tags of the upstream workflow only", () => {
+test("the default identity pattern accepts plain release tags of the upstream workflow only [U95]", () => {
   const at = (tag: string): string =>
     `https://github.com/open-telemetry/opentelemetry-collector-releases/.github/workflows/base-release.yaml@refs/tags/${tag}`;
   const pattern = new RegExp(CONTRACT_DEFAULTS.identityPattern);

@@ -57,7 +57,7 @@ describe("anchored identity patterns", () => {
     expect(() => compilePattern(pattern)).not.toThrow();
   });
 
-  it.each(NOT_ANCHORED)("%j is refused", (pattern) => {
+  it.each(NOT_ANCHORED)("%j is refused [U94]", (pattern) => {
     expect(isAnchored(pattern)).toBe(false);
     expect(() => compilePattern(pattern)).toThrow(expect.objectContaining({ code: "identity_pattern_refused" }));
   });
@@ -69,7 +69,7 @@ describe("anchored identity patterns", () => {
     },
   );
 
-  it("accepts plain release tags of the upstream workflow and nothing longer", () => {
+  it("accepts plain release tags of the upstream workflow and nothing longer [U95]", () => {
     const accepts = compilePattern(CONTRACT_DEFAULTS.identityPattern);
     const workflow =
       "https://github.com/open-telemetry/opentelemetry-collector-releases/.github/workflows/base-release.yaml";

@@ -78,7 +78,7 @@ function check(frame: Uint8Array): void {
   expect(scan.healthAt >= 0).toBe(message.health !== undefined);
 }
 
-it("whatever bytes arrive, they are a message or Malformed; scan and decoder agree; nothing is kept of them", () => {
+it("whatever bytes arrive, they are a message or Malformed; scan and decoder agree; nothing is kept of them [A4]", () => {
   console.info(`fuzz seed ${SEED}`);
   const before = process.memoryUsage().rss;
   fc.assert(fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 300 })), check), {

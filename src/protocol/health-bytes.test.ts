@@ -54,7 +54,7 @@ describe("two health reports", () => {
   it("are not when a time is there in one of them only", () => {
     expect(same(report(5n), report(0n))).toBe(false);
   });
-  it("are the same only if the decoder finds nothing but times, whatever bytes are damaged", () => {
+  it("are the same only if the decoder finds nothing but times, whatever bytes are damaged [A5]", () => {
     const known = bytesOf(report(5n));
     const damaged = fc
       .array(fc.tuple(fc.nat(known.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 })

@@ -21,7 +21,7 @@ supervisor: { manager: systemd, service: opampsupervisor, storageDir: /p }
   return (name) => textAttribute(nonIdentifyingAttributes, name);
 }
 
-it("system, architecture and host name are told as the collector's side names them", () => {
+it("system, architecture and host name are told as the collector's side names them [U12]", () => {
   const told = own();
   expect(told("os.type")).toBe(GO_OS[platform()]);
   expect(told("host.arch")).toBe(GO_ARCH[machine()]);
@@ -32,7 +32,7 @@ it("a configured host name is told instead of the system's", () => {
   expect(own("hostName: WEB-01")("host.name")).toBe("WEB-01");
 });
 
-it("in container mode the method is container, and the image's collector is told where there is one", () => {
+it("in container mode the method is container, and the image's collector is told where there is one [U16]", () => {
   const settings = (more: string) => {
     const text = `server: { endpoint: "wss://fleet.example.com/v1/opamp", token: x }
 stateDir: /s

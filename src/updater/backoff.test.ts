@@ -19,7 +19,7 @@ const open = async (clock: Clock) =>
   );
 
 describe("a content that failed", () => {
-  it("waits exactly its time, by content", async () => {
+  it("waits exactly its time, by content [U31][H11]", async () => {
     const clock = virtualClock();
     const backoff = await open(clock);
     await backoff.remember("aa", "health: 503");
@@ -44,7 +44,7 @@ describe("a content that failed", () => {
     expect(again.of("aa")).toBeUndefined();
   });
 
-  it("after a reboot, waits for what was stored: neither skipped nor longer, wherever the clocks are", async () => {
+  it("after a reboot, waits for what was stored: neither skipped nor longer, wherever the clocks are [H11]", async () => {
     const clock = virtualClock();
     const before = await open(clock);
     await before.remember("aa", "x");

@@ -127,7 +127,7 @@ describe("commands", () => {
     expect(err).toMatch(/updater\.yaml:\d+:\d+: warning: update\.trustedRootFile: .* days old; .*replace it/);
   });
 
-  it("check-config warns of each file, program and account that is not there, with file, line, key and what follows", async () => {
+  it("check-config warns of each file, program and account that is not there, with file, line, key and what follows [H26]", async () => {
     const at = (name: string) => join(root, name);
     writeFileSync(at("empty"), "\n", { mode: 0o600 });
     configure({

@@ -55,7 +55,7 @@ describe("where no signature is required", () => {
     ],
     ["without a time", { defect: "no-time" }, "0.162.0", "bundle_no_timestamp"],
     ["in the legacy form", { defect: "legacy" }, "0.162.0", "signature_legacy"],
-  ])("a wrong one is refused all the same: %s", async (_, options, version, code) => {
+  ])("a wrong one is refused all the same: %s [H10]", async (_, options, version, code) => {
     await expect(rule(lenient)(await sign(options), DIGEST, version)).rejects.toThrow(refused(code));
   });
 
@@ -101,7 +101,7 @@ describe("where one is required", () => {
     expect(asked).toBe(2);
   });
 
-  it("without any root nothing is accepted", async () => {
+  it("without any root nothing is accepted [U99][H10]", async () => {
     for (const requireSignature of [true, false])
       await expect(rule({ trustedRootFile: "", requireSignature })(await sign(), DIGEST, "0.162.0")).rejects.toThrow(
         refused("trusted_root_unreadable"),

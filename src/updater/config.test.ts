@@ -29,7 +29,7 @@ const merged = (base: Tree, over: Tree): Tree =>
 const read = (over: Tree) => parseUpdaterConfig(stringify(merged(minimal, over)), "updater.yaml");
 
 describe("the updater's configuration", () => {
-  it("is complete with the contract's defaults", () => {
+  it("is complete with the contract's defaults [U14][U93][U108]", () => {
     const result = read({});
     if (!result.ok) throw new Error(result.issues.map(formatIssue).join("\n"));
     expect(result.warnings).toEqual([]);
@@ -104,7 +104,7 @@ describe("the updater's configuration", () => {
     ["a switch that is a text", { update: { allowDowngrade: "yes" } }, /allowDowngrade: must be true or false/],
     ["no time to become healthy", { update: { healthTimeout: "0s" } }, /healthTimeout: must be more than 0; leave/],
     ["a health URL that is none", { collector: { healthUrl: "127.0.0.1:13133" } }, /collector\.healthUrl/],
-  ])("%s is refused with file and line", (_, over, issue) => {
+  ])("%s is refused with file and line [U94]", (_, over, issue) => {
     const result = read(over);
     expect(result.ok).toBe(false);
     expect(result.ok ? "" : result.issues.map(formatIssue).join("\n")).toMatch(issue);
@@ -118,7 +118,7 @@ describe("the updater's configuration", () => {
     ]);
   });
 
-  it("without a root file takes the root from the public repository, without a word", () => {
+  it("without a root file takes the root from the public repository, without a word [U100]", () => {
     const result = read({ update: { trustedRootFile: undefined } });
     expect(result).toMatchObject({
       ok: true,
@@ -297,18 +297,21 @@ describe("one wrong setting, as new users make them", () => {
     expect(parseUpdaterConfig(WHOLE.join("\n"), "updater.yaml")).toMatchObject({ ok: true, warnings: [] });
   });
 
-  it("there is one for every key and section of the file", () => {
+  it("there is one for every key and section of the file [H26]", () => {
     expect(Object.keys(WRONG).toSorted()).toEqual(pathsOf(updaterSchema).toSorted());
   });
 
-  it.each(Object.entries(WRONG))("%s is named with file, line, key and what to write", (path, [wrong, message]) => {
-    const { text, line } = withWrong(path, wrong);
-    const result = parseUpdaterConfig(text, "/etc/myriarch/updater.yaml");
-    const told = result.ok ? [] : result.issues.map(formatIssue);
-    expect(told).toEqual([expect.stringContaining(` error: ${path}: ${message}`)]);
-    expect(told[0]).toMatch(new RegExp(`^/etc/myriarch/updater\\.yaml:${line}:\\d+: error: `));
-    expect(told.join()).not.toContain("secret-1");
-  });
+  it.each(Object.entries(WRONG))(
+    "%s is named with file, line, key and what to write [H26]",
+    (path, [wrong, message]) => {
+      const { text, line } = withWrong(path, wrong);
+      const result = parseUpdaterConfig(text, "/etc/myriarch/updater.yaml");
+      const told = result.ok ? [] : result.issues.map(formatIssue);
+      expect(told).toEqual([expect.stringContaining(` error: ${path}: ${message}`)]);
+      expect(told[0]).toMatch(new RegExp(`^/etc/myriarch/updater\\.yaml:${line}:\\d+: error: `));
+      expect(told.join()).not.toContain("secret-1");
+    },
+  );
 
   it.each<[string, string]>([
     ["server.endpoint", "where the server listens for agents, for example wss://"],

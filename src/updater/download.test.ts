@@ -82,7 +82,7 @@ const rest = (request: IncomingMessage, response: ServerResponse, body = BODY) =
 };
 
 describe("a download", () => {
-  it("is spooled and hashed, with the offer's headers", async () => {
+  it("is spooled and hashed, with the offer's headers [U57]", async () => {
     const { base, requests } = await serve((_, response) => response.end(BODY));
     const spooled = await get(base);
     expect(spooled).toMatchObject({ sha256: sha256(BODY), bytes: BODY.length });
@@ -153,7 +153,7 @@ describe("a download", () => {
       "takes one 404 for a hiccup",
       (_, response, count) => (count === 1 ? response.writeHead(404).end() : response.end(BODY)),
     ],
-  ])("%s", async (_, answer) => {
+  ])("%s [U66]", async (_, answer) => {
     const { base } = await serve(answer);
     expect(await get(base)).toMatchObject({ sha256: sha256(BODY), bytes: BODY.length });
   });
@@ -197,7 +197,7 @@ describe("a download", () => {
       /^download: the server put us off too often/,
       13,
     ],
-  ])("%s ends in a clean failure after a bounded number of tries", async (_, answer, error, tries) => {
+  ])("%s ends in a clean failure after a bounded number of tries [U66][H19]", async (_, answer, error, tries) => {
     const { base, requests } = await serve(answer);
     await expect(get(base)).rejects.toThrow(error);
     expect([requests.length, files()]).toEqual([tries, []]);
@@ -228,7 +228,7 @@ describe("a download", () => {
   });
 
   it.each([404, 429, 500, 503])(
-    "is taken back while it waits to ask again after %i: at once, without a further request",
+    "is taken back while it waits to ask again after %i: at once, without a further request [H19]",
     async (code) => {
       const taken = new AbortController();
       const { base, requests } = await serve((_, response) => response.writeHead(code, { "retry-after": "30" }).end());
@@ -244,20 +244,23 @@ describe("a download", () => {
     },
   );
 
-  it.each([401, 403])("whose token grew too old on its way is asked for again with the fresh one: %i", async (code) => {
-    let token = "old";
-    const { base, requests } = await serve((request, response) => {
-      const isFresh = request.headers.authorization === "Bearer fresh";
-      token = "fresh"; // it comes while the server looks at the old one
-      if (isFresh) response.end(BODY);
-      else response.writeHead(code).end();
-    });
-    const headers = () => [{ key: "Authorization", value: `Bearer ${token}` }];
-    expect(await get(base, { headers })).toMatchObject({ sha256: sha256(BODY) });
-    expect(requests.map(({ headers: it }) => it.authorization)).toEqual(["Bearer old", "Bearer fresh"]);
-  });
+  it.each([401, 403])(
+    "whose token grew too old on its way is asked for again with the fresh one: %i [H20]",
+    async (code) => {
+      let token = "old";
+      const { base, requests } = await serve((request, response) => {
+        const isFresh = request.headers.authorization === "Bearer fresh";
+        token = "fresh"; // it comes while the server looks at the old one
+        if (isFresh) response.end(BODY);
+        else response.writeHead(code).end();
+      });
+      const headers = () => [{ key: "Authorization", value: `Bearer ${token}` }];
+      expect(await get(base, { headers })).toMatchObject({ sha256: sha256(BODY) });
+      expect(requests.map(({ headers: it }) => it.authorization)).toEqual(["Bearer old", "Bearer fresh"]);
+    },
+  );
 
-  it("is taken back at once, and leaves nothing", async () => {
+  it("is taken back at once, and leaves nothing [H19]", async () => {
     const taken = new AbortController();
     const { base } = await serve((_, response) => {
       response.writeHead(200, { "content-length": BODY.length }).write(BODY.subarray(0, 10));
@@ -269,7 +272,7 @@ describe("a download", () => {
 });
 
 describe("redirects", () => {
-  it("are followed below the prefixes; the token stays with its origin", async () => {
+  it("are followed below the prefixes; the token stays with its origin [H14]", async () => {
     const other = await serve((_, response) => response.end(BODY));
     const { base, requests } = await serve((request, response) =>
       response.writeHead(302, { location: request.url === PATH ? `${PATH}2` : `${other.base}${PATH}` }).end(),
@@ -284,7 +287,7 @@ describe("redirects", () => {
     ["to a host off the list", (other: string) => `${other}${PATH}`],
     ["to another path", () => "/secret"],
     ["that climbs", () => "/api/v1/artifacts/../secret"],
-  ])("%s are refused, and nobody else is asked", async (_, location) => {
+  ])("%s are refused, and nobody else is asked [U107]", async (_, location) => {
     const other = await serve((_request, response) => response.end(BODY));
     const { base, requests } = await serve((_request, response) =>
       response.writeHead(302, { location: location(other.base) }).end(),
@@ -315,7 +318,7 @@ describe("redirects", () => {
     expect([asked, plain.requests.length, files()]).toEqual([["Bearer hunter2"], 0, []]);
   });
 
-  it("beyond the fifth are refused", async () => {
+  it("beyond the fifth are refused [U107]", async () => {
     const { base, requests } = await serve((_, response, count) =>
       response.writeHead(302, { location: `${PATH}${count}` }).end(),
     );

@@ -52,7 +52,7 @@ for (let turn = 0; ; turn++) {
 const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 describe("durable files", () => {
-  it("a reader of `current` sees one version or the other at every moment of many swaps", async () => {
+  it("a reader of `current` sees one version or the other at every moment of many swaps [U77][H4]", async () => {
     const current = join(root, "current");
     symlinkSync("versions/a", current);
     const swaps = async () => {
@@ -64,7 +64,7 @@ describe("durable files", () => {
     expect(readdirSync(root)).toEqual(["current"]);
   });
 
-  it("a reader of a state file sees the old or the new text, never half of it", async () => {
+  it("a reader of a state file sees the old or the new text, never half of it [H5]", async () => {
     const path = join(root, "state.json");
     const texts = [JSON.stringify({ long: "x".repeat(100_000) }), JSON.stringify({ short: "y" })];
     writeFileSync(path, texts[0] ?? "");
@@ -75,7 +75,7 @@ describe("durable files", () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it("a process that is killed while it writes, again and again, leaves one text or the other, whole", async () => {
+  it("a process that is killed while it writes, again and again, leaves one text or the other, whole [H5]", async () => {
     const path = join(root, "state.json");
     const texts = ["a", "b"].map((letter) => `${JSON.stringify({ text: letter.repeat(SIZE) })}\n`);
     for (let kill = 1; kill <= KILLS; kill++) {

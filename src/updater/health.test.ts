@@ -37,7 +37,7 @@ function host(answers: (check: number) => { runs?: boolean; s?: number | Error; 
 }
 
 describe("health", () => {
-  it("is service, supervisor, collector, in this order; the first that fails ends the check", async () => {
+  it("is service, supervisor, collector, in this order; the first that fails ends the check [U81]", async () => {
     const all = host(() => ({}));
     expect(await checkOnce(settings, all.deps)).toBeUndefined();
     expect(all.asked).toEqual(["service", "http://s", "http://c"]);
@@ -53,7 +53,7 @@ describe("health", () => {
     );
   });
 
-  it("needs three successes in a row: one failure starts the count again", async () => {
+  it("needs three successes in a row: one failure starts the count again [U82]", async () => {
     const flapping = host((check) => ({ c: check === 3 ? 503 : 200 }));
     await waitHealthy(settings, flapping.deps);
     expect(flapping.checks()).toBe(6);

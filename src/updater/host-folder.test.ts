@@ -35,7 +35,7 @@ describe("the token file", () => {
     ["writable by others", 0o602, [WRITABLE]],
     ["readable by others", 0o604, [READABLE]],
     ["readable and writable by everybody", 0o666, [WRITABLE, READABLE]],
-  ])("%s is warned about as it deserves, by setting and path, never content", async (_, mode, texts) => {
+  ])("%s is warned about as it deserves, by setting and path, never content [U97]", async (_, mode, texts) => {
     const path = join(root, "token");
     writeFileSync(path, "hunter2");
     chmodSync(path, mode);
@@ -45,7 +45,7 @@ describe("the token file", () => {
   });
 
   it.skipIf(own !== 0)(
-    "owned by another account is warned about (only the superuser can give a file away)",
+    "owned by another account is warned about (only the superuser can give a file away) [U98]",
     async () => {
       const path = join(root, "token");
       writeFileSync(path, "hunter2", { mode: 0o600 });

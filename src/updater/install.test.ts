@@ -84,7 +84,7 @@ const MILESTONE = {
 const MILESTONES: readonly string[] = Object.values(MILESTONE);
 
 describe("an update", () => {
-  it("verifying covers hash, signature, unpacking and preflight; installing covers marker, journal, stop, activation", async () => {
+  it("verifying covers hash, signature, unpacking and preflight; installing covers marker, journal, stop, activation [U58][U59]", async () => {
     const covered = new Map<string, string[]>();
     let step = "downloading";
     const note = (what: string) => covered.set(step, [...(covered.get(step) ?? []), what]);
@@ -117,7 +117,7 @@ describe("an update", () => {
     });
   });
 
-  it("goes through the steps in the contract's order and ends with the new version active and marked", async () => {
+  it("goes through the steps in the contract's order and ends with the new version active and marked [U60][U64][U73][U74][U77][U78][U79][U80]", async () => {
     const reports: UpdateAttempt[] = [];
     const order: string[] = [];
     const report = await attempt(
@@ -160,12 +160,12 @@ describe("an update", () => {
     expect([host.active, host.runs, host.marker("0.161.0")["previousVersion"]]).toEqual(["0.161.0", "0.161.0", ""]);
   });
 
-  it("keeps active and previous version, prunes older ones", async () => {
+  it("keeps active and previous version, prunes older ones [U74][H7]", async () => {
     for (const version of ["0.161.0", "0.162.0", "0.163.0"]) expect((await update(version)).status).toBe("succeeded");
     expect(host.versions).toEqual(["0.162.0", "0.163.0"]);
   });
 
-  it("the one-step return is taken, a further step back is refused without any request", async () => {
+  it("the one-step return is taken, a further step back is refused without any request [U46][U65][U89][H22]", async () => {
     await update("0.161.0");
     await update("0.162.0");
     server.requests.length = 0;
@@ -180,7 +180,7 @@ describe("an update", () => {
     expect(host.marker("0.161.0")["previousVersion"]).toBe("0.162.0");
   });
 
-  it("the content of the active version is not downloaded again", async () => {
+  it("the content of the active version is not downloaded again [U30]", async () => {
     await update("0.161.0");
     server.requests.length = 0;
     const report = await update("0.161.0");
@@ -189,7 +189,7 @@ describe("an update", () => {
     expect([server.requests, host.calls]).toEqual([[], ["stop 0.160.0", "start 0.161.0"]]);
   });
 
-  it("the shortcut needs marker and bytes: a changed active binary is downloaded, compared, and never overwritten", async () => {
+  it("the shortcut needs marker and bytes: a changed active binary is downloaded, compared, and never overwritten [U72]", async () => {
     await update("0.161.0");
     writeFileSync(join(host.installDir, "versions/0.161.0", BINARY), script("0.161.0", "# changed"));
     const report = await update("0.161.0");
@@ -200,12 +200,12 @@ describe("an update", () => {
     expect(host.calls).toHaveLength(2);
   });
 
-  it("a version put there by hand with the very bytes is proven by its archive and gets its marker, without a stop", async () => {
+  it("a version put there by hand with the very bytes is proven by its archive and gets its marker, without a stop [U72]", async () => {
     const report = await update("0.160.0");
     expect([report.status, host.calls, host.marker("0.160.0")["source"]]).toEqual(["succeeded", [], "package"]);
   });
 
-  it("with activation copy the stable path holds the new bytes and the old ones stay beside it", async () => {
+  it("with activation copy the stable path holds the new bytes and the old ones stay beside it [U77]", async () => {
     const bin = join(host.installDir, "bin");
     mkdirSync(bin);
     writeFileSync(join(bin, BINARY), script("0.160.0"), { mode: 0o755 });
@@ -218,7 +218,7 @@ describe("an update", () => {
   });
 });
 
-describe("a failure before the stop changes nothing on the host", () => {
+describe("a failure before the stop changes nothing on the host [U50][U63][H2]", () => {
   const unchanged = () => {
     expect([host.active, host.runs, host.calls, host.versions, host.journalExists, host.leftovers]).toEqual([
       "0.160.0",
@@ -296,7 +296,7 @@ describe("a failure before the stop changes nothing on the host", () => {
       async () => ({ archive: await bare(archive("0.161.0").bytes.subarray(0, 200)) }),
       /^verification: the archive is refused/,
     ],
-  ])("%s", async (_, make, error) => {
+  ])("%s [U5][U29][U67][U68][U70][U93][H8][H21]", async (_, make, error) => {
     const { archive: other, ...over } = await make();
     const offered = other ?? archive("0.161.0");
     server.overrides.set(pathOf(offered), (_request, response) => response.end(offered.bytes));
@@ -313,7 +313,7 @@ describe("a failure before the stop changes nothing on the host", () => {
     };
   }
 
-  it("a binary that hangs is ended after a bounded time", async () => {
+  it("a binary that hangs is ended after a bounded time [H21]", async () => {
     const hanging = await makeArchive(authority, "0.161.0", inRoot("#!/bin/sh\nsleep 600 &\nsleep 600\n"));
     server.overrides.set(pathOf(hanging), (_request, response) => response.end(hanging.bytes));
     const { preflight } = host.deps(server, authority);
@@ -322,7 +322,7 @@ describe("a failure before the stop changes nothing on the host", () => {
     unchanged();
   });
 
-  it("a supervisor service that does not exist fails before any request", async () => {
+  it("a supervisor service that does not exist fails before any request [U65]", async () => {
     host.serviceExists = false;
     const report = await update("0.161.0");
     expect(report).toMatchObject({ status: "failed", healthy: true });
@@ -335,7 +335,7 @@ describe("a failure before the stop changes nothing on the host", () => {
     ["empty", ""],
     ["invalid", "{"],
     ["another document", "{}"],
-  ])("a trusted root that is %s fails at verifying", async (_, content) => {
+  ])("a trusted root that is %s fails at verifying [U99][H10]", async (_, content) => {
     const trustedRootFile = join(host.root, "root.json");
     if (content !== undefined) writeFileSync(trustedRootFile, content);
     const report = await update("0.161.0", {
@@ -386,7 +386,7 @@ describe("a failure before the stop changes nothing on the host", () => {
     },
   );
 
-  it("after the stop nothing is taken back", async () => {
+  it("after the stop nothing is taken back [U75][H6]", async () => {
     let withdraw = (): unknown => undefined;
     const deps = host.deps(
       server,
@@ -406,7 +406,7 @@ describe("a failure before the stop changes nothing on the host", () => {
   });
 
   it.each(["archive-", "/.staging-", ".json"])(
-    "a full disk at files like %s is disk_full and leaves nothing behind",
+    "a full disk at files like %s is disk_full and leaves nothing behind [H12]",
     async (part) => {
       const full: typeof systemFiles = {
         ...systemFiles,
@@ -434,7 +434,7 @@ describe("a failure before the stop changes nothing on the host", () => {
     },
   );
 
-  it("too little room is found before it is needed", async () => {
+  it("too little room is found before it is needed [H12]", async () => {
     const files = { ...systemFiles, freeBytes: async () => 10 };
     expect((await update("0.161.0", { files })).error).toMatch(
       /^disk_full: \S+ has no room for the archive: \d+ bytes are needed, 10 are free$/,
@@ -451,7 +451,7 @@ describe("a failure before the stop changes nothing on the host", () => {
   });
 });
 
-describe("a failure after the stop is rolled back", () => {
+describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () => {
   it.each<[string, () => void, RegExp]>([
     [
       "the collector is healthy once and then is not",
@@ -470,7 +470,7 @@ describe("a failure after the stop is rolled back", () => {
     expect([host.active, host.runs, host.journalExists, host.leftovers]).toEqual(["0.160.0", "0.160.0", false, []]);
   });
 
-  it("the version after a rollback is neither pruned nor lost", async () => {
+  it("the version after a rollback is neither pruned nor lost [H7]", async () => {
     await update("0.161.0");
     host.healthOf = (version) => (version === "0.162.0" ? 503 : 200);
     await update("0.162.0");
@@ -480,7 +480,7 @@ describe("a failure after the stop is rolled back", () => {
     expect([host.active, host.versions]).toEqual(["0.163.0", ["0.161.0", "0.163.0"]]);
   });
 
-  it("a rollback that fails as well keeps the journal and carries both causes", async () => {
+  it("a rollback that fails as well keeps the journal and carries both causes [U52][U84]", async () => {
     host.healthOf = () => 503;
     const report = await update("0.161.0");
     expect(report).toMatchObject({ status: "failed", healthy: false });
@@ -531,7 +531,7 @@ describe("a failure after the stop is rolled back", () => {
     expect([next.status, next.from, host.active, host.runs]).toEqual(["rolled_back", "0.160.0", "0.160.0", "0.160.0"]);
   });
 
-  it("without a previous version there is nothing to roll back to: it fails, unhealthy, and says so", async () => {
+  it("without a previous version there is nothing to roll back to: it fails, unhealthy, and says so [U41][U85]", async () => {
     host.empty();
     host.healthOf = () => 503;
     const report = await update("0.161.0");

@@ -128,7 +128,7 @@ describe("a version's folder", () => {
     expect(readFileSync(join(root, "versions/0.160.0/otelcol"), "utf8")).toBe("0.160.0");
   });
 
-  it("is never pruned while it is active or the one before, however old, and by whatever count", async () => {
+  it("is never pruned while it is active or the one before, however old, and by whatever count [U74][H7]", async () => {
     const [early, late] = ["2026-01-01T00:00:00.000Z", "2026-02-01T00:00:00.000Z"];
     const all = ["0.158.0", "0.159.0", "0.160.0", "0.161.0"];
     for (const active of all)

@@ -155,7 +155,7 @@ const ended = (status: string, version: string) => () =>
   wire.status?.status !== PACKAGE_STATUS.installing;
 
 describe("what is told", () => {
-  it("the first message has description, capabilities and health", async () => {
+  it("the first message has description, capabilities and health [U15][U20][U21]", async () => {
     await start();
     const [first] = wire.told;
     expect(wire.options?.capabilities).toBe(0x2819n);
@@ -171,7 +171,7 @@ describe("what is told", () => {
     expect(first?.packageStatuses?.packages.size).toBe(0);
   });
 
-  it("the collector's uid appears with the supervisor's file, survives half a file, and follows a new one", async () => {
+  it("the collector's uid appears with the supervisor's file, survives half a file, and follows a new one [U13][U14]", async () => {
     await start();
     const uid = () =>
       textAttribute(wire.state.agentDescription?.nonIdentifyingAttributes ?? new Map(), BRAND.attributes.collectorUid);
@@ -189,7 +189,7 @@ describe("what is told", () => {
     await wire.until(() => uid() === two);
   });
 
-  it("a new instance uid is kept over a restart and described", async () => {
+  it("a new instance uid is kept over a restart and described [U10][H24]", async () => {
     await start();
     const renamed = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5099";
     wire.uid = renamed;
@@ -208,7 +208,7 @@ describe("what is told", () => {
 });
 
 describe("an offer", () => {
-  it("is carried out: StatusUpdating while it runs, every step told, installed at the end", async () => {
+  it("is carried out: StatusUpdating while it runs, every step told, installed at the end [U21][U29][U38][U39][U53]", async () => {
     await start();
     await wire.send(offer("0.161.0"));
     await wire.until(ended("succeeded", "0.161.0"));
@@ -236,7 +236,7 @@ describe("an offer", () => {
     ]);
   });
 
-  it("equal to the installed set is answered with fresh statuses and no attempt", async () => {
+  it("equal to the installed set is answered with fresh statuses and no attempt [U30]", async () => {
     await start();
     await wire.send(offer("0.161.0"));
     await wire.until(ended("succeeded", "0.161.0"));
@@ -251,7 +251,7 @@ describe("an offer", () => {
   it.each([
     ["a named package", { name: "otelcol" }],
     ["an addon", { type: PACKAGE_TYPE.addon }],
-  ])("%s fails fast as unsupported, before any download and without an attempt", async (_, over) => {
+  ])("%s fails fast as unsupported, before any download and without an attempt [U27]", async (_, over) => {
     await start();
     await wire.send(offer("0.161.0", over));
     const [status] = wire.state.packageStatuses?.packages.values() ?? [];
@@ -263,7 +263,7 @@ describe("an offer", () => {
     expect([wire.attempt, server.requests]).toEqual([undefined, []]);
   });
 
-  it("that is empty only forgets: nothing is removed from disk", async () => {
+  it("that is empty only forgets: nothing is removed from disk [U26]", async () => {
     await start();
     await wire.send(offer("0.161.0"));
     await wire.until(ended("succeeded", "0.161.0"));
@@ -273,7 +273,7 @@ describe("an offer", () => {
     expect([host.versions, host.active]).toEqual([versions, "0.161.0"]);
   });
 
-  it("that fails stands as last error, is tried once per backoff, and the backoff outlives a restart and expires", async () => {
+  it("that fails stands as last error, is tried once per backoff, and the backoff outlives a restart and expires [U29][U31][U47][U53][H11]", async () => {
     await start();
     host.healthOf = (version) => (version === "0.161.0" ? 503 : 200);
     await wire.send(offer("0.161.0"));
@@ -304,7 +304,7 @@ describe("an offer", () => {
     ["is cut for good", 5, (_, response) => void response.destroy(), /^download: the download was cut/],
     ["is another one", 1, (_, response) => void response.end("other bytes"), /^verification: the archive is /],
   ])(
-    "whose archive %s is INSTALL_FAILED after %i requests, and nobody is asked again before its time, restarts included",
+    "whose archive %s is INSTALL_FAILED after %i requests, and nobody is asked again before its time, restarts included [U31][H11]",
     async (_, tries, answer, error) => {
       await start();
       server.overrides.set(pathOf(archiveOf("0.161.0")), answer);
@@ -331,7 +331,7 @@ describe("an offer", () => {
     },
   );
 
-  it("that the policy refuses is INSTALL_FAILED with the reason, and is judged anew each time", async () => {
+  it("that the policy refuses is INSTALL_FAILED with the reason, and is judged anew each time [U46][U91]", async () => {
     await start({ policy: { allowDowngrade: false, minimumVersion: "0.162.0", allowedUrlPrefixes: [server.prefix] } });
     for (let again = 0; again < 2; again++) {
       await wire.send(offer("0.161.0"));
@@ -344,7 +344,7 @@ describe("an offer", () => {
     expect(server.requests).toEqual([]);
   });
 
-  it("that is another set before the stop takes the attempt back and is carried out next", async () => {
+  it("that is another set before the stop takes the attempt back and is carried out next [U28]", async () => {
     await start();
     let began!: () => void;
     const requested = new Promise<void>((resolve) => (began = resolve));
@@ -391,7 +391,7 @@ describe("an offer", () => {
     expect(host.calls).toEqual(["stop 0.160.0", "start 0.161.0", "stop 0.161.0", "start 0.162.0"]);
   });
 
-  it("with only a fresh token gives the download in progress the new token, and starts nothing", async () => {
+  it("with only a fresh token gives the download in progress the new token, and starts nothing [H20]", async () => {
     await start();
     const archive = archiveOf("0.161.0");
     let cut!: () => void;
@@ -418,7 +418,7 @@ describe("an offer", () => {
     expect(server.requests.map(({ authorization }) => authorization)).toEqual(["Bearer t1", "Bearer t2"]);
   });
 
-  it("secrets of the offer are in no log, report or state file", async () => {
+  it("secrets of the offer are in no log, report or state file [U42][H14]", async () => {
     await start();
     server.overrides.set(pathOf(archiveOf("0.161.0")), (_, response) => response.writeHead(403).end());
     await wire.send(offer("0.161.0", { token: "hunter2" }));
@@ -436,7 +436,7 @@ describe("an offer", () => {
 });
 
 describe("a restart", () => {
-  it("during an install turns the stale status into INSTALL_FAILED and closes the attempt as interrupted", async () => {
+  it("during an install turns the stale status into INSTALL_FAILED and closes the attempt as interrupted [U32][U48]", async () => {
     await start();
     server.overrides.set(pathOf(archiveOf("0.161.0")), (_, response) => {
       response.writeHead(200, { "content-length": 1_000_000 }).write("x");
@@ -459,7 +459,7 @@ describe("a restart", () => {
     await wire.until(ended("succeeded", "0.161.0"));
   });
 
-  it("of a program that was killed does the same: what it was at when it died is told as failed", async () => {
+  it("of a program that was killed does the same: what it was at when it died is told as failed [U32][U48][H23]", async () => {
     const deps = host.deps(server, authority);
     const offered = { name: "", offeredVersion: "v0.161.0", offeredHash: "", error: "" };
     for (const status of ["downloading", "installing", "installPending"] as const) {

@@ -78,7 +78,7 @@ describe("the version that a binary names", () => {
 });
 
 describe("validate", () => {
-  it("runs against the effective configuration with the service's environment", async () => {
+  it("runs against the effective configuration with the service's environment [U70]", async () => {
     await check(config("good: true\n"));
     await expect(check(config("bad: true\n"))).rejects.toThrow(
       /^preflight: validate refuses the effective configuration \(exit code 7\)/,
@@ -86,7 +86,7 @@ describe("validate", () => {
     await expect(check(config("good: true\n"), { ...ours, environment: {} })).rejects.toThrow(/^preflight: /);
   });
 
-  it("is not run before the supervisor has written a configuration", async () => {
+  it("is not run before the supervisor has written a configuration [U70]", async () => {
     await check(join(root, "absent.yaml"));
     await check(config(""));
     expect(logged).not.toContain("preflight: validate");
@@ -137,7 +137,7 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
   if (!root0) console.warn("skipped: only root can become the supervisor's account");
 
   it.skipIf(!root0)(
-    "runs as root with that user, its group alone and its environment, whatever it provides",
+    "runs as root with that user, its group alone and its environment, whatever it provides [U71]",
     async () => {
       chmodSync(root, 0o755);
       writeFileSync(join(root, "otelcol"), teller, { mode: 0o755 });
@@ -164,7 +164,7 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
     },
   );
 
-  it("otherwise only for configurations without non-environment providers", async () => {
+  it("otherwise only for configurations without non-environment providers [U71]", async () => {
     // an account that nobody here can become, or an environment that nobody knows
     const foreign: ServiceAccount[] = [
       { uid: undefined, gid: undefined, environment: { TOKEN: "t" } },

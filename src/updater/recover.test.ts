@@ -135,7 +135,7 @@ async function expectConsistent(host: TestHost, report: UpdateAttempt | undefine
     expect([report.healthy, report.error], where).toEqual([true, expect.stringContaining("interrupted")]);
 }
 
-describe("a process that dies before any of its effects", () => {
+describe("a process that dies before any of its effects [U76][U86][H1]", () => {
   it.each<[string, (host: TestHost) => void, string]>([
     ["of an update that succeeds", () => undefined, "0.161.0"],
     [
@@ -163,7 +163,7 @@ describe("a process that dies before any of its effects", () => {
     }
   });
 
-  it("also while it repairs", { timeout: 180_000 }, async () => {
+  it("also while it repairs [H1]", { timeout: 180_000 }, async () => {
     const dieAt = async (effect: number): Promise<{ host: TestHost; mortal: Mortal }> => {
       const host = new TestHost();
       const points = await runMortal(host, Number.POSITIVE_INFINITY);
@@ -216,7 +216,7 @@ describe("repair at start", () => {
     });
   });
 
-  it("trusts the bytes, not the name: a damaged new version is taken back", async () => {
+  it("trusts the bytes, not the name: a damaged new version is taken back [U86]", async () => {
     const host = new TestHost();
     await runMortal(host, Number.POSITIVE_INFINITY);
     writeFileSync(join(host.stateDir, "journal.json"), JSON.stringify(entry({ binarySha256: sha256("other bytes") })));
@@ -230,7 +230,7 @@ describe("repair at start", () => {
     ["empty", ""],
     ["cut", '{"phase":"swap'],
     ["full of zero bytes", "\0".repeat(200)],
-  ])("a journal that is %s is moved aside; marker and bytes decide", async (_, content) => {
+  ])("a journal that is %s is moved aside; marker and bytes decide [H17]", async (_, content) => {
     const host = new TestHost();
     await runMortal(host, Number.POSITIVE_INFINITY);
     host.runs = undefined;
@@ -246,29 +246,32 @@ describe("repair at start", () => {
     ["cut", '{"version":"0.1'],
     ["full of zero bytes", "\0".repeat(200)],
     ["of another shape", "[]"],
-  ])("an attempt state that is %s: the start goes on and shows the attempt as interrupted", async (_, content) => {
-    const host = new TestHost();
-    await host.state().storePackages({
-      installed: null,
-      lastFailure: "",
-      answer: {
-        allPackagesHash: "",
-        packages: [{ name: "", offeredVersion: "v0.161.0", offeredHash: "", status: "installing", error: "" }],
-      },
-    });
-    writeFileSync(join(host.stateDir, "attempt.json"), content);
-    const { report } = await restart(host);
-    expect(report).toMatchObject({
-      version: "0.161.0",
-      from: "0.160.0",
-      status: "failed",
-      healthy: true,
-      error: expect.stringContaining("interrupted") as string,
-    });
-    host.remove();
-  });
+  ])(
+    "an attempt state that is %s: the start goes on and shows the attempt as interrupted [H17]",
+    async (_, content) => {
+      const host = new TestHost();
+      await host.state().storePackages({
+        installed: null,
+        lastFailure: "",
+        answer: {
+          allPackagesHash: "",
+          packages: [{ name: "", offeredVersion: "v0.161.0", offeredHash: "", status: "installing", error: "" }],
+        },
+      });
+      writeFileSync(join(host.stateDir, "attempt.json"), content);
+      const { report } = await restart(host);
+      expect(report).toMatchObject({
+        version: "0.161.0",
+        from: "0.160.0",
+        status: "failed",
+        healthy: true,
+        error: expect.stringContaining("interrupted") as string,
+      });
+      host.remove();
+    },
+  );
 
-  it("when both versions fail, the journal stays, the report says so, and a later start mends it", async () => {
+  it("when both versions fail, the journal stays, the report says so, and a later start mends it [U84]", async () => {
     const host = new TestHost();
     await runMortal(host, Number.POSITIVE_INFINITY);
     host.healthOf = () => 503;
@@ -315,7 +318,7 @@ describe("repair at start", () => {
     host.remove();
   });
 
-  it("a recovery that is cancelled keeps the journal", async () => {
+  it("a recovery that is cancelled keeps the journal [U87]", async () => {
     const host = new TestHost();
     host.healthOf = () => 503;
     writeFileSync(join(host.stateDir, "journal.json"), JSON.stringify(entry()));
@@ -324,7 +327,7 @@ describe("repair at start", () => {
     host.remove();
   });
 
-  it("what runs after a rollback stays through two starts and the next update, and is the way back then", async () => {
+  it("what runs after a rollback stays through two starts and the next update, and is the way back then [H7]", async () => {
     const host = new TestHost();
     host.healthOf = (version) => (version === "0.161.0" ? 503 : 200);
     await runMortal(host, Number.POSITIVE_INFINITY);

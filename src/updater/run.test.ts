@@ -39,7 +39,7 @@ function options(server: object, update: object = {}, mode = 0o600): RunOptions 
 const started = async (it: RunOptions) => await recoverOnce(it, new AbortController().signal);
 
 describe("the start warns", () => {
-  it("of an inline token in a configuration file that others may read or write, by setting and path", async () => {
+  it("of an inline token in a configuration file that others may read or write, by setting and path [U98]", async () => {
     const it = options({ token: "hunter2" }, {}, 0o646);
     await started(it);
     expect(said).toEqual([
@@ -72,7 +72,7 @@ describe("the start warns", () => {
   });
 });
 
-it("without a root file the program fetches it by TUF when it starts, into a folder of its own", async () => {
+it("without a root file the program fetches it by TUF when it starts, into a folder of its own [U100]", async () => {
   const authority = await openSigningAuthority(join(root, "authority"));
   const repository = await serveTufRepository(authority.trustedRoot());
   try {

@@ -87,7 +87,7 @@ const pathOf = (host: TestHost, file: string): string =>
 
 describe("a host that was cut off, and a file of it that is only", () => {
   it.each(FILES.flatMap((file) => Object.keys(DAMAGES).map((damage) => [damage, file] as const)))(
-    "%s: %s; the start says so, mends the host and takes offers",
+    "%s: %s; the start says so, mends the host and takes offers [H17]",
     async (damage, file) => {
       const host = await cutOff();
       const path = pathOf(host, file);
@@ -123,7 +123,7 @@ describe("a host that was cut off, and a file of it that is only", () => {
     },
   );
 
-  it("of a newer version, with keys that this one does not know: nothing is lost but the journal, which bytes replace", async () => {
+  it("of a newer version, with keys that this one does not know: nothing is lost but the journal, which bytes replace [H17]", async () => {
     const host = await cutOff();
     const uid = await host.state().instanceUid();
     const newer = (value: unknown): unknown =>

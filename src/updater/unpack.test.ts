@@ -36,7 +36,7 @@ describe("an archive", () => {
       [[{ name: "LICENSE" }, "x"], [{ name: "docs", type: "directory" }], [{ name: "docs/otelcol" }, "other"], good],
     ],
     ["with names that only look dangerous", [[{ name: "..a" }, "x"], [{ name: "a..b/c" }, "x"], good]],
-  ])("%s gives exactly the executable", async (_, entries) => {
+  ])("%s gives exactly the executable [U69]", async (_, entries) => {
     await tryUnpack(entries);
     expect(readdirSync(join(root, "staging"))).toEqual(["otelcol"]);
     expect(readFileSync(join(root, "staging/otelcol"), "utf8")).toBe("binary");
@@ -59,12 +59,12 @@ describe("an archive", () => {
     ["whose binary lies deeper only", [[{ name: "bin/otelcol" }, "binary"]]],
     ["whose binary is a folder", [[{ name: "otelcol", type: "directory" }]]],
     ["without anything", []],
-  ])("%s is refused whole", async (_, entries) => {
+  ])("%s is refused whole [U69][H13]", async (_, entries) => {
     await expect(tryUnpack(entries)).rejects.toThrow(/^verification: the archive is refused: /);
     expect(readdirSync(root).toSorted()).toEqual(["a.tar.gz", "staging"]);
   });
 
-  it("that unpacks to more than allowed is refused while it unpacks", async () => {
+  it("that unpacks to more than allowed is refused while it unpacks [U69]", async () => {
     await expect(
       tryUnpack([
         [{ name: "otelcol" }, "\0".repeat(900_000)],

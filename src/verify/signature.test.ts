@@ -55,7 +55,7 @@ function codeOf(raw: Uint8Array, judged: Judged = {}): ErrorCode | SignatureVerd
 
 describe("freshly signed archives", () => {
   it.each(["rekor1", "rekor1-timestamp", "rekor1-without-promise", "rekor2-timestamp", "chain"] as const)(
-    "are accepted in the form %s, with their identity and their times",
+    "are accepted in the form %s, with their identity and their times [U92][U99]",
     async (form) => {
       const verdict = judge(await sign({ form }));
       expect(verdict).toMatchObject({
@@ -101,9 +101,12 @@ const REFUSED: Record<SigningDefect, ErrorCode> = {
 };
 
 describe("a signature with one defect", () => {
-  it.each(Object.entries(REFUSED) as [SigningDefect, ErrorCode][])("%s is refused as %s", async (defect, code) => {
-    expect(codeOf(await sign({ defect }))).toBe(code);
-  });
+  it.each(Object.entries(REFUSED) as [SigningDefect, ErrorCode][])(
+    "%s is refused as %s [U92][U101]",
+    async (defect, code) => {
+      expect(codeOf(await sign({ defect }))).toBe(code);
+    },
+  );
 
   it.each(["log-names-other-certificate", "no-time"] as const)(
     "%s is refused in a second-generation log too",
@@ -117,13 +120,13 @@ describe("a signature with one defect", () => {
       expect(codeOf(await sign({ defect }), { required: false })).toBe(defect === "empty" ? "unsigned" : code);
   });
 
-  it("says in the legacy case what the contract says", async () => {
+  it("says in the legacy case what the contract says [U93]", async () => {
     const legacy = await sign({ defect: "legacy" });
     expect(() => judge(legacy)).toThrow("legacy signature format not supported (needs online Rekor)");
   });
 });
 
-describe("whose signature it is", () => {
+describe("whose signature it is [H9]", () => {
   it.each([
     ["a nightly build", { tag: `${TAG}-nightly.1` }, "identity_mismatch"],
     ["another release", { tag: "v0.1.0" }, "identity_version_mismatch"],
@@ -144,7 +147,7 @@ describe("whose signature it is", () => {
     expect(codeOf(await sign(options))).toBe(code);
   });
 
-  it("accepts v0.15.2 for 0.15.2 only, neither v0.15.20 nor v0.152.0", async () => {
+  it("accepts v0.15.2 for 0.15.2 only, neither v0.15.20 nor v0.152.0 [U96][H9]", async () => {
     expect(codeOf(await sign({ tag: "v0.15.2" }), { version: "0.15.2" })).toBe("verified");
     expect(codeOf(await sign({ tag: "v0.15.20" }), { version: "0.15.2" })).toBe("identity_version_mismatch");
     expect(codeOf(await sign({ tag: "v0.152.0" }), { version: "0.15.2" })).toBe("identity_version_mismatch");
@@ -202,7 +205,7 @@ describe("what is no bundle", () => {
     expect(codeOf(Buffer.of(0x7b, 0xff, 0x7d))).toBe("bundle_malformed");
   });
 
-  it("ends in one typed refusal whatever single byte is changed or cut away", async () => {
+  it("ends in one typed refusal whatever single byte is changed or cut away [H10]", async () => {
     const whole = await sign();
     for (let round = 0; round < 60; round += 1) {
       const changed = Buffer.from(whole);
@@ -278,7 +281,7 @@ describe("verify-bundle", () => {
   const common = () => ["--issuer", CONTRACT_DEFAULTS.oidcIssuer, "--trusted-root", authority.trustedRootFile];
   const pattern = ["--identity-regexp", CONTRACT_DEFAULTS.identityPattern];
 
-  it("exits 0 for a verified file, 1 with the rule for a refused one", async () => {
+  it("exits 0 for a verified file, 1 with the rule for a refused one [U94]", async () => {
     const archive = join(folder, "archive.tar.gz");
     await writeFile(archive, "the archive");
     const bundle = `${archive}.sigstore.json`;

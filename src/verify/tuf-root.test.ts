@@ -43,7 +43,7 @@ const refusal = (text: RegExp) =>
   expect.objectContaining({ code: "trusted_root_unreadable", message: expect.stringMatching(text) as string }) as Error;
 
 describe("a repository that can be reached", () => {
-  it("gives its root, and is not asked again before its metadata expires", async () => {
+  it("gives its root, and is not asked again before its metadata expires [U100]", async () => {
     const { certificateAuthorities, tlogs, ctlogs } = await fetchTrustedRoot(source);
     expect([certificateAuthorities.length, tlogs.length > 0, ctlogs.length > 0]).toEqual([1, true, true]);
     const asked = repository.requests.length;

@@ -55,7 +55,7 @@ describe.skipIf(noBrowser)(`the pages of fleets (skipped without ${BROWSER})`, (
     await context.close();
   });
 
-  it("shows what would change on a host, and no secret that somebody wrote into Git", async () => {
+  it("shows what would change on a host, and no secret that somebody wrote into Git [G6]", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/fleets/demo`);
     await shown(page, "Versions in use");
@@ -74,7 +74,7 @@ describe.skipIf(noBrowser)(`the pages of fleets (skipped without ${BROWSER})`, (
     await context.close();
   });
 
-  it("chooses a version with a reason, by keyboard, marks who, when and why, and ends the choice", async () => {
+  it("chooses a version with a reason, by keyboard, marks who, when and why, and ends the choice [G11]", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/fleets/demo/version`);
     await shown(page, "by nobody: Git's version counts");

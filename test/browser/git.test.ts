@@ -72,7 +72,7 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
     await context.close();
   });
 
-  it("finds objects by kind and name, and leads from one to those that it uses, and to its fleet", async () => {
+  it("finds objects by kind and name, and leads from one to those that it uses, and to its fleet [G6]", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/git/objects`);
     await page.getByLabel("Kind").selectOption("Blueprint");

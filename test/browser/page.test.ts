@@ -51,7 +51,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     expect(visit.complaints).toEqual([]);
   });
 
-  it("names the errors of the newest revision with file and line, and the commit that stays in force", async () => {
+  it("names the errors of the newest revision with file and line, and the commit that stays in force [G44]", async () => {
     const { pool } = world.api.database;
     const issue = {
       code: "unknown_field",

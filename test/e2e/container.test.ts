@@ -70,7 +70,7 @@ const restart = async (): Promise<void> => {
 };
 
 describe.skipIf(namespaceFlags === undefined)("the seed", () => {
-  it("an empty volume takes the image's collector; marker, attributes and the container's log say so", async () => {
+  it("an empty volume takes the image's collector; marker, attributes and the container's log say so [U16]", async () => {
     await start();
     await runs("0.161.0");
     expect(container.host.marker("0.161.0")).toMatchObject({ source: "image", previousVersion: "", archiveSha256: "" });
@@ -97,7 +97,7 @@ describe.skipIf(namespaceFlags === undefined)("the seed", () => {
     expect(told(attributes.imageCollectorVersion)).toBe("0.160.0");
   });
 
-  it("the one step back is allowed from a seed, and a restart with the same image does not undo it", async () => {
+  it("the one step back is allowed from a seed, and a restart with the same image does not undo it [U90]", async () => {
     await container.image("0.160.0");
     await start();
     await stop();

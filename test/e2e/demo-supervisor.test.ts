@@ -166,7 +166,7 @@ async function collectorPid(): Promise<number> {
 }
 
 describe("the stand-in supervisor", () => {
-  it("reports the version and health of the collector that it started, and its description once", async () => {
+  it("reports the version and health of the collector that it started, and its description once [U6]", async () => {
     start();
     const first = await server.message(() => true);
     expect(first.sequenceNum).toBe(0n);
@@ -299,7 +299,7 @@ describe("the stand-in supervisor", () => {
     expect(alive(pid)).toBe(false);
   });
 
-  it("describes the collector only at its own start: a swap needs a restart of the service", async () => {
+  it("describes the collector only at its own start: a swap needs a restart of the service [U79]", async () => {
     const child = start();
     await server.message(healthy);
     const pid = await collectorPid();

@@ -10,7 +10,7 @@ const QUICKSTART = fileURLToPath(new URL("../../src/embedded/quickstart.ts", imp
 const LIMIT_MS = 15 * 60_000;
 
 test(
-  "npm run quickstart -- --once: one commit after the other updates real hosts, and every fact holds",
+  "npm run quickstart -- --once: one commit after the other updates real hosts, and every fact holds [V17]",
   async () => {
     const dataDir = await mkdtemp(join(tmpdir(), "myriarch-tour-"));
     const tour = spawn(process.execPath, [QUICKSTART, "--once"], {

@@ -108,7 +108,7 @@ function onFolder(block: string, folder: string): string {
 }
 
 describe("the page for operators", () => {
-  it("leads from nothing to an updated host by its own commands, without Node on the path", async () => {
+  it("leads from nothing to an updated host by its own commands, without Node on the path [H27]", async () => {
     for (const path of [host.installDir, host.stateDir]) rmSync(path, { recursive: true });
     const folder = join(host.root, "page");
     const here = join(folder, "here"); // where the operator stands

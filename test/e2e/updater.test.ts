@@ -40,7 +40,7 @@ afterEach(async () => await host.destroy());
 const onePair = async () => await host.untilProcesses({ supervisors: 1, collectors: 1 });
 
 describe("a real host", () => {
-  it("installs what is offered: current, marker, running collector and component agree", async () => {
+  it("installs what is offered: current, marker, running collector and component agree [U4]", async () => {
     await host.start();
     await host.opamp.until("collector 0.160.0", () => host.reportedVersion === "0.160.0");
     const collectorUid = host.opamp.stateOf(false).instanceUid;
@@ -71,7 +71,7 @@ describe("a real host", () => {
     expect(host.log).not.toMatch(/enrollment-token|download-token/);
   });
 
-  it("takes a version back that is healthy once and then is not", async () => {
+  it("takes a version back that is healthy once and then is not [U4][H3]", async () => {
     await host.start();
     await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
     host.offer(broken);
@@ -89,7 +89,7 @@ describe("a real host", () => {
     });
   });
 
-  it("SIGTERM ends updater, supervisor and collector; a start after kill -9 ends the orphans and runs one of each", async () => {
+  it("SIGTERM ends updater, supervisor and collector; a start after kill -9 ends the orphans and runs one of each [H15]", async () => {
     await host.start();
     await host.opamp.until("collector", () => host.reportedVersion === "0.160.0");
     await onePair();
@@ -105,7 +105,7 @@ describe("a real host", () => {
     await host.untilProcesses({ supervisors: 0, collectors: 0 });
   });
 
-  it("a second updater on the same folders is refused", async () => {
+  it("a second updater on the same folders is refused [H15]", async () => {
     await host.start();
     const first = host.opamp.messages.length;
     expect(first).toBeGreaterThanOrEqual(0);
@@ -150,7 +150,7 @@ const MOMENTS: readonly { name: string; at: string; status: "failed" | "succeede
   { name: "rollback started", at: "after start#3", status: "rolled_back" },
 ];
 
-describe("killed at a named point, the next start brings the old or the new version, healthy", () => {
+describe("killed at a named point, the next start brings the old or the new version, healthy [U76][H1][H23]", () => {
   it.each(MOMENTS)("$name", async ({ at, status, new: isNew }) => {
     const rollback = status === "rolled_back";
     await host.start(at);
@@ -210,7 +210,7 @@ describe("a file that the program needs to connect, and that is gone", () => {
     ["token", "server.tokenFile"],
     ["ca.pem", "server.tls.caFile"],
   ])(
-    "%s: it keeps no host from being repaired; the start says what is missing when that is done",
+    "%s: it keeps no host from being repaired; the start says what is missing when that is done [H25]",
     async (name, key) => {
       const settings = parse(readFileSync(host.config, "utf8")) as { server: object };
       const server = { ...settings.server, tls: { caFile: join(host.root, "ca.pem") } };

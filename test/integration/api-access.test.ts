@@ -1,6 +1,5 @@
 /** The matrix: every call of the API as nobody, viewer, operator and admin, over HTTP, against docs/access.md's table. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { accessRow } from "../../scripts/generate-access.ts";
 import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall, type Asker } from "../../src/domain/rest/access.ts";
 import type { TestApi } from "../support/api.ts";
 import { createWholeApi } from "../support/whole-api.ts";
@@ -51,7 +50,7 @@ describe("the table", () => {
   it("has a row for each call of the description, and none for what is not there", async () => {
     expect((await describedCalls()).toSorted()).toEqual(CALLS.toSorted());
   });
-  it("leaves no route below the API out, described or not", async () => {
+  it("leaves no route below the API out, described or not [P6]", async () => {
     const known = new Set(CALLS.map((call) => call.replaceAll(/\{(\w+)\}/g, ":$1")));
     const missing = api.app.routesSeen
       .filter(({ method, url }) => url.startsWith("/api/v1/") && method !== "HEAD" && method !== "OPTIONS")
@@ -59,13 +58,10 @@ describe("the table", () => {
       .filter((call) => !known.has(call));
     expect(missing).toEqual(["GET /openapi.json"]);
   });
-  it("is printed", () => {
-    console.log(["who may (nobody | viewer | operator | admin):", ...CALLS.map(accessRow)].join("\n"));
-  });
 });
 
 describe.each(CALLS)("%s", (call) => {
-  it.each(ASKERS)("asked by %s", async (asker) => {
+  it.each(ASKERS)("asked by %s [G10][P6]", async (asker) => {
     const before = await refusals();
     const { status, code } = await ask(call, asker);
     const noted = (await refusals()) - before;
@@ -84,7 +80,7 @@ describe.each(CALLS)("%s", (call) => {
 });
 
 describe("the audit log afterwards", () => {
-  it("has each refusal of a role, with who and what", async () => {
+  it("has each refusal of a role, with who and what [G10]", async () => {
     const { rows } = await api.database.pool.query<{ principal: string; action: string }>(
       "select principal, action from audit where outcome = 'refused' and code = 'forbidden'",
     );

@@ -56,11 +56,11 @@ describe("the audit chain", () => {
       "update audit set hash = sha256('x') where seq = 3",
       { seq: "3", because: "changed" },
     ],
-  ])("shows %s", async (_what, sql, firstBad) => {
+  ])("shows %s [V31]", async (_what, sql, firstBad) => {
     await spoil(sql);
     expect(await verify()).toMatchObject({ ok: false, firstBad });
   });
-  it("shows a cut tail to who wrote the head down", async () => {
+  it("shows a cut tail to who wrote the head down [V31]", async () => {
     const { head } = (await verify()) as { head: { hash: string } };
     await spoil("delete from audit where seq >= 4");
     expect(await verify()).toMatchObject({ ok: true, rows: 3 });

@@ -88,7 +88,7 @@ describe("who asks without end", () => {
   });
   afterAll(() => limited.close());
 
-  it("waits, by principal; reading, pausing and aborting go on, and so do others", async () => {
+  it("waits, by principal; reading, pausing and aborting go on, and so do others [P7]", async () => {
     const call = (method: "POST" | "GET", url: string, role: "viewer" | "operator" | "admin") =>
       limited.app.inject({ method, url, headers: limited.as[role] });
     for (let n = 0; n < MANY; n++) expect((await call("POST", "/api/v1/no-such", "operator")).statusCode).toBe(404);

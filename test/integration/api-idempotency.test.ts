@@ -66,7 +66,7 @@ describe("the same key and request", () => {
     expect(await count("api_tokens where name = 'once'")).toBe(1n);
     expect(await count("audit where object = 'api/once'")).toBe(1n);
   });
-  it("of twenty at once do it once, and whoever waited gets the answer then", async () => {
+  it("of twenty at once do it once, and whoever waited gets the answer then [P5]", async () => {
     const key = randomUUID();
     const answers = await Promise.all(Array.from({ length: 20 }, () => post({ key, payload: { n: 1 } })));
     expect(done).toBe(1);
@@ -110,7 +110,7 @@ describe("the same key and another request", () => {
 });
 
 describe("while the first is being answered", () => {
-  it("others are told to wait, on every replica, and get its answer afterwards", async () => {
+  it("others are told to wait, on every replica, and get its answer afterwards [P5]", async () => {
     const world = { database: api.database, controls: { control: () => Promise.reject(new Error("not asked")) } };
     const other = await createTestApi({ guarded: slow, world, tokens: false, now: () => api.clock.now });
     try {
@@ -166,7 +166,7 @@ describe("what was refused or failed", () => {
 });
 
 describe("what is kept", () => {
-  it("shows neither the answer's secret nor the key, and opens only with both keys", async () => {
+  it("shows neither the answer's secret nor the key, and opens only with both keys [P5]", async () => {
     const key = randomUUID();
     const { token } = (await newToken(key, "sealed")).json<{ token: string }>();
     const { rows } = await api.database.pool.query<{ answer: Buffer; all: string }>(

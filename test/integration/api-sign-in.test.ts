@@ -80,7 +80,7 @@ const expectRefusal = async (
 };
 
 describe("a person whom the provider knows", () => {
-  it("comes back to where they were, with a session of the highest role that their groups have", async () => {
+  it("comes back to where they were, with a session of the highest role that their groups have [G10]", async () => {
     const answer = await signIn(browser, "ana", "/login/oidc?return=%2Frollouts%2Fedge%2F9%3Ftab%3Dlog");
     expect([answer.status, answer.headers.get("location")]).toEqual([303, "/rollouts/edge/9?tab=log"]);
     expect(browser.given.at(-1)).toMatch(
@@ -129,7 +129,7 @@ describe("a person whom the provider knows", () => {
       await other.close();
     }
   });
-  it("signs out here, and is told where to sign out there", async () => {
+  it("signs out here, and is told where to sign out there [U109]", async () => {
     await signIn(browser, "ana");
     const cookie = `myriarch_session=${browser.cookies.get("myriarch_session")}`;
     const headers = { cookie, origin: TEST_URL };
@@ -143,7 +143,7 @@ describe("a person whom the provider knows", () => {
 });
 
 describe("where browsers come by https", () => {
-  it("cookies are bound to the host and never sent in plain", async () => {
+  it("cookies are bound to the host and never sent in plain [U109]", async () => {
     const url = "https://fleet.example.com";
     const tls = await startProvider(url);
     tls.people.set("ana", { email: "ana@example.com", groups: ["sre"] });
@@ -197,11 +197,11 @@ describe("a sign-in is refused", () => {
     change(callback);
     await expectRefusal(await browser.ask(callback), 400, "sign_in_unknown");
   });
-  it("in a browser that did not begin it", async () => {
+  it("in a browser that did not begin it [P1]", async () => {
     const callback = await open().goToCallback("/login/oidc", "ana");
     await expectRefusal(await browser.ask(callback), 400, "sign_in_unknown");
   });
-  it("when its answer comes a second time", async () => {
+  it("when its answer comes a second time [P1]", async () => {
     const callback = await browser.goToCallback("/login/oidc", "ana");
     const cookies = new Map(browser.cookies);
     expect((await browser.ask(callback)).status).toBe(303);
@@ -209,13 +209,13 @@ describe("a sign-in is refused", () => {
     for (const [name, value] of cookies) browser.cookies.set(name, value);
     await expectRefusal(await browser.ask(callback), 400, "sign_in_unknown");
   });
-  it("with the code of another sign-in", async () => {
+  it("with the code of another sign-in [P1]", async () => {
     const theirs = await open().goToCallback("/login/oidc", "lea");
     const mine = await browser.goToCallback("/login/oidc", "ana");
     mine.searchParams.set("code", theirs.searchParams.get("code") ?? "");
     await expectRefusal(await browser.ask(mine), 403, "sign_in_refused");
   });
-  it("after ten minutes", async () => {
+  it("after ten minutes [P1]", async () => {
     const callback = await browser.goToCallback("/login/oidc", "ana");
     aheadMs = 10 * MINUTE + 1_000;
     await expectRefusal(await browser.ask(callback), 400, "sign_in_unknown");
@@ -251,7 +251,7 @@ describe("a sign-in is refused", () => {
     ["signature", (token: Record<string, unknown>) => token, true],
     ["time", (token: Record<string, unknown>) => ({ ...token, exp: Math.floor(Date.now() / 1_000) - 90 }), false],
     ["subject", (token: Record<string, unknown>) => ({ ...token, sub: "lea" }), false],
-  ] as const)("when the identity token has a foreign %s", async (_what, change, foreign) => {
+  ] as const)("when the identity token has a foreign %s [P1]", async (_what, change, foreign) => {
     provider.spoil(change, foreign);
     await expectRefusal(await signIn(browser, "ana"), 403, "sign_in_refused");
   });
@@ -264,7 +264,7 @@ describe("a sign-in is refused", () => {
   it.each(["nameless", "root", "unproven"])("of who has no usable name: %s", async (name) => {
     await expectRefusal(await signIn(browser, name), 403, "sign_in_name_refused");
   });
-  it("of who comes under a colleague's name, until that one has been gone for long", async () => {
+  it("of who comes under a colleague's name, until that one has been gone for long [P2]", async () => {
     await signIn(open(), "ana");
     await expectRefusal(await signIn(browser, "twin"), 403, "sign_in_name_refused");
     await api.database.pool.query(
@@ -276,7 +276,7 @@ describe("a sign-in is refused", () => {
 });
 
 describe("two people of one name", () => {
-  it("who come in the same moment: one of them is in", async () => {
+  it("who come in the same moment: one of them is in [P2]", async () => {
     for (let n = 0; n < 5; n++) {
       await api.database.pool.query("delete from people");
       const both = await Promise.all([signIn(open(), "ana"), signIn(open(), "twin")]);
@@ -315,7 +315,7 @@ describe("the address to come back to", () => {
     "/api/v1/tokens/api",
     "/login/oidc",
     "",
-  ])("may not be %j", async (path) => {
+  ])("may not be %j [P3]", async (path) => {
     const answer = await browser.ask(`/login/oidc?return=${path.includes("%") ? path : encodeURIComponent(path)}`);
     await expectRefusal(answer, 400, "invalid_request");
     expect(answer.headers.get("location")).toBeNull();
@@ -424,7 +424,7 @@ describe("who begins without end", () => {
 });
 
 describe("secrets", () => {
-  it("of all of the above are neither in the log, nor in the audit log, nor in rows", async () => {
+  it("of all of the above are neither in the log, nor in the audit log, nor in rows [P4]", async () => {
     const callback = await browser.goToCallback("/login/oidc", "ana");
     const planted = [
       CLIENT.secret,

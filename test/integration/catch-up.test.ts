@@ -74,7 +74,7 @@ async function everybodyIsBack(): Promise<void> {
 const lookNow = (): Promise<void> => pokeReconcile(world.client, "test");
 
 describe("each cause brings a host to the proven state, without a rollout", () => {
-  test("a host that joins", async () => {
+  test("a host that joins [V37]", async () => {
     await proven(1);
     await world.hosts.add("joiner");
     await settled("0.161.0", 2);
@@ -82,7 +82,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
     expect(await changes()).toBe(1);
   });
 
-  test("a host that was away during the rollout and returns; in the window, not before it", async () => {
+  test("a host that was away during the rollout and returns; in the window, not before it [F12]", async () => {
     await world.hosts.add("away");
     await world.hosts.set("away", { connected: false });
     await addHosts(1);
@@ -106,7 +106,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
     expect(await changes()).toBe(1);
   });
 
-  test("a host that moves in from another fleet", async () => {
+  test("a host that moves in from another fleet [V37]", async () => {
     const other = `${world.fleet}-b`;
     await addHosts(2);
     await world.hosts.add("b0", "0.160.0", { attributes: { test: other } });
@@ -128,7 +128,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
     );
   });
 
-  test("a host that drifted: below the proven version, or to a configuration that is not ours", async () => {
+  test("a host that drifted: below the proven version, or to a configuration that is not ours [V37]", async () => {
     await proven(2);
     const low = world.hosts.find("h0");
     low.version = "0.160.0";
@@ -147,7 +147,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
     expect(await changes()).toBe(1);
   });
 
-  test("a host that drifted above the proven version is left, and says why", async () => {
+  test("a host that drifted above the proven version is left, and says why [V37]", async () => {
     await proven(2);
     world.hosts.find("h0").version = "0.162.0";
     await world.hosts.set("h0", { version: "0.162.0" });
@@ -162,7 +162,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
     expect(world.hosts.sent.filter(({ host, kind }) => host === "h0" && kind === "package")).toHaveLength(1);
   });
 
-  test("a host whose attributes make its configuration another", async () => {
+  test("a host whose attributes make its configuration another [V37]", async () => {
     const detail = { verbosity: "{{ agent.attributes.detail }}" };
     await world.hosts.add("h0", "0.161.0", { attributes: { detail: "basic" } });
     await world.hosts.add("h1", "0.161.0", { attributes: { detail: "basic" } });
@@ -187,7 +187,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
 });
 
 describe("beside changes", () => {
-  test("while a change is held a host that comes later goes to the proven state, never to the held one", async () => {
+  test("while a change is held a host that comes later goes to the proven state, never to the held one [V16]", async () => {
     await proven(2);
     await world.commit("0.162.0", { waves: [{ name: "canary", upTo: 1, approval: "required" }] });
     await world.state(2, "waiting_approval");
@@ -200,7 +200,7 @@ describe("beside changes", () => {
     expect(await one<unknown>("select held from fleets where name = $1")).toMatchObject({ n: 2 });
   });
 
-  test("a host that was away for two changes goes to the newer one, and never back to the older", async () => {
+  test("a host that was away for two changes goes to the newer one, and never back to the older [V38]", async () => {
     await proven(1);
     await world.hosts.add("away", "0.160.0", { connected: false });
     const skip = { offline: { action: "skip", after: "1s" } };
@@ -216,7 +216,7 @@ describe("beside changes", () => {
     expect(offered.map(({ version }) => version)).toEqual(["0.162.0"]);
   });
 
-  test("retry of a catch-up does not bring back what was wanted once", async () => {
+  test("retry of a catch-up does not bring back what was wanted once [V38]", async () => {
     await proven(1, { failureThreshold: { wave: 0 } });
     const late = await world.hosts.add("late");
     late.script = "fails";
@@ -230,7 +230,7 @@ describe("beside changes", () => {
     expect(late.version).toBe("0.162.0");
   });
 
-  test("it shares the cap with a rollout that runs: what one has in flight the other leaves free", async () => {
+  test("it shares the cap with a rollout that runs: what one has in flight the other leaves free [V37]", async () => {
     const cap = { maxConcurrent: 3, targetTimeout: "120s" };
     await proven(2, cap);
     for (let i = 0; i < 4; i += 1) (await world.hosts.add(`late${i}`)).script = { stopsAt: "installing" };
@@ -257,7 +257,7 @@ describe("a thousand hosts", () => {
   const CAP = 100;
   const THOUSAND = 1_000;
 
-  test("that return in the same minute are paced: the cap holds, who came first is first, nobody is forgotten, histories stay small", async () => {
+  test("that return in the same minute are paced: the cap holds, who came first is first, nobody is forgotten, histories stay small [V37]", async () => {
     const policy = { maxConcurrent: CAP, targetTimeout: "300s" };
     await proven(1, policy);
     await world.hosts.addMany("away", THOUSAND, { connected: false });

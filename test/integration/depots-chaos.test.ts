@@ -19,7 +19,7 @@ afterAll(async () => {
 
 // schedules of one node have their own tests
 test.each(SCENARIOS.filter(({ name, isFixed }) => name !== "controllers" && !isFixed))(
-  "$name: a run ends as it may",
+  "$name: a run ends as it may [D19][D21][D24][D25]",
   async (scenario) => {
     expect(await scenario.run(stage, 1)).toBeDefined();
   },

@@ -173,7 +173,7 @@ describe("a download", () => {
     expect((await head(token({ agent: randomUUID() }))).status).toBe(403);
   });
 
-  test("whose token grows too old while it runs comes to its end; when it is cut, the fresh token brings the rest", async () => {
+  test("whose token grows too old while it runs comes to its end; when it is cut, the fresh token brings the rest [U36]", async () => {
     const old = token();
     const [running, cut] = await Promise.all([get(old), get(old)]);
     const stream = cut.body?.getReader();
@@ -188,7 +188,7 @@ describe("a download", () => {
     expect(digest(Buffer.concat([first, Buffer.from(await rest.arrayBuffer())]))).toBe(row.sha256);
   });
 
-  test("has no wrong byte of a depot whose copies are rotten: another one has the right ones", async () => {
+  test("has no wrong byte of a depot whose copies are rotten: another one has the right ones [A6]", async () => {
     for (const depot of world.depots.slice(0, 2))
       for (const disk of depot.disks) await flipByte(join(disk, "artifacts", row.sha256), 5_000_000);
     expect(digest(new Uint8Array(await (await get(token())).arrayBuffer()))).toBe(row.sha256);
@@ -211,7 +211,7 @@ describe("a download", () => {
     clockMs += 600_000; // trusted again
   });
 
-  test("of a token that is no longer, or never was, worth anything is refused", async () => {
+  test("of a token that is no longer, or never was, worth anything is refused [U34][U36]", async () => {
     expect(await refused(get(undefined))).toEqual([401, "unauthenticated"]);
     expect(await refused(get("nonsense"))).toEqual([403, "download_refused"]);
     expect(await refused(get(mintDownloadToken(randomBytes(32), { artifact: row.id, agent, issuedAtMs: 0 })))).toEqual([

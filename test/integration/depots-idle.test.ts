@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { measureIdle } from "../../chaos/depot/idle.ts";
 import { ownServices } from "../support/own-services.ts";
 
-test("an idle execution at 50 nodes and 2,000 artifacts is 100 requests and less than 10 MB, and no large message", async () => {
+test("an idle execution at 50 nodes and 2,000 artifacts is 100 requests and less than 10 MB, and no large message [D32]", async () => {
   const { did, requests, wireBytes, largestMessageBytes } = await measureIdle(ownServices());
   expect(did).toMatchObject({ nodes: 50, puts: 0, copies: 0, failed: 0, lost: 0, skipped: [] });
   expect(requests).toBe(100);

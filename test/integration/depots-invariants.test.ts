@@ -35,7 +35,7 @@ const withClient = async <T>(
   }
 };
 
-test("a put target dies after admission: what copies from it takes another source in the same execution (R7)", async () => {
+test("a put target dies after admission: what copies from it takes another source in the same execution [D20]", async () => {
   await stage.fresh("R7");
   const [doomed] = stage.nodes;
   if (doomed === undefined) throw new Error("no node");
@@ -61,7 +61,7 @@ test("a put target dies after admission: what copies from it takes another sourc
   await stage.demandEverywhere("after R7");
 }, 180_000);
 
-test("when every put of an artifact fails its copies end too: nobody waits for a source that cannot come", async () => {
+test("when every put of an artifact fails its copies end too: nobody waits for a source that cannot come [D20]", async () => {
   await stage.fresh("no source");
   for (const { control } of stage.nodes)
     control.cutAfter = (method, path) => (method === "PUT" && path.startsWith("/artifacts/") ? 0 : undefined);
@@ -72,7 +72,7 @@ test("when every put of an artifact fails its copies end too: nobody waits for a
   await stage.demandEverywhere("after the puts work again");
 }, 120_000);
 
-test("an attempt that wakes after the generation moved twice changes no node and releases nothing (R11)", async () => {
+test("an attempt that wakes after the generation moved twice changes no node and releases nothing [D12]", async () => {
   const { activities } = stage.world;
   await stage.fresh("R11 first");
   const { epoch, generation } = await readWantedSet(database.pool);
@@ -109,7 +109,7 @@ test("an attempt that wakes after the generation moved twice changes no node and
     for (const names of await depot.files()) expect(names.filter((name) => before.includes(name))).toEqual([]);
 }, 180_000);
 
-test("while fewer than three of the holders are lost after the release, nothing is: random nodes and disks", async () => {
+test("while fewer than three of the holders are lost after the release, nothing is: random nodes and disks [D11]", async () => {
   await stage.fresh("losses");
   await stage.execute();
   expect((await stage.execute()).released).toBe(stage.wanted.length);
@@ -128,7 +128,7 @@ test("while fewer than three of the holders are lost after the release, nothing 
 }, 180_000);
 
 // last: the other tests need nodes that are not ahead
-test("a node that knows a newer generation stops the execution: nothing is moved or released", async () => {
+test("a node that knows a newer generation stops the execution: nothing is moved or released [R26][R27][D10][D12]", async () => {
   await stage.fresh("behind");
   const { epoch, generation } = await readWantedSet(database.pool);
   const [ahead] = stage.nodes;

@@ -181,7 +181,7 @@ describe("over real depots", () => {
     expect(history.map(({ kind }) => kind)).toEqual(["removed", "silent"]);
   }, 120_000);
 
-  test("a flipped byte is called corrupt and repaired, with its disk; an artifact that a host runs is held at every node", async () => {
+  test("a flipped byte is called corrupt and repaired, with its disk; an artifact that a host runs is held at every node [D15]", async () => {
     const sha256 = (await readWantedSet(world.pool)).artifacts[0] ?? "";
     const disk = world.depots[0]?.disks[1] ?? "";
     const right = await contentOf(disk, sha256);

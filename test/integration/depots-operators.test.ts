@@ -207,7 +207,7 @@ describe("a depot", () => {
   });
 });
 
-test("replicated is never said while an answering node lacks it, on any disk; a silent node is nowhere said to be well (D31)", async () => {
+test("replicated is never said while an answering node lacks it, on any disk; a silent node is nowhere said to be well [D31]", async () => {
   const { id, sha256 } = await given("0.162.0", "one");
   const word = async (): Promise<string> => (await get<{ replication: string }>(`/artifacts/${id}`)).replication;
   const matrix = async (): Promise<string | undefined> =>

@@ -25,7 +25,7 @@ function clientOf(depot: DepotProcess): DepotClient {
 }
 
 describe("a depot process", () => {
-  test("killed at any point of a put keeps what it had, shows no wrong byte, and takes the artifact afterwards", async () => {
+  test("killed at any point of a put keeps what it had, shows no wrong byte, and takes the artifact afterwards [D1]", async () => {
     group = await startDepots(1);
     const [depot] = group.depots as [DepotProcess];
     let client = clientOf(depot);
@@ -48,7 +48,7 @@ describe("a depot process", () => {
     expect(await wrongNames(depot.disks)).toEqual([]);
   });
 
-  test("finds a flipped byte when it is scrubbed, heals it from its other disk, and tells how it stands", async () => {
+  test("finds a flipped byte when it is scrubbed, heals it from its other disk, and tells how it stands [D33]", async () => {
     group = await startDepots(1);
     const [depot] = group.depots as [DepotProcess];
     const client = clientOf(depot);
@@ -67,7 +67,7 @@ describe("a depot process", () => {
     expect(await depot.status()).toContain("generation 1, 2 artifacts: 2 on every disk, 0 on some, 0 missing");
   });
 
-  test("copies from another node, which it only does from registered ones", async () => {
+  test("copies from another node, which it only does from registered ones [R17][D18]", async () => {
     group = await startDepots(2);
     const [first, second] = group.depots as [DepotProcess, DepotProcess];
     const [one, two] = [clientOf(first), clientOf(second)];

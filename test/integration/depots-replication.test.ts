@@ -24,7 +24,7 @@ const everywhere = async (sha256: string): Promise<boolean> => {
 };
 
 describe("replication over real depots", () => {
-  test("a fetched artifact is on every disk of every node after one execution; the second releases the staged copy", async () => {
+  test("a fetched artifact is on every disk of every node after one execution; the second releases the staged copy [R2][R5][R6][R25][R28][R31][R33][R47][D19][D25]", async () => {
     world = await createArtifactWorld({ depots: 4 });
     await world.register();
     await world.startWorker();
@@ -51,7 +51,7 @@ describe("replication over real depots", () => {
     });
   });
 
-  test("a node killed in the middle of it and started again gets everything too, and nothing is lost", async () => {
+  test("a node killed in the middle of it and started again gets everything too, and nothing is lost [R8][R32]", async () => {
     world = await createArtifactWorld();
     await world.register();
     await world.startWorker();
@@ -86,7 +86,7 @@ describe("replication over real depots", () => {
     for (const { version } of refs) expect(await everywhere((await artifact(version))?.sha256 ?? "")).toBe(true);
   });
 
-  test("a depot that joins later gets what the others have", async () => {
+  test("a depot that joins later gets what the others have [R8]", async () => {
     world = await createArtifactWorld({ depots: 3, minCopies: 2 });
     await world.register(world.depots.slice(0, 2));
     await world.startWorker();
@@ -101,7 +101,7 @@ describe("replication over real depots", () => {
     );
   });
 
-  test("with no copy left the artifact is said to be lost, and fetched again", async () => {
+  test("with no copy left the artifact is said to be lost, and fetched again [D29]", async () => {
     world = await createArtifactWorld({ depots: 1, minCopies: 1 });
     await world.register();
     const worker = await world.startWorker();
@@ -165,7 +165,7 @@ describe("fetching", () => {
     expect(audited.rows.at(-1)?.code).toBe(row?.errorCode);
     return [row?.errorCode, failed?.code];
   };
-  test("what cannot be verified is refused with its cause, is never wanted, and a later fetch may succeed", async () => {
+  test("what cannot be verified is refused with its cause, is never wanted, and a later fetch may succeed [U3][U110]", async () => {
     world = await createArtifactWorld({ depots: 0 });
     await world.startWorker();
     const { rm, writeFile } = await import("node:fs/promises");
@@ -196,7 +196,7 @@ describe("fetching", () => {
     expect(await world.fetch(ref)).toMatchObject({ state: "already" });
   });
 
-  test("a signature of another release is refused", async () => {
+  test("a signature of another release is refused [U3][U111]", async () => {
     world = await createArtifactWorld({ depots: 0 });
     await world.startWorker();
     const { cp, mkdir } = await import("node:fs/promises");

@@ -89,7 +89,7 @@ const isStaged = (sha256: string): Promise<boolean> =>
   );
 
 describe("the wanted set", () => {
-  test("moves with its generation and its outbox row in one transaction, whatever path changes it (R5)", async () => {
+  test("moves with its generation and its outbox row in one transaction, whatever path changes it [R11][R25][D5]", async () => {
     const before = await generation();
     const { id, sha256 } = await given("0.1.0", Buffer.from("one"));
     expect(await generation()).toBe(before + 1);
@@ -118,7 +118,7 @@ describe("the wanted set", () => {
     await expect(undone).rejects.toThrow("no");
     expect(await generation()).toBe(before + 1);
   });
-  test("concurrent changes get one generation each", async () => {
+  test("concurrent changes get one generation each [D4]", async () => {
     const before = await generation();
     await Promise.all(Array.from({ length: 8 }, (_, n) => given(`0.1.${n}`, Buffer.from(`bytes ${n}`))));
     expect(await generation()).toBe(before + 8);
@@ -127,7 +127,7 @@ describe("the wanted set", () => {
 
 describe("staging is released", () => {
   const three = ["n1", "n2", "n3"];
-  test("as a whole release, when every artifact of it is listed by enough nodes that answered at this generation", async () => {
+  test("as a whole release, when every artifact of it is listed by enough nodes that answered at this generation [R28][D10]", async () => {
     const one = await given("0.1.0", Buffer.from("linux"), true);
     const other = await given("0.1.0", Buffer.from("darwin"), true, "darwin");
     const first = await listed("e1", three, [one.sha256]);
@@ -139,19 +139,19 @@ describe("staging is released", () => {
   test.each([
     ["two of three nodes", ["n1", "n2"], 3],
     ["no node", [], 1],
-  ])("not with %s", async (_, nodes, minCopies) => {
+  ])("not with %s [R29][R38]", async (_, nodes, minCopies) => {
     const { sha256 } = await given("0.1.0", Buffer.from("linux"), true);
     const at = await listed("e1", nodes, [sha256]);
     expect(await staging.release({ execution: "e1", generation: at, minCopies })).toBe(0);
     expect(await isStaged(sha256)).toBe(true);
   });
-  test("not by copies that were only made, not listed", async () => {
+  test("not by copies that were only made, not listed [R38][D10]", async () => {
     const { sha256 } = await given("0.1.0", Buffer.from("linux"), true);
     const at = await listed("e1", three, []);
     for (const node of three) await copyMade(database.pool, node, sha256, 2);
     expect(await staging.release({ execution: "e1", generation: at, minCopies: 3 })).toBe(0);
   });
-  test("not by an execution whose generation has moved: deleted, and wanted again, while depots delete (I7, R9, R11)", async () => {
+  test("not by an execution whose generation has moved: deleted, and wanted again, while depots delete [R39][R40][R43][R44][D12]", async () => {
     const bytes = Buffer.from("linux");
     const { sha256, id } = await given("0.1.0", bytes, true);
     const stale = await listed("e1", three, [sha256]);
@@ -199,7 +199,7 @@ describe("the gate of a wave", () => {
       platforms: [{ os: "linux", arch: "amd64" }],
       minCopies,
     });
-  test("asks for min(minCopies, answering nodes) copies, at least one; a node that is away neither counts nor blocks", async () => {
+  test("asks for min(minCopies, answering nodes) copies, at least one; a node that is away neither counts nor blocks [D31]", async () => {
     expect(await ask()).toMatchObject({ ready: false, artifacts: [{ state: "absent" }] });
     const { sha256 } = await given("0.1.0", Buffer.from("linux"));
     expect(await ask()).toMatchObject({ ready: false, want: 1, copies: 0 });

@@ -255,7 +255,7 @@ describe("AWX", () => {
     await expectNoSecrets();
   });
 
-  test("a job that says successful is no success: the collector goes on with the old version", async () => {
+  test("a job that says successful is no success: the collector goes on with the old version [U6][V41]", async () => {
     await addHosts("h0");
     awx.play = async (job) => {
       job.hosts.set("h0", "ok");
@@ -290,7 +290,7 @@ describe("AWX", () => {
     await expectNoSecrets();
   });
 
-  test("a worker that is killed between the launch and its record: the job is found, none is launched again", async () => {
+  test("a worker that is killed between the launch and its record: the job is found, none is launched again [V42]", async () => {
     await addHosts("h0", "h1");
     const first = await startWorker("launched");
     const held = untilLine(first, "held");
@@ -315,7 +315,7 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
-  test("a launch whose answer is lost, and one that never arrived: one job each", async () => {
+  test("a launch whose answer is lost, and one that never arrived: one job each [V42]", async () => {
     await addHosts("h0");
     awx.play = installs;
     let launches = 0;
@@ -330,7 +330,7 @@ describe("AWX", () => {
     expect([launches, awx.launches()]).toEqual([2, 1]);
   });
 
-  test("an abort cancels the job, and nothing is launched after it", async () => {
+  test("an abort cancels the job, and nothing is launched after it [V44]", async () => {
     await addHosts("h0", "h1");
     awx.play = async (job) => void (job.status = "running");
     await ensureWorker();
@@ -345,7 +345,7 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
-  test("pause: what was not launched is not launched; resume launches it", async () => {
+  test("pause: what was not launched is not launched; resume launches it [V44]", async () => {
     await addHosts("h0");
     awx.play = installs;
     awx.fault = ({ path }) => (path.includes("/job_templates/") ? { status: 503 } : undefined);
@@ -384,7 +384,7 @@ describe("AWX", () => {
       () => (awx.fault = () => ({ status: 200, body: "<html>" })),
       /is not that of AWX's API/,
     ],
-  ])("%s is told with what to do, and nothing runs", async (_name, breakIt, says) => {
+  ])("%s is told with what to do, and nothing runs [V43]", async (_name, breakIt, says) => {
     await addHosts("h0");
     await ensureWorker();
     breakIt();
@@ -411,7 +411,7 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
-  test("hosts that AWX does not know, or that are called like a group or a pattern, are named; the others go on", async () => {
+  test("hosts that AWX does not know, or that are called like a group or a pattern, are named; the others go on [V42]", async () => {
     await addHosts("h0", "stranger", "h1", "all");
     awx.groups.add("h1");
     awx.play = installs;
@@ -435,7 +435,7 @@ describe("AWX", () => {
     await world.until("it was cancelled", () => Promise.resolve(awx.jobs[0]?.cancelRequested === true));
   });
 
-  test("a secret that the configuration does not allow: the rollout waits in preparing, and says so", async () => {
+  test("a secret that the configuration does not allow: the rollout waits in preparing, and says so [G29][G30][V43]", async () => {
     await addHosts("h0");
     awx.play = installs;
     await startWorker(undefined, []);
@@ -534,7 +534,7 @@ describe("a webhook", () => {
     await expectNoSecrets();
   });
 
-  test("a request that was taken cannot be taken back: an abort leaves it to its end", async () => {
+  test("a request that was taken cannot be taken back: an abort leaves it to its end [V44]", async () => {
     await addHosts("h0");
     await ensureWorker();
     await commit("0.161.0", hookSpec());

@@ -52,7 +52,7 @@ const deliver = (headers: Record<string, string | string[]>, payload: string | B
   });
 
 describe("webhook", () => {
-  test("GitLab's token and GitHub's signature over the raw bytes each wake the sync at once", async () => {
+  test("GitLab's token and GitHub's signature over the raw bytes each wake the sync at once [G36][G37]", async () => {
     const body = '{"ref": "refs/heads/main",  "odd": "\u00fc"}';
     expect((await deliver({ "x-gitlab-token": SECRET })).statusCode).toBe(202);
     expect((await deliver({ "x-hub-signature-256": sign(body) }, body)).statusCode).toBe(202);
@@ -90,7 +90,7 @@ describe("webhook", () => {
     ["both wrong", { "x-gitlab-token": "nope", "x-hub-signature-256": sign("{ }") }],
     ["an API token of an admin", {}],
   ];
-  test.each(refused)("%s: 401, no sync, no stack trace", async (what, headers) => {
+  test.each(refused)("%s: 401, no sync, no stack trace [G37]", async (what, headers) => {
     const more = what.includes("admin") ? api.as.admin : {};
     const answer = await deliver({ ...headers, ...more });
     expect(answer.statusCode).toBe(401);
@@ -106,7 +106,7 @@ describe("webhook", () => {
     expect((await deliver({ "X-Hub-Signature-256": right, "x-hub-signature": "sha1=00" })).statusCode).toBe(202);
   });
 
-  test("the signature is over the raw bytes: other spacing, other escapes, bytes that are no UTF-8", async () => {
+  test("the signature is over the raw bytes: other spacing, other escapes, bytes that are no UTF-8 [G37]", async () => {
     const spaced = '{ "a":1 }';
     expect((await deliver({ "x-hub-signature-256": sign('{"a":1}') }, spaced)).statusCode).toBe(401);
     expect((await deliver({ "x-hub-signature-256": sign(spaced) }, spaced)).statusCode).toBe(202);
@@ -181,7 +181,7 @@ describe("webhook", () => {
     expect(api.log.join("\n")).not.toContain("planted-webhook");
   });
 
-  test("over the rate: 429 with a time to come back", async () => {
+  test("over the rate: 429 with a time to come back [G38]", async () => {
     const statuses: number[] = [];
     for (let i = 0; i < 70; i += 1) statuses.push((await deliver({ "x-gitlab-token": SECRET })).statusCode);
     expect(statuses).toContain(202);
@@ -205,7 +205,7 @@ describe("status, issues, sync", () => {
     expect(rows).toEqual([{ outcome: "accepted" }]);
   });
 
-  test("the status says what is in force, how old it is, and the issues of a refused revision with file and line", async () => {
+  test("the status says what is in force, how old it is, and the issues of a refused revision with file and line [G44]", async () => {
     await insertSnapshot(pool);
     const issue = {
       code: "unknown_field",

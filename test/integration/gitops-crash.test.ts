@@ -62,7 +62,7 @@ describe.concurrent("killed while a valid commit is taken over", () => {
     points.map((point) => ({ activity, point })),
   );
   test.each(table)(
-    "$activity, $point: one snapshot, one audit row, the planner woken once",
+    "$activity, $point: one snapshot, one audit row, the planner woken once [G49]",
     async (killAt) => {
       await killed(killAt, async (world, next) => {
         const one = await world.repository.push("one", FILES);
@@ -147,7 +147,7 @@ test(
   LIMIT_MS,
 );
 
-test("a snapshot whose signal was lost is planned by the planner's watchdog, within its minute", async () => {
+test("a snapshot whose signal was lost is planned by the planner's watchdog, within its minute [G49]", async () => {
   const world = await createRolloutWorld();
   try {
     await world.begin();

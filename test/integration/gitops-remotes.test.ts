@@ -222,13 +222,13 @@ describe("repositories on this machine", () => {
       () => restart({ cloneDir: join(repository.folder, "clones") }),
     ],
   ];
-  test.each(faults)("%s", async (_, says, fault, mend) => {
+  test.each(faults)("%s [G51]", async (_, says, fault, mend) => {
     await push();
     expect(await sync()).toBe("applied");
     await survives(says, fault, mend);
   });
 
-  test("a repository without a commit is no empty revision", async () => {
+  test("a repository without a commit is no empty revision [G51]", async () => {
     expect(await sync()).toBe("failed");
     expect(await state()).toMatchObject({ state: "error", errorCode: "sync_failed", appliedCommit: null });
     expect((await state()).errorMessage).toMatch(/or the repository is empty: push a commit/);
@@ -381,7 +381,7 @@ describe("the clone", () => {
   });
 
   test.skipIf(noTmpfs)(
-    "a full disk is named; with space the next poll applies, and what is in force stays",
+    "a full disk is named; with space the next poll applies, and what is in force stays [G51]",
     async () => {
       await push();
       await sync();

@@ -142,7 +142,7 @@ describe.each([
   ["below gitops.path", "deploy/fleets"],
 ])("%s", (_, path) => {
   test.each(path === "" ? CASES : CASES.slice(0, 6))(
-    "%s: the server and myrctl find the same",
+    "%s: the server and myrctl find the same [G41]",
     async (_, files, codes) => {
       const placed = Object.entries({ ...GOOD, ...files }).map(([name, text]) => [join(path, name), text]);
       const commit = await repository.push("case", Object.fromEntries(placed) as Record<string, string>);

@@ -83,7 +83,7 @@ const FILES = {
   "fleets/a.yaml": fleet("a"),
 };
 
-test("a valid commit becomes the snapshot in one step, audited with what it added, changed and removed", async () => {
+test("a valid commit becomes the snapshot in one step, audited with what it added, changed and removed [G46][G52]", async () => {
   const first = await repository.push("The fleet", FILES);
   expect(await sync()).toEqual({ applied: true, because: null, added: 2, changed: 0, removed: 0 });
   expect(await readSnapshot(database.pool)).toMatchObject({
@@ -115,7 +115,7 @@ test("a valid commit becomes the snapshot in one step, audited with what it adde
   expect(await sync()).toBe("unchanged");
 });
 
-test("an invalid commit changes nothing, is explained with file and line, and is announced exactly once", async () => {
+test("an invalid commit changes nothing, is explained with file and line, and is announced exactly once [G3][G43][G44][G45]", async () => {
   const good = await repository.push("good", FILES);
   await sync();
   const bad = await repository.push("bad", {
@@ -163,7 +163,7 @@ test("a sync on demand judges a refused head once more, without a second announc
   expect(await notifications()).toHaveLength(1);
 });
 
-test("a revision that comes back is not announced again; warnings are stored with the revision and shown", async () => {
+test("a revision that comes back is not announced again; warnings are stored with the revision and shown [G50]", async () => {
   const bad = await repository.push("bad", { "fleets/new.yaml": "a: [\n" });
   await sync();
   await repository.git("rm", "-q", "fleets/new.yaml");
@@ -228,7 +228,7 @@ test("moving an object to another file is no change, and nobody is reassigned", 
   expect(assignAgents(snapshot ?? { objects: [] }, [host])).toEqual(before);
 });
 
-test("an unreachable repository is sync_failed and keeps the snapshot; when it is back the next poll applies", async () => {
+test("an unreachable repository is sync_failed and keeps the snapshot; when it is back the next poll applies [G51]", async () => {
   const good = await repository.push("good", FILES);
   await sync();
   activities = activitiesFor("nowhere");
@@ -246,7 +246,7 @@ test("an unreachable repository is sync_failed and keeps the snapshot; when it i
   expect(await readGitopsState(database.pool)).toMatchObject({ state: "ok", errorCode: null });
 });
 
-test("a failed fetch after a refused revision says so, and then shows the refusal again", async () => {
+test("a failed fetch after a refused revision says so, and then shows the refusal again [G51]", async () => {
   await repository.push("bad", { "fleets/new.yaml": "a: [\n" });
   await sync();
   await run(activities.recordSyncFailure, { message: "away" });
@@ -274,7 +274,7 @@ test("an apply that comes late, twice or after another one changes nothing more"
   expect((await readSnapshot(database.pool))?.generation).toBe(2);
 });
 
-test("two applies at once: exactly one of them is the change", async () => {
+test("two applies at once: exactly one of them is the change [G46]", async () => {
   // a message of its own: the same files in the same second are the same commit as another test's
   await repository.push("applied by several", FILES);
   const revision = await fetch();

@@ -163,7 +163,7 @@ const deliver = (token = SECRET) =>
 const applied = (commit: string): Promise<void> =>
   until("the commit is applied", async () => (await readGitopsState(pool)).appliedCommit === commit);
 
-test("C3: a push's delivery starts the sync within two seconds, and its commit is applied", async () => {
+test("C3: a push's delivery starts the sync within two seconds, and its commit is applied [G36]", async () => {
   const tookMs: number[] = [];
   for (let round = 0; round < 5; round += 1) {
     const commit = await push();
@@ -178,7 +178,7 @@ test("C3: a push's delivery starts the sync within two seconds, and its commit i
   expect((await readGitopsState(pool)).deliveryAt).toBeNull();
 });
 
-test("a hundred deliveries at once are one sync, or two: one that runs and one after it", async () => {
+test("a hundred deliveries at once are one sync, or two: one that runs and one after it [G36]", async () => {
   const commit = await push();
   fetches = [];
   let release: () => void = () => undefined;
@@ -197,7 +197,7 @@ test("a hundred deliveries at once are one sync, or two: one that runs and one a
   expect(fetches.length).toBeLessThanOrEqual(3);
 });
 
-test("a secret that was changed in its file counts from the next delivery on", async () => {
+test("a secret that was changed in its file counts from the next delivery on [G37]", async () => {
   await writeFile(secretFile, "rotated-webhook-secret\n");
   expect((await deliver()).statusCode).toBe(401);
   expect((await deliver("rotated-webhook-secret")).statusCode).toBe(202);
@@ -225,7 +225,7 @@ test("with Temporal away a delivery is noted, and told again until it is back: n
   await repeating.stop();
 });
 
-test("C3: over the rate a delivery is refused, and the next poll still applies its commit", async () => {
+test("C3: over the rate a delivery is refused, and the next poll still applies its commit [G38]", async () => {
   // taken over at the next fetch
   pollMs = 3_000;
   await applied(await push().then(async (commit) => (await deliver(), commit)));

@@ -165,7 +165,7 @@ test("an admin tests a receiver, and hears at once what became of it; it is audi
   expect((await listNotifications(pool, { limit: 10 })).map(({ onlyTarget }) => onlyTarget)).toEqual(["hook", "hook"]);
 });
 
-test("an admin sends again what failed: to who failed only, under the same uid, audited; nothing else is sent twice", async () => {
+test("an admin sends again what failed: to who failed only, under the same uid, audited; nothing else is sent twice [V40]", async () => {
   const { pool } = api.database;
   const at = api.clock.now;
   await noteNotification(pool, { key: "again", kind: "rollout_failed", at, data: SAMPLES.rollout_failed });

@@ -159,7 +159,7 @@ const verifies = ({ headers, body }: WebReceiver["got"][number]): boolean => {
 };
 
 describe("a worker that is killed", () => {
-  test("after receivers have it and before a row says so: each message comes twice with one key, delivered once", async () => {
+  test("after receivers have it and before a row says so: each message comes twice with one key, delivered once [G45][V40]", async () => {
     const targets = [hook(), chat(), post()];
     const first = await startWorker(targets, "sent");
     const ids = await noteAll();

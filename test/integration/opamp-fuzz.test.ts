@@ -59,7 +59,7 @@ async function attack(chance: () => number, until: number): Promise<number> {
   return said;
 }
 
-it("damaged frames end their own connection at most: no error, no growth, and a neighbour notices nothing", async () => {
+it("damaged frames end their own connection at most: no error, no growth, and a neighbour notices nothing [A4]", async () => {
   console.info(`fuzz seed ${SEED}`);
   const chance = seededChance(SEED);
   const neighbour = startAgent({ endpoint: opamp.endpoint, token, capabilities: COLLECTOR, state: collector("good") });

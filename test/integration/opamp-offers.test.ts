@@ -130,7 +130,7 @@ async function settle(agent: TestAgent, offer: string): Promise<void> {
 }
 
 describe("a package offer", () => {
-  it("is exactly what the contract's table says, with a token for this artifact and agent", async () => {
+  it("is exactly what the contract's table says, with a token for this artifact and agent [U22][U23][U24][U25][U35]", async () => {
     const agent = startUpdater();
     await described(agent);
     const offer = await open(agent.client.instanceUid);
@@ -172,7 +172,7 @@ describe("a package offer", () => {
     expect(after?.packagesAvailable?.packages.get("")?.hash).toEqual(before?.packagesAvailable?.packages.get("")?.hash);
   });
 
-  it("is found by the sweep when its notification was lost", async () => {
+  it("is found by the sweep when its notification was lost [V27]", async () => {
     const sweeping = await startOpamp(db, { sweepMs: 100 });
     try {
       const agent = startUpdater(newUid(), sweeping.endpoint);
@@ -210,7 +210,7 @@ describe("a package offer", () => {
     expect(await sentAt(offer)).toBeNull();
   });
 
-  it("that is still open at half of the token's life is sent again with a fresh token only", async () => {
+  it("that is still open at half of the token's life is sent again with a fresh token only [U35][U37][H20]", async () => {
     const quick = await startOpamp(db, { downloadTokenTtlMs: 2_000 });
     try {
       const agent = startUpdater(newUid(), quick.endpoint);
@@ -247,7 +247,7 @@ describe("holds", () => {
     ["going back leaves a revoked release", "back", { revoked: PAUSED.operator }, "rollback", true],
     ["a taken-back configuration passes every hold", "take_back", PAUSED, "abort", true],
     ["a withdrawal passes every hold", "withdraw", PAUSED, "abort", true],
-  ] as const)("%s", async (_, direction, holds, ending, leaves) => {
+  ] as const)("%s [V12]", async (_, direction, holds, ending, leaves) => {
     const agent = startUpdater();
     await described(agent);
     await hold(holds, ending);
@@ -263,7 +263,7 @@ describe("holds", () => {
     }
   });
 
-  it("a pause between opening and sending is seen: the sender waits for the pause's lock", async () => {
+  it("a pause between opening and sending is seen: the sender waits for the pause's lock [V10]", async () => {
     const agent = startUpdater();
     await described(agent);
     const pausing = await db.pool.connect();
@@ -328,7 +328,7 @@ describe("holds", () => {
     expect(offersIn(second)).toEqual([]);
   }
 
-  it("an offer that left before the pause and never arrived goes back: the host is not begun until resume", async () => {
+  it("an offer that left before the pause and never arrived goes back: the host is not begun until resume [V10]", async () => {
     const uid = newUid();
     const offer = await lostOffer(uid);
     await hold(PAUSED);
@@ -347,14 +347,14 @@ describe("holds", () => {
     await eventually("the offer again", () => offersIn(second).length === 1);
   });
 
-  it("an offer that left in a window and never arrived goes back when that has closed", async () => {
+  it("an offer that left in a window and never arrived goes back when that has closed [V45]", async () => {
     const uid = newUid();
     const offer = await lostOffer(uid);
     await db.pool.query("update rollouts set state = 'waiting_window' where fleet = $1", [`fleet-${n}`]);
     await comesBackWithout(uid, offer);
   });
 
-  it("a withdrawal without an artifact sends nothing: never an empty set", async () => {
+  it("a withdrawal without an artifact sends nothing: never an empty set [U25]", async () => {
     const agent = startUpdater();
     await described(agent);
     const offer = await open(agent.client.instanceUid, { kind: "withdraw", direction: "withdraw", artifact: null });

@@ -265,7 +265,7 @@ describe("an attempt of the host", () => {
     expect(await attemptOf(fleet)).toMatchObject({ phase });
   });
 
-  it("is taken once: the next offer of the same version waits for another one", async () => {
+  it("is taken once: the next offer of the same version waits for another one [U55]", async () => {
     const it = await host();
     const first = await open(it);
     await sent(it.updater);
@@ -282,7 +282,7 @@ describe("an attempt of the host", () => {
     expect(await attemptOf(second)).toMatchObject({ phase: "offered", taken: null });
   });
 
-  it("of a simulated host, which reports endpoint and install method, is matched with its steps", async () => {
+  it("of a simulated host, which reports endpoint and install method, is matched with its steps [U17]", async () => {
     const simulation = await startSimulation({
       server: opamp.endpoint.replace("/v1/opamp", ""),
       token,
@@ -332,7 +332,7 @@ describe("an attempt of the host", () => {
 });
 
 describe("packages", () => {
-  it("are one: the archive of the host's platform", async () => {
+  it("are one: the archive of the host's platform [U2]", async () => {
     await db.pool.query(
       `insert into artifacts (distribution, version, os, arch, file_name, sha256, size_bytes, bundle, source_url, state)
        select distribution, version, o, a, o || a, decode(md5(o || a), 'hex'), 1, '{}', 'x', 'verified'

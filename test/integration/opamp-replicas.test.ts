@@ -289,7 +289,7 @@ it("a transaction whose connection ends between two statements fails, and nothin
 
 describe("two replicas of one database", () => {
   it(
-    `${2 * HOSTS} agents on both get their offers wherever they are; one of the two is killed ${KILLS} times at random, and nothing is lost`,
+    `${2 * HOSTS} agents on both get their offers wherever they are; one of the two is killed ${KILLS} times at random, and nothing is lost [A1]`,
     async () => {
       const hosts = HOSTS;
       const at = await begin("pair", hosts, 2);
@@ -323,7 +323,7 @@ describe("two replicas of one database", () => {
 });
 
 describe("one replica", () => {
-  it("after a kill -9 its agents are back in turn, say what is new and not everything, and nothing is lost (O3)", async () => {
+  it("after a kill -9 its agents are back in turn, say what is new and not everything, and nothing is lost [A2]", async () => {
     const hosts = HOSTS;
     // Fewer hosts before a narrower door: the same crowd.
     const at = await begin("storm", hosts, 1, FULL ? {} : { acceptRate: 100 });
@@ -356,7 +356,7 @@ describe("one replica", () => {
     expect(rows.reduce((sum, { n }) => sum + n, 0)).toBe(wanted.version.size);
   });
 
-  it("outlives a restart of the database: not ready, then ready, its agents stay connected, offers go on (O1)", async () => {
+  it("outlives a restart of the database: not ready, then ready, its agents stay connected, offers go on [A3]", async () => {
     const hosts = 20;
     const at = await begin("database", hosts, 1);
     const [only] = at.replicas.all;

@@ -283,7 +283,7 @@ describe.each(TRANSPORTS)("what agents report over %s", (by) => {
 describe.each(TRANSPORTS)("the linking rule over %s", (by) => {
   beforeEach(() => void (transport = by));
 
-  it("links by UID, credential and host name without regard to case, and follows changes", async () => {
+  it("links by UID, credential and host name without regard to case, and follows changes [U18][H24]", async () => {
     const collector = startCollector("WEB-01");
     const updater = startUpdater("web-01", collector.client.instanceUid);
     await rowWhere(updater.client.instanceUid, "the link", (r) => r["link"] === "linked");
@@ -292,7 +292,7 @@ describe.each(TRANSPORTS)("the linking rule over %s", (by) => {
     expect(await rowOf(updater.client.instanceUid)).toMatchObject({ link: "linked" });
   });
 
-  it("refuses another credential, says why, and audits it once", async () => {
+  it("refuses another credential, says why, and audits it once [U19]", async () => {
     const foreign = await opamp.enroll(`foreign-${transport}`);
     const collector = startCollector("web-02");
     const updater = startUpdater("web-02", collector.client.instanceUid, { token: foreign.token });
@@ -306,7 +306,7 @@ describe.each(TRANSPORTS)("the linking rule over %s", (by) => {
     });
   });
 
-  it("refuses another host", async () => {
+  it("refuses another host [U19]", async () => {
     const collector = startCollector("host-a");
     const updater = startUpdater("host-b", collector.client.instanceUid);
     await rowWhere(updater.client.instanceUid, "the mismatch", (r) => r["link"] === "mismatch");
@@ -381,7 +381,7 @@ describe("sequence and full state", () => {
     await rowWhere(agent.client.instanceUid, "connected", (r) => r["connected"] === true);
   });
 
-  it("who started anew unheard is asked, though it counted up to where the process before it was", async () => {
+  it("who started anew unheard is asked, though it counted up to where the process before it was [A7]", async () => {
     const first = await startOpamp(db);
     const before = startCollector("anew", { endpoint: first.endpoint });
     const uid = before.client.instanceUid;

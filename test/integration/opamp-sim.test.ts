@@ -375,7 +375,7 @@ events:
 });
 
 describe("simulated hosts", () => {
-  it("sixty of them connect, are linked, download with their own token, and report the contract's steps", async () => {
+  it("sixty of them connect, are linked, download with their own token, and report the contract's steps [U11]", async () => {
     const simulation = await simulate("many", { hosts: 60 });
     expect(simulation.counts()).toEqual({ hosts: 60, connected: 60 });
     await linked("many", 60);

@@ -62,7 +62,7 @@ async function open(folder: string, version: string, change: object = {}) {
 }
 
 describe("a folder", () => {
-  test("of all platforms becomes a release at once: verified, wanted, staged, audited, replication told", async () => {
+  test("of all platforms becomes a release at once: verified, wanted, staged, audited, replication told [R2]", async () => {
     const before = await generation();
     const folder = await world.publish("0.162.0", { platforms: ["linux_amd64", "windows_arm64"] });
     const said = await world.myrctl(["artifacts", "upload", folder]);
@@ -165,7 +165,7 @@ describe("a cut", () => {
     expect((await finish()).statusCode).toBe(404);
   });
 
-  test("between the last byte and its name is mended by an empty piece", async () => {
+  test("between the last byte and its name is mended by an empty piece [R45]", async () => {
     const folder = await world.publish("0.162.0");
     const digest = await sha256(archive(folder, "0.162.0"));
     await open(folder, "0.162.0");

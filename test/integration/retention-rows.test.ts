@@ -121,7 +121,7 @@ describe("a release that nothing needs", () => {
 });
 
 describe("a release that something needs", () => {
-  test("stays while a host runs it that got it by another path than a rollout of ours (I9)", async () => {
+  test("stays while a host runs it that got it by another path than a rollout of ours [D15]", async () => {
     await given("0.161.0");
     await insertHosts(database.pool); // core-1 reports it; no fleet, rollout or offer names it
     await database.pool.query("delete from wanted");
@@ -216,7 +216,7 @@ describe("a removal is refused", () => {
   });
 });
 
-test("what is pinned or in use is held, what was removed on purpose is released, and shared bytes are neither", async () => {
+test("what is pinned or in use is held, what was removed on purpose is released, and shared bytes are neither [D15]", async () => {
   const pinned = await given("0.150.0");
   const installed = await given("0.161.0", "shared");
   const onlyInGit = await given("0.170.0");
@@ -239,7 +239,7 @@ test("what is pinned or in use is held, what was removed on purpose is released,
 const insertHosts0170 = () =>
   database.pool.query("update wanted set version = '0.170.0' where host in (select uid from agents)");
 
-test("the wanted set never changes without a new generation: pin, unpin, retention, and coming back (D5)", async () => {
+test("the wanted set never changes without a new generation: pin, unpin, retention, and coming back [D5]", async () => {
   const seen = new Map<number, string>();
   const look = async (): Promise<void> => {
     const { generation, artifacts } = await readWantedSet(database.pool);

@@ -62,7 +62,7 @@ const send = (control: string, body: object = {}, headers: { authorization: stri
   api.app.inject({ method: "POST", url: path(`/${control}`), headers, payload: body });
 
 describe("after its history has expired", () => {
-  test("a rollout is read, retried and rolled back from the database", async () => {
+  test("a rollout is read, retried and rolled back from the database [V35]", async () => {
     await plan("required");
     await world.state(1, "waiting_approval");
     expect((await send("abort", { reason: "wrong release" })).json()).toMatchObject({ changed: true });
@@ -102,7 +102,7 @@ describe("after its history has expired", () => {
   });
 });
 
-test("a token acts for its owner: two tokens of one person are one person", async () => {
+test("a token acts for its owner: two tokens of one person are one person [V22]", async () => {
   await plan("two_person", 2);
   await world.state(1, "waiting_approval");
   const token = async (name: string, owner: string): Promise<{ authorization: string }> => {
@@ -124,7 +124,7 @@ test("a token acts for its owner: two tokens of one person are one person", asyn
 });
 
 describe("stopped in Temporal", () => {
-  test("cancelling the workflow aborts the rollout: offers are withdrawn, nothing is offered later, and it is audited", async () => {
+  test("cancelling the workflow aborts the rollout: offers are withdrawn, nothing is offered later, and it is audited [V34]", async () => {
     for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
     for (const host of world.hosts.list) host.script = { stopsAt: "downloading" };
     await world.commit("0.161.0", { maxConcurrent: 2, targetTimeout: "120s" });
@@ -180,7 +180,7 @@ describe("stopped in Temporal", () => {
     await world.until("it has come", async () => (await world.rollout(0)).counts.succeeded >= 1);
   });
 
-  test("a wave that is terminated runs again from its rows, and no host gets two offers", async () => {
+  test("a wave that is terminated runs again from its rows, and no host gets two offers [V18]", async () => {
     for (const name of ["h0", "h1"]) await world.hosts.add(name);
     for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
     await world.commit("0.161.0", { targetTimeout: "120s" });

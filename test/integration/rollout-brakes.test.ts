@@ -27,7 +27,7 @@ const isPast = async (sql: string): Promise<boolean> => (await number(`select co
 const MOST_IN_FLIGHT = `select max((select count(*) from attempts b where b.fleet = a.fleet and b.offered_at <= a.offered_at
   and coalesce(b.finished_at, 'infinity') > a.offered_at)) from attempts a where a.fleet = $1 and a.n = 1 and a.offered_at is not null`;
 
-test("D8: the cap holds while workers are killed and others come", async () => {
+test("D8: the cap holds while workers are killed and others come [V6][F4]", async () => {
   await addHosts(8);
   const first = await world.spawnWorker();
   await world.commit("0.161.0", { maxConcurrent: 2, healthWait: "700ms" });
@@ -50,7 +50,7 @@ test("D8: the cap holds while workers are killed and others come", async () => {
   // An activity that was killed with its worker is given up after its time.
 }, 300_000);
 
-test("the health wait goes on unbroken over a kill of the server, compared with before the update; a restart of a collector meanwhile starts it again", async () => {
+test("the health wait goes on unbroken over a kill of the server, compared with before the update; a restart of a collector meanwhile starts it again [V9]", async () => {
   await world.hosts.add("calm");
   await world.hosts.add("restless");
   for (const name of ["calm", "restless"]) await world.hosts.set(name, { unhealthy_components: ["exporter/otlp"] });
@@ -84,7 +84,7 @@ test("the health wait goes on unbroken over a kill of the server, compared with 
 describe("with one worker", () => {
   beforeAll(() => world.startWorker());
 
-  test("a revert is the emergency brake in the middle of a wave: no forward offer follows, and the fleet goes back", async () => {
+  test("a revert is the emergency brake in the middle of a wave: no forward offer follows, and the fleet goes back [V2]", async () => {
     await addHosts(12);
     const back = { version: { target: "0.160.0", allowDowngrade: true } };
     await world.commit("0.160.0", {}, back);
@@ -117,7 +117,7 @@ describe("with one worker", () => {
     );
   });
 
-  test("an abort that was written while Temporal was away ends a rollout that waits, without anybody asking again", async () => {
+  test("an abort that was written while Temporal was away ends a rollout that waits, without anybody asking again [V11]", async () => {
     await addHosts(2);
     await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, approval: "required" }] });
     await world.state(1, "waiting_approval");
@@ -133,7 +133,7 @@ describe("with one worker", () => {
     expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toEqual([]);
   });
 
-  test("hosts that fail at the same moment, over the threshold: one pause, and one entry in the audit log", async () => {
+  test("hosts that fail at the same moment, over the threshold: one pause, and one entry in the audit log [V15]", async () => {
     await addHosts(6);
     for (const host of world.hosts.list) host.script = { stopsAt: "health_check" };
     await world.commit("0.161.0", { failureThreshold: { rollout: 1 } });

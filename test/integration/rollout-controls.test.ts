@@ -45,7 +45,7 @@ const closed = (n = 1): Promise<string> =>
     return status !== "RUNNING" && status;
   });
 
-describe.each(["api", "signal"] as const)("every control by %s", (by) => {
+describe.each(["api", "signal"] as const)("every control by %s [V19]", (by) => {
   test("approve lets the waiting wave start", async () => {
     await addHosts(2);
     await world.commit("0.161.0", TWO_WAVES);
@@ -60,7 +60,7 @@ describe.each(["api", "signal"] as const)("every control by %s", (by) => {
     expect(await closed()).toBe("COMPLETED");
   });
 
-  test("pause and resume: offers opened but unsent go back, what a host has begun it finishes", async () => {
+  test("pause and resume: offers opened but unsent go back, what a host has begun it finishes [V10]", async () => {
     await addHosts(3);
     world.hosts.script("h0", { stopsAt: "installing" });
     world.hosts.script("h1", "unsent");
@@ -84,7 +84,7 @@ describe.each(["api", "signal"] as const)("every control by %s", (by) => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
   });
 
-  test("E1: abort while paused ends it within 5 s, its workflow is closed, and nothing is offered later", async () => {
+  test("E1: abort while paused ends it within 5 s, its workflow is closed, and nothing is offered later [V13][F5]", async () => {
     await addHosts(3);
     await world.commit("0.161.0", TWO_WAVES);
     await world.state(1, "waiting_approval");
@@ -99,7 +99,7 @@ describe.each(["api", "signal"] as const)("every control by %s", (by) => {
     expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toHaveLength(1);
   });
 
-  test("retry offers the targets that failed again", async () => {
+  test("retry offers the targets that failed again [V4]", async () => {
     await addHosts(2);
     for (const host of world.hosts.list) host.script = "fails";
     await world.commit("0.161.0", { ...TWO_WAVES, failureThreshold: { wave: 0 } });
@@ -126,7 +126,7 @@ describe.each(["api", "signal"] as const)("every control by %s", (by) => {
 });
 
 describe("refusals", () => {
-  test("E3: approve on an aborted rollout is a conflict; after retry the approval is asked again and no wave is skipped", async () => {
+  test("E3: approve on an aborted rollout is a conflict; after retry the approval is asked again and no wave is skipped [F6]", async () => {
     await addHosts(3);
     await world.commit("0.161.0", TWO_WAVES);
     await world.state(1, "waiting_approval");
@@ -142,7 +142,7 @@ describe("refusals", () => {
     expect((await world.rollout(1)).run).toBe(2);
   });
 
-  test("E5: unknown is 404, finished is 409 with the reason, and each refusal is audited", async () => {
+  test("E5: unknown is 404, finished is 409 with the reason, and each refusal is audited [V23][F7]", async () => {
     await addHosts(1);
     await world.commit("0.161.0");
     await world.state(1, "succeeded");
@@ -169,7 +169,7 @@ describe("refusals", () => {
     expect((await world.rollout(1)).state).toBe("waiting_approval");
   });
 
-  test("the same key takes effect once, and a control that changes nothing says so", async () => {
+  test("the same key takes effect once, and a control that changes nothing says so [V20]", async () => {
     await addHosts(2);
     await world.commit("0.161.0", TWO_WAVES);
     await world.state(1, "waiting_approval");

@@ -32,7 +32,7 @@ const changes = async (): Promise<number> =>
     )
   ).rows[0]?.n ?? 0;
 
-test("H1, H5 and the safety stop: a worker is killed with targets in flight; controls hold without one; the same rollout goes on", async () => {
+test("H1, H5 and the safety stop: a worker is killed with targets in flight; controls hold without one; the same rollout goes on [V11][V17][F13]", async () => {
   await addHosts(5);
   for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
   const worker = await world.spawnWorker();
@@ -71,7 +71,7 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
 const restarts = async (): Promise<number | null> =>
   (await world.pool.query("select from audit where action = 'rollout.restart'")).rowCount;
 
-test("a rollout whose workflow Temporal has lost is started again from its rows and skips no wave", async () => {
+test("a rollout whose workflow Temporal has lost is started again from its rows and skips no wave [V18]", async () => {
   await addHosts(3);
   await world.commit("0.161.0", {
     waves: [
@@ -93,7 +93,7 @@ test("a rollout whose workflow Temporal has lost is started again from its rows 
   expect(await restarts()).toBe(1);
 });
 
-test("E7: an aborted change stays aborted over a killed worker and five polls; retry starts it again", async () => {
+test("E7: an aborted change stays aborted over a killed worker and five polls; retry starts it again [F8]", async () => {
   await addHosts(3);
   const worker = await world.spawnWorker();
   await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, approval: "required" }] });
@@ -121,7 +121,7 @@ test("E7: an aborted change stays aborted over a killed worker and five polls; r
   expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
 });
 
-test("H5: replicas that plan the same snapshot at once, a hundred times: exactly one rollout each time, with each target once, and one workflow", async () => {
+test("H5: replicas that plan the same snapshot at once, a hundred times: exactly one rollout each time, with each target once, and one workflow [V1][F15]", async () => {
   await addHosts(4);
   const { pool, listener, client } = world;
   const deps = { pool, listener, client, now: () => new Date(), log: silent };

@@ -126,7 +126,7 @@ test("catching up, then paused by a signal", async () => {
   await keep("reconcile-busy", WORKFLOW_IDS.reconcile);
 });
 
-test("superseded by a newer change: a host in flight ends first; one that waits for its approval ends at once", async () => {
+test("superseded by a newer change: a host in flight ends first; one that waits for its approval ends at once [V2]", async () => {
   await addHosts(3, "installing");
   await world.commit("0.161.0", { waves: TWO_WAVES, targetTimeout: "300s" });
   await inPhase(1, "installing", 1);

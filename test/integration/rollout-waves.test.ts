@@ -21,7 +21,7 @@ const held = async (): Promise<unknown> =>
   (await world.pool.query<{ held: unknown }>("select held from fleets where name = $1", [world.fleet])).rows[0]?.held;
 
 describe("waves", () => {
-  test("a commit becomes a rollout in waves, waits for its approval, and every host runs the new version", async () => {
+  test("a commit becomes a rollout in waves, waits for its approval, and every host runs the new version [G47][G53][G54]", async () => {
     await addHosts(8);
     await world.commit("0.161.0", { waves: [...CANARY.waves, { name: "half", upTo: "50%", approval: "required" }] });
     const waiting = await world.state(1, "waiting_approval");
@@ -35,7 +35,7 @@ describe("waves", () => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 8 });
   });
 
-  test("hosts without configuration get their first one by catch-up, and no rollout is needed for it", async () => {
+  test("hosts without configuration get their first one by catch-up, and no rollout is needed for it [G53]", async () => {
     await addHosts(3, "0.161.0");
     await world.commit("0.161.0");
     await world.until("every host has its configuration", async () => {
@@ -50,7 +50,7 @@ describe("waves", () => {
     expect(rows).toEqual([{ kind: "catch_up" }]);
   });
 
-  test("D8: never more targets in flight than the cap allows", async () => {
+  test("D8: never more targets in flight than the cap allows [V6]", async () => {
     await addHosts(8);
     await world.commit("0.161.0", { maxConcurrent: 2 });
     let most = 0;
@@ -67,7 +67,7 @@ describe("waves", () => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 8 });
   });
 
-  test("D3: a host that joins goes to the last wave, once, and keeps its version until then", async () => {
+  test("D3: a host that joins goes to the last wave, once, and keeps its version until then [V7][F2]", async () => {
     await addHosts(3);
     await world.commit("0.161.0", { waves: [...CANARY.waves, { name: "rest", upTo: "100%", approval: "required" }] });
     await world.state(1, "waiting_approval");
@@ -80,7 +80,7 @@ describe("waves", () => {
     expect(world.hosts.sent.filter(({ host, kind }) => host === "late" && kind === "package")).toHaveLength(1);
   });
 
-  test("a target that cannot be offered is cancelled with its code and fails nothing", async () => {
+  test("a target that cannot be offered is cancelled with its code and fails nothing [U62]", async () => {
     await addHosts(2);
     await world.hosts.add("bare", "0.160.0", { updater: false });
     await world.hosts.add("other", "0.160.0", { serviceName: "otelcol-k8s" });
@@ -94,7 +94,7 @@ describe("waves", () => {
 });
 
 describe("failures", () => {
-  test("a canary that rolls back by itself pauses the rollout; abort holds the change; five polls plan nothing; a revert lifts it", async () => {
+  test("a canary that rolls back by itself pauses the rollout; abort holds the change; five polls plan nothing; a revert lifts it [V14][V15]", async () => {
     await addHosts(4);
     await world.commit("0.161.0");
     await world.state(1, "succeeded");
@@ -115,7 +115,7 @@ describe("failures", () => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 4 });
   });
 
-  test("F1: an updater that says succeeded while its collector runs the old version is no success", async () => {
+  test("F1: an updater that says succeeded while its collector runs the old version is no success [U6][U7][V8][F9]", async () => {
     await addHosts(2);
     for (const host of world.hosts.list) host.script = "lies";
     await world.commit("0.161.0", { targetTimeout: "1s", failureThreshold: { wave: "100%" } });
@@ -125,7 +125,7 @@ describe("failures", () => {
     expect(target?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "timeout" });
   });
 
-  test("what an updater told before it was offered anything is not its answer, however young it is", async () => {
+  test("what an updater told before it was offered anything is not its answer, however young it is [V46]", async () => {
     await addHosts(1);
     const [host] = world.hosts.list;
     world.hosts.script("h0", "silent");
@@ -149,7 +149,7 @@ describe("failures", () => {
     expect((await world.targets(1))[0]?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "timeout" });
   });
 
-  test("F3: a collector that starts again and again never passes the health wait", async () => {
+  test("F3: a collector that starts again and again never passes the health wait [V8][F10]", async () => {
     await addHosts(1);
     world.hosts.script("h0", "crash_loop");
     await world.commit("0.161.0", { healthWait: "600ms", targetTimeout: "1500ms" });
@@ -158,7 +158,7 @@ describe("failures", () => {
     expect((await world.targets(1))[0]?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "health" });
   });
 
-  test("F5: a host that never answers fails at its deadline, its offer is taken back, and the others go on", async () => {
+  test("F5: a host that never answers fails at its deadline, its offer is taken back, and the others go on [V24][F11]", async () => {
     await addHosts(3);
     world.hosts.script("h0", "silent");
     await world.commit("0.161.0", { targetTimeout: "1s", failureThreshold: { wave: "50%" } });
@@ -192,7 +192,7 @@ describe("changes", () => {
     expect(kinds).toEqual(["forward", "forward", "take_back"]);
   });
 
-  test("F7: a host that is offline is left behind by its wave and catches up when it is back, without a new rollout", async () => {
+  test("F7: a host that is offline is left behind by its wave and catches up when it is back, without a new rollout [F12]", async () => {
     await addHosts(2);
     await world.hosts.add("away");
     await world.hosts.set("away", { connected: false });
@@ -275,7 +275,7 @@ describe("changes", () => {
     },
   );
 
-  test("D5: a newer change supersedes; the host in flight ends its attempt first and never has two offers", async () => {
+  test("D5: a newer change supersedes; the host in flight ends its attempt first and never has two offers [V2][V3][F3]", async () => {
     await addHosts(3);
     const [first] = world.hosts.list;
     for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
@@ -302,7 +302,7 @@ describe("changes", () => {
     expect(rows[0]?.twice).toBe(false);
   });
 
-  test("rollback in the middle: everything that was updated returns, newest first", async () => {
+  test("rollback in the middle: everything that was updated returns, newest first [V26]", async () => {
     await addHosts(4);
     await world.commit("0.162.0");
     await world.state(1, "succeeded");

@@ -127,7 +127,7 @@ describe("a window that closes while a wave runs", () => {
     await world.state(1, "waiting_window");
   }
 
-  test("G5: hosts in flight finish, nothing is begun, and the next opening goes on with the rest", async () => {
+  test("G5: hosts in flight finish, nothing is begun, and the next opening goes on with the rest [V45]", async () => {
     await addHosts(3);
     // their first configuration would take the only slot
     await world.commit("0.160.0");
@@ -155,7 +155,7 @@ describe("a window that closes while a wave runs", () => {
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
   });
 
-  test("an offer that has not left goes back, and leaves in the next window", async () => {
+  test("an offer that has not left goes back, and leaves in the next window [V45]", async () => {
     await world.hosts.add("h0");
     world.hosts.script("h0", "unsent");
     await world.commit("0.161.0", withWindow(OPEN(), { targetTimeout: "300s" }));
@@ -175,7 +175,7 @@ describe("a window that closes while a wave runs", () => {
   });
 });
 
-test("F7: a host that comes back outside the windows waits for one, and then catches up without a new rollout", async () => {
+test("F7: a host that comes back outside the windows waits for one, and then catches up without a new rollout [F12]", async () => {
   await addHosts(1);
   await world.hosts.add("away");
   await world.hosts.set("away", { connected: false });
@@ -212,7 +212,7 @@ describe("finishInWindow", () => {
     await world.state(1, "succeeded");
   });
 
-  test("what hosts took so far decides in the middle of a rollout, and nothing is begun", async () => {
+  test("what hosts took so far decides in the middle of a rollout, and nothing is begun [V45]", async () => {
     await addHosts(3);
     await world.commit(
       "0.161.0",
@@ -234,7 +234,7 @@ describe("finishInWindow", () => {
     await world.state(1, "succeeded");
   });
 
-  test("no window is long enough: it pauses and says so, and resume begins hosts by the first estimate", async () => {
+  test("no window is long enough: it pauses and says so, and resume begins hosts by the first estimate [V45]", async () => {
     await addHosts(2);
     await world.commit(
       "0.161.0",

@@ -186,7 +186,7 @@ async function prepareServer(): Promise<Server> {
   return made;
 }
 
-test("told to end it takes nothing new, says so, stays until a depot has everything, and ends", async () => {
+test("told to end it takes nothing new, says so, stays until a depot has everything, and ends [R46]", async () => {
   server.signal("SIGTERM");
   const ready = async () => (await (await fetch(`${server.url}/readyz`)).json()) as { draining: number };
   await until("it says that it waits", async () => (await ready()).draining === 1);
@@ -233,7 +233,7 @@ test("a second signal ends it at once; what is staged stays, and the next start 
   await until("the depot has it", async () => (await copies()) === 1);
 });
 
-test("killed before the first put it loses nothing: the next start finds what was staged", async () => {
+test("killed before the first put it loses nothing: the next start finds what was staged [R45]", async () => {
   server.signal("SIGKILL");
   await server.ended();
   const [digest] = await staged();

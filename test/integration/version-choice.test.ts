@@ -181,7 +181,7 @@ describe("what may not be chosen is refused with what is allowed, and audited", 
     return answer.json<{ detail: string }>().detail;
   };
 
-  test("outside of the range, or a pre-release", async () => {
+  test("outside of the range, or a pre-release [G9]", async () => {
     const detail = await refused({ version: "0.163.0", reason: "newest" }, 422, "version_not_allowed");
     expect(detail).toBe(`0.163.0 may not be chosen for ${at.world.fleet}: Git allows >=0.160.0 <0.163.0`);
     await refused({ version: "0.162.0-rc.1", reason: "newest" }, 422, "version_not_allowed");
@@ -207,7 +207,7 @@ describe("what may not be chosen is refused with what is allowed, and audited", 
     ]);
     expect(await audits("fleet.version.choose", "nobody")).toMatchObject([{ outcome: "refused", code: "not_found" }]);
   });
-  test("when Git sets the version itself: the file is named", async () => {
+  test("when Git sets the version itself: the file is named [G9]", async () => {
     await at.commit({ target: "0.161.0" });
     const detail = await refused({ version: "0.161.0", reason: "r" }, 409, "no_version_choice");
     expect(detail).toContain(`fleets/${at.world.fleet}.yaml:1`);
@@ -264,7 +264,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
       .filter((data) => data["fleet"] === at.world.fleet);
   const dropped = () => told("choice_dropped");
 
-  test("the choice is dropped at the apply, audited, told once, shown; no forbidden downgrade: the fleet is held", async () => {
+  test("the choice is dropped at the apply, audited, told once, shown; no forbidden downgrade: the fleet is held [G48][V36]", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(2, "succeeded");
@@ -330,7 +330,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     expect((await fleet()).held).toBeNull();
   });
 
-  test("a rename drops it too, and the fleet under its new name is held", async () => {
+  test("a rename drops it too, and the fleet under its new name is held [V36]", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(2, "succeeded");

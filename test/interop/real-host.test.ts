@@ -171,7 +171,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
     );
   });
 
-  it("installs the version it is offered; the collector itself reports it, with the configuration it had", async () => {
+  it("installs the version it is offered; the collector itself reports it, with the configuration it had [H18]", async () => {
     const { uid } = await runs(OLD);
     const updater = await linked();
     const { hash, offer } = await server.offerConfig(uid, config("debug"));
@@ -217,7 +217,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
     await runs(OLD);
   });
 
-  it("goes on under the UID that it is given, and its updater's link follows", async () => {
+  it("goes on under the UID that it is given, and its updater's link follows [H24]", async () => {
     const { uid } = await runs(OLD);
     expect(await linked()).toMatchObject({ collectorUid: uid });
     await server.restart(() => server.pool.query("update agents set credential = 'token:other' where uid = $1", [uid]));

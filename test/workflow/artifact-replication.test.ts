@@ -173,14 +173,14 @@ describe("replication", () => {
     expect(order).toEqual(order.toSorted((a, b) => a - b));
   });
 
-  test("a node that does not answer is named and skipped", async () => {
+  test("a node that does not answer is named and skipped [D21]", async () => {
     world.answers.set("n2", "silent");
     const { end } = await replicate();
     await closed(["ended without n2"]);
     await end();
   });
 
-  test("a node that knows another generation ends the execution before anything is released or moved", async () => {
+  test("a node that knows another generation ends the execution before anything is released or moved [R26][R27][R35][R43][R44][D10][D12]", async () => {
     world.answers.set("n2", "stale");
     const { end } = await replicate();
     await closed(["stale"]);

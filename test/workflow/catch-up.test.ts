@@ -63,7 +63,7 @@ async function catchUp(asked: object, signals: number): Promise<{ events: number
 }
 
 test.each([1, 100])(
-  "a thousand hosts, %d at once: nobody is forgotten, and every run is small",
+  "a thousand hosts, %d at once: nobody is forgotten, and every run is small [V30]",
   async (cap) => {
     const { at, activities } = hostsOf(cap);
     const runs = await catchUp(activities, 10);

@@ -116,7 +116,7 @@ const polls = (n: number): Promise<void> => {
   return until(() => fetches() >= before + n);
 };
 
-test("a commit is fetched, validated and applied, in this order, and the planner is woken", async () => {
+test("a commit is fetched, validated and applied, in this order, and the planner is woken [G47]", async () => {
   const planner = await startPlanner();
   const sync = await start();
   await until(() => world.applied === "c1");
@@ -125,7 +125,7 @@ test("a commit is fetched, validated and applied, in this order, and the planner
   expect(await sync.query(progress)).toMatchObject({ last: { state: "applied", commit: "c1", change: { added: 1 } } });
 });
 
-test("polling finds the next commit; a head that is in force is fetched and nothing else", async () => {
+test("polling finds the next commit; a head that is in force is fetched and nothing else [G2][G35]", async () => {
   await start();
   await until(() => world.applied === "c1");
   await polls(2);
@@ -148,7 +148,7 @@ test("a refused revision is not applied and judged once, until somebody asks aga
   expect(world.calls).not.toContain("apply c1");
 });
 
-test("a repository that cannot be read is recorded with its reason; when it is back the next poll applies", async () => {
+test("a repository that cannot be read is recorded with its reason; when it is back the next poll applies [G51]", async () => {
   world.away = "the repository could not be read: no answer within 60 s";
   const sync = await start();
   await until(() => world.calls.includes(`failed: ${world.away}`));
@@ -160,7 +160,7 @@ test("a repository that cannot be read is recorded with its reason; when it is b
   await until(() => world.applied === "c1");
 });
 
-test("a webhook wakes the sync at once, not at the next poll", async () => {
+test("a webhook wakes the sync at once, not at the next poll [G2][G36]", async () => {
   const sync = await start({ pollIntervalMs: 24 * 3_600_000 });
   await until(() => world.applied === "c1");
   world.head = "c2";

@@ -99,7 +99,7 @@ test("the watch looks every six hours, and at once when it is poked, over a new 
 
 const MOST_EVENTS = 2_000;
 const MOST_BYTES = 4 * 1024 ** 2;
-test("fifty receivers that never take it: the history stays small", async () => {
+test("fifty receivers that never take it: the history stays small [V30]", async () => {
   const targets = Array.from({ length: 50 }, (_, i) => `receiver-${i}`);
   const activities: NotifyActivities = {
     routeNotification: async () => ({ title: "it", targets }),
@@ -116,7 +116,7 @@ test("fifty receivers that never take it: the history stays small", async () => 
   expect(size.bytes).toBeLessThan(MOST_BYTES);
 });
 
-test("the watch begins a new run before its history is long, whatever pokes it", async () => {
+test("the watch begins a new run before its history is long, whatever pokes it [V30]", async () => {
   let looks = 0;
   let wake: () => void = () => undefined;
   const activities: NoticeActivities = {

@@ -34,7 +34,7 @@ const STATES =
   rollout-superseded-while-waiting wave-canary wave-threshold wave-back wave-through-kills wave-mid-wave wave-paused
   wave-rolling-back wave-superseding`.split(/\s+/);
 
-test.each(releases.map(({ name }) => name))("the histories of %s show every state", (release) => {
+test.each(releases.map(({ name }) => name))("the histories of %s show every state [V29]", (release) => {
   const names = readdirSync(join(root, release)).map((name) => name.replace(/\.json$/, ""));
   expect(STATES.filter((state) => !names.includes(state))).toEqual([]);
 });
@@ -45,7 +45,7 @@ test("there are histories to replay", () => {
 
 describe.each(releases.map(({ name }) => name))("histories of %s", (release) => {
   const files = readdirSync(join(root, release)).filter((name) => name.endsWith(".json"));
-  test.each(files)("%s replays", async (file) => {
+  test.each(files)("%s replays [V29]", async (file) => {
     const recorded: unknown = JSON.parse(readFileSync(join(root, release, file), "utf8"));
     const workflowId = file.replace(/\.json$/, "");
     const sinks = observeWorkflows(undefined);

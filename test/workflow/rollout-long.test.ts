@@ -73,7 +73,7 @@ const until = async (what: string, holds: () => boolean): Promise<void> => {
 const memoryOf = (waves: MemoryWave[]): MemoryRollout =>
   createMemoryRollout({ waves, now: () => env.currentTimeMs(), approvalTimeoutMs: 86_400_000 });
 
-test("60 days of pause in the middle of a wave: every run below 2,000 events, and it resumes", async () => {
+test("60 days of pause in the middle of a wave: every run below 2,000 events, and it resumes [V30]", async () => {
   const memory = memoryOf([{ name: "all" }]);
   memory.gate.open = false;
   let hours = 0;
@@ -117,7 +117,7 @@ test("60 days of pause while it waits for an approval cost no event, and the app
   expect(most.rollout.events).toBeLessThan(ROLLOUT_EVENTS);
 }, 200_000);
 
-test("10,000 hosts of which a hundred at most are in flight: the smallest batches that there are", async () => {
+test("10,000 hosts of which a hundred at most are in flight: the smallest batches that there are [V30][F14]", async () => {
   const CAP = 100;
   const sizes = [100, 900, 4_000, 5_000];
   const memory = memoryOf(sizes.map((size, k) => ({ name: `w${k}`, size })));

@@ -152,7 +152,7 @@ function reportOne(run: Run, host: string | undefined, outcome: "succeeded" | "f
   run.real.report(host, outcome);
 }
 
-test("random sequences of controls, reports and restarts go through the real workflows as the model says", async () => {
+test("random sequences of controls, reports and restarts go through the real workflows as the model says [V19]", async () => {
   const reached = new Set<string>();
   const endMs = performance.now() + BUDGET_MS;
   let done = 0;

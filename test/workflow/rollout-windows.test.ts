@@ -74,7 +74,7 @@ const opensAfter = ({ windows }: WindowRules, ms: number): number => {
 };
 
 test.each(["UTC", "Australia/Lord_Howe", "America/Santiago", "Asia/Kolkata"])(
-  "in %s it waits for the opening, begins with it, and costs no event meanwhile",
+  "in %s it waits for the opening, begins with it, and costs no event meanwhile [V45]",
   async (zone) => {
     const rules = await windowIn(10 * 60, zone);
     await run([{ name: "rest" }], rules, async ({ memory, handle }) => {

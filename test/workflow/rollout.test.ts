@@ -133,7 +133,7 @@ test("two persons are asked over the API: an update that names no row of it, and
     expect(await handle.result()).toEqual({ state: "succeeded" });
   }));
 
-test("a message with anything in it is refused and audited, and the next one is obeyed", () =>
+test("a message with anything in it is refused and audited, and the next one is obeyed [V33]", () =>
   run(CANARY_REST, async ({ memory, handle, until }) => {
     await until("it waits", () => memory.state() === "waiting_approval");
     const signal = handle as unknown as { signal(name: string, ...args: unknown[]): Promise<void> };
@@ -192,7 +192,7 @@ describe("cancelled in Temporal", () => {
       { gateClosed: true },
     ));
 
-  test("a wave that is cancelled pauses its rollout, and goes on after resume", () =>
+  test("a wave that is cancelled pauses its rollout, and goes on after resume [V34]", () =>
     run(
       CANARY_REST,
       async ({ memory, handle, until }) => {
@@ -223,7 +223,7 @@ test("an approval that does not come pauses after its timeout and never goes on 
     { approvalTimeoutMs: 24 * 3_600_000 },
   ));
 
-test("every signal takes effect exactly once, in order, across continue-as-new", () =>
+test("every signal takes effect exactly once, in order, across continue-as-new [V21]", () =>
   run(
     CANARY_REST,
     async ({ memory, handle, until }) => {

@@ -26,7 +26,7 @@ const file = (path: string, text: string): RepositoryFile => {
   return { path, mode: "100644", size: bytes.length, bytes };
 };
 
-test("the quickstart's repository is valid, without warnings", async () => {
+test("the quickstart's repository is valid, without warnings [G5]", async () => {
   const verdict = await runValidation(await readFolder(EXAMPLE, DEFAULT_LIMITS), DEFAULT_LIMITS);
   expect(verdict.issues).toEqual([]);
   expect(verdict.objects.map(({ kind }) => kind)).toContain("Fleet");
@@ -50,7 +50,7 @@ test("a file that takes longer than its budget is an issue that names it, and th
   expect(verdict).toMatchObject({ issues: [{ code: "time_budget_exceeded", file: "fleets/slow.yaml" }], objects: [] });
 });
 
-test("a revision that takes longer than its budget is an issue, too", async () => {
+test("a revision that takes longer than its budget is an issue, too [G34]", async () => {
   const slow = file("fleets/slow.yaml", `a: [${"[1, 2, 3], ".repeat(200_000)}]\n`);
   const verdict = await runValidation([slow], DEFAULT_LIMITS, { revisionMs: 20, fileMs: 60_000 });
   expect(verdict.issues).toMatchObject([{ code: "time_budget_exceeded" }]);

@@ -50,7 +50,7 @@ describe("the accept quota", () => {
   it.each([
     ["as long as they are told", (seconds: number) => seconds],
     ["up to half as long again", (seconds: number, chance: number) => seconds * (1 + chance / 2)],
-  ])("has a storm of 2,000 inside soon, when agents wait %s", (_, patience) => {
+  ])("has a storm of 2,000 inside soon, when agents wait %s [A2]", (_, patience) => {
     const { seconds, knocks } = storm(2_000, 200, patience);
     expect(seconds).toBeLessThan(20); // 10 are needed
     expect(knocks).toBeLessThan(3 * 2_000);

@@ -16,7 +16,7 @@ describe("classification", () => {
     ["some-agent-with-packages", 0x18n, "unknown"],
     ["", 0x2n, "collector"],
     ["", 0n, "unknown"],
-  ] as const)("%s with %s is %s, with a reason", (name, capabilities, kind) => {
+  ] as const)("%s with %s is %s, with a reason [U8][U9]", (name, capabilities, kind) => {
     expect(classifyAgent(name, capabilities).kind).toBe(kind);
     expect(classifyAgent(name, capabilities).reason).not.toBe("");
   });
@@ -90,7 +90,7 @@ describe("full state is asked for", () => {
     ["after a gap", 112n, 114n, false, true],
     ["not of a new process that tells everything", 12n, 0n, true, false],
     ["of an early one that describes itself, and perhaps not everything", 0n, 1n, true, true],
-  ])("known by its row alone: %s", (_, last, got, described, ask) => {
+  ])("known by its row alone: %s [A7]", (_, last, got, described, ask) => {
     expect(needsFullState(last, got, { described, byRow: true })).toBe(ask);
   });
 });

@@ -4,7 +4,7 @@ import { assetName, assetUrls, isArtifactRef, parseChecksum, platformOf, platfor
 const ref = { distribution: "otelcol-contrib", version: "0.162.0", os: "linux", arch: "amd64" };
 
 describe("names of a release's files", () => {
-  test("an asset is <distribution>_<version>_<os>_<arch>.tar.gz below its tag, its proofs beside it", () => {
+  test("an asset is <distribution>_<version>_<os>_<arch>.tar.gz below its tag, its proofs beside it [U33][U110]", () => {
     expect(assetName(ref)).toBe("otelcol-contrib_0.162.0_linux_amd64.tar.gz");
     expect(assetUrls("https://mirror.example.com/releases/", ref)).toEqual({
       archive: "https://mirror.example.com/releases/v0.162.0/otelcol-contrib_0.162.0_linux_amd64.tar.gz",

@@ -33,7 +33,7 @@ describe("the word of an artifact", () => {
   });
   test("what nobody wants has none", () => expect(replicationWord(false, counts({ have: 3 }), 3)).toBe("none"));
 
-  test("replicated is never said while a node that answers lacks it, or too few have it", () => {
+  test("replicated is never said while a node that answers lacks it, or too few have it [D31]", () => {
     const some = fc.nat(6);
     const any = fc.record({ have: some, lacking: some, silent: some, staged: some, pending: some });
     fc.assert(

@@ -64,7 +64,7 @@ const step = fc.oneof(
   fc.record({ do: fc.constantFrom("look", "remove") }),
 );
 
-test("nothing that is needed is ever removed, whatever the order: choose, roll out, roll back, pin, unpin", () => {
+test("nothing that is needed is ever removed, whatever the order: choose, roll out, roll back, pin, unpin [D15]", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const world = createWorld();

@@ -77,7 +77,7 @@ describe("what a revision drops", () => {
     ["another distribution", [fleet("edge", { distribution: "otelcol", ...RANGE })], "Git wants otelcol"],
     ["no version at all", [fleet("edge")], "gives edge no version"],
     ["another name", [fleet("edge-eu", RANGE)], "no fleet edge any more"],
-  ])("the choice, by %s", (_, objects, because) => {
+  ])("the choice, by %s [G48]", (_, objects, because) => {
     const [drop, ...more] = dropsOf(...objects);
     expect(more).toEqual([]);
     expect(drop?.because).toContain(because);

@@ -55,7 +55,7 @@ it.each([
 });
 
 describe("the server's configuration", () => {
-  it("has the documented defaults", () => {
+  it("has the documented defaults [G35]", () => {
     const settings = settingsOf(GOOD);
     expect(issuesOf(GOOD)).toEqual([]);
     expect(settings).toMatchObject({
@@ -139,7 +139,7 @@ describe("the server's configuration", () => {
     ["auth.oidc", { ...OIDC, scopes: ["email"] }, /scopes: must have openid/],
     ["auth.oidc", { ...OIDC, clientSecretFile: "/s", clientSecretEnv: "S" }, /give only one of clientSecretFile/],
     ["auth.oidc", { ...OIDC, clientSecret: "inline" }, /auth\.oidc\.clientSecret: unknown key/],
-  ])("refuses %s: %j", (key, value, says) => {
+  ])("refuses %s: %j [U102]", (key, value, says) => {
     const result = read(withKeys({ [key]: value }));
     const issues = result.ok ? [] : result.issues.map(formatIssue);
     expect(result.ok).toBe(false);
@@ -158,7 +158,7 @@ describe("the server's configuration", () => {
     ["server.listen", "[::1]:8080"],
     ["server.listen", ":8080"],
     ["server.trustedProxies", ["127.0.0.1", "10.0.0.0/8", "fd00::/8", "::1", "loopback", "uniquelocal"]],
-  ])("accepts %s: %j", (key, value) => {
+  ])("accepts %s: %j [U102]", (key, value) => {
     expect(issuesOf(withKeys({ [key]: value }))).toEqual([]);
   });
 
@@ -206,7 +206,7 @@ describe("the server's configuration", () => {
     expect(issuesOf(text).join("\n")).toMatch(says);
   });
 
-  it("development allows plain http and any base URL, and nothing else", () => {
+  it("development allows plain http and any base URL, and nothing else [U103]", () => {
     const text = withKeys({
       mode: "development",
       "server.publicUrl": "http://127.0.0.1:8080",
@@ -216,7 +216,7 @@ describe("the server's configuration", () => {
     expect(issuesOf(text)).toEqual([]);
     expect(issuesOf(withKeys({ mode: "development", "gitops.branch": "-x" }))).not.toEqual([]);
   });
-  it("plain http for agents in production needs the switch and is warned of", () => {
+  it("plain http for agents in production needs the switch and is warned of [U103]", () => {
     const text = withKeys({
       "artifacts.agentBaseUrls": ["http://fleet.internal"],
       "artifacts.allowInsecureAgentBaseUrls": true,
@@ -313,7 +313,7 @@ describe("secrets", () => {
     const entry = { env: "AWX_TOKEN", urlPrefixes: ["https://awx.example.com/api/"] };
     const secrets = (...entries: object[]): string => withKeys({ executors: { secrets: entries } });
 
-    it("becomes rules, each for one secret", () => {
+    it("becomes rules, each for one secret [G30]", () => {
       const file = { file: "/etc/hook", urlPrefixes: ["https://a.example.com", "https://b.example.com/x"] };
       expect(settingsOf(secrets(entry, file)).executors.secrets).toEqual([
         { kind: "env", name: "AWX_TOKEN", urlPrefixes: entry.urlPrefixes },

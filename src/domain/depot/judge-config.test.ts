@@ -52,6 +52,6 @@ test.each<[string, Held, Next, string]>([
   // the hold on deletions ends with the next higher generation only
   ["the same again while deletions are held", known(5, 5), next(5), "keep"],
   ["the next higher generation after a hold", known(5, 5), next(6), "accept"],
-])("%s", (_, held, proposed, expected) => {
+])("%s [R12][R14][D4][D17]", (_, held, proposed, expected) => {
   expect(outcome(judgeConfig(held, proposed))).toBe(expected);
 });

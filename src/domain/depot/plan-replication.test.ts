@@ -47,7 +47,7 @@ describe("golden plans", () => {
     ["many-waves: fifty nodes", nodes(50), [staged("a")], 3],
     ["lost: nobody has it", nodes(3), [stored("a", []), stored("b", ["n00"])], 3],
     ["re-staged: enough copies exist, so nothing is put", nodes(4), [staged("a", ["n00", "n01", "n02"])], 3],
-  ])("%s", async (name, answering, wanted, minCopies) => {
+  ])("%s [R30][D32]", async (name, answering, wanted, minCopies) => {
     const plan = planReplication(answering, wanted, minCopies, seededChoose(7));
     await expect(text(plan)).toMatchFileSnapshot(`./golden/${name.split(":")[0]}.txt`);
   });
@@ -75,7 +75,7 @@ test("over many artifacts the uploads are spread: no node has twice the mean", (
   expect(Math.max(...counts)).toBeLessThan((2 * (120 * 9)) / 12);
 });
 
-test("every plan is complete, minimal and in order, for any nodes, holders and seed", () => {
+test("every plan is complete, minimal and in order, for any nodes, holders and seed [R30][R31][R32][R34][R47][D20][D25]", () => {
   const world = fc.record({
     count: fc.integer({ min: 1, max: 30 }),
     zones: fc.integer({ min: 1, max: 4 }),
@@ -144,7 +144,7 @@ describe("the next source of a copy whose source failed", () => {
     ["never one that failed", [far, near], ["near"], "far"],
     ["never itself", [{ id: "me", zone: "a", sends: 0 }], [], undefined],
     ["none left", [near], ["near"], undefined],
-  ])("%s", (_, candidates, failed, expected) => {
+  ])("%s [D20]", (_, candidates, failed, expected) => {
     expect(nextSource(node, candidates, new Set(failed))).toBe(expected);
   });
 });

@@ -24,7 +24,7 @@ test.each<[string, object, string]>([
   ["AWX", { executor: "awx" }, "job"],
   ["a webhook", { executor: "hook" }, "job"],
   ["one that Git does not have is nobody, never the updater", { executor: "gone" }, "none"],
-])("a fleet with %s", (_name, update, kind) => {
+])("a fleet with %s [V41]", (_name, update, kind) => {
   expect(carrierOf(executorOf(OBJECTS, fleet(update))).kind).toBe(kind);
 });
 

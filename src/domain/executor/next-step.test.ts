@@ -17,7 +17,7 @@ const DAY = 24 * 3_600_000;
 const at = (facts: Partial<JobFacts>, targets: TargetFacts[], nowMs: number) =>
   nextStep(job(facts), targets, nowMs, 60);
 
-describe("the next step of a job", () => {
+describe("the next step of a job [V42]", () => {
   const running = { state: "running", launchedMs: 0, deadlineMs: 1_000 } as const;
   test.each<[string, Partial<JobFacts>, TargetFacts[], number, object]>([
     ["it is launched", {}, [NEEDED], 0, { do: "launch" }],

@@ -27,7 +27,7 @@ const agent = (attributes: Record<string, string>): FleetAgent => ({
 const fleetOf = (fleets: Fleet[], attributes: Record<string, string>): string | null | undefined =>
   assignAgents({ objects: fleets }, [agent(attributes)]).get("a")?.fleet;
 
-test("the labels of a fleet itself take no part in matching, whatever the agent has", () => {
+test("the labels of a fleet itself take no part in matching, whatever the agent has [G22]", () => {
   const labelled = fleet("edge", { tier: "edge", "os.type": "linux" }, { matchLabels: { tier: "edge" } });
   expect(fleetOf([labelled], {})).toBeNull();
   expect(fleetOf([labelled], { tier: "edge" })).toBe("edge");

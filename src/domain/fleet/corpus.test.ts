@@ -95,7 +95,7 @@ test("the corpus holds at least forty configurations, and each hand-written blue
   expect(byHand.filter(([name]) => !sourceOf.has(name))).toEqual([]);
 });
 
-describe("a configuration wrapped as a blueprint is valid, renders unchanged in meaning, and warns of nothing", () => {
+describe("a configuration wrapped as a blueprint is valid, renders unchanged in meaning, and warns of nothing [G28][G40]", () => {
   test.each(corpus)("%s", (_, source) => {
     const text = render(asBlueprint("corpus", source));
     expectSame(text, source);

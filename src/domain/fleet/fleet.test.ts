@@ -48,7 +48,7 @@ describe("assigning", () => {
   const assigned = (agents: FleetAgent[], ...more: GitObject[]) =>
     Object.fromEntries([...assignAgents(snapshot(...fleets, ...more), agents)].map(([uid, { fleet }]) => [uid, fleet]));
 
-  test("the highest priority that matches gets the agent, a tie goes to the name that sorts first", () => {
+  test("the highest priority that matches gets the agent, a tie goes to the name that sorts first [G8]", () => {
     const agents = [
       agent("a"),
       agent("b", { attributes: { site: "edge" } }),
@@ -169,7 +169,7 @@ describe("rendering", () => {
     expect(text(heir)).toContain("22: ssh");
   });
 
-  test("parameters: blueprint default, then fleet, then inventory", () => {
+  test("parameters: blueprint default, then fleet, then inventory [G8]", () => {
     const heir = `{extends: base, config: {exporters: {debug: {port: "{{ parameters.port }}"}}}}`;
     const port = (...more: [string?, Partial<FleetAgent>?, string?]) => data(heir, ...more)["exporters"];
     expect(port()).toMatchObject({ debug: { port: 13133 } });
@@ -181,7 +181,7 @@ describe("rendering", () => {
     });
   });
 
-  test("everything that is in scope can be read; references that the collector resolves pass through untouched", () => {
+  test("everything that is in scope can be read; references that the collector resolves pass through untouched [G19][G23][G28]", () => {
     const heir = `{extends: base, config: {exporters: {debug: {all: "{{ .fleet.name }} {{ fleet.labels.team }} {{ agent.instanceUid }} {{ agent.hostName }} {{ agent.os }}/{{ agent.arch }} {{ version }} {{ inventory.labels.rack }}", env: "\${env:TOKEN}", raw: "{% raw %}{{ x }}{% endraw %}"}}}}`;
     expect(data(heir, "", {}, "{entries: [{host: u, labels: {rack: r1}}]}")["exporters"]).toMatchObject({
       debug: { all: "f edge u u linux/amd64 0.162.0 r1", env: "${env:TOKEN}", raw: "{{ x }}" },

@@ -117,7 +117,7 @@ describe.each(Object.entries(TABLES))("%s", (name, cases) => {
     }
   });
 
-  test("the issues are those of the golden file", async () => {
+  test("the issues are those of the golden file [G39]", async () => {
     const texts = cases.map(
       (it) =>
         `# ${it.what}\n${issuesOf(it)

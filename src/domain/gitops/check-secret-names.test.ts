@@ -18,7 +18,7 @@ function judge(spec: string, secrets?: SecretRules) {
 }
 const env = (name: string, ...urlPrefixes: string[]): SecretRules => [{ kind: "env", name, urlPrefixes }];
 
-test("a name that no rule has is a warning at the field that names it, and says what to write on the server", () => {
+test("a name that no rule has is a warning at the field that names it, and says what to write on the server [G29]", () => {
   expect(judge(webhook("https://hooks.example.com/x"), [])).toEqual([
     {
       code: "secret_not_allowed",
@@ -39,7 +39,7 @@ test("without the server's rules nothing is said: CI cannot know them", () => {
   expect(judge(webhook("https://hooks.example.com/x"))).toEqual([]);
 });
 
-describe("which URLs a rule reaches", () => {
+describe("which URLs a rule reaches [G30]", () => {
   const rule = env("HOOK", "https://hooks.example.com/team");
   test.each([
     "https://hooks.example.com/team",

@@ -49,7 +49,7 @@ function accepts(data: PlainMap): boolean {
 }
 
 describe("the schemas take", () => {
-  test.each(objects)("the object of $path", ({ data }) => {
+  test.each(objects)("the object of $path [G5]", ({ data }) => {
     const kind = kindOf(data);
     expect(kind).toBeDefined();
     expect(allows(schemaFileOf(kind ?? "Fleet"), data), ajv.errorsText(judges.get(COMBINED_SCHEMA)?.errors)).toBe(true);

@@ -26,7 +26,7 @@ const validate = (files: Record<string, string>, limits: Partial<Limits> = {}) =
 const said = (files: Record<string, string>, limits: Partial<Limits> = {}) =>
   validate(files, limits).issues.map(({ code, file, line }) => `${code} ${file}:${line}`);
 
-test("a valid revision has no issue and yields its objects with defaults and source", () => {
+test("a valid revision has no issue and yields its objects with defaults and source [G16]", () => {
   const verdict = validate({});
   expect(verdict.issues).toEqual([]);
   expect(verdict.objects.map(({ kind, name, source }) => [kind, name, source])).toEqual([
@@ -295,8 +295,8 @@ function chainOfNine(): Record<string, string> {
   return { "blueprints/chain.yaml": links.join("---\n") };
 }
 
-describe("each way to be wrong is reported with its code and place", () => {
-  test.each(CASES)("%s", (_, code, files, line = 4) => {
+describe("each way to be wrong is reported with its code and place [G39]", () => {
+  test.each(CASES)("%s [G16][G17][G18][G20][G21][G24][G26][G27][G40]", (_, code, files, line = 4) => {
     const { issues } = validate(files);
     const [issue] = issues.filter((it) => it.code === code);
     const places = Object.keys(files).map((file) => `${file}:${line}`);
@@ -328,7 +328,7 @@ test("a file that is not UTF-8 is invalid YAML", () => {
   expect(issues).toMatchObject([{ code: "invalid_yaml", file: "fleets/x.yaml", line: 1 }]);
 });
 
-test("every issue of a revision is reported at once, sorted by file and line", () => {
+test("every issue of a revision is reported at once, sorted by file and line [G3]", () => {
   const issues = said({
     "fleets/a.yaml": object("Fleet", "a", "{selector: {}, blueprint: nope,\n  priorty: 1}"),
     "fleets/b.yaml": "a: [\n",
@@ -341,7 +341,7 @@ test("every issue of a revision is reported at once, sorted by file and line", (
   ]);
 });
 
-test("a hint says what was probably meant", () => {
+test("a hint says what was probably meant [G24]", () => {
   const { issues } = validate(fleet("{selector: {}, blueprnt: base}"));
   expect(issues.find(({ code }) => code === "unknown_field")?.hint).toBe("did you mean blueprint?");
   const misspelt = validate(fleet("{selector: {}, blueprint: bse}")).issues;
@@ -358,13 +358,13 @@ describe("what YAML allows", () => {
     ["two merges, the first wins", "{<<: {priority: 5}, <<: {priority: 1, blueprint: base}, selector: {}}"],
     ["core-schema tags", `{selector: {}, blueprint: !!str base, priority: !!int "5"}`],
   ];
-  test.each(accepted)("%s", (_, spec) => {
+  test.each(accepted)("%s [G27]", (_, spec) => {
     const verdict = validate(fleet(spec));
     expect(verdict.issues.filter(isBlocking)).toEqual([]);
     expect(verdict.objects.find(({ name }) => name === "x")?.spec).toMatchObject({ priority: 5, blueprint: "base" });
   });
 
-  test("empty and comment-only documents are ignored, several objects may share a file", () => {
+  test("empty and comment-only documents are ignored, several objects may share a file [G15]", () => {
     const two = `---\n# nothing\n---\n${object("Fleet", "p", "{selector: {}, priority: 1, blueprint: base}")}---\n${object("Fleet", "q", "{selector: {}, priority: 2, blueprint: base}")}---\n`;
     const verdict = validate({ "fleets/two.yaml": two });
     expect(verdict.issues).toEqual([]);
@@ -376,7 +376,7 @@ describe("what YAML allows", () => {
     ]);
   });
 
-  test("a thousand honest aliases are fine", () => {
+  test("a thousand honest aliases are fine [G27]", () => {
     const many = `{a: &a {x: 1}, b: [${Array(1200).fill("*a").join(", ")}]}`;
     expect(validate(config(`{exporters: {debug: ${many}}}`)).issues.filter(isBlocking)).toEqual([]);
   });
@@ -392,7 +392,7 @@ describe("what YAML allows", () => {
     );
   });
 
-  test("a blueprint and a fleet may share a name", () => {
+  test("a blueprint and a fleet may share a name [G21]", () => {
     expect(said({ "blueprints/all.yaml": object("Blueprint", "all", `{config: ${CONFIG}}`) })).toEqual([]);
   });
 });
@@ -408,22 +408,25 @@ describe("which files are read", () => {
     "fleets/x.yaml.bak",
     "samples/x/y.yaml",
   ];
-  test.each(ignored)("%s is not", (path) => {
+  test.each(ignored)("%s is not [G14]", (path) => {
     expect(said({ [path]: broken })).toEqual([]);
   });
-  test.each(["x.yml", "fleets/eu/de/x.yaml", "other/samples/x.yaml", "samples/agents/x.yml"])("%s is", (path) => {
-    expect(said({ [path]: broken })).toEqual([`invalid_yaml ${path}:2`]);
-  });
+  test.each(["x.yml", "fleets/eu/de/x.yaml", "other/samples/x.yaml", "samples/agents/x.yml"])(
+    "%s is [G12][G13]",
+    (path) => {
+      expect(said({ [path]: broken })).toEqual([`invalid_yaml ${path}:2`]);
+    },
+  );
   test.each([
     ["120000", "a symbolic link"],
     ["160000", "a submodule"],
-  ])("mode %s is refused wherever it is: %s", (mode, message) => {
+  ])("mode %s is refused wherever it is: %s [G31]", (mode, message) => {
     for (const path of ["fleets/x.yaml", ".github/x", "samples/x"]) {
       const { issues } = validateRevision([...repo(BASE), { path, mode, size: 1 }], DEFAULT_LIMITS);
       expect(issues).toMatchObject([{ code: "not_regular_file", file: path, message }]);
     }
   });
-  test("limits of size and number are errors of their own", () => {
+  test("limits of size and number are errors of their own [G32][G33]", () => {
     expect(said({}, { maxFileBytes: 100 }).map((it) => it.split(" ")[0])).toContain("file_too_large");
     expect(said({}, { maxFiles: 2 })).toEqual(["too_many_files :1"]);
     expect(said({}, { maxYamlBytes: 100 })).toEqual(["repository_too_large :1"]);

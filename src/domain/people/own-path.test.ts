@@ -26,7 +26,7 @@ describe("a path of this server", () => {
   ])("is not %j", (path) => {
     expect(isOwnPath(path)).toBe(false);
   });
-  it("leads to no other host, whatever is written", () => {
+  it("leads to no other host, whatever is written [P3]", () => {
     const piece = fc.constantFrom("/", "\\", ".", "..", "evil.example", ":", "@", "%2f", "?", "#", "\t", "a");
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), (pieces) => {

@@ -30,3 +30,14 @@ describe("who may call what", () => {
     expect(Object.keys(permissionsOf("admin"))).not.toContain("GET /agents");
   });
 });
+
+it("no call writes a Git object: the API and the web UI only choose a version, sync and preview [G4][G7]", () => {
+  const writes = CALLS.filter((call) => /^(POST|PUT|PATCH|DELETE) \/(fleets|gitops)\b/.test(call));
+  expect(writes.toSorted()).toEqual([
+    "DELETE /fleets/{name}/version",
+    "POST /gitops/preview",
+    "POST /gitops/sync",
+    "POST /gitops/webhook",
+    "PUT /fleets/{name}/version",
+  ]);
+});

@@ -94,7 +94,7 @@ function sendControl(
     : `${control} was ${verdict.do} and changed something`;
 }
 
-test(`${SEQUENCES} random sequences of controls, reports and restarts go as the model says`, () => {
+test(`${SEQUENCES} random sequences of controls, reports and restarts go as the model says [V19]`, () => {
   const reached = new Set<string>();
   for (let seed = 1; seed <= SEQUENCES; seed += 1) {
     const wrong = run(seed, reached);

@@ -307,7 +307,7 @@ describe("over the whole union", () => {
       ].join(" | "),
     );
   }
-  test("every situation has a sentence, and none says that it does not know", () => {
+  test("every situation has a sentence, and none says that it does not know [V32]", () => {
     expect(count).toBeGreaterThan(100_000);
     expect([...said].filter((text) => /unknown|undefined|null|NaN|^ *\||\bMUTE\b|\bOPEN\b/.test(text))).toEqual([]);
   });

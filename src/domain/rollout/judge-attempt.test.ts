@@ -168,7 +168,7 @@ const PACKAGE_TABLE: Record<
 };
 const ORDER = ["downloading", "verifying", "installing", "restarting", "health_check", "rolling_back"] as const;
 
-describe("a package: each phase against each report", () => {
+describe("a package: each phase against each report [U56]", () => {
   for (const [phase, row] of Object.entries(PACKAGE_TABLE)) {
     test.each(Object.entries(row))(`${phase}, %s → %s`, (seen, cell) => {
       const now = phase === "offered" ? "downloading" : (phase as (typeof ORDER)[number]);
@@ -187,7 +187,7 @@ describe("a package: each phase against each report", () => {
     });
   }
 
-  test("a timeout before the stop withdraws; after it the host runs to its end", () => {
+  test("a timeout before the stop withdraws; after it the host runs to its end [V24]", () => {
     const late = (phase: InFlightPhase) => judgeAttempt(evidence({ attempt: { phase }, nowMs: NOW + 40_000 }));
     expect(late("verifying")).toMatchObject({ phase: "failed", failureClass: "timeout", withdraw: true });
     expect(late("installing")?.withdraw).toBeUndefined();
@@ -239,11 +239,11 @@ describe("whose attempt it is", () => {
       { startNanos: NANOS(NOW) },
       { hostAttemptNanos: BigInt(NANOS(NOW - 10_000)) },
     ],
-  ])("%s does not count", (_name, change, own) => {
+  ])("%s does not count [U55][V46]", (_name, change, own) => {
     expect(judgeAttempt(evidence({ reported: { status: "failed", ...change }, attempt: own }))).toBeUndefined();
   });
 
-  test("begun one minute before the offer counts: clocks differ", () => {
+  test("begun one minute before the offer counts: clocks differ [U55]", () => {
     const at = evidence({ reported: { startNanos: NANOS(NOW - 80_000) } });
     expect(judgeAttempt(at)).toMatchObject({ phase: "downloading", hostAttemptNanos: BigInt(NANOS(NOW - 80_000)) });
   });
@@ -279,7 +279,7 @@ describe("no attempt of the host", () => {
     const at = evidence({ packageStatus: { ...status, status: "installed" }, collector: { version: "0.162.0" } });
     expect(judgeAttempt(at)).toMatchObject({ phase: "health_wait" });
   });
-  test("installed by the package status alone is no success", () => {
+  test("installed by the package status alone is no success [U7][V8]", () => {
     expect(judgeAttempt(evidence({ packageStatus: { ...status, status: "installed" } }))).toBeUndefined();
   });
   test("inside the backoff of the host it waits until that is over", () => {
@@ -303,7 +303,7 @@ describe("the health wait", () => {
   const judge = (change: Parameters<typeof evidence>[0]) =>
     judgeAttempt(evidence({ attempt: waiting, collector: good, ...change }));
 
-  test("unbroken for its length is the only success", () => {
+  test("unbroken for its length is the only success [U7][U61][V8]", () => {
     expect(judge({})).toMatchObject({ phase: "succeeded" });
     expect(judge({ nowMs: NOW - 1 })).toBeUndefined();
   });
@@ -320,13 +320,13 @@ describe("the health wait", () => {
       phase: "succeeded",
     });
   });
-  test("a restart starts the clock again (F3)", () => {
+  test("a restart starts the clock again [U61]", () => {
     expect(judge({ collector: { ...good, healthySinceMs: NOW - 100 } })).toMatchObject({
       phase: "health_wait",
       healthFromMs: NOW - 100,
     });
   });
-  test("silence stops the clock and does not reset it", () => {
+  test("silence stops the clock and does not reset it [V9]", () => {
     const silent = judge({ collector: { ...good, connected: false, lastSeenMs: NOW - 4_000 }, nowMs: NOW - 3_000 });
     expect(silent).toMatchObject({ phase: "health_wait", silentFromMs: NOW - 4_000 });
     const back = { ...waiting, silentFromMs: NOW - 4_000 };
@@ -356,7 +356,7 @@ describe("a configuration", () => {
     expect(judge({ configHash: "bb", configStatus: CONFIG_STATUS.applying })).toMatchObject({ phase: "applying" });
     expect(judge({ configHash: "bb" })).toMatchObject({ phase: "health_wait" });
   });
-  test("one that fails is taken back at once", () => {
+  test("one that fails is taken back at once [V25]", () => {
     expect(judge({ configHash: "bb", configStatus: CONFIG_STATUS.failed, configError: "bad" })).toMatchObject({
       phase: "rolling_back",
       failureClass: "configuration",
@@ -412,7 +412,7 @@ describe("version and configuration together", () => {
       open: { kind: "config", config: "bb" },
     });
   });
-  test("if the second part fails, both return, the last one first", () => {
+  test("if the second part fails, both return, the last one first [V25]", () => {
     const failing = {
       target: BOTH,
       attempt: { part: "config" as const },

@@ -91,7 +91,7 @@ const TABLE: Record<string, [ControlView, Row]> = {
   ],
 };
 
-describe("every control in every state", () => {
+describe("every control in every state [V19]", () => {
   test.each(Object.entries(TABLE))("%s", (_name, [at, row]) => {
     for (const [control, expected] of Object.entries(row))
       expect([control, judge(at, control as ControlName)]).toEqual([control, expected]);
@@ -114,7 +114,7 @@ describe("approvals", () => {
     expect(judge(waiting(), "approve", { wave: "canary" })).toBe("nothing");
     expect(judge(waiting(), "approve", { wave: "half" })).toBe("apply");
   });
-  test("two_person takes two principals, and no signal", () => {
+  test("two_person takes two principals, and no signal [V22]", () => {
     expect(judge(waiting(["ada"]), "approve")).toBe("nothing");
     expect(judge(waiting(["ada"]), "approve", { principal: "bob" })).toBe("apply");
     for (const via of ["signal", "update", "cancel"] as const)

@@ -87,7 +87,7 @@ const evidence = (change: Change = {}): Evidence => ({
   nowMs: change.nowMs ?? NOW,
 });
 
-describe("only the collector ends it well", () => {
+describe("only the collector ends it well [U56][V41]", () => {
   test.each<[string, Partial<HandoverFacts>]>([
     ["a job that runs", {}],
     ["a job that ended well", { endedMs: NOW - 1_000 }],

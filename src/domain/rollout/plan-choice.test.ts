@@ -65,7 +65,7 @@ describe("a choice that Git dropped", () => {
   const drop = (change: Partial<PlanInput> = {}) =>
     input({ commit: "c2", state, dropped, proven, hosts: [up, low], ...change });
 
-  test("holds the fleet when a host would go down that may not; nobody goes up to it by catch-up either", () => {
+  test("holds the fleet when a host would go down that may not; nobody goes up to it by catch-up either [V36]", () => {
     const plan = planFleet(drop());
     expect(plan).toMatchObject({ action: { do: "nothing" }, settles: false, joiners: [] });
     expect(plan.hold).toBe(`${dropped}; 1 of 2 hosts would go down, which the fleet does not allow`);

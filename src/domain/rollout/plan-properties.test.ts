@@ -45,7 +45,7 @@ describe("waves", () => {
     );
   });
 
-  test("sums are right for every N to 500 under a hundred random lists of shares", () => {
+  test("sums are right for every N to 500 under a hundred random lists of shares [V5]", () => {
     const lists = fc.sample(fc.array(share, { minLength: 1, maxLength: 6 }), { numRuns: 100, seed: 7 });
     const wrong: string[] = [];
     // Each N with ten of the lists, each list with fifty N: all pairs would be the same test ten times as long.

@@ -6,7 +6,7 @@ const NEW = "key(c2)";
 const hosts = (targets: readonly { host: string }[]): string[] => targets.map((target) => target.host);
 
 describe("what a change is", () => {
-  test("a commit that makes something different for an agent is planned", () => {
+  test("a commit that makes something different for an agent is planned [G8][G54]", () => {
     const plan = planFleet(input());
     expect(plan.changeKey).toBe(NEW);
     expect(plan.action).toMatchObject({ do: "create" });
@@ -53,18 +53,21 @@ describe("a host whose catch-up was refused", () => {
 });
 
 describe("held: a change is planned once", () => {
-  test.each(["aborted", "failed", "rolled_back", "succeeded", "superseded"])("whatever became of it: %s", (state) => {
-    const at = input({
-      state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
-      newest: { wantedKey: NEW, state },
-    });
-    expect(planFleet(at).action).toMatchObject({ do: "nothing" });
-    expect(
-      planFleet({ ...at, commit: "c3", hosts: [host("a", { before: { version: "0.162.0", config: "bb" } })] }).action
-        .do,
-    ).toBe("nothing");
-  });
-  test("while held, catch-up goes towards the proven state, never the held one", () => {
+  test.each(["aborted", "failed", "rolled_back", "succeeded", "superseded"])(
+    "whatever became of it: %s [V14]",
+    (state) => {
+      const at = input({
+        state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
+        newest: { wantedKey: NEW, state },
+      });
+      expect(planFleet(at).action).toMatchObject({ do: "nothing" });
+      expect(
+        planFleet({ ...at, commit: "c3", hosts: [host("a", { before: { version: "0.162.0", config: "bb" } })] }).action
+          .do,
+      ).toBe("nothing");
+    },
+  );
+  test("while held, catch-up goes towards the proven state, never the held one [V16]", () => {
     const at = input({
       hosts: [host("back", { is: { version: "0.160.0", config: "bb", hasConfig: true } }), host("there")],
       state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
@@ -72,7 +75,7 @@ describe("held: a change is planned once", () => {
     });
     expect(planFleet(at).catchUp).toMatchObject([{ host: "back", toVersion: "0.161.0" }]);
   });
-  test("a host that has already what a new rollout brings is not brought back to what was proven before", () => {
+  test("a host that has already what a new rollout brings is not brought back to what was proven before [V16]", () => {
     const there = host("there", { is: { version: "0.162.0", config: "bb", hasConfig: true } });
     const plan = planFleet(input({ allowDowngrade: true, hosts: [host("a"), there] }));
     expect(plan).toMatchObject({ action: { do: "create", targets: [{ host: "a" }] }, catchUp: [], joiners: [] });
@@ -112,7 +115,7 @@ describe("held: a change is planned once", () => {
 
 describe("while a rollout is active", () => {
   const active = { n: 3, wantedKey: "k1", ending: null, onNewChange: "supersede" as const };
-  test("a newer change supersedes it, and waits until it has ended", () => {
+  test("a newer change supersedes it, and waits until it has ended [V2]", () => {
     expect(planFleet(input({ active })).action).toEqual({ do: "supersede", n: 3 });
     const ending = planFleet(input({ active: { ...active, ending: "supersede" } }));
     expect(ending).toMatchObject({
@@ -201,7 +204,7 @@ describe("a catch-up that has not begun", () => {
   const proven = { toVersion: "0.161.0", toConfig: null };
   const old = { version: "0.160.0", config: "bb", hasConfig: true };
 
-  test("towards what was wanted before is dropped with the rollout that takes its host on", () => {
+  test("towards what was wanted before is dropped with the rollout that takes its host on [V38]", () => {
     const plan = planFleet(input({ hosts: [waits(proven, { is: old }), host("b")] }));
     expect(plan.action).toMatchObject({ do: "create", targets: [{ host: "a", toVersion: "0.162.0" }, { host: "b" }] });
     expect(plan.obsolete).toEqual(["a"]);

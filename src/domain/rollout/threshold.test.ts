@@ -10,7 +10,7 @@ test.each([
   ["10%", 1, 1, true],
   [1, 1, 1, false],
   ["100%", 4, 4, false],
-] as const)("%s of %i targets with %i failures", (share, size, failures, broken) => {
+] as const)("%s of %i targets with %i failures [V15]", (share, size, failures, broken) => {
   const tally = { size, failures };
   const verdict = judgeThreshold({ wave: shareOf(share), rollout: null }, { wave: tally, rollout: tally });
   expect(verdict.broken).toBe(broken);

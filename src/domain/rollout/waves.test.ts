@@ -15,7 +15,7 @@ const members = (count: number, change: (i: number) => Partial<Member> = () => (
 const rules = (...upTo: (string | number)[]): WaveRule[] =>
   upTo.map((value, k) => ({ k, upTo: shareOf(value), selects: false, last: k === upTo.length - 1 }));
 
-describe("shares are cumulative and rounded up (D1)", () => {
+describe("shares are cumulative and rounded up [F1]", () => {
   test.each([
     [1, [1, 0, 0]],
     [3, [1, 1, 1]],
@@ -25,7 +25,7 @@ describe("shares are cumulative and rounded up (D1)", () => {
     expect(previewWaves(rules("10%", "50%", "100%"), members(count))).toEqual(sizes);
   });
 
-  test("whatever the waves, every target is in exactly one", () => {
+  test("whatever the waves, every target is in exactly one [V5]", () => {
     const share = fc.oneof(
       fc.integer({ min: 0, max: 600 }),
       fc.integer({ min: 0, max: 100 }).map((p) => `${p}%`),

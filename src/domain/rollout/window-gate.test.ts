@@ -38,7 +38,7 @@ describe("the gate", () => {
     expect(gate(MIN)).toEqual({ open: true, untilMs: at("22:59:00") });
   });
 
-  test("a host that takes just as long as the window begins when it opens; one that takes longer never does", () => {
+  test("a host that takes just as long as the window begins when it opens; one that takes longer never does [V45]", () => {
     const gate = (p90Ms: number, clock: string) => judgeWindow(rules("22:00", "23:00"), { hosts: 3, p90Ms }, at(clock));
     expect(gate(60 * MIN, "22:00:30")).toEqual({ open: true, untilMs: at("22:01:00") });
     expect(gate(60 * MIN, "22:01:00")).toMatchObject({ why: "too_late", opensMs: tomorrow("22:00:00") });

@@ -125,7 +125,7 @@ const SHAPES: [string, Omit<Window, "timezone">[]][] = [
   ],
 ];
 
-describe.each(ZONES)(`%s against ${source}`, (timezone) => {
+describe.each(ZONES)(`%s against ${source} [V28]`, (timezone) => {
   const clocks = readClocks(of(timezone));
 
   test("the zone changes its clock as often as it is known to", () => {

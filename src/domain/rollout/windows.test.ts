@@ -26,7 +26,7 @@ test("without windows offers may always be made", () => {
   expect(windowsAt([], 0)).toEqual({ open: true, closesMs: null });
 });
 
-describe("windows by the wall clock of their zone", () => {
+describe("windows by the wall clock of their zone [V28]", () => {
   test.each([
     [
       "G1: the spring gap lies inside",

@@ -32,17 +32,17 @@ describe("allowed download URLs", () => {
     ["another protocol", "file:///api/v1/artifacts/7"],
     ["no URL", "artifacts/7"],
     ["nothing", ""],
-  ])("%s is refused", (_, url) => {
+  ])("%s is refused [U106]", (_, url) => {
     expect(judgeUrl(url, prefixes).allowed).toBe(false);
   });
 
-  it("no text of a refusal repeats credentials or query", () => {
+  it("no text of a refusal repeats credentials or query [U106]", () => {
     const verdict = judgeUrl("https://user:hunter2@evil.org/x?token=hunter2", prefixes);
     expect(JSON.stringify(verdict)).not.toContain("hunter2");
     expect(JSON.stringify(judgeUrl("https://evil.org/x?token=hunter2", prefixes))).not.toContain("hunter2");
   });
 
-  it("redirects are judged like the first URL, five at most, never from https to http", () => {
+  it("redirects are judged like the first URL, five at most, never from https to http [U107]", () => {
     expect(judgeRedirect(ok, `${ok}2`, 5, prefixes)).toEqual({ allowed: true });
     expect(judgeRedirect(ok, `${ok}2`, 6, prefixes).allowed).toBe(false);
     expect(judgeRedirect(ok, "https://evil.org/api/v1/artifacts/7", 1, prefixes).allowed).toBe(false);
@@ -60,7 +60,7 @@ describe("allowed download URLs", () => {
     ],
     ["ws://fleet.example.com/v1/opamp", "http://fleet.example.com/api/v1/artifacts/", "ws://fleet.example.com:80"],
     ["ws://[::1]:4320/v1/opamp", "http://[::1]:4320/api/v1/artifacts/", "ws://[::1]:4320"],
-  ])("endpoint %s gives default prefix and attribute", (endpoint, prefix, attribute) => {
+  ])("endpoint %s gives default prefix and attribute [U15][U108]", (endpoint, prefix, attribute) => {
     expect(defaultPrefixes(endpoint)).toEqual([prefix]);
     expect(serverEndpointAttribute(endpoint)).toBe(attribute);
   });

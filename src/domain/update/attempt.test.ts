@@ -104,7 +104,7 @@ describe("the attempt", () => {
     expect(restarting).toMatchObject({ step: "restarting", supervisorStopped: true });
   });
 
-  it("a rollback reports the contract's text", () => {
+  it("a rollback reports the contract's text [U83]", () => {
     expect(stepDone(after("rolling_back"), versions)).toEqual({
       kind: "ended",
       outcome: "rolled_back",

@@ -17,7 +17,7 @@ describe("anti-downgrade", () => {
     ["a release after its candidate", "v0.162.0", at("0.162.0-rc.1"), strict],
     ["the floor itself", "v0.160.0", undefined, { ...strict, minimumVersion: "0.160.0" }],
     ["a version that is newer only as a number", "v0.15.2", at("0.9.0"), strict],
-  ])("%s is allowed", (_, offered, active, policy) => {
+  ])("%s is allowed [U5][U89]", (_, offered, active, policy) => {
     expect(judgeVersion(offered, active, policy)).toEqual({ allowed: true });
   });
 
@@ -42,7 +42,7 @@ describe("anti-downgrade", () => {
     ["a candidate of the active release", "v0.162.0-rc.1", at("0.162.0"), strict, /older/],
     ["a malformed version", "0.162", at("0.161.0"), strict, /malformed/],
     ["a malformed version on an empty host", " v0.162.0", undefined, { allowDowngrade: true }, /malformed/],
-  ])("%s is refused", (_, offered, active, policy, because) => {
+  ])("%s is refused [U5][U88][H8]", (_, offered, active, policy, because) => {
     const verdict = judgeVersion(offered, active, policy);
     expect(verdict).toEqual({ allowed: false, because: expect.stringMatching(because) as string });
   });

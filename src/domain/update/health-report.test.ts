@@ -39,12 +39,12 @@ function play(...ends: string[]): UpdateAttempt {
 const stepsOf = (report: UpdateAttempt) => Object.fromEntries(report.steps.map(({ step, status }) => [step, status]));
 
 describe("the update component", () => {
-  it("while the attempt runs, steps that have not begun are absent", () => {
+  it("while the attempt runs, steps that have not begun are absent [U38][U40][U49]", () => {
     expect(play("done")).toMatchObject({ status: "verifying", healthy: true });
     expect(stepsOf(play("done"))).toEqual({ downloading: "done", verifying: "running" });
   });
 
-  it("after a failure before the stop later steps are skipped, and no rollback appears", () => {
+  it("after a failure before the stop later steps are skipped, and no rollback appears [U45][U49][U50]", () => {
     const report = play("done", "verification: bad");
     expect(report).toMatchObject({ status: "failed", healthy: true, error: "verification: bad" });
     expect(stepsOf(report)).toEqual({
@@ -56,13 +56,13 @@ describe("the update component", () => {
     });
   });
 
-  it("a success has five steps done", () => {
+  it("a success has five steps done [U38][U40][U62]", () => {
     const report = play("done", "done", "done", "done", "done");
     expect(report).toMatchObject({ status: "succeeded", healthy: true, error: "" });
     expect(Object.values(stepsOf(report))).toEqual(Array.from({ length: 5 }, () => "done"));
   });
 
-  it("a rollback shows its step, and is healthy", () => {
+  it("a rollback shows its step, and is healthy [U40][U45][U51][U62]", () => {
     const report = play("done", "done", "done", "done", "health: 503", "done");
     expect(report).toMatchObject({
       status: "rolled_back",
@@ -72,14 +72,14 @@ describe("the update component", () => {
     expect(stepsOf(report)).toMatchObject({ health_check: "failed", rolling_back: "done" });
   });
 
-  it("a failed rollback is the only unhealthy end", () => {
+  it("a failed rollback is the only unhealthy end [U41][U52]", () => {
     expect(play("done", "done", "done", "done", "health: 503", "install: stuck")).toMatchObject({
       status: "failed",
       healthy: false,
     });
   });
 
-  it("start time is that of the attempt, status time that of the last phase change, at every moment", () => {
+  it("start time is that of the attempt, status time that of the last phase change, at every moment [U43]", () => {
     const ends = ["done", "done", "done", "done", "health: 503", "done"];
     for (let moment = 0; moment <= ends.length; moment++) {
       const component = toComponentHealth(play(...ends.slice(0, moment)));
@@ -95,7 +95,7 @@ describe("the update component", () => {
     expect(times("installing")).toEqual([0n, 0n]); // never ran
   });
 
-  it("a report of the same step again is no phase change", () => {
+  it("a report of the same step again is no phase change [U43]", () => {
     const report = play("done");
     const again = reportTransition(report, { kind: "running", step: "verifying", supervisorStopped: false }, T0 + 99n);
     expect(again.statusNanos).toBe(report.statusNanos);
@@ -107,7 +107,7 @@ describe("the update component", () => {
     expect(toComponentHealth(play()).startTimeUnixNano).toBe(T0);
   });
 
-  it("has the contract's keys: version and from with v, steps with their prefix", () => {
+  it("has the contract's keys: version and from with v, steps with their prefix [U44][U45]", () => {
     const { componentHealthMap } = toComponentHealth(play("done"));
     expect(Array.from(componentHealthMap.keys())).toEqual(["version", "from", "step:downloading", "step:verifying"]);
     expect(componentHealthMap.get("version")?.status).toBe("v0.162.0");
@@ -124,7 +124,7 @@ describe("the update component", () => {
     expect(readUpdateComponent({ ...component, componentHealthMap: new Map() })).toBeUndefined();
   });
 
-  it("an attempt that was cut off is closed as failed, interrupted; one that had ended stays", () => {
+  it("an attempt that was cut off is closed as failed, interrupted; one that had ended stays [U48]", () => {
     const closed = closeInterrupted(play("done"), "verification: interrupted", T0 + 9n);
     expect(closed).toMatchObject({ status: "failed", healthy: true, error: "verification: interrupted" });
     expect(stepsOf(closed)).toMatchObject({ verifying: "failed", installing: "skipped" });
@@ -171,7 +171,7 @@ describe("errors of a step", () => {
     expect(asStepError(failure("signature_legacy", undefined), "verifying").message).toContain(BRAND.legacySignature);
   });
 
-  it("texts are at most 1,000 characters and never cut a character in half", () => {
+  it("texts are at most 1,000 characters and never cut a character in half [U42]", () => {
     expect(boundedText("x".repeat(1_000))).toHaveLength(1_000);
     const cut = boundedText(`${"x".repeat(998)}😀😀`);
     expect(cut.length).toBeLessThanOrEqual(1_000);

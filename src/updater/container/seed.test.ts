@@ -62,7 +62,7 @@ const ended = () => void (host.runs = undefined);
 const said = (text: string) => host.log.filter((entry) => entry.text.includes(text)).length;
 
 describe("a seed", () => {
-  it("replaces an older active version by the steps of an update, with the way back in its marker", async () => {
+  it("replaces an older active version by the steps of an update, with the way back in its marker [U90]", async () => {
     expect((await start()).imageVersion).toBe("0.161.0");
     expect(whole()).toEqual(healthy("0.161.0"));
     expect(host.marker("0.161.0")).toMatchObject({ source: "image", previousVersion: "0.160.0", archiveSha256: "" });

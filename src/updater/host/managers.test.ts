@@ -45,7 +45,7 @@ const systemd = (
 };
 
 describe("a systemd service", () => {
-  it("is started with its start limit forgotten, so that a rollback can start the old version", async () => {
+  it("is started with its start limit forgotten, so that a rollback can start the old version [H16]", async () => {
     const { lines, manager } = systemd(() => ({}));
     await manager.start();
     expect(lines).toEqual(["show opampsupervisor -p MainPID", "reset-failed opampsupervisor", "start opampsupervisor"]);
@@ -228,7 +228,7 @@ describe("a Windows service", () => {
     output: `SERVICE_NAME: opampsupervisor\r\n        STATE              : ${STATES[state]}  ${state}\r\n`,
   });
 
-  it("is stopped, waited for, and what still runs from the installation is ended", async () => {
+  it("is stopped, waited for, and what still runs from the installation is ended [U80]", async () => {
     const states: (keyof typeof STATES)[] = ["STOP_PENDING", "STOP_PENDING", "STOPPED"];
     let left = `412\r\n${process.pid}\r\nWARNING: 414 of 415\r\n413\r\n`; // we may run from there ourselves
     const { lines, manager } = windows(
