@@ -63,6 +63,9 @@ function run(file, args) {
   const child = spawn(join(bin, "node"), [file, ...args], {
     stdio: "inherit",
     env: {
+      // Compiling is half of what a start costs. Node keys the cache by its version and by each file's content, and runs
+      // without it where the folder cannot be written.
+      NODE_COMPILE_CACHE: join(ROOT, "node_modules", ".cache", "compiled"),
       ...process.env,
       PATH: `${bin}${delimiter}${process.env.PATH ?? ""}`,
       MYRIARCH_LAUNCHER_PID: String(process.pid),

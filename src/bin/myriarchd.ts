@@ -1,15 +1,15 @@
-/** myriarchd: the server. Plain it supervises one API and one worker process; `--roles` runs one of them. */
+/**
+ * myriarchd: the server. Plain it supervises one API and one worker process; `--roles` runs one of them.
+ * Each of the three processes imports only its own code: loading everything costs over a second of CPU.
+ */
 import { Command } from "commander";
 import { fileURLToPath } from "node:url";
 import { createLogger } from "../api/logger.ts";
 import { runCheckConfig } from "../cli/check-config.ts";
 import { isFailure } from "../domain/errors.ts";
-import { activityIds } from "../telemetry/observe-worker.ts";
-import { afterRestore, type RestoreOptions } from "./roles/after-restore.ts";
-import { runApi } from "./roles/api.ts";
+import type { RestoreOptions } from "./roles/after-restore.ts";
 import { loadSettings } from "./roles/load.ts";
 import { EXIT_CONFIG, supervise } from "./roles/supervise.ts";
-import { runWorker } from "./roles/worker.ts";
 
 const command = new Command("myriarchd")
   .description(
@@ -32,6 +32,7 @@ command
   .option("--finish", "when the servers run again: let new rollouts start by themselves")
   .action(async (options: RestoreOptions) => {
     const settings = await loadSettings(command.opts<{ config: string }>().config);
+    const { afterRestore } = await import("./roles/after-restore.ts");
     console.log((await afterRestore(settings, options, createLogger({ name: "myriarchd", level: "warn" }))).join("\n"));
   });
 
@@ -40,7 +41,7 @@ async function run(options: { config: string; roles?: string }): Promise<void> {
   const log = createLogger({
     name: `myriarchd${options.roles ? `-${options.roles}` : ""}`,
     level: settings.telemetry.logLevel,
-    ids: activityIds,
+    ...(options.roles === "worker" && { ids: (await import("../telemetry/observe-worker.ts")).activityIds }),
   });
   if (options.roles === undefined) {
     const program = fileURLToPath(import.meta.url);
@@ -52,8 +53,8 @@ async function run(options: { config: string; roles?: string }): Promise<void> {
     });
     return;
   }
-  if (options.roles === "api") return runApi(settings, log);
-  if (options.roles === "worker") return runWorker(settings, log);
+  if (options.roles === "api") return (await import("./roles/api.ts")).runApi(settings, log);
+  if (options.roles === "worker") return (await import("./roles/worker.ts")).runWorker(settings, log);
   throw new Error(`--roles takes api or worker, not ${options.roles}`);
 }
 

@@ -1,6 +1,6 @@
 /** What both roles need before they start: settings, secrets, database, Temporal. */
 import { readFile } from "node:fs/promises";
-import { Client, Connection } from "@temporalio/client";
+import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Keys } from "../../domain/config/rotation.ts";
@@ -41,12 +41,13 @@ export async function openShared(settings: ServerSettings, log: Logger, poolSize
   const pool = openPool(url, onError, poolSize);
   await migrate(pool);
   const listener = await createListener({ url, channels: Object.values(CHANNELS), onError });
+  const temporal = await import("@temporalio/client"); // the supervising process loads this file for the settings only
   // Lazy: with Temporal away the server starts all the same and says that it is degraded.
-  const connection = Connection.lazy(await readTemporalAccess(settings.temporal));
+  const connection = temporal.Connection.lazy(await readTemporalAccess(settings.temporal));
   return {
     pool,
     listener,
-    client: new Client({ connection, namespace: settings.temporal.namespace }),
+    client: new temporal.Client({ connection, namespace: settings.temporal.namespace }),
     keys: await followKeys(settings.secrets, log),
     temporalReachable: () =>
       connection

@@ -122,6 +122,10 @@ export function endsGracefully(log: Logger): Ending {
     );
   };
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => end(signal));
-  if (process.send !== undefined) process.on("disconnect", () => end("parent gone"));
+  if (process.send !== undefined) {
+    process.on("disconnect", () => end("parent gone"));
+    // The parent may have died while this role's code was loading.
+    if (!process.connected) end("parent gone");
+  }
   return { onEnd: (close) => void closers.push(close), signal: ending.signal };
 }
