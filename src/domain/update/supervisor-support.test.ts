@@ -1,0 +1,36 @@
+import { expect, it } from "vitest";
+import {
+  collectorProblem,
+  isUntestedSupervisor,
+  needsReportsRemoteConfig,
+  supervisorProblem,
+} from "./supervisor-support.ts";
+
+it.each([
+  ["0.164.1", "0.149.0", false],
+  ["0.164.1", "0.150.9", false],
+  ["0.153.0", "0.150.0", false],
+  ["0.164.1", "0.151.0", true],
+  ["0.164.1", "0.151.0-rc.1", true],
+  ["0.164.1", "1.0.0", true],
+  ["0.149.0", "0.149.0", true],
+  ["0.149.0", "0.164.1", true],
+  [undefined, "0.149.0", true],
+])("supervisor %s with collector %s: runs %s", (supervisor, collector, runs) => {
+  expect(collectorProblem(supervisor, collector) === undefined).toBe(runs);
+});
+
+it.each([
+  ["0.148.0", { supported: false, untested: false, needsKey: true }],
+  ["0.149.0", { supported: true, untested: false, needsKey: true }],
+  ["0.160.0", { supported: true, untested: false, needsKey: true }],
+  ["0.161.0", { supported: true, untested: false, needsKey: false }],
+  ["0.164.1", { supported: true, untested: false, needsKey: false }],
+  ["0.165.0", { supported: true, untested: true, needsKey: false }],
+])("supervisor %s: %o", (version, expected) => {
+  expect({
+    supported: supervisorProblem(version) === undefined,
+    untested: isUntestedSupervisor(version),
+    needsKey: needsReportsRemoteConfig(version),
+  }).toEqual(expected);
+});

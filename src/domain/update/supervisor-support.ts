@@ -1,0 +1,37 @@
+/** Which upstream supervisors Myriarch supports, and which collectors each of them can run. */
+import semver from "semver";
+
+/** The oldest and the newest supervisor that the tests run. */
+export const TESTED_SUPERVISORS = { oldest: "0.149.0", newest: "0.164.1" } as const;
+
+/**
+ * From this version on, the supervisor writes `service.telemetry.resource.attributes` as a list, which collectors
+ * understand since 0.151.0. With an older collector the supervisor exits during its start.
+ */
+const RESOURCE_LIST = { supervisor: "0.153.0", collector: "0.151.0" };
+
+/** From this version on, `accepts_remote_config` includes reporting. Later ones refuse `reports_remote_config`. */
+const REPORTING_IMPLIED = "0.161.0";
+
+/** A release candidate or nightly build counts as its release. */
+const isBefore = (version: string, limit: string): boolean => semver.lt(semver.coerce(version) ?? "0.0.0", limit);
+
+/** Why Myriarch cannot manage a host with this supervisor; undefined when it can. */
+export function supervisorProblem(version: string): string | undefined {
+  if (!isBefore(version, TESTED_SUPERVISORS.oldest)) return undefined;
+  return `OpAMP Supervisor ${version} is not supported; install ${TESTED_SUPERVISORS.oldest} or newer`;
+}
+
+export const isUntestedSupervisor = (version: string): boolean => isBefore(TESTED_SUPERVISORS.newest, version);
+
+export const needsReportsRemoteConfig = (version: string): boolean => isBefore(version, REPORTING_IMPLIED);
+
+/** Why this supervisor cannot run this collector. Undefined when it can, and when the supervisor's version is unknown. */
+export function collectorProblem(supervisorVersion: string | undefined, collectorVersion: string): string | undefined {
+  if (supervisorVersion === undefined || isBefore(supervisorVersion, RESOURCE_LIST.supervisor)) return undefined;
+  if (!isBefore(collectorVersion, RESOURCE_LIST.collector)) return undefined;
+  return (
+    `OpAMP Supervisor ${supervisorVersion} cannot run collector ${collectorVersion}: ` +
+    `it needs collector ${RESOURCE_LIST.collector} or newer`
+  );
+}

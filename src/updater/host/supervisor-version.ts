@@ -1,0 +1,56 @@
+/** Identifies an upstream supervisor from its binary: it has no `--version`, and OpAMP does not report its version. */
+import { open } from "node:fs/promises";
+
+export type SupervisorBuild = {
+  /** Without `v`. */
+  version: string;
+  /** Whether it knows `agent.collector_crash_log_snippet_kib`. A supervisor exits on a key that it does not know. */
+  hasCrashLogSnippet: boolean;
+};
+
+/** Lines of the build information that Go embeds, and a struct tag. */
+const MARKS = {
+  program: "path\tgithub.com/open-telemetry/opentelemetry-collector-contrib/cmd/opampsupervisor",
+  module: "\tgithub.com/open-telemetry/opentelemetry-collector-contrib/cmd/opampsupervisor\tv",
+  core: "dep\tgo.opentelemetry.io/collector/service\tv",
+  snippet: 'mapstructure:"collector_crash_log_snippet_kib"',
+};
+type Mark = keyof typeof MARKS;
+
+const CHUNK_BYTES = 256 * 1024;
+const FOLLOWING_BYTES = 32;
+/** Longer than any mark with the bytes that follow it. */
+const OVERLAP_BYTES = 256;
+
+/** Undefined when the file cannot be read or is not an upstream supervisor. */
+export async function readSupervisorBuild(binaryPath: string): Promise<SupervisorBuild | undefined> {
+  const found = await findMarks(binaryPath).catch(() => undefined);
+  if (found === undefined || (found.program === undefined && found.module === undefined)) return undefined;
+  // A build from a checkout has "(devel)" or a pseudo-version as its own. Collector core is released in step with it.
+  const version = releaseIn(found.module) ?? /^\d+\.\d+\.\d+/.exec(found.core ?? "")?.[0];
+  return version === undefined ? undefined : { version, hasCrashLogSnippet: found.snippet !== undefined };
+}
+
+/** Without `v`. Undefined when the file cannot be read or is not an upstream supervisor. */
+export async function readSupervisorVersion(binaryPath: string): Promise<string | undefined> {
+  return (await readSupervisorBuild(binaryPath))?.version;
+}
+
+const releaseIn = (text = ""): string | undefined => /^(\d+\.\d+\.\d+)[\s+]/.exec(text)?.[1];
+
+/** The text that follows each mark. Reads in chunks, because the updater's memory is the host's. */
+async function findMarks(path: string): Promise<Partial<Record<Mark, string>>> {
+  const found: Partial<Record<Mark, string>> = {};
+  const buffer = Buffer.alloc(CHUNK_BYTES + OVERLAP_BYTES);
+  await using file = await open(path, "r");
+  for (let position = 0; ; position += CHUNK_BYTES) {
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
+    if (bytesRead === 0) return found;
+    const chunk = buffer.subarray(0, bytesRead);
+    for (const [name, mark] of Object.entries(MARKS) as [Mark, string][]) {
+      const at = found[name] === undefined ? chunk.indexOf(mark) : -1;
+      if (at < 0 || at >= CHUNK_BYTES) continue;
+      found[name] = chunk.toString("latin1", at + mark.length, at + mark.length + FOLLOWING_BYTES);
+    }
+  }
+}
