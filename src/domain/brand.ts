@@ -18,7 +18,19 @@ export const BRAND = {
     installMethod: "dev.myriarch.updater.install_method",
     serverEndpoint: "dev.myriarch.updater.server_endpoint",
     imageCollectorVersion: "dev.myriarch.updater.image_collector_version",
+    /** The collector binary that the updater manages. Like the next two, not sent by updaters of 0.1.0. */
+    distribution: "dev.myriarch.updater.distribution",
+    /** `true` or `false`, as text: whether any collector version is active on the host. */
+    collectorInstalled: "dev.myriarch.updater.collector_installed",
+    /** Comma-separated values of `features`. */
+    features: "dev.myriarch.updater.features",
   },
+  features: { configHandover: "config_handover" },
+  /** The custom message that carries a configuration along with a package offer. */
+  configHandover: { capability: "dev.myriarch.config-handover", type: "config" },
+  /** In the updater's health. The status of its child `restarts` is the number of unexpected restarts in the last hour. */
+  collectorComponent: "dev.myriarch.collector",
+  restartsChild: "restarts",
   statusUpdating: "StatusUpdating",
   lastUpdateFailed: "last update failed: ",
   unsupportedPackage: "unsupported package",

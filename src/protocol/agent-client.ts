@@ -51,6 +51,8 @@ export type AgentClientOptions = {
   onMessage: (message: ServerToAgent) => void | Promise<void>;
   onConnected?: () => void;
   onDisconnected?: () => void;
+  /** A connection was refused or broke; `reason` holds no credential. */
+  onConnectionError?: (reason: string) => void;
   log: AgentLog;
   /** Longest silence towards the server; default 30 s; 0: no heartbeats. */
   heartbeatIntervalMs?: number;
@@ -182,6 +184,7 @@ class Client implements CuttableClient {
     socket.on("ping", () => {
       this.heardAt = performance.now();
     });
+    let refusal: string | undefined;
     socket.on("unexpected-response", (_, response) => {
       const status = response.statusCode ?? 0;
       if (status === 429 || status === 503)
@@ -189,10 +192,14 @@ class Client implements CuttableClient {
       // A server that says when to come keeps a place for then: what was waited before counts no more.
       if (this.waitAtLeastMs > 0) this.attempt = 0;
       this.options.log.warn({ status }, "the server refused the connection");
+      refusal = `the server refused the connection with HTTP ${status}`;
       // Whoever listens for this must end the handshake; only then does the close event come.
       socket.terminate();
     });
-    socket.on("error", (error) => this.options.log.warn({ error: error.message }, "OpAMP connection failed"));
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      this.options.log.warn({ error: error.message }, "OpAMP connection failed");
+      this.options.onConnectionError?.(refusal ?? (error.message || String(error.code)));
+    });
     socket.on("close", (code) => this.lost(socket, code));
   }
 

@@ -1,7 +1,9 @@
 /** An `AgentRemoteConfig` by itself, as a supervisor keeps the last one that it was sent. */
 import { decodeServerToAgent } from "./codec.ts";
+import { opamp as pb } from "./generated/opamp.js";
 import type { AgentRemoteConfig } from "./messages.ts";
 import { Malformed } from "./malformed.ts";
+import { fromConfigMap } from "./wire.ts";
 
 /** Field 3 of a message from the server, length-delimited; before it the frame's header. */
 const AS_FIELD_OF_A_MESSAGE = [0, 0x1a];
@@ -19,4 +21,8 @@ export function decodeRemoteConfig(bytes: Uint8Array): AgentRemoteConfig {
   );
   if (remoteConfig === undefined) throw new Malformed("not a remote configuration");
   return remoteConfig;
+}
+
+export function encodeRemoteConfig({ config, configHash }: AgentRemoteConfig): Uint8Array {
+  return pb.AgentRemoteConfig.encode({ config: fromConfigMap(config), configHash }).finish();
 }

@@ -17,7 +17,12 @@ supervisor: { manager: systemd, service: opampsupervisor, storageDir: /p }
 `;
   const read = parseUpdaterConfig(text, "updater.yaml");
   if (!read.ok) throw new Error(JSON.stringify(read.issues));
-  const { nonIdentifyingAttributes } = describeUpdater(read.settings, "1.2.3", "uid", undefined);
+  const { nonIdentifyingAttributes } = describeUpdater(read.settings, {
+    version: "1.2.3",
+    instanceUid: "uid",
+    collectorUid: undefined,
+    collectorInstalled: true,
+  });
   return (name) => textAttribute(nonIdentifyingAttributes, name);
 }
 
@@ -44,7 +49,13 @@ ${more}`;
     return read.settings;
   };
   const told = (more: string, image?: string) => {
-    const { nonIdentifyingAttributes } = describeUpdater(settings(more), "1.2.3", "uid", undefined, image);
+    const { nonIdentifyingAttributes } = describeUpdater(settings(more), {
+      version: "1.2.3",
+      instanceUid: "uid",
+      collectorUid: undefined,
+      collectorInstalled: true,
+      imageCollectorVersion: image,
+    });
     return ["install_method", "image_collector_version"].map((name) =>
       textAttribute(nonIdentifyingAttributes, `dev.myriarch.updater.${name}`),
     );

@@ -11,13 +11,17 @@ import { readForeignFile } from "./files.ts";
 const GO_OS: Record<string, string> = { win32: "windows" };
 const GO_ARCH: Record<string, string> = { x64: "amd64", ia32: "386", arm: "arm" };
 
-export function describeUpdater(
-  settings: UpdaterSettings,
-  version: string,
-  instanceUid: string,
-  collectorUid: string | undefined,
-  imageCollectorVersion?: string,
-): AgentDescription {
+export type UpdaterFacts = {
+  /** Of this program. */
+  version: string;
+  instanceUid: string;
+  collectorUid: string | undefined;
+  collectorInstalled: boolean;
+  imageCollectorVersion?: string | undefined;
+};
+
+export function describeUpdater(settings: UpdaterSettings, facts: UpdaterFacts): AgentDescription {
+  const { version, instanceUid, collectorUid, imageCollectorVersion } = facts;
   const { attributes } = BRAND;
   const { supervisor } = settings;
   const service = supervisor.service ?? basename(supervisor.command?.[0] ?? "");
@@ -36,6 +40,9 @@ export function describeUpdater(
       [attributes.installMethod, settings.container === undefined ? "binary" : "container"],
       ...optional(attributes.imageCollectorVersion, imageCollectorVersion),
       [attributes.serverEndpoint, serverEndpointAttribute(settings.server.endpoint)],
+      [attributes.distribution, settings.binary.replace(/\.exe$/i, "")],
+      [attributes.collectorInstalled, String(facts.collectorInstalled)],
+      [attributes.features, BRAND.features.configHandover],
     ]),
   };
 }

@@ -75,7 +75,12 @@ const refusal = (verdict: { allowed: boolean; because?: string }): string => ver
 const health = (over: Partial<Parameters<typeof healthOf>[0]>) =>
   healthOf({ startNanos: 1n, statusNanos: 1n, updating: false, lastFailure: "", attempt: undefined, ...over });
 const attributesAt = (endpoint: string) =>
-  describeUpdater(settingsOf(endpoint), "1.0.0", "uid", undefined).nonIdentifyingAttributes;
+  describeUpdater(settingsOf(endpoint), {
+    version: "1.2.3",
+    instanceUid: "uid",
+    collectorUid: undefined,
+    collectorInstalled: true,
+  }).nonIdentifyingAttributes;
 
 describe("texts of the contract", () => {
   const foreign = { name: "otelcol", topLevel: true, version: "v1.0.0", contentHash: "c", packageHash: "p" };

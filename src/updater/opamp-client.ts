@@ -19,6 +19,7 @@ import type { HostDeps, Offer } from "./install.ts";
 import { answerOf, closeStale, headersOf } from "./offered-set.ts";
 import { healthOf, packageStatusesOf, type Progress } from "./report-status.ts";
 import { beginTracking, runAttempt } from "./run-attempt.ts";
+import type { PublishStatus } from "./runtime-status.ts";
 import type { PackageAnswer, PackageMemory, State } from "./state.ts";
 
 export type UpdaterDeps = {
@@ -33,6 +34,7 @@ export type UpdaterDeps = {
   imageCollectorVersion?: string | undefined;
   /** There is nothing to do (any more). */
   atRest?: (() => void) | undefined;
+  publish?: PublishStatus;
   connect: (options: Omit<AgentClientOptions, "endpoint" | "headers" | "tls" | "log">) => AgentClient;
 };
 
@@ -65,6 +67,7 @@ export class Updater {
   private progress: Progress | undefined;
   private progressAtMs = 0;
   private movedAtMs = 0;
+  private connection = { connected: false, since: "", connectionError: "" };
   /** Offers are judged one after the other. */
   private turn: Promise<void> = Promise.resolve();
 
@@ -75,13 +78,13 @@ export class Updater {
       instanceUid: deps.instanceUid,
       capabilities: BigInt(UPDATER_CAPABILITIES),
       state: () => ({
-        agentDescription: describeUpdater(
-          deps.settings,
-          deps.version,
-          this.client.instanceUid,
-          this.collectorUid,
-          deps.imageCollectorVersion,
-        ),
+        agentDescription: describeUpdater(deps.settings, {
+          version: deps.version,
+          instanceUid: this.client.instanceUid,
+          collectorUid: this.collectorUid,
+          collectorInstalled: this.activeVersion !== "",
+          imageCollectorVersion: deps.imageCollectorVersion,
+        }),
         health: healthOf({
           startNanos: this.startNanos,
           statusNanos: BigInt(this.report?.statusNanos ?? this.startNanos),
@@ -92,6 +95,8 @@ export class Updater {
         packageStatuses: packageStatusesOf(this.memory, this.activeVersion, this.progress),
       }),
       onMessage: async (message) => await this.receive(message),
+      onDisconnected: () => this.noteConnection(false, this.connection.connectionError),
+      onConnectionError: (reason) => this.noteConnection(false, reason),
     });
   }
 
@@ -104,6 +109,7 @@ export class Updater {
     await state.storePackages(this.memory);
     this.activeVersion = (await host.layout.active())?.version ?? "";
     this.collectorUid = await readCollectorUid(settings.supervisor.storageDir);
+    this.noteConnection(false, "");
     this.client.start();
     this.background(this.watchCollectorUid());
     this.deps.atRest?.();
@@ -136,7 +142,15 @@ export class Updater {
     await mine;
   }
 
+  private noteConnection(connected: boolean, connectionError: string): void {
+    const unchanged = this.connection.connected === connected && this.connection.since !== "";
+    const now = new Date(Number(this.deps.host.clock.nowNanos() / 1_000_000n)).toISOString();
+    this.connection = { connected, since: unchanged ? this.connection.since : now, connectionError };
+    this.deps.publish?.({ ...this.connection, collectorRestarts: [] });
+  }
+
   private async receive(message: ServerToAgent): Promise<void> {
+    if (message.errorResponse === undefined) this.noteConnection(true, "");
     if (message.agentIdentification !== undefined)
       await this.deps.state.storeInstanceUid(message.agentIdentification.newInstanceUid);
     const offer = message.packagesAvailable;
@@ -252,6 +266,7 @@ export class Updater {
     this.report = report;
     this.activeVersion = (await this.deps.host.layout.active())?.version ?? "";
     this.running = undefined;
+    if (report.from === "") this.client.update(["agentDescription"]);
     if (report.status === "succeeded") {
       const { contentHash: archiveSha256, packageHash } = offered;
       const installed = { version: report.version, archiveSha256, packageHash, allPackagesHash: set.allPackagesHash };

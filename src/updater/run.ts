@@ -15,6 +15,7 @@ import { Updater } from "./opamp-client.ts";
 import { recover, type Recovered } from "./recover.ts";
 import { rootFileWarnings } from "./root-file.ts";
 import { runProgram } from "./run-program.ts";
+import { createStatusPublisher } from "./runtime-status.ts";
 import { sweepState } from "./state-file.ts";
 import { createState } from "./state.ts";
 import { watchSupervisor } from "./watch-supervisor.ts";
@@ -104,6 +105,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
       instanceUid,
       imageCollectorVersion,
       connect,
+      publish: createStatusPublisher(settings.stateDir, log),
       atRest: tidyMemory,
     });
     await updater.start();

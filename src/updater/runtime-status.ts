@@ -1,0 +1,51 @@
+/** What only the running updater knows, published in its state folder for `status` and for enrollment. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { systemFiles } from "./files.ts";
+import { lockOwner } from "./folder-lock.ts";
+import type { Log } from "./host/service.ts";
+
+export const RUNTIME_FILE = "runtime.json";
+
+const Stored = z.object({
+  pid: z.number(),
+  /** True once the server has answered on the current connection. */
+  connected: z.boolean(),
+  /** When `connected` last changed, ISO 8601. */
+  since: z.string(),
+  /** Why the last connection failed; empty while connected and before the first failure. */
+  connectionError: z.string(),
+  /** Times of the collector's unexpected restarts, ISO 8601, oldest first. */
+  collectorRestarts: z.array(z.string()),
+});
+export type RuntimeStatus = z.output<typeof Stored>;
+
+/** Undefined unless an updater is running and has published its status: a file left by an earlier process does not count. */
+export async function readRuntimeStatus(stateDir: string): Promise<RuntimeStatus | undefined> {
+  const text = await systemFiles.read(join(stateDir, RUNTIME_FILE));
+  let status: RuntimeStatus | undefined;
+  try {
+    status = Stored.safeParse(JSON.parse(text ?? "")).data;
+  } catch {
+    return undefined; // absent or damaged; the updater rewrites it at the next change
+  }
+  return status?.pid === (await lockOwner(stateDir)) ? status : undefined;
+}
+
+export type PublishStatus = (status: Omit<RuntimeStatus, "pid">) => void;
+
+/** Writes in place, and only on a change: no repair depends on this file, and a failed write must not leave an old status. */
+export function createStatusPublisher(stateDir: string, log: Log): PublishStatus {
+  let written = "";
+  return (status) => {
+    const text = `${JSON.stringify({ pid: process.pid, ...status })}\n`;
+    if (text === written) return;
+    written = text;
+    try {
+      writeFileSync(join(stateDir, RUNTIME_FILE), text, { mode: 0o600 });
+    } catch (error) {
+      log.warn({ error: String(error) }, "cannot write the runtime status");
+    }
+  };
+}
