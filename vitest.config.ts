@@ -10,6 +10,7 @@ process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("node_modules/.cache
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
+    setupFiles: ["test/support/name-file.ts"],
     projects: [
       {
         test: {
@@ -56,6 +57,24 @@ export default defineConfig({
           include: ["test/interop/**/*.test.ts"],
           testTimeout: 300_000,
           hookTimeout: 1_800_000, // the first run builds the peers
+          fileParallelism: false,
+        },
+      },
+      {
+        test: {
+          name: "host",
+          include: ["test/host/**/*.test.ts"],
+          testTimeout: 1_200_000,
+          hookTimeout: 1_800_000, // the first run builds the host's image
+          fileParallelism: false,
+        },
+      },
+      {
+        test: {
+          name: "compat",
+          include: ["test/compat/**/*.test.ts"],
+          testTimeout: 240_000,
+          hookTimeout: 300_000,
           fileParallelism: false,
         },
       },

@@ -1,6 +1,6 @@
 /**
  * Questions to `verify-bundle` whose answers are known: the upstream conformance suite, real releases, and bundles broken
- * in one rule each. The data lies beside the repository (`../shared/fixtures/sigstore`) and is never copied into it.
+ * in one rule each. The data is not in the repository: `MYRIARCH_SIGSTORE_FIXTURES` names its folder.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,8 @@ import { CONTRACT_DEFAULTS } from "../src/domain/brand.ts";
 import { hashFile } from "../src/verify/hash-file.ts";
 import { runVerifyBundle } from "../src/verify/verify-bundle.ts";
 
-export const FIXTURES = join(import.meta.dirname, "../../shared/fixtures/sigstore");
+export const FIXTURES =
+  process.env["MYRIARCH_SIGSTORE_FIXTURES"] || join(import.meta.dirname, "../../shared/fixtures/sigstore");
 export const hasFixtures = (): boolean => existsSync(join(FIXTURES, "cases.json"));
 
 export type Check = {

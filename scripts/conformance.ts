@@ -7,8 +7,10 @@ import { recordCounts } from "./counts.ts";
 
 if (hasFixtures()) await main();
 else {
-  console.log(`conformance: skipped, there is no Sigstore test data at ${FIXTURES}`);
-  recordCounts({ passed: 0, failed: 0, skipped: 1 });
+  const failed = process.env["CI"] === "true" ? 1 : 0;
+  console.log(`conformance: not run, no Sigstore test data at ${FIXTURES}; set MYRIARCH_SIGSTORE_FIXTURES`);
+  recordCounts({ passed: 0, failed, skipped: 1 - failed });
+  process.exitCode = failed;
 }
 
 async function main(): Promise<void> {

@@ -36,6 +36,8 @@ export type Report = {
     name?: string;
     status: string;
     message?: string;
+    startTime?: number;
+    endTime?: number;
     assertionResults: { status: string; fullName?: string; failureMessages?: string[] | null }[];
   }[];
 };
@@ -59,7 +61,7 @@ const LINES_OF_A_FAILURE = 6;
 /** What failed, a few lines each, for the end of a long run: of its output the end may be all that is kept. */
 export function describeFailures({ testResults }: Report, root: string): string[] {
   return testResults.flatMap(({ name = "?", status, message = "", assertionResults }) => {
-    const file = name.startsWith(root) ? name.slice(root.length + 1) : name;
+    const file = within(root, name);
     const failed = assertionResults.filter((test) => test.status === "failed");
     if (failed.length === 0) return status === "failed" ? [`FAILED ${file}\n${shorten(message)}`] : [];
     return failed.map(
@@ -75,3 +77,29 @@ const shorten = (text: string): string =>
     .slice(0, LINES_OF_A_FAILURE)
     .map((line) => `    ${line.slice(0, 200)}`)
     .join("\n");
+
+const within = (root: string, path: string): string => (path.startsWith(root) ? path.slice(root.length + 1) : path);
+
+export type AllowedSkip = { file: string; title: RegExp; reason: string };
+
+/** The tests that neither passed nor failed and that no entry allows, as `file: title`. */
+export function unexplainedSkips({ testResults }: Report, root: string, allowed: readonly AllowedSkip[]): string[] {
+  return testResults.flatMap(({ name = "?", assertionResults }) => {
+    const file = within(root, name);
+    return assertionResults
+      .filter(({ status }) => status !== "passed" && status !== "failed")
+      .filter(({ fullName = "" }) => !allowed.some((skip) => skip.file === file && skip.title.test(fullName)))
+      .map(({ fullName = "?" }) => `${file}: ${fullName}`);
+  });
+}
+
+export type FileTime = { file: string; seconds: number };
+
+/** From the start of a file's first test to the end of its last, slowest first. */
+export const fileTimes = ({ testResults }: Report, root: string): FileTime[] =>
+  testResults
+    .map(({ name = "?", startTime = 0, endTime = 0 }) => ({
+      file: within(root, name),
+      seconds: (endTime - startTime) / 1000,
+    }))
+    .toSorted((a, b) => b.seconds - a.seconds);

@@ -1,119 +1,91 @@
 /**
- * Runs the test projects, each named by what must be running (README, "Tests"), and ends with one counted line.
- * `node scripts/launch.mjs test [project…] [--optional] [-- argument of vitest…]`; without a project: every one that needs
- * no optional tool. `--optional` adds those whose tool is on this machine and says which are left out.
+ * Runs test tiers (README, "Tests"), side by side where the cores allow it, and ends with one counted line.
+ * `node scripts/launch.mjs test [tier or group…] [-- argument of vitest…]`
  */
-import { spawn } from "node:child_process";
-import { accessSync, constants } from "node:fs";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import {
-  addCounts,
-  countLine,
-  countReport,
-  describeFailures,
-  NONE,
-  recordCounts,
-  type Counts,
-  type Report,
-} from "./counts.ts";
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
+import { addCounts, countLine, NONE, recordCounts } from "./counts.ts";
+import { ROOT, runTier, type TierResult } from "./run-tier.ts";
+import { GROUPS, nextToStart, TIERS, type Tier } from "./tiers.ts";
 
-const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
-const DEFAULT = ["unit", "workflow", "integration", "e2e"];
-/** Run two at a time: they wait for servers and processes more than they compute. The others keep the cores busy alone. */
-const BESIDE: readonly string[] = ["integration", "e2e", "interop"];
-/** Programs of which one makes the project runnable. */
-const OPTIONAL: Readonly<Record<string, readonly string[]>> = {
-  interop: ["go"],
-  contract: ["python3"],
-  browser: ["chromium", "chromium-browser", "google-chrome"],
-};
+type Named = Tier & { name: string };
 
-const [own, forVitest] = splitAtDashes(process.argv.slice(2));
-const wanted = own.filter((argument) => !argument.startsWith("--"));
-const unknown = wanted.filter((name) => !DEFAULT.includes(name) && !(name in OPTIONAL));
-if (unknown.length > 0) {
-  console.error(`no test project ${unknown.join(", ")}. One of: ${[...DEFAULT, ...Object.keys(OPTIONAL)].join(", ")}`);
-  process.exit(2);
-}
-const projects = wanted.length > 0 ? wanted : [...DEFAULT, ...(own.includes("--optional") ? optionalHere() : [])];
+const GRACE_MS = 20_000;
+/** A tier that hangs must not use up the time in which CI could still report the others. */
+const TIER_LIMIT_MINUTES = 45;
+const TIMES_FOLDER = join("build", "test-times");
 
-let sum: Counts = NONE;
-const lines = new Map<string, string>();
-const failures: string[] = [];
-const beside = projects.filter((project) => BESIDE.includes(project));
-// no terminal of their own: two would paint over each other
-const besideOutput = beside.length > 1 ? "pipe" : "inherit";
-for (const project of projects)
-  if (!BESIDE.includes(project)) await runAndCount(project, "inherit");
-  else await Promise.all([runBeside(), runBeside()]); // the first of them leaves none
+const [names, vitestArgs] = splitAtDashes(process.argv.slice(2));
+const tiers = resolveTiers(names.length > 0 ? names : ["default"]);
+const isFiltered = vitestArgs.length > 0;
+const interrupted = new AbortController();
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => interrupted.abort(signal));
 
-recordCounts(sum);
-if (failures.length > 0) console.log(`\n${failures.join("\n")}`);
-const inOrder = projects.map((project) => lines.get(project));
-console.log(`\n${inOrder.join("\n")}\n${countLine(sum)}`);
-process.exitCode = sum.failed > 0 ? 1 : 0;
-
-async function runBeside(): Promise<void> {
-  for (let next = beside.shift(); next !== undefined; next = beside.shift()) await runAndCount(next, besideOutput);
-}
-
-async function runAndCount(project: string, output: "inherit" | "pipe"): Promise<void> {
-  const started = performance.now();
-  const counts = await runProject(project, output);
-  sum = addCounts(sum, counts);
-  const seconds = ((performance.now() - started) / 1000).toFixed(1);
-  lines.set(project, `${project.padEnd(12)} ${countLine(counts)} (${seconds} s)`);
-}
-
-async function runProject(project: string, output: "inherit" | "pipe"): Promise<Counts> {
-  const folder = await mkdtemp(join(tmpdir(), "myriarch-report-"));
-  const report = join(folder, "report.json");
-  try {
-    const vitest = join(ROOT, "node_modules", "vitest", "vitest.mjs");
-    const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-    const child = spawn(
-      process.execPath,
-      [vitest, "run", "--project", project, "--passWithNoTests", ...reporters, ...forVitest],
-      { cwd: ROOT, stdio: ["ignore", output, output] },
+const started = performance.now();
+const results = new Map<Named, TierResult & { seconds: number }>();
+const running = new Map<Named, Promise<unknown>>();
+const waiting = new Set(tiers);
+while (waiting.size > 0 && !interrupted.signal.aborted) {
+  const tier = nextToStart([...waiting], [...running.keys()]);
+  if (tier === undefined) await Promise.race(running.values());
+  else {
+    waiting.delete(tier);
+    running.set(
+      tier,
+      run(tier).then(() => running.delete(tier)),
     );
-    child.stdout?.pipe(process.stdout, { end: false });
-    child.stderr?.pipe(process.stderr, { end: false });
-    const exitCode = await new Promise<number | null>((resolve, reject) => {
-      child.once("error", reject);
-      child.once("exit", resolve);
-    });
-    const text = await readFile(report, "utf8").catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-    });
-    if (text === undefined) return exitCode === 0 ? NONE : { ...NONE, failed: 1 };
-    const result = JSON.parse(text) as Report;
-    failures.push(...describeFailures(result, ROOT));
-    return countReport(result, exitCode);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }
+await Promise.all(running.values());
 
-function optionalHere(): string[] {
-  return Object.entries(OPTIONAL).flatMap(([project, programs]) => {
-    if (programs.some(isOnPath)) return [project];
-    console.log(`${project}: left out, there is no ${programs.join(" or ")} on this machine`);
-    return [];
+const all = [...results.values()];
+const sum = all.map(({ counts }) => counts).reduce(addCounts, NONE);
+recordCounts(sum);
+for (const [{ name }, { failures }] of results) for (const failure of failures) console.log(`\n[${name}] ${failure}`);
+console.log(`\nSlowest files (all are in ${TIMES_FOLDER}):`);
+const files = all.flatMap((result) => result.files).toSorted((a, b) => b.seconds - a.seconds);
+for (const { file, seconds } of files.slice(0, 10)) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`);
+console.log();
+for (const [{ name }, { counts, seconds }] of results)
+  console.log(`${name.padEnd(14)} ${countLine(counts)} (${seconds.toFixed(0)} s)`);
+console.log(`${"total".padEnd(14)} ${secondsSince(started).toFixed(0)} s\n${countLine(sum)}`);
+process.exitCode = sum.failed > 0 || interrupted.signal.aborted ? 1 : 0;
+
+async function run(tier: Named): Promise<void> {
+  const since = performance.now();
+  const limit = new AbortController();
+  const timer = setTimeout(() => limit.abort(`not done after ${TIER_LIMIT_MINUTES} min`), TIER_LIMIT_MINUTES * 60_000);
+  const result = await runTier(tier, {
+    // A filter may match nothing in one of several tiers, and `-t` skips tests on purpose.
+    vitestArgs: isFiltered && tiers.length > 1 ? ["--passWithNoTests", ...vitestArgs] : vitestArgs,
+    allowedSkips: process.env["CI"] === "true" && !isFiltered ? ALLOWED_SKIPS : undefined,
+    // Two tiers on one terminal would paint over each other.
+    output: tiers.length > 1 ? "pipe" : "inherit",
+    graceMs: GRACE_MS,
+    signal: AbortSignal.any([interrupted.signal, limit.signal]),
+  });
+  clearTimeout(timer);
+  results.set(tier, { ...result, seconds: secondsSince(since) });
+  if (result.files.length === 0) return;
+  await mkdir(join(ROOT, TIMES_FOLDER), { recursive: true });
+  const lines = result.files.map(({ file, seconds }) => `${seconds.toFixed(1)}\t${file}\n`);
+  await writeFile(join(ROOT, TIMES_FOLDER, `${tier.name}.tsv`), lines.join(""));
+}
+
+function resolveTiers(wanted: readonly string[]): Named[] {
+  const groups = new Map<string, readonly string[]>(Object.entries(GROUPS));
+  const table = new Map(Object.entries(TIERS));
+  return [...new Set(wanted.flatMap((name) => groups.get(name) ?? name))].map((name) => {
+    const tier = table.get(name);
+    if (tier !== undefined) return { ...tier, name };
+    console.error(`Unknown test tier "${name}". Use one of: ${[...groups.keys(), ...table.keys()].join(", ")}`);
+    return process.exit(2);
   });
 }
 
-function isOnPath(program: string): boolean {
-  return (process.env["PATH"] ?? "").split(delimiter).some((folder) => {
-    try {
-      accessSync(join(folder, program), constants.X_OK);
-      return true;
-    } catch {
-      return false; // the usual answer for most folders
-    }
-  });
+function secondsSince(start: number): number {
+  return (performance.now() - start) / 1000;
 }
 
 function splitAtDashes(all: string[]): [string[], string[]] {

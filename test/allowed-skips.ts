@@ -1,0 +1,10 @@
+/** The only tests that may be skipped under `CI=true`. Any other skipped test fails the run. */
+import type { AllowedSkip } from "../scripts/counts.ts";
+
+export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
+  {
+    file: "test/e2e/debian-packages.test.ts",
+    title: /^Debian packages.* unpacked, /,
+    reason: "It replaces the tests of installed packages on machines that cannot run those.",
+  },
+];
