@@ -12,6 +12,7 @@ import { readSnapshot } from "../store/gitops.ts";
 import { closeWithdrawals } from "../store/offers.ts";
 import { openRollouts, stragglers } from "../store/open-rollouts.ts";
 import { planFingerprint } from "../store/wanted.ts";
+import { createFirstInstalls } from "./first-installs.ts";
 import { planAll, type PlanReport } from "./plan-fleets.ts";
 import { createProvenSnapshots, type ProvenSnapshots } from "./plan-input.ts";
 import { fetchForWaiting } from "./prepare-artifacts.ts";
@@ -34,6 +35,7 @@ export function createPlanActivities(deps: RolloutDeps) {
   const proven = createProvenSnapshots();
   const readInForce = createInForce(pool, proven);
   const isWoken = createWakes();
+  const firstInstalls = createFirstInstalls(deps);
   return {
     /**
      * Plans every fleet. Afterwards `wanted` says what each agent should have, and each new change has its rollout.
@@ -72,7 +74,8 @@ export function createPlanActivities(deps: RolloutDeps) {
 
     /**
      * Waits until planning could come to another result. Meanwhile it records hosts to their end whose rollout has ended
-     * before them (aborted past the stop), closes withdrawals that are over, and tells pages what is owed to them. Heartbeats.
+     * before them (aborted past the stop), closes withdrawals that are over, advances first installs, and tells pages what is
+     * owed to them. Heartbeats.
      * What agents did within `restMs` is planned afterwards; a poke (Git, a version choice) waits for nothing.
      */
     async watchFleets(input: { fingerprint: string; quantumMs: number; restMs?: number }): Promise<Watched> {
@@ -84,6 +87,7 @@ export function createPlanActivities(deps: RolloutDeps) {
           const at = now();
           await settleStragglers(deps, at);
           await closeWithdrawals(pool, at);
+          await firstInstalls.advanceIfDue();
           await transaction(pool, announceDue);
           // The fingerprint reads every collector: once a second is often enough for a plan.
           if (at.getTime() >= lookMs) {

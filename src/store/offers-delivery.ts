@@ -15,7 +15,8 @@ export type OpenOffer = {
   kind: "package" | "config" | "withdraw";
   direction: OfferDirection;
   fleet: string;
-  n: number;
+  /** Null: a first install, which belongs to no rollout. */
+  n: number | null;
   version: string | null;
   configHash: Buffer | null;
   /** Rendered bytes of `configHash`. */
@@ -39,24 +40,38 @@ type Row = Omit<OpenOffer, "artifact"> & {
   bundle: string | null;
 };
 
+/** `r`: the rollout whose hold and end count for the offer. */
+const selectOffers = (join: string): string =>
+  `select o.id, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
+     o.packages_hash as "packagesHash", a.id as "artifactId", a.file_name as "fileName", a.sha256, a.bundle,
+     o.sent_at as "sentAt", o.token_at as "tokenAt", coalesce(r.holds, '{}') as holds, r.ending,
+     coalesce(r.state = 'waiting_window', false) as "waitsForWindow",
+     exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
+       and e.attempt = o.attempt and e.id <> o.id and e.sent_at is not null) as "isSecondPart"
+   from offers o ${join}
+     left join configs c on c.hash = o.config_hash left join artifacts a on a.id = o.artifact
+   where o.recipient = any($1::uuid[]) and o.closed_at is null`;
+
+const OF_ROLLOUTS = `${selectOffers("join rollouts r using (fleet, n)")} order by o.fleet, o.n, o.opened_at for share of r`;
+
+/** A first install is stopped with its fleet's catch-up, and with a rollout that moves hosts to the same version. */
+const OF_FIRST_INSTALLS = `with open as materialized (
+    select fleet, n, version, holds - 'revoked' as holds, ending from rollouts where finished_at is null
+      and fleet in (select fleet from offers where recipient = any($1::uuid[]) and closed_at is null and n is null)
+    order by fleet, n for share)
+  ${selectOffers(`left join lateral (select x.holds, x.ending, null::text as state from open x
+    where x.fleet = o.fleet and (x.holds <> '{}' or x.ending is not null) and (x.n = 0 or (x.version = o.version
+      and exists (select from targets t where t.fleet = x.fleet and t.n = x.n and t.to_version is not null)))
+    limit 1) r on true`)} and o.n is null`;
+
 /**
  * The open offers of these recipients, their rollouts locked against a new hold until the transaction ends. One for each
- * recipient: the oldest.
+ * recipient: a first install, else the oldest.
  */
 export async function lockOpenOffers(tx: Db, recipients: readonly string[]): Promise<Map<string, OpenOffer>> {
-  const { rows } = await tx.query<Row>(
-    `select o.id, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
-       o.packages_hash as "packagesHash", a.id as "artifactId", a.file_name as "fileName", a.sha256, a.bundle,
-       o.sent_at as "sentAt", o.token_at as "tokenAt", r.holds, r.ending,
-       r.state = 'waiting_window' as "waitsForWindow",
-       exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-         and e.attempt = o.attempt and e.id <> o.id and e.sent_at is not null) as "isSecondPart"
-     from offers o join rollouts r using (fleet, n)
-       left join configs c on c.hash = o.config_hash left join artifacts a on a.id = o.artifact
-     where o.recipient = any($1::uuid[]) and o.closed_at is null
-     order by o.fleet, o.n, o.opened_at for share of r`,
-    [recipients],
-  );
+  const ofRollouts = await tx.query<Row>(OF_ROLLOUTS, [recipients]);
+  const ofFirstInstalls = await tx.query<Row>(OF_FIRST_INSTALLS, [recipients]);
+  const rows = [...ofFirstInstalls.rows, ...ofRollouts.rows];
   const offers = new Map<string, OpenOffer>();
   for (const { recipient, artifactId, fileName, sha256, bundle, ...offer } of rows) {
     const complete = artifactId !== null && fileName !== null && sha256 !== null && bundle !== null;

@@ -92,6 +92,8 @@ const AT_HOSTS = `
   select w.distribution, w.version, 'wanted', coalesce('fleet ' || w.fleet, nullif(c.host_name, ''), c.uid::text)
     from wanted w join agents c on c.uid = w.host where w.distribution is not null and w.version is not null
   union all
+  select distribution, version, 'wanted', 'fleet ' || fleet from first_installs where fleet is not null and version is not null
+  union all
   select service_name, version, 'installed', coalesce(nullif(host_name, ''), uid::text) from agents where kind = 'collector'
   union all
   select c.service_name, l.version, 'before', coalesce(nullif(c.host_name, ''), c.uid::text)

@@ -54,12 +54,21 @@ const WAITING = `
   where t.fleet = $1 and t.n = $2 and a.finished_at is null and a.phase = 'pending'`;
 
 /**
+ * Collectors whose first install is still in its health check, which a configuration would disturb. Found by name, because
+ * the updater reports the collector's UID some seconds after the collector has connected.
+ */
+const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.host
+    join agents c on lower(c.host_name) = lower(u.host_name) and c.credential = u.credential
+  where o.n is null and o.closed_at is null`;
+
+/**
  * Can be offered now: connected, its archive can be downloaded, backoff over, nothing else open for the host; and going back,
  * no newer wave is on its way. `$3` now, `$4` direction. Why `not in`: store/statistics.
  */
 const READY = `x.connected and not x.lost and (x.not_before is null or x.not_before <= $3)
   and x.host not in (select host from offers where closed_at is null)
   and x.host not in (select host from attempts where finished_at is null and phase <> 'pending')
+  and x.host not in (${IN_FIRST_INSTALL})
   and ($4 = 'forward' or coalesce(x.wave, -1) >= (select max(coalesce(b.wave, -1)) from attempts b join agents d on d.uid = b.host
     where b.fleet = $1 and b.n = $2 and b.finished_at is null
       and (b.phase <> 'pending' or (b.direction = 'back' and d.connected))))`;

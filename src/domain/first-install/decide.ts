@@ -1,0 +1,116 @@
+/** The next step of one first install: what becomes of its open offer, whether one is opened, and what users see. */
+import { notBefore } from "../rollout/judge-attempt.ts";
+import type { Goal } from "./judge-goal.ts";
+import type { InstallFailure, Status } from "./state.ts";
+
+export type HostFacts = {
+  connected: boolean;
+  lastSeenMs: number;
+  /** The updater reports an active version. That can be so after a failed install too, if it could not be undone. */
+  isInstalled: boolean;
+  collector: "none" | "offline" | "connected";
+  /** The updater's package status. */
+  report: { allPackagesHash: string; status: string; offeredVersion: string; error: string } | null;
+  offer: { version: string; packagesHash: string; openedMs: number; sentMs: number | null } | null;
+  failure: InstallFailure | null;
+};
+export type Step = {
+  /** Null: the collector has connected, and rollouts and catch-up take over. */
+  status: Status | null;
+  failure: InstallFailure | null;
+  /** Why the open offer is closed. */
+  close?: "installed" | "failed" | "withdrawn";
+  /** The goal is offered now. */
+  open?: true;
+};
+
+/** An offer fails when the updater has not begun it, or has been offline, for this long. */
+export const SILENCE_MS = 10 * 60_000;
+const FIRST_RETRY_MS = 60_000;
+const LONGEST_RETRY_MS = 60 * 60_000;
+
+/** `hasSlot`: the fleet may begin another first install. */
+export function decideStep(host: HostFacts, goal: Goal, hasSlot: boolean, nowMs: number): Step {
+  if (host.offer !== null) return followOffer(host, host.offer, goal, nowMs);
+  const { report, collector, isInstalled } = host;
+  // The collector of an install that was undone may still count as connected for a moment.
+  const isUndone = !isInstalled && host.failure !== null && nowMs < host.failure.retryAtMs;
+  if (collector === "connected" && !isUndone) return { status: null, failure: null };
+  // Its offer is gone, for example with a restore, but the updater carries on.
+  if (report !== null && isWorking(report)) return { status: installing(report.offeredVersion), failure: host.failure };
+  if (!isInstalled || host.failure !== null) return begin(host, goal, hasSlot, nowMs);
+  if (collector === "offline") return { status: null, failure: null };
+  if (report?.status === "install_failed") return fail(null, report.offeredVersion, report.error, nowMs);
+  return { status: WAITING_FOR_COLLECTOR, failure: null };
+}
+
+export const WAITING_FOR_COLLECTOR: Status = {
+  state: "waiting_for_collector",
+  message: "A collector is installed, but it has not connected.",
+};
+
+const isWorking = ({ status }: { status: string }): boolean =>
+  status === "downloading" || status === "installing" || status === "install_pending";
+
+const installing = (version: string): Status => ({
+  state: "installing",
+  message: `The updater is installing ${version}.`,
+});
+const offered = (version: string): Status => ({
+  state: "installing",
+  message: `Version ${version} is offered to the updater.`,
+});
+
+function followOffer(host: HostFacts, offer: NonNullable<HostFacts["offer"]>, goal: Goal, nowMs: number): Step {
+  const { failure, connected } = host;
+  const { version, sentMs } = offer;
+  const report = sentMs !== null && host.report?.allPackagesHash === offer.packagesHash ? host.report : null;
+  const failed = (error: string): Step => ({ ...fail(failure, version, error, nowMs), close: "failed" });
+  if (report?.status === "install_failed") return failed(report.error);
+  if (report?.status === "installed" && host.isInstalled)
+    return { status: WAITING_FOR_COLLECTOR, failure: null, close: "installed" };
+  // As in a paused rollout, a host finishes what it has begun.
+  if (report !== null && isWorking(report))
+    return connected || nowMs - host.lastSeenMs < SILENCE_MS
+      ? { status: installing(version), failure }
+      : failed("the updater went offline during the install");
+  // A connected updater may have begun without our knowing. Closing the offer would break its download.
+  if ((sentMs === null || !connected) && !isStillWanted(version, goal))
+    return { status: goal.stop ?? QUEUED, failure, close: "withdrawn" };
+  if (nowMs - (sentMs ?? offer.openedMs) >= SILENCE_MS) return failed("the updater did not answer the offer");
+  return { status: offered(version), failure };
+}
+
+const isStillWanted = (version: string, { release, stop }: Goal): boolean =>
+  stop === undefined && release?.version === version;
+
+const QUEUED: Status = { state: "queued", message: "The host waits for other first installs of its fleet to end." };
+
+function begin({ failure, connected, collector }: HostFacts, goal: Goal, hasSlot: boolean, nowMs: number): Step {
+  if (goal.release === null) return { status: goal.stop, failure };
+  if (goal.stop !== undefined) return { status: goal.stop, failure };
+  const { version } = goal.release;
+  if (failure?.version === version && (nowMs < failure.retryAtMs || !connected))
+    return { status: failedStatus(failure), failure };
+  if (!connected)
+    return { status: { state: "queued", message: `Version ${version} is ready to be offered.` }, failure };
+  return hasSlot && collector !== "connected"
+    ? { status: offered(version), failure, open: true }
+    : { status: QUEUED, failure };
+}
+
+const failedStatus = ({ version, error }: InstallFailure): Status => ({
+  state: "failed",
+  message: `The install of ${version} failed: ${error || "the updater gave no reason"}`,
+});
+
+/** The delay doubles with each failure. A refusal within the updater's own backoff is no new failure, and names its end. */
+function fail(before: InstallFailure | null, version: string, error: string, nowMs: number): Step {
+  const earlier = before?.version === version ? before.count : 0;
+  const namedMs = notBefore(error);
+  const count = namedMs === undefined ? earlier + 1 : Math.max(1, earlier);
+  const delayMs = namedMs === undefined ? FIRST_RETRY_MS * 2 ** earlier : namedMs - nowMs;
+  const retryAtMs = nowMs + Math.min(LONGEST_RETRY_MS, Math.max(FIRST_RETRY_MS, delayMs));
+  const failure = { version, count, error, retryAtMs };
+  return { status: failedStatus(failure), failure };
+}

@@ -1,0 +1,46 @@
+/** Matches a host that has no collector to a fleet, as its collector would be matched. */
+import { BRAND } from "../brand.ts";
+import type { FleetAgent } from "../fleet/agent.ts";
+import { assignAgents, identifier } from "../fleet/assign.ts";
+import type { Objects } from "../gitops/snapshot.ts";
+
+/** `collectorUid`: what the supervisor has stored as its collector's UID, if it has ever started. */
+export type UpdaterAgent = FleetAgent & { collectorUid: string | null };
+export type Match = { fleet: string | null; reason: string; isAmbiguous: boolean };
+
+/** These describe the updater program. The collector reports other values, or none. */
+const isOwnAttribute = (key: string): boolean => key.startsWith("service.") || key.startsWith("dev.myriarch.");
+
+/** The collector binary that an updater manages; empty when it does not say. */
+export function distributionOf({ attributes }: Pick<FleetAgent, "attributes">): string {
+  const distribution = attributes[BRAND.attributes.distribution];
+  return typeof distribution === "string" ? distribution : "";
+}
+
+function asCollector(updater: UpdaterAgent): FleetAgent {
+  const serviceName = distributionOf(updater);
+  const shared = Object.entries(updater.attributes).filter(([key]) => !isOwnAttribute(key));
+  const attributes = { ...Object.fromEntries(shared), "service.name": serviceName };
+  return { ...updater, uid: updater.collectorUid ?? updater.uid, serviceName, version: "", attributes };
+}
+
+/**
+ * One match for each updater, in their order. `namesakes`: collectors with the same host names. A host name that two live
+ * agents claim gets no inventory labels, so the fleet is not known.
+ */
+export function matchUpdaters(
+  snapshot: Objects,
+  updaters: readonly UpdaterAgent[],
+  namesakes: readonly FleetAgent[],
+): Match[] {
+  const hosts = updaters.map(asCollector);
+  const all = [...namesakes, ...hosts];
+  const assigned = assignAgents(snapshot, all);
+  const identify = identifier(snapshot, all);
+  return hosts.map((host) => {
+    const { conflict } = identify(host);
+    if (conflict !== undefined) return { fleet: null, reason: conflict, isAmbiguous: true };
+    const { fleet = null, reason = "" } = assigned.get(host.uid) ?? {};
+    return { fleet, reason, isAmbiguous: false };
+  });
+}
