@@ -64,9 +64,11 @@ export default defineConfig({
         test: {
           name: "host",
           include: ["test/host/**/*.test.ts"],
-          testTimeout: 1_200_000,
-          hookTimeout: 1_800_000, // the first run builds the host's image
-          fileParallelism: false,
+          globalSetup: ["test/host/support/setup.ts"],
+          testTimeout: 600_000,
+          // Each test has a host of its own, which mostly waits.
+          maxWorkers: 4,
+          maxConcurrency: 3,
         },
       },
       {

@@ -21,7 +21,7 @@ import { openSigningAuthority } from "../../src/signing/authority.ts";
 import { packArchive, publishRelease } from "../../src/signing/release.ts";
 import { NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/peers.ts";
 
-const DISTRIBUTION = "otelcol-interop";
+const DISTRIBUTION = "otelcol-contrib";
 const NAME = "real-1";
 const { until } = createFacts(
   () => undefined,

@@ -127,7 +127,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
   it("enrols as a collector, is linked, and is APPLIED and healthy within 15 s of a configuration", async () => {
     const collector = await runs(OLD);
     expect(collector).toMatchObject({
-      serviceName: "otelcol-interop",
+      serviceName: "otelcol-contrib",
       os: "linux",
       capabilities: CAPABILITIES,
       hasEffectiveConfig: true,

@@ -22,7 +22,7 @@ import { notify, openPool, transaction, type Pool } from "../../src/store/databa
 import { migrate } from "../../src/store/migrate.ts";
 import { readIfPresent } from "../../src/signing/keys.ts";
 
-const DISTRIBUTION = "otelcol-interop";
+const DISTRIBUTION = "otelcol-contrib";
 
 export type AgentRow = {
   uid: string;

@@ -172,4 +172,7 @@ require (
 	google.golang.org/grpc v1.79.3 // indirect
 	google.golang.org/protobuf v1.36.11 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect
+	myriarch.dev/interop/release v0.0.0
 )
+
+replace myriarch.dev/interop/release => ../release

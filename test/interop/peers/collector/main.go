@@ -1,13 +1,10 @@
-// A small OpenTelemetry Collector for the interop suite: enough to have pipelines, a health endpoint and the extension
-// through which upstream's supervisor speaks with it. One program stands for several releases: what it says of its
-// version is set by the linker (-X main.version=0.150.0).
+// A small OpenTelemetry Collector 0.149.0: pipelines, a health endpoint and the extension through which upstream's
+// supervisor manages it. Its version and faults come from the package release.
 package main
 
 import (
 	"fmt"
 	"os"
-	"strings"
-	"time"
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/healthcheckextension"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/opampextension"
@@ -28,23 +25,17 @@ import (
 	"go.opentelemetry.io/collector/receiver/nopreceiver"
 	"go.opentelemetry.io/collector/receiver/otlpreceiver"
 	"go.opentelemetry.io/collector/service/telemetry/otelconftelemetry"
+	"myriarch.dev/interop/release"
 )
 
-var (
-	version = "0.149.0"
-	// without names a component that this build lacks: a release that does not fit the host (-X main.without=batch).
-	without = ""
-	// endsAfter makes a release that starts, is healthy, and then ends by itself (-X main.endsAfter=1500ms).
-	endsAfter = ""
-)
+var own = release.Start()
 
 func main() {
-	endLater()
 	settings := otelcol.CollectorSettings{
 		BuildInfo: component.BuildInfo{
-			Command:     "otelcol-interop",
-			Description: "Collector of Myriarch's interop suite",
-			Version:     version,
+			Command:     "otelcol-contrib",
+			Description: "Collector for Myriarch's tests",
+			Version:     own.Version,
 		},
 		Factories: components,
 		ConfigProviderSettings: otelcol.ConfigProviderSettings{
@@ -85,19 +76,10 @@ func components() (otelcol.Factories, error) {
 	return made, nil
 }
 
-// endLater lets the collector end in the middle of its run. Its subcommands and --version are not touched.
-func endLater() {
-	lifetime, err := time.ParseDuration(endsAfter)
-	if err != nil || len(os.Args) < 2 || !strings.HasPrefix(os.Args[1], "--") || os.Args[1] == "--version" {
-		return
-	}
-	time.AfterFunc(lifetime, func() { os.Exit(7) })
-}
-
 func byType[F component.Factory](factories ...F) map[component.Type]F {
 	named := make(map[component.Type]F, len(factories))
 	for _, factory := range factories {
-		if factory.Type().String() != without {
+		if own.Has(factory.Type().String()) {
 			named[factory.Type()] = factory
 		}
 	}

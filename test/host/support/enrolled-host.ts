@@ -1,0 +1,81 @@
+/** A managed host in its own fleet: where most scenarios begin. */
+import type { TestContext } from "vitest";
+import { parseDocument } from "yaml";
+import { openFleet, type Desired, type Fleet } from "./fleet.ts";
+import { bootHost, DOWNLOADS, type Host, type HostOptions } from "./host.ts";
+import { FIRST } from "./releases.ts";
+import { operator } from "./server.ts";
+
+const UPDATER_CONFIG = "/etc/myriarch/updater.yaml";
+const SUPERVISOR_CONFIG = "/etc/opampsupervisor/config.yaml";
+
+/** Values by their dotted path in a YAML file, such as `{ "update.healthTimeout": "20s" }`. */
+export type Settings = Readonly<Record<string, unknown>>;
+
+/** For scenarios that are not about these waits. */
+const SHORT_WAITS = {
+  updater: { "update.healthInterval": "1s" },
+  supervisor: { "agent.config_apply_timeout": "3s" },
+};
+
+export type EnrolledOptions = HostOptions &
+  Desired & {
+    /** Changes to the updater's and the supervisor's configuration. */
+    updaterSettings?: Settings;
+    supervisorSettings?: Settings;
+    /** Keeps the timing that enrollment writes. */
+    defaultWaits?: boolean;
+    /** Runs after enrollment, before both services restart and the fleet is committed. */
+    prepare?: (host: Host) => Promise<unknown>;
+  };
+
+/** Resolves when the host runs the fleet's version (default: `FIRST`) and configuration. */
+export async function enrolledHost(
+  test: TestContext,
+  name: string,
+  options: EnrolledOptions = {},
+): Promise<{ host: Host; fleet: Fleet }> {
+  const { version = FIRST, updaterSettings, supervisorSettings, defaultWaits = false } = options;
+  const host = await bootHost(test, name, options);
+  await enroll(host, version);
+  const waits = defaultWaits ? undefined : SHORT_WAITS;
+  await editSettings(host, UPDATER_CONFIG, { ...waits?.updater, ...updaterSettings });
+  await editSettings(host, SUPERVISOR_CONFIG, { ...waits?.supervisor, ...supervisorSettings });
+  await options.prepare?.(host);
+  await host.run("systemctl daemon-reload; systemctl restart opampsupervisor myriarch-updater");
+  await host.collector(({ link }) => link.state === "linked");
+  const fleet = openFleet(name);
+  await fleet.commit({ ...options, version });
+  await settled(host, version);
+  return { host, fleet };
+}
+
+/** Waits until the host runs this version and its fleet's configuration, and no attempt is open. */
+export const settled = (host: Host, version: string): ReturnType<Host["collector"]> =>
+  host.collector(
+    ({ version: runs, connected, health, phase, remoteConfig, wants }) =>
+      runs === version &&
+      connected &&
+      health.ok &&
+      phase === null &&
+      remoteConfig.status === "applied" &&
+      remoteConfig.hash === wants.configHash,
+  );
+
+export async function editSettings(host: Host, file: string, settings: Settings): Promise<void> {
+  const document = parseDocument(await host.run(`cat ${file}`));
+  for (const [path, value] of Object.entries(settings)) document.setIn(path.split("."), value);
+  await host.write(file, document.toString());
+}
+
+async function enroll(host: Host, version: string): Promise<void> {
+  await host.write("/root/enrol.sh", await operator(`npx myrctl tokens create enrollment ${host.name} --snippet`));
+  await host.run(`apt-get install ./opampsupervisor_*.deb ./myriarch-updater_*.deb
+install -m 0644 trusted_root.json /etc/myriarch/trusted_root.json
+sh enrol.sh
+install -D ${DOWNLOADS}/otelcol-${version} /opt/otelcol/versions/${version}/otelcol-contrib
+ln -s versions/${version} /opt/otelcol/current
+systemctl enable myriarch-updater
+if dpkg -s opampsupervisor | grep 'Version: 0.164'; then sed -i '/reports_remote_config: true/d' ${SUPERVISOR_CONFIG}; fi`);
+  await editSettings(host, UPDATER_CONFIG, { "server.tls.caFile": `${DOWNLOADS}/ca.crt` });
+}

@@ -1,0 +1,93 @@
+/** A fleet of one host, with a blueprint and a rollout policy of its own. All four have the same name. */
+import type { z } from "zod";
+import { stringify } from "yaml";
+import type { rolloutDetail, rolloutPage, targetPage } from "../../../src/domain/rest/rollout.ts";
+import { isFinalState } from "../../../src/domain/rollout/phases.ts";
+import { BACKEND_URL } from "./network.ts";
+import { DISTRIBUTION } from "./releases.ts";
+import { api, commitFiles, until } from "./server.ts";
+
+export type Rollout = z.output<typeof rolloutDetail>;
+export type Target = z.output<typeof targetPage>["items"][number];
+
+/** What a commit leaves out stays as the previous one had it. */
+export type Desired = {
+  /** Absent in every commit: the fleet manages configuration only. */
+  version?: string;
+  /** The collector configuration; at first `collectorConfig()`. */
+  config?: object;
+  /** Laid over the `spec` of the blueprint, of the rollout policy and of the fleet. */
+  blueprint?: object;
+  policy?: object;
+  fleet?: object;
+};
+
+export type Fleet = {
+  name: string;
+  /** Resolves when the server has applied the commit. */
+  commit(desired: Desired): Promise<void>;
+  /** Commits, and resolves with the number of the rollout that this starts. */
+  startRollout(desired: Desired): Promise<number>;
+  /** Waits until the rollout has ended or paused. */
+  outcome(n: number): Promise<{ rollout: Rollout; target: Target | undefined }>;
+  /** `startRollout`, then `outcome`. */
+  rollOut(desired: Desired): Promise<{ rollout: Rollout; target: Target | undefined }>;
+};
+
+/** OTLP over HTTP on port 4318, through these processors, to the test backend. `more` replaces whole sections. */
+export function collectorConfig(processors: Record<string, object> = {}, more: object = {}): object {
+  return {
+    receivers: { otlp: { protocols: { http: { endpoint: "127.0.0.1:4318" } } } },
+    ...(Object.keys(processors).length > 0 && { processors }),
+    exporters: { otlp_http: { endpoint: BACKEND_URL } },
+    service: {
+      pipelines: { logs: { receivers: ["otlp"], processors: Object.keys(processors), exporters: ["otlp_http"] } },
+    },
+    ...more,
+  };
+}
+
+const document = (kind: string, name: string, spec: object): string =>
+  stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name }, spec }, { aliasDuplicateObjects: false });
+
+function filesOf(name: string, { version, config, blueprint, policy, fleet }: Desired): Record<string, string> {
+  return {
+    [`blueprints/${name}.yaml`]: document("Blueprint", name, { config, ...blueprint }),
+    [`policies/${name}.yaml`]: document("RolloutPolicy", name, { maxConcurrent: 5, healthWait: "1s", ...policy }),
+    [`fleets/${name}.yaml`]: document("Fleet", name, {
+      selector: { matchLabels: { "host.name": name } },
+      blueprint: name,
+      rolloutPolicy: name,
+      ...(version !== undefined && { version: { distribution: DISTRIBUTION, target: version } }),
+      ...fleet,
+    }),
+  };
+}
+
+/** Commits nothing yet. */
+export function openFleet(name: string): Fleet {
+  let desired: Desired = { config: collectorConfig() };
+  const commit: Fleet["commit"] = async (change) => {
+    desired = { ...desired, ...change };
+    await commitFiles(`Change ${name}`, filesOf(name, desired));
+  };
+  const newest = async (): Promise<number> =>
+    Math.max(0, ...(await api<z.output<typeof rolloutPage>>(`/rollouts?fleet=${name}`)).items.map(({ n }) => n));
+  const startRollout: Fleet["startRollout"] = async (change) => {
+    const before = await newest();
+    await commit(change);
+    return await until(`a new rollout of ${name}`, async () => {
+      const n = await newest();
+      return n > before && n;
+    });
+  };
+  const outcome: Fleet["outcome"] = async (n) => {
+    const rollout = await until(`rollout ${name}/${n} ends or pauses`, async () => {
+      const now = await api<Rollout>(`/rollouts/${name}/${n}`);
+      return (isFinalState(now.state) || (now.state === "paused" && now.inFlight === 0)) && now;
+    });
+    const { items } = await api<z.output<typeof targetPage>>(`/rollouts/${name}/${n}/targets`);
+    return { rollout, target: items[0] };
+  };
+  return { name, commit, startRollout, outcome, rollOut: async (change) => outcome(await startRollout(change)) };
+}

@@ -1,0 +1,69 @@
+/**
+ * All that a host can reach. It has a loopback interface only; the two names of the docs resolve to addresses on it, where
+ * systemd passes connections on to Unix sockets of the test. TLS ends here, with a certificate of a private CA.
+ */
+import { once } from "node:events";
+import { createServer as createHttpsServer } from "node:https";
+import { connect, type Server, type Socket } from "node:net";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { createServer as createTlsServer } from "node:tls";
+import { gunzipSync } from "node:zlib";
+import type { Issued } from "../../support/certificates.ts";
+
+const PEERS = [
+  { name: "fleet.example.com", address: "127.0.1.10", socket: "server" },
+  { name: "otlp.example.com", address: "127.0.1.20", socket: "backend" },
+] as const;
+export const DNS_NAMES = PEERS.map(({ name }) => name);
+export const PUBLIC_URL = "https://fleet.example.com";
+export const BACKEND_URL = "https://otlp.example.com";
+/** Where the folder with the Unix sockets is mounted in the host. */
+export const SOCKETS = "/srv/network";
+
+/** An OTLP/HTTP request, decompressed. Strings are plain bytes in protobuf too, so `body.includes(text)` finds them. */
+export type Export = { path: string; authorization: string | undefined; body: Buffer };
+export type Network = { exports: Export[]; close(): Promise<void> };
+
+/** The host's side: /etc/hosts, and units that stay up during shutdown as a remote server would. */
+export function networkFiles(hostName: string): { files: Record<string, string>; units: string[] } {
+  const lines = PEERS.map(({ name, address }) => `${address} ${name}\n`);
+  const files: Record<string, string> = { "etc/hosts": `127.0.0.1 localhost ${hostName}\n${lines.join("")}` };
+  for (const { address, socket } of PEERS) {
+    const [unit, head] = [`etc/systemd/system/test-${socket}`, "[Unit]\nDefaultDependencies=no\n"];
+    files[`${unit}.socket`] = `${head}[Socket]\nListenStream=${address}:443\n`;
+    files[`${unit}.service`] = `${head}[Service]\nExecStart=/lib/systemd/systemd-socket-proxyd ${SOCKETS}/${socket}\n`;
+  }
+  return { files, units: PEERS.map(({ socket }) => `test-${socket}.socket`) };
+}
+
+/** The test's side: a TLS proxy in front of the Myriarch server, and an OTLP backend that keeps what it receives. */
+export async function openNetwork(folder: string, serverUrl: string, tls: Issued): Promise<Network> {
+  const { hostname, port } = new URL(serverUrl);
+  // A host that is killed resets its connections; that is no error of the test.
+  const proxy = createTlsServer(tls, (client) => pipeline(client, connect(Number(port), hostname), client, () => {}));
+  const exports: Export[] = [];
+  const backend = createHttpsServer(tls, (request, response) => {
+    const { authorization, "content-encoding": encoding } = request.headers;
+    buffer(request).then(
+      (body) => {
+        exports.push({ path: request.url ?? "", authorization, body: encoding === "gzip" ? gunzipSync(body) : body });
+        response.end();
+      },
+      () => response.destroy(),
+    );
+  });
+  const closers = [await listen(proxy, join(folder, "server")), await listen(backend, join(folder, "backend"))];
+  return { exports, close: async () => void (await Promise.all(closers.map((close) => close()))) };
+}
+
+async function listen(server: Server, path: string): Promise<() => Promise<unknown>> {
+  const open = new Set<Socket>();
+  server.on("connection", (socket) => open.add(socket.once("close", () => open.delete(socket))));
+  await once(server.listen(path), "listening");
+  return () => {
+    for (const socket of open) socket.destroy();
+    return once(server.close(), "close");
+  };
+}

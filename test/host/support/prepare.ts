@@ -1,0 +1,67 @@
+/** The cached inputs of the host tests. Run as a program, it only fills the cache. */
+import { execFile } from "node:child_process";
+import { copyFile, mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { cached } from "../../support/cache.ts";
+import { buildCollector, buildSupervisor } from "../../support/go-peers.ts";
+import { DISTRIBUTION, FIRST, OLD, RELEASES, SECOND, SUPERVISOR_VERSIONS } from "./releases.ts";
+import { buildUpstreamPackage, COLLECTOR_PACKAGE, SUPERVISOR_PACKAGE } from "./upstream-packages.ts";
+
+const run = promisify(execFile);
+const DEBOOTSTRAP = [
+  "--variant=minbase",
+  "--include=systemd,systemd-sysv,dbus,ca-certificates,curl,procps",
+  "bookworm",
+];
+/** The releases that also exist as upstream's collector package. */
+const PACKAGED = new Set([OLD, FIRST, SECOND]);
+
+export type Prepared = {
+  rootFs: string;
+  packages: { fileName: string; path: string }[];
+  releases: { version: string; binary: string; archive: string }[];
+};
+
+export async function prepare(): Promise<Prepared> {
+  const [rootFs, software] = await Promise.all([buildRootFs(), buildSoftware()]);
+  return { rootFs, ...software };
+}
+
+const buildRootFs = (): Promise<string> =>
+  cached("debian-root", DEBOOTSTRAP, async (root) => {
+    console.warn("building a Debian root file system, which takes a minute the first time");
+    // In a mount namespace, so that an interrupted run leaves no /proc mounted in the cache.
+    await run("unshare", ["--mount", "debootstrap", ...DEBOOTSTRAP, root]);
+    // The hosts have no network, and reading the package lists would cost each apt-get seconds.
+    await run("sh", ["-c", "rm -rf var/lib/apt/lists/*_* var/cache/apt/archives/*.deb etc/apt/sources.list"], {
+      cwd: root,
+    });
+  });
+
+async function buildSoftware(): Promise<Omit<Prepared, "rootFs">> {
+  const packages: Prepared["packages"] = [];
+  const releases: Prepared["releases"] = [];
+  for (const generation of ["current", "old"] as const) {
+    const binary = await buildSupervisor(generation);
+    packages.push(await buildUpstreamPackage(SUPERVISOR_PACKAGE, SUPERVISOR_VERSIONS[generation], binary));
+  }
+  for (const release of RELEASES) {
+    const { version } = release;
+    const binary = await buildCollector(release);
+    releases.push({ version, binary, archive: await buildArchive(version, binary) });
+    if (PACKAGED.has(version)) packages.push(await buildUpstreamPackage(COLLECTOR_PACKAGE, version, binary));
+  }
+  return { packages, releases };
+}
+
+const buildArchive = (version: string, binary: string): Promise<string> =>
+  cached(`otelcol-${version}-archive`, binary, async (archive) => {
+    const folder = `${archive}.tree`;
+    await mkdir(folder, { recursive: true });
+    await copyFile(binary, join(folder, DISTRIBUTION));
+    await run("tar", ["-C", folder, "-I", "gzip -1", "-cf", archive, DISTRIBUTION]);
+    await rm(folder, { recursive: true });
+  });
+
+if (import.meta.main) await prepare();

@@ -1,0 +1,32 @@
+/** The collector releases that the test server offers. All call themselves otelcol-contrib. */
+import type { Generation, Release } from "../../support/go-peers.ts";
+
+export const DISTRIBUTION = "otelcol-contrib";
+
+export const SUPERVISOR_VERSIONS: Readonly<Record<Generation, string>> = { old: "0.149.0", current: "0.164.1" };
+
+/** The current supervisor cannot run this one. */
+export const OLD = "0.149.0";
+/** Three good releases. The first two are those of examples/starter and docs/first-fleet.md. */
+export const FIRST = "0.161.0";
+export const SECOND = "0.162.0";
+export const THIRD = "0.164.1";
+/** With a configuration that uses the other's processor, each of these two accepts only its own. */
+export const WITHOUT_LIMITER = "0.165.0";
+export const WITHOUT_RESOURCE = "0.166.0";
+/** Passes preflight only with a configuration that lacks the resource processor, then exits after 1.5 s. */
+export const WITHOUT_RESOURCE_EXITS = "0.167.0";
+export const EXITS_AFTER_20_S = "0.168.0";
+export const EXITS_AFTER_1500_MS = "0.169.0";
+
+export const RELEASES: readonly Release[] = [
+  { version: OLD, generation: "old" },
+  { version: FIRST, generation: "current" },
+  { version: SECOND, generation: "current" },
+  { version: THIRD, generation: "current" },
+  { version: WITHOUT_LIMITER, generation: "current", without: ["memory_limiter"] },
+  { version: WITHOUT_RESOURCE, generation: "current", without: ["resource"] },
+  { version: WITHOUT_RESOURCE_EXITS, generation: "current", without: ["resource"], exitsAfter: "1500ms" },
+  { version: EXITS_AFTER_20_S, generation: "current", exitsAfter: "20s" },
+  { version: EXITS_AFTER_1500_MS, generation: "current", exitsAfter: "1500ms" },
+];

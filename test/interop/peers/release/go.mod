@@ -1,0 +1,3 @@
+module myriarch.dev/interop/release
+
+go 1.25.0
