@@ -13,9 +13,11 @@ const PACKAGES = {
   server: { fill: fillServer, closed: [] },
 };
 type Part = keyof typeof PACKAGES;
+/** xz at level 1 takes a quarter of the CPU time of its default level, for packages that are about 12% larger. */
+const COMPRESSION = { xz: ["-Zxz", "-z1"], none: ["-Znone"] };
 
 /** Makes one package in `folder`; the result is its path. */
-export async function buildDeb(part: Part, folder: string, compression: "xz" | "none"): Promise<string> {
+export async function buildDeb(part: Part, folder: string, compression: keyof typeof COMPRESSION): Promise<string> {
   await mkdir(folder, { recursive: true });
   const work = await mkdtemp(join(resolve(folder), ".deb-"));
   try {
@@ -25,7 +27,7 @@ export async function buildDeb(part: Part, folder: string, compression: "xz" | "
     // whatever the umask of the builder and of the clone was
     await run("chmod", ["-R", "u=rwX,go=rX,a-s", tree]);
     for (const path of PACKAGES[part].closed) await chmod(join(tree, path), 0o700);
-    await run("dpkg-deb", ["--root-owner-group", `-Z${compression}`, "--build", tree, join(work, name)]);
+    await run("dpkg-deb", ["--root-owner-group", ...COMPRESSION[compression], "--build", tree, join(work, name)]);
     await rename(join(work, name), join(folder, name));
     return join(folder, name);
   } finally {
