@@ -1,11 +1,14 @@
 /** Opening offers: who may be offered now, in bounded batches, under the rollout's lock. */
+import { BASE_CONFIG } from "../domain/agents/base-config.ts";
 import { carrierOf, UPDATER, type CarrierKind, type FleetExecutor } from "../domain/executor/executors.ts";
 import { goalOf, openingOf, partsOf, CONFIG_STATUS, type Goal } from "../domain/rollout/attempt-facts.ts";
+import { acceptsHandover, isPaired, isStaleHalf } from "../domain/rollout/config-handover.ts";
 import { failure } from "../domain/errors.ts";
 import { heldBy, isHeld } from "../domain/rollout/holds.ts";
 import { refuseOffer } from "../domain/rollout/judge-offer.ts";
 import { BEFORE_STOP, isFinalState, type Direction, type Part } from "../domain/rollout/phases.ts";
 import { isWithdrawable } from "../domain/rollout/judge-handover.ts";
+import { fallbackConfigOf } from "../domain/rollout/take-back.ts";
 import type { WindowGate } from "../domain/rollout/window-gate.ts";
 import { applyMoves, readInFlight, type Move } from "../store/attempts.ts";
 import type { Db } from "../store/database.ts";
@@ -23,6 +26,7 @@ import {
   type Cancellation,
   type Candidate,
 } from "../store/targets.ts";
+import { putConfigs } from "../store/wanted.ts";
 import { readWindowGate } from "../store/window-gate.ts";
 import type { ExecutorGate } from "./executor-gate.ts";
 
@@ -107,8 +111,9 @@ function sortOut(
   carrier: CarrierKind,
 ): Sorted {
   const sorted: Sorted = { begin: [], cancel: [], later: [] };
-  for (const candidate of candidates) {
-    const goal = goalOf(candidate.target, direction);
+  for (const read of candidates) {
+    const goal = goalOf(read.target, direction);
+    const candidate = { ...read, target: { ...read.target, paired: isPaired(goal, read.updaterFeatures, carrier) } };
     const refusal = refusalOf(row, direction, candidate, carrier);
     const part = nextPart(candidate, direction, goal);
     if (refusal !== undefined) sorted.cancel.push({ host: candidate.host, ...refusal });
@@ -127,6 +132,8 @@ function refusalOf(
   const goal = goalOf(candidate.target, direction);
   if (direction === "forward" && !candidate.isMember)
     return { code: "moved", message: "the host belongs to another fleet now" };
+  if (direction === "forward" && acceptsHandover(candidate.updaterFeatures) && isStaleHalf(candidate.target, candidate))
+    return { code: "host_changed", message: "" };
   const refusal = refuseOffer(candidate, goal, row.distribution, carrier);
   if (refusal !== undefined) return refusal;
   if (nextPart(candidate, direction, goal) !== "package") return undefined;
@@ -166,18 +173,22 @@ async function begin(
   );
   const impossible = await openOffers(tx, { fleet: row.fleet, n: row.n, now, executor }, offers);
   const failed = new Set(impossible.map((offer) => offer.host));
-  const begun = begins.filter(({ candidate }) => !failed.has(candidate.host));
-  await beginAttempts(tx, row.fleet, row.n, begun.map(toBegin), now, deadlines(row, now));
+  const begun = begins.filter(({ candidate }) => !failed.has(candidate.host)).map((one) => toBegin(one, direction));
+  if (begun.some(({ fallback }) => fallback === BASE_CONFIG.hash))
+    await putConfigs(tx, new Map([[BASE_CONFIG.hash, Buffer.from(BASE_CONFIG.body)]]));
+  await beginAttempts(tx, row.fleet, row.n, begun, now, deadlines(row, now));
   return { begun: begun.length, impossible: [...failed] };
 }
 
 /** A host that is where it should be has only its health to show. */
-const toBegin = ({ candidate: { host, attempt, unhealthy }, part }: Sorted["begin"][number]): Begin => ({
-  host,
-  attempt,
+const toBegin = ({ candidate, part }: Sorted["begin"][number], direction: Direction): Begin => ({
+  host: candidate.host,
+  attempt: candidate.attempt,
   part,
   phase: part === null ? "health_wait" : "offered",
-  unhealthy,
+  unhealthy: candidate.unhealthy,
+  paired: candidate.target.paired === true,
+  fallback: direction === "forward" ? fallbackConfigOf(candidate.target, candidate) : null,
 });
 
 const deadlines = ({ policy }: RolloutRow, now: Date) => ({

@@ -52,6 +52,7 @@ const row = (...attempts: AttemptView[]): TargetView => ({
   connected: true,
   lastSeenAt: NOW,
   isArtifactLost: false,
+  healthy: true,
   version: "0.162.0",
   attempts,
 });

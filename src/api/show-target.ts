@@ -44,6 +44,7 @@ export function explainRow(it: TargetView, rollout: ExplainRollout, now: Date): 
             connected: it.connected,
             lastSeenMs: it.lastSeenAt.getTime(),
             version: it.version,
+            healthy: it.healthy,
             isArtifactLost: it.isArtifactLost,
           },
     nowMs: now.getTime(),

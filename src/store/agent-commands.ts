@@ -23,9 +23,10 @@ export type CommandTarget = {
 
 /**
  * What a resync sends: what Git wants, if that was sent to this agent before; else what it was sent last. What a rollout has
- * not brought to it yet does not come by this way.
+ * not brought to it yet does not come by this way, nor does a configuration that belongs to another version.
  */
 const RESYNC_CONFIG = `case
+  when w.version <> a.version then coalesce(a.sent_config_hash, a.remote_config_hash)
   when w.config_hash in (a.sent_config_hash, a.remote_config_hash, a.applied_config_hash, a.failed_config_hash)
     or exists (select from offers o where o.recipient = a.uid and o.config_hash = w.config_hash and o.sent_at is not null)
   then w.config_hash else coalesce(a.sent_config_hash, a.remote_config_hash) end`;

@@ -8,6 +8,22 @@ import { jsonb } from "./jsonb.ts";
 export type SentBy = "offer" | "resync" | "take_back";
 export type SentConfig = { uid: string; hash: Buffer; by: SentBy };
 
+/** In the order in which everybody locks agents. */
+export const lockAgents = (tx: Db, uids: readonly string[]): Promise<unknown> =>
+  tx.query("select 1 from agents where uid = any($1::uuid[]) order by uid for update", [uids]);
+
+/**
+ * The updaters of these collectors may replace their configuration now. Until the next one is sent, state and drift follow
+ * the hash that each reports. The caller has locked them.
+ */
+export async function forgetConfigsSent(tx: Db, collectors: readonly string[]): Promise<void> {
+  await tx.query(
+    `update agents set sent_config_hash = null, sent_config_at = null, sent_config_by = null, drift_due = true
+      where uid = any($1::uuid[]) and sent_config_hash is not null`,
+    [collectors],
+  );
+}
+
 /**
  * Notes that these leave now. A failure of the same configuration is forgotten: it is tried again, and only a new report
  * says what became of it.
@@ -15,8 +31,7 @@ export type SentConfig = { uid: string; hash: Buffer; by: SentBy };
 export async function noteConfigsSent(tx: Db, sent: readonly SentConfig[], now: Date): Promise<void> {
   if (sent.length === 0) return;
   const uids = sent.map((one) => one.uid);
-  // The order in which everybody locks agents.
-  await tx.query("select 1 from agents where uid = any($1::uuid[]) order by uid for update", [uids]);
+  await lockAgents(tx, uids);
   await tx.query(
     `update agents a set sent_config_hash = s.hash, sent_config_at = $4, sent_config_by = s.by, drift_due = true,
         remote_config_status = case when again.st then 0 else a.remote_config_status end,
@@ -39,7 +54,7 @@ export async function forgetPackageFailures(
 ): Promise<void> {
   if (offers.length === 0) return;
   const uids = offers.map((one) => one.recipient);
-  await tx.query("select 1 from agents where uid = any($1::uuid[]) order by uid for update", [uids]);
+  await lockAgents(tx, uids);
   await tx.query(
     `update agents a set package_status = null from unnest($1::uuid[], $2::text[]) as o(uid, hash)
       where a.uid = o.uid and a.package_status->>'status' = 'install_failed' and a.package_status->>'allPackagesHash' = o.hash`,

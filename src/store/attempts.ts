@@ -88,8 +88,8 @@ export async function readInFlight(db: Db, fleet: string, n: number): Promise<In
         array(select x.host_attempt_nanos from attempts x where x.host = a.host and x.host_attempt_nanos is not null
           and (x.fleet, x.n, x.attempt) <> (a.fleet, a.n, a.attempt)) as taken, a.seen_attempt as "seenAttempt",
         jsonb_build_object('fromVersion', t.from_version, 'toVersion', t.to_version,
-          'fromConfig', encode(t.from_config_hash, 'hex'), 'toConfig', encode(t.to_config_hash, 'hex'),
-          'unhealthyBefore', t.unhealthy_before) as target,
+          'fromConfig', encode(coalesce(t.from_config_hash, a.fallback_config_hash), 'hex'),
+          'toConfig', encode(t.to_config_hash, 'hex'), 'unhealthyBefore', t.unhealthy_before, 'paired', a.paired) as target,
         c.uid is not null as known, c.connected, c.version, c.healthy, c.healthy_since as "healthySince",
         c.unhealthy_components as "unhealthyComponents", c.last_seen_at as "lastSeenAt", c.last_error as "lastError",
         encode(c.remote_config_hash, 'hex') as "configHash", c.remote_config_status as "configStatus",
@@ -243,7 +243,7 @@ async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move
   await openWithdrawals(
     tx,
     at,
-    withdrawn.filter((from) => !isHanded(from)).map(({ host }) => host),
+    new Map(withdrawn.filter((from) => !isHanded(from)).map(({ host, target }) => [host, target])),
   );
 }
 

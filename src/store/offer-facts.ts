@@ -1,4 +1,5 @@
 /** What decides whether a host can be offered a version and a configuration, read for a plan that is only shown. */
+import { BRAND } from "../domain/brand.ts";
 import type { PreviewHost } from "../domain/rollout/preview.ts";
 import type { Db } from "./database.ts";
 
@@ -15,7 +16,7 @@ export async function readOfferFacts(
 ): Promise<Map<string, PreviewHost>> {
   const { rows } = await db.query<Row>(
     `select c.uid, c.host_name as "hostName", c.service_name as "serviceName", c.os, c.arch, c.capabilities, c.version,
-        c.connected, f.state as "artifactState",
+        c.connected, f.state as "artifactState", u.attributes->>'${BRAND.attributes.features}' as "updaterFeatures",
         case when u.uid is null then null else jsonb_build_object('capabilities', u.capabilities::text, 'link', u.link,
           'linkReason', u.link_reason) end as updater
        from unnest($1::uuid[]) as h(uid) join agents c on c.uid = h.uid

@@ -12,12 +12,15 @@ import type { Db } from "./database.ts";
 export type OfferedArtifact = { id: string; fileName: string; sha256: Buffer; bundle: string };
 export type OpenOffer = {
   id: string;
+  /** UID of the collector. */
+  host: string;
   kind: "package" | "config" | "withdraw";
   direction: OfferDirection;
   fleet: string;
   /** Null: a first install, which belongs to no rollout. */
   n: number | null;
   version: string | null;
+  /** Of a package or a withdrawal: the configuration that it hands over. */
   configHash: Buffer | null;
   /** Rendered bytes of `configHash`. */
   body: Buffer | null;
@@ -28,7 +31,7 @@ export type OpenOffer = {
   holds: Holds;
   ending: string | null;
   waitsForWindow: boolean;
-  /** Another offer of this attempt was sent before: the host is between the two parts of its change. */
+  /** The other part of this attempt was sent before: the host is between the two parts of its change. */
   isSecondPart: boolean;
 };
 
@@ -42,12 +45,12 @@ type Row = Omit<OpenOffer, "artifact"> & {
 
 /** `r`: the rollout whose hold and end count for the offer. */
 const selectOffers = (join: string): string =>
-  `select o.id, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
+  `select o.id, o.host, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
      o.packages_hash as "packagesHash", a.id as "artifactId", a.file_name as "fileName", a.sha256, a.bundle,
      o.sent_at as "sentAt", o.token_at as "tokenAt", coalesce(r.holds, '{}') as holds, r.ending,
      coalesce(r.state = 'waiting_window', false) as "waitsForWindow",
      exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-       and e.attempt = o.attempt and e.id <> o.id and e.sent_at is not null) as "isSecondPart"
+       and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null) as "isSecondPart"
    from offers o ${join}
      left join configs c on c.hash = o.config_hash left join artifacts a on a.id = o.artifact
    where o.recipient = any($1::uuid[]) and o.closed_at is null`;

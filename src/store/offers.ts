@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { CHANNELS } from "../domain/channels.ts";
 import { carrierOf, type Carrier, type CarrierKind, type FleetExecutor } from "../domain/executor/executors.ts";
+import { configPairedWith, type TargetChange } from "../domain/rollout/attempt-facts.ts";
 import type { Part } from "../domain/rollout/phases.ts";
 import type { Db } from "./database.ts";
 import { insertJob, readExecutor } from "./executor-jobs.ts";
@@ -16,14 +17,24 @@ export type NewOffer = {
   kind: Part;
   direction: "forward" | "back" | "take_back";
   version: string | null;
-  /** Hexadecimal. */
+  /** Hexadecimal. Of a package: the configuration that it hands over. */
   config: string | null;
 };
 export type OfferScope = { fleet: string; n: number; now: Date };
 
-/** All-packages hash of a release for one platform: never of its token or the time, so that a fresh token is no new set. */
-export const packagesHashOf = (version: string, archiveSha256: Uint8Array, bundle: string): Buffer =>
-  createHash("sha256").update(`v${version}\n`).update(archiveSha256).update("\n").update(bundle).digest();
+/**
+ * All-packages hash of a release for one platform, and of the configuration that is handed over with it. Never of its token
+ * or the time, so that a fresh token is no new set.
+ */
+export function packagesHashOf(
+  version: string,
+  archiveSha256: Uint8Array,
+  bundle: string,
+  config: string | null = null,
+): Buffer {
+  const hash = createHash("sha256").update(`v${version}\n`).update(archiveSha256).update("\n").update(bundle);
+  return (config === null ? hash : hash.update(`\nconfig ${config}`)).digest();
+}
 
 /** Packages go to the linked updater, configurations to the collector itself. */
 const UPDATER_OF = `left join lateral (select uid from agents where collector_uid = c.uid and link = 'linked'
@@ -112,9 +123,9 @@ type Carry = (tx: Db, scope: OfferScope, offers: readonly Handing[], carrier: Ca
 /** Who carries a version out. Nobody: the caller looks again later. */
 const CARRY: Record<CarrierKind, Carry> = {
   updater: async (_tx, _scope, offers) =>
-    offers.flatMap(({ host, attempt, kind, direction, version, found }): OfferRow[] => {
-      const row = packageRow(found);
-      return row === undefined ? [] : [{ host, attempt, kind, direction, version, config: null, ...row }];
+    offers.flatMap(({ host, attempt, kind, direction, version, config, found }): OfferRow[] => {
+      const row = packageRow(found, config);
+      return row === undefined ? [] : [{ host, attempt, kind, direction, version, config, ...row }];
     }),
   job: openJobs,
   none: async () => [],
@@ -184,10 +195,13 @@ async function freeOf(tx: Db, offers: readonly Handing[]): Promise<Handing[]> {
   return offers.filter(({ host }) => !taken.has(host));
 }
 
-function packageRow(found: Resolved | undefined): Pick<OfferRow, "recipient" | "artifact" | "packages"> | undefined {
+function packageRow(
+  found: Resolved | undefined,
+  config: string | null,
+): Pick<OfferRow, "recipient" | "artifact" | "packages"> | undefined {
   if (found === undefined || found.updater === null || found.artifact === null) return undefined;
   if (found.sha256 === null || found.bundle === null || found.version === null) return undefined;
-  const packages = packagesHashOf(found.version, found.sha256, found.bundle).toString("hex");
+  const packages = packagesHashOf(found.version, found.sha256, found.bundle, config).toString("hex");
   return { recipient: found.updater, artifact: found.artifact, packages };
 }
 
@@ -232,13 +246,18 @@ export async function closeOffers(tx: Db, { fleet, n, now }: OfferScope, closing
 
 /**
  * Offers these hosts the version that they run, so that an attempt that has not stopped the supervisor ends. A host whose
- * version the server has no artifact of gets nothing: an empty set is never sent.
+ * version the server has no artifact of gets nothing: an empty set is never sent. A withdrawal that arrives after the stop
+ * is installed like any offer, so that of a paired target carries the configuration of its version.
  */
-export async function openWithdrawals(tx: Db, scope: OfferScope, hosts: readonly string[]): Promise<void> {
-  if (hosts.length === 0) return;
+export async function openWithdrawals(
+  tx: Db,
+  scope: OfferScope,
+  targets: ReadonlyMap<string, TargetChange>,
+): Promise<void> {
+  if (targets.size === 0) return;
   const { rows } = await tx.query<{ host: string; version: string }>(
     "select uid as host, version from agents where uid = any($1::uuid[])",
-    [hosts],
+    [[...targets.keys()]],
   );
   const resolved = await resolvePackages(
     tx,
@@ -246,9 +265,11 @@ export async function openWithdrawals(tx: Db, scope: OfferScope, hosts: readonly
     rows.map((row) => row.version),
   );
   const offers = rows.flatMap(({ host, version }): OfferRow[] => {
-    const row = packageRow(resolved.get(host));
+    const target = targets.get(host);
+    const config = target === undefined ? null : configPairedWith(target, version);
+    const row = packageRow(resolved.get(host), config);
     if (row === undefined) return [];
-    return [{ host, attempt: null, kind: "withdraw", direction: "withdraw", version, config: null, ...row }];
+    return [{ host, attempt: null, kind: "withdraw", direction: "withdraw", version, config, ...row }];
   });
   await insertOffers(tx, scope, offers);
 }

@@ -8,6 +8,7 @@ import { readRestoreHolds } from "./restore.ts";
 import { refreshState } from "./rollout-state.ts";
 import { readRollout, type HeldChange } from "./rollouts.ts";
 import { tellStatistics } from "./statistics.ts";
+import { unsend } from "./unsend.ts";
 
 /** Hosts that came after the plan go to the last wave, at its end; they count for no share. */
 export async function joinRollout(
@@ -126,14 +127,7 @@ export async function supersedeRollout(
     [fleet, n, jsonb({ at: now.toISOString(), by: "system", reason: because })],
   );
   if (rowCount === 0) return [];
-  await tx.query(
-    `with closed as (update offers set closed_at = $3, close_reason = 'superseded' where fleet = $1 and n = $2
-       and direction = 'forward' and sent_at is null and closed_at is null returning host, attempt)
-     update attempts a set phase = 'pending', part = null, since = $3, offered_at = null, deadline_at = null from closed
-      where a.fleet = $1 and a.n = $2 and a.host = closed.host and a.attempt = closed.attempt and a.phase = 'offered'
-        and a.host_attempt_nanos is null`,
-    [fleet, n, now],
-  );
+  await unsend(tx, { fleet, n }, now, "superseded");
   await refreshState(tx, fleet, n, now);
   const object = `rollout/${fleet}/${n}`;
   return [{ principal: "system", action: "rollout.supersede", object, outcome: "accepted", detail: { because } }];

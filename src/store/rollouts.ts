@@ -105,6 +105,8 @@ export type AttemptView = {
   finishedAt: Date | null;
   /** Who carries its open offer out, if that is not the updater. */
   handover?: ShownHandover | null;
+  paired?: boolean;
+  fallbackConfig?: string | null;
 };
 export type TargetView = {
   host: string;
@@ -123,6 +125,7 @@ export type TargetView = {
   version: string;
   /** Nobody who answers has the archive that its attempt needs. */
   isArtifactLost: boolean;
+  healthy: boolean;
   /** The last one is the current one. */
   attempts: AttemptView[];
 };
@@ -284,14 +287,14 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
         encode(t.from_config_hash, 'hex') as "fromConfig", t.to_version as "toVersion",
         encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack",
         coalesce(g.connected, false) as connected, coalesce(g.version, '') as version,
-        g.last_seen_at as "lastSeenAt", cur.finished_at is null and exists (select from lost_artifacts l
+        coalesce(g.healthy, false) as healthy, g.last_seen_at as "lastSeenAt", cur.finished_at is null and exists (select from lost_artifacts l
           where l.distribution = g.service_name and l.os = g.os and l.arch = g.arch and l.version <> g.version
             and l.version = case when t.to_version is null then null when cur.direction = 'back' then t.from_version
               else t.to_version end) as "isArtifactLost",
         (select jsonb_agg(jsonb_build_object('attempt', a.attempt, 'direction', a.direction, 'wave', a.wave,
             'phase', a.phase, 'part', a.part, 'since', a.since, 'progressAt', a.progress_at,
             'deadlineAt', a.deadline_at, 'notBefore', a.not_before, 'offeredAt', a.offered_at, 'healthFrom', a.health_from,
-            'steps', a.steps,
+            'steps', a.steps, 'paired', a.paired, 'fallbackConfig', encode(a.fallback_config_hash, 'hex'),
             'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
             'handover', (select jsonb_build_object('type', j.type, 'executor', j.executor, 'job', j.external_id,
                 'status', j.external_status, 'state', h.state, 'error', coalesce(h.error_message, j.error_message, ''))

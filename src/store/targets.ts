@@ -1,4 +1,5 @@
 /** Targets of a wave: who is in it, who can be offered now, who cannot and why, and how far all of them are. */
+import { BRAND } from "../domain/brand.ts";
 import type { ErrorCode } from "../domain/errors.ts";
 import type { TargetChange } from "../domain/rollout/attempt-facts.ts";
 import type { OfferHost } from "../domain/rollout/judge-offer.ts";
@@ -18,6 +19,8 @@ export type Candidate = OfferHost & {
   version: string;
   config: string | null;
   configStatus: number;
+  /** The configuration of ours that it reported APPLIED last. */
+  lastApplied: string | null;
   unhealthy: string[];
   updaterConnected: boolean;
   /** It is in this fleet still. */
@@ -34,6 +37,8 @@ const CANDIDATES = `
     c.unhealthy_components as unhealthy, coalesce(w.fleet = t.fleet, false) as "isMember", a.not_before,
     case when u.uid is null then null else jsonb_build_object('capabilities', u.capabilities::text, 'link', u.link,
       'linkReason', u.link_reason) end as updater, coalesce(u.connected, false) as "updaterConnected",
+    u.attributes->>'${BRAND.attributes.features}' as "updaterFeatures",
+    (select encode(hash, 'hex') from configs where hash = c.applied_config_hash) as "lastApplied",
     case when a.direction = 'back' then t.from_version else t.to_version end as goal_version,
     jsonb_build_object('fromVersion', t.from_version, 'toVersion', t.to_version,
       'fromConfig', encode(t.from_config_hash, 'hex'), 'toConfig', encode(t.to_config_hash, 'hex'),
@@ -139,7 +144,15 @@ export async function assignWave(tx: Db, fleet: string, n: number, k: number, ho
 
 export type Cancellation = { host: string; code: ErrorCode | CancelCode; message: string };
 /** Why a target ends without having been tried; none of them is a failure. */
-export type CancelCode = "moved" | "deleted" | "aborted" | "superseded" | "rolled_back" | "withdrawn" | "offline";
+export type CancelCode =
+  | "moved"
+  | "deleted"
+  | "aborted"
+  | "superseded"
+  | "rolled_back"
+  | "withdrawn"
+  | "offline"
+  | "host_changed";
 
 /** Ends attempts that wait. Returns how many did. */
 export async function cancelPending(
@@ -183,6 +196,9 @@ export type Begin = {
   part: "package" | "config" | null;
   phase: "offered" | "health_wait";
   unhealthy: string[];
+  paired?: boolean;
+  /** Hexadecimal: what a failure reverts to when the target has no `fromConfig`. */
+  fallback?: string | null;
 };
 
 /** Marks attempts as offered; what was unhealthy before is what the health wait compares with. */
@@ -197,11 +213,12 @@ export async function beginAttempts(
   // As a column, `was` does not make the database expect a single attempt (store/statistics).
   await tx.query(
     `with b as (select *, 'pending' as was from jsonb_to_recordset($3)
-       as b(host uuid, attempt int, part text, phase text, unhealthy text[])),
+       as b(host uuid, attempt int, part text, phase text, unhealthy text[], paired boolean, fallback text)),
      seen as (update targets t set unhealthy_before = b.unhealthy from b, attempts a
         where t.fleet = $1 and t.n = $2 and t.host = b.host and a.fleet = t.fleet and a.n = t.n and a.host = t.host
           and a.attempt = b.attempt and a.direction = 'forward')
      update attempts a set phase = b.phase, part = coalesce(b.part, 'package'), since = $4, progress_at = $4, offered_at = $4,
+        paired = coalesce(b.paired, false), fallback_config_hash = decode(b.fallback, 'hex'),
         seen_attempt = (select u.update_attempt->>'startNanos' from agents u where u.collector_uid = a.host and u.link = 'linked'
           order by u.connected desc, u.last_seen_at desc limit 1),
         deadline_at = case when b.phase = 'offered' then $5::timestamptz else $6 end, not_before = null

@@ -6,7 +6,7 @@ export async function unsend(
   tx: Db,
   row: { fleet: string; n: number },
   now: Date,
-  why: "held" | "its window closed" = "held",
+  why: "held" | "its window closed" | "superseded" = "held",
 ): Promise<void> {
   // Why `offset 0`: store/statistics.
   await tx.query(
@@ -14,7 +14,7 @@ export async function unsend(
        update offers o set closed_at = $3, close_reason = $4::text || ' before it was sent'
         where o.fleet = $1 and o.n = $2 and o.direction = 'forward' and o.sent_at is null and o.closed_at is null
           and not exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-            and e.attempt = o.attempt and e.sent_at is not null offset 0)
+            and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null offset 0)
         returning o.host, o.attempt)
      update attempts a set phase = 'pending', part = null, since = $3, offered_at = null, deadline_at = null
        from closed where a.fleet = $1 and a.n = $2 and a.host = closed.host and a.attempt = closed.attempt

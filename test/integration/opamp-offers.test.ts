@@ -339,7 +339,7 @@ describe("holds", () => {
     const uid = newUid();
     await db.pool.query(
       `insert into offers (host, recipient, kind, direction, fleet, n, attempt, version, sent_at, closed_at)
-       select host, recipient, kind, direction, fleet, n, attempt, version, now(), now() from offers where id = $1`,
+       select host, host, 'config', direction, fleet, n, attempt, version, now(), now() from offers where id = $1`,
       [await lostOffer(uid)],
     );
     await hold(PAUSED);

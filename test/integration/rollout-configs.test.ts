@@ -1,6 +1,7 @@
 /** Configurations that a host cannot run or does not take, in rollouts and outside of them. */
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { BASE_CONFIG } from "../../src/domain/agents/base-config.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { notify } from "../../src/store/database.ts";
 import { putConfigs } from "../../src/store/wanted.ts";
@@ -102,12 +103,17 @@ describe("a configuration that is refused outside a rollout", () => {
     expect(tried.map(({ phase }) => phase)).toEqual(["rolled_back"]);
   });
 
-  test("is FAILED where there is none, and nothing empty is ever sent", async () => {
-    await world.hosts.add("a", "0.161.0");
-    world.hosts.script("a", "fails");
+  test("is replaced by the base configuration where there is none", async () => {
+    const { uid } = await world.hosts.add("a", "0.161.0");
+    world.hosts.script("a", "fails_once");
     await world.commit("0.161.0");
-    await world.until("it failed", async () => (await attemptsOf("a")).at(-1)?.phase === "failed");
+    await world.until("it is reverted", async () => (await attemptsOf("a")).at(-1)?.phase === "rolled_back");
     expect(await attemptsOf("a")).toMatchObject([{ failureClass: "configuration" }]);
-    expect(world.hosts.sent.filter(({ kind }) => kind === "config")).toHaveLength(1);
+    expect(world.hosts.sent.map(({ direction }) => direction)).toEqual(["forward", "take_back"]);
+    const { rows } = await world.pool.query(
+      "select c.hash, c.body from agents a join configs c on c.hash = a.remote_config_hash where a.uid = $1",
+      [uid],
+    );
+    expect(rows).toEqual([{ hash: sha256(BASE_CONFIG.body), body: Buffer.from(BASE_CONFIG.body) }]);
   });
 });

@@ -93,7 +93,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
       const { direction, holds, ending, waitsForWindow, isSecondPart, sentAt } = found;
       const outside = waitsForWindow && !isSecondPart;
       const facts = { direction, holds, ending: ending !== null, outside, sentBefore: sentAt !== null };
-      if (!mayLeave(facts)) return undefined;
+      if (!mayLeave({ ...facts, followsPackage: isSecondPart && found.kind === "config" })) return undefined;
       if (sentAt !== null) return undefined;
       return (await markSent(tx, found.id, new Date(), true)) ? found : undefined;
     });

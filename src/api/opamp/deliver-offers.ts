@@ -9,12 +9,19 @@ import { isLost, mayLeave, tokenIsHalfSpent, type GateFacts } from "../../domain
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { keyInUse, type Keys } from "../../domain/config/rotation.ts";
+import { acceptsHandover } from "../../domain/rollout/config-handover.ts";
 import type { UpdateAttempt } from "../../domain/update/health-report.ts";
 import { AGENT_CAPABILITY, hasBit, REMOTE_CONFIG_STATUS } from "../../protocol/messages.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
-import { forgetPackageFailures, noteConfigsSent, type SentConfig } from "../../store/agent-config.ts";
+import {
+  forgetConfigsSent,
+  forgetPackageFailures,
+  lockAgents,
+  noteConfigsSent,
+  type SentConfig,
+} from "../../store/agent-config.ts";
 import type { AgentRecord } from "../../store/agents.ts";
-import { transaction, type Pool } from "../../store/database.ts";
+import { transaction, type Db, type Pool } from "../../store/database.ts";
 import type { Listener } from "../../store/listen.ts";
 import {
   lockOpenOffers,
@@ -125,6 +132,7 @@ async function deliver(uids: readonly string[], deps: Deps): Promise<void> {
     const sendings = ready.map(({ offer, what }) => ({ offer: offer.id, withToken: what.kind === "package" }));
     const sent = await markAllSent(tx, sendings, deps.now());
     const leaving = ready.filter(({ offer }) => sent.has(offer.id));
+    await noteHandovers(tx, leaving);
     await noteConfigsSent(tx, leaving.flatMap(configOf), deps.now());
     await forgetPackageFailures(tx, leaving.flatMap(newPackageOf));
     return leaving;
@@ -137,6 +145,14 @@ async function deliver(uids: readonly string[], deps: Deps): Promise<void> {
     forgetOlder(record, offer, what);
     connection.send(messageFor(uid, what, record, tokenAtMs, deps));
   }
+}
+
+async function noteHandovers(tx: Db, leaving: readonly Parcel[]): Promise<void> {
+  const hosts = leaving.flatMap(({ offer, what }) => (what.kind === "package" && what.config ? [offer.host] : []));
+  if (hosts.length === 0) return;
+  // Collectors and updaters at once: locked one kind after the other, they would deadlock with the writer of reports.
+  await lockAgents(tx, [...hosts, ...leaving.map(({ uid }) => uid)]);
+  await forgetConfigsSent(tx, hosts);
 }
 
 const configOf = ({ uid, offer, what }: Parcel): SentConfig[] =>
@@ -172,12 +188,13 @@ function pack(uid: string, offer: OpenOffer, deps: Deps): Parcel[] {
   return what === undefined ? [] : [{ uid, offer, what, record, connection }];
 }
 
-const gateOf = ({ direction, holds, ending, waitsForWindow, isSecondPart, sentAt }: OpenOffer): GateFacts => ({
+const gateOf = ({ kind, direction, holds, ending, waitsForWindow, isSecondPart, sentAt }: OpenOffer): GateFacts => ({
   direction,
   holds,
   ending: ending !== null,
   outside: waitsForWindow && !isSecondPart,
   sentBefore: sentAt !== null,
+  followsPackage: isSecondPart && kind === "config",
 });
 
 /** Sent over a connection that is gone, and nothing that the agent reports since it is back knows of it. */
@@ -190,8 +207,8 @@ function cameToNothing(uid: string, offer: OpenOffer, { registry }: Deps): boole
   return isLost(gateOf(offer), offer.isSecondPart || connection.sent?.offer === offer.id || knowsOf(record, offer));
 }
 
-function knowsOf(record: AgentRecord, { configHash, packagesHash, version, sentAt }: OpenOffer): boolean {
-  if (configHash !== null) return wasReceived(record, configHash);
+function knowsOf(record: AgentRecord, { kind, configHash, packagesHash, version, sentAt }: OpenOffer): boolean {
+  if (kind === "config" && configHash !== null) return wasReceived(record, configHash);
   const status = record.packageStatus as PackageStatusView | null;
   if (status !== null && status.allPackagesHash === packagesHash?.toString("hex")) return true;
   const attempt = record.updateAttempt as UpdateAttempt | null;
@@ -209,6 +226,9 @@ function whatToSend(offer: OpenOffer, connection: Connection, record: AgentRecor
   if (!hasBit(record.capabilities, needed)) return undefined;
   // Packages go to updaters only: an agent of another name that accepts packages is none of ours.
   if (what.kind === "package" && record.kind !== "updater") return undefined;
+  // An updater that was downgraded since would install the binary alone.
+  if (what.kind === "package" && what.config && !acceptsHandover(record.attributes[BRAND.attributes.features]))
+    return undefined;
   return isNews(offer, what, connection, record, deps) ? what : undefined;
 }
 

@@ -101,6 +101,7 @@ describe("what an offer becomes on the wire", () => {
   };
   const offer = (more: Partial<OpenOffer> = {}): OpenOffer => ({
     id: "x",
+    host: UID,
     kind: "package",
     direction: "forward",
     fleet: "f",
@@ -140,6 +141,7 @@ describe("what an offer becomes on the wire", () => {
     ["a withdrawal without an artifact", { kind: "withdraw" as const, artifact: null }],
     ["a package without a hash of the set", { packagesHash: Buffer.alloc(0) }],
     ["a package without a version", { version: null }],
+    ["a package without the bytes of the configuration that it hands over", { configHash: Buffer.of(1) }],
     [
       "a configuration with an empty body",
       { kind: "config" as const, configHash: Buffer.of(1), body: Buffer.alloc(0) },

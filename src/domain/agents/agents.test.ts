@@ -219,6 +219,10 @@ describe("the gate of an offer", () => {
     const outside = mayLeave({ direction, holds: {}, ending: false, outside: true, sentBefore: false });
     expect(outside).toBe(direction !== "forward");
   });
+  it("the configuration that follows its package passes every hold", () => {
+    const held = { direction: "forward", holds: HOLDS["operator"] ?? {}, ending: true, sentBefore: false } as const;
+    expect(mayLeave({ ...held, followsPackage: true })).toBe(true);
+  });
   it("one that was sent before may be repeated: the host may have begun it", () => {
     expect(mayLeave({ direction: "forward", holds: HOLDS["operator"] ?? {}, ending: true, sentBefore: true })).toBe(
       true,

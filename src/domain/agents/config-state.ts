@@ -3,6 +3,8 @@
  * 2.9); FAILED(B) and then APPLIED(A) without an offer of A is the agent's own return (newer supervisors); a supervisor that
  * says nothing at all, as older ones do for equal content under a new hash, is judged by its effective configuration.
  */
+import { BASE_CONFIG } from "./base-config.ts";
+
 export type ConfigFacts = {
   /** Hexadecimal, or null. */
   receivedHash: string | null;
@@ -64,6 +66,12 @@ function returnedState({
   const why = failedError || "it could not apply it; see its log";
   if (sentHash === failedHash)
     return { state: "returned", by: "agent", text: `it returned to the configuration before by itself: ${why}` };
+  if (receivedHash === BASE_CONFIG.hash)
+    return {
+      state: "returned",
+      by: "server",
+      text: `it runs its base configuration, because its first one failed: ${why}`,
+    };
   if (sentBy === "take_back")
     return { state: "returned", by: "server", text: `the configuration after this one was taken back: ${why}` };
   return undefined;

@@ -14,6 +14,8 @@ export type GateFacts = {
   ending: boolean;
   /** Its rollout waits for a maintenance window, and the host has begun nothing of this attempt. Absent: no. */
   outside?: boolean;
+  /** The configuration that belongs to a version that this attempt has installed: no hold leaves a host between the two. */
+  followsPackage?: boolean;
 };
 
 /**
@@ -25,8 +27,9 @@ export const isLost = (
   isKnown: boolean,
 ): boolean => direction === "forward" && sentBefore && !isKnown && (ending || outside || heldBy(holds).length > 0);
 
-export function mayLeave({ direction, sentBefore, holds, ending, outside = false }: GateFacts): boolean {
-  if (direction === "take_back" || direction === "withdraw" || sentBefore) return true;
+export function mayLeave(facts: GateFacts): boolean {
+  const { direction, sentBefore, holds, ending, outside = false, followsPackage = false } = facts;
+  if (direction === "take_back" || direction === "withdraw" || sentBefore || followsPackage) return true;
   // Going back is how a revoked release is left: that hold cannot stop it.
   if (direction === "back") return heldBy(holds).every((hold) => hold === "revoked");
   return !ending && !outside && heldBy(holds).length === 0;

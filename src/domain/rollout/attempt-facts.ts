@@ -14,6 +14,8 @@ export type TargetChange = {
   fromConfig: string | null;
   toConfig: string | null;
   unhealthyBefore: readonly string[];
+  /** In this attempt the updater replaces version and configuration together. */
+  paired?: boolean;
 };
 export type AttemptFacts = {
   phase: InFlightPhase;
@@ -134,19 +136,30 @@ export const goalOf = (target: TargetChange, direction: Direction): Goal => {
   };
 };
 
-/** Order of the parts: up, the package first; down, the configuration first (rollouts, "Version and configuration"). */
+/**
+ * Order of the parts. Paired, the package comes first and carries the configuration; the second part only confirms it.
+ * Otherwise an upgrade starts with the package, a downgrade with the configuration.
+ */
 export function partsOf(target: TargetChange, direction: Direction): Part[] {
   const goal = goalOf(target, direction);
   if (goal.version === null) return goal.config === null ? [] : ["config"];
   if (goal.config === null) return ["package"];
+  if (target.paired === true) return ["package", "config"];
   const start = direction === "back" ? target.toVersion : target.fromVersion;
   const isDown = start !== null && start !== "" && compareVersions(goal.version, start) < 0;
   return isDown ? ["config", "package"] : ["package", "config"];
 }
 
+/** The configuration that a package offer of `version` carries; null: none. */
+export function configPairedWith(target: TargetChange, version: string | null): string | null {
+  if (target.paired !== true || version === null) return null;
+  if (version === target.toVersion) return target.toConfig;
+  return version === target.fromVersion ? target.fromConfig : null;
+}
+
 export const openingOf = (target: TargetChange, direction: Direction, part: Part): Opening => {
   const goal = goalOf(target, direction);
   return part === "package"
-    ? { kind: "package", direction, version: goal.version, config: null }
+    ? { kind: "package", direction, version: goal.version, config: configPairedWith(target, goal.version) }
     : { kind: "config", direction, version: null, config: goal.config };
 };

@@ -29,6 +29,12 @@ export const TO_DO: Record<FailureClass, string> = {
   regressed: "read the collector's log on the host; roll back, or mend it with the next change",
 };
 
+/** Preflight refused a change of version and configuration on a host whose updater has no configuration handover. */
+export const TO_DO_WITHOUT_HANDOVER =
+  "this host's updater validates the new binary with the configuration that is running, because it cannot change both at once. " +
+  "Upgrade myriarch-updater on the host and retry, or first commit a configuration that both versions accept, then the version. " +
+  "If the binary did not run at all, read the updater's log on the host";
+
 /** Why a target takes no part, or takes none any more. */
 export const TARGET_CODES = [
   "moved",
@@ -38,6 +44,7 @@ export const TARGET_CODES = [
   "rolled_back",
   "withdrawn",
   "offline",
+  "host_changed",
   "tried_before",
   "refused_before",
   "catch_up_aborted",
@@ -61,6 +68,7 @@ export const TARGET_CODES = [
   | "rolled_back"
   | "withdrawn"
   | "offline"
+  | "host_changed"
 )[];
 export type TargetCode = (typeof TARGET_CODES)[number];
 export const isTargetCode = (code: string | null): code is TargetCode =>
@@ -121,6 +129,12 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     next: "catch-up brings it there when it is back",
     waitsFor: "host",
     todo: "bring the host back",
+  },
+  host_changed: {
+    says: "the host changed version and configuration after this target was planned",
+    next: "catch-up plans it again from what it runs now",
+    waitsFor: "server",
+    todo: null,
   },
   tried_before: {
     says: "its last attempt towards this state failed",

@@ -1,6 +1,7 @@
 /** How an attempt ended, why, and what moves the host next. */
-import { isTargetCode, textOfCode, TO_DO } from "./explain-advice.ts";
-import { goalText, wantedVersion, type Explained, type Situation } from "./explain-situation.ts";
+import { BASE_CONFIG } from "../agents/base-config.ts";
+import { isTargetCode, textOfCode, TO_DO, TO_DO_WITHOUT_HANDOVER } from "./explain-advice.ts";
+import { configBeforeText, goalText, wantedVersion, type Explained, type Situation } from "./explain-situation.ts";
 import { lengthText } from "./explain-time.ts";
 import { isFinalState } from "./phases.ts";
 
@@ -41,19 +42,31 @@ function drifted(at: Situation): string {
 }
 
 function describeFailure(at: Situation): Explained {
-  const { attempt, target } = at;
+  const { attempt } = at;
   const cause = textOf(at);
-  const stays = attempt.direction === "back" ? "is not back" : "keeps what it runs now";
   const what =
     attempt.phase === "rolled_back"
-      ? `it failed and is back at ${(target.toVersion !== null && target.fromVersion) || "the configuration before"}: ${cause}`
+      ? `it failed and is back at ${revertedText(at)}: ${cause}`
       : attempt.failureClass === "rollback_failed"
         ? `it failed, and so did its way back: ${cause}`
-        : `it failed, and ${stays}: ${cause}`;
+        : `it failed, and ${staysText(at)}: ${cause}`;
   const { code, failureClass, error } = attempt;
   if (!isTargetCode(code) || failureClass !== null) return { what, next: null, waitsFor: "person", todo: todoOf(at) };
   const { next, waitsFor, todo } = textOfCode(code, error);
   return { what, next, waitsFor, todo };
+}
+
+function revertedText(at: Situation): string {
+  const { target, attempt } = at;
+  if (target.toVersion === null || target.fromVersion === null) return configBeforeText(at);
+  // After other failures the updater's own rollback has restored whatever was there.
+  const isAtBase = attempt.fallbackConfig === BASE_CONFIG.hash && attempt.failureClass === "configuration";
+  return isAtBase ? `${target.fromVersion} with ${configBeforeText(at)}` : target.fromVersion;
+}
+
+function staysText({ attempt, host }: Situation): string {
+  if (attempt.direction === "back") return "is not back";
+  return host?.healthy === false ? "its collector is down or unhealthy now" : "keeps what it runs now";
 }
 
 /** A text of a host begins with its class already. */
@@ -63,10 +76,11 @@ function textOf({ attempt: { error, failureClass, code } }: Situation): string {
   return failureClass === null || error.includes(`${failureClass}:`) ? error : `${failureClass}: ${error}`;
 }
 
-const todoOf = ({ attempt: { failureClass }, rollout }: Situation): string =>
-  failureClass === null
-    ? `read the host's and the server's logs, then retry ${rollout.fleet}/${rollout.n}`
-    : TO_DO[failureClass];
+function todoOf({ attempt: { failureClass, paired }, rollout, target }: Situation): string {
+  if (failureClass === null) return `read the host's and the server's logs, then retry ${rollout.fleet}/${rollout.n}`;
+  const changesBoth = target.toVersion !== null && target.toConfig !== null;
+  return failureClass === "preflight" && changesBoth && paired !== true ? TO_DO_WITHOUT_HANDOVER : TO_DO[failureClass];
+}
 
 function describeCancelled(at: Situation): Explained {
   const { attempt, rollout } = at;

@@ -3,6 +3,7 @@
  * that holds is the answer, and the last one always holds.
  */
 import { NEEDS_UPDATER, type CarrierKind } from "../executor/executors.ts";
+import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { HealthVerdict } from "../agents/judge-health.ts";
 import type { ConfigState } from "../agents/config-state.ts";
 import { BRING_BACK, isTargetCode, textOfCode } from "./explain-advice.ts";
@@ -135,8 +136,13 @@ function gapText({ hostName, version, wantedVersion, wantedConfig, configHash, c
   if (wantedVersion !== null && wantedVersion !== version)
     return `${runs}, ${chosenBy === null ? "Git wants" : `${chosenBy} chose`} ${wantedVersion}`;
   if (wantedConfig !== null && wantedConfig !== configHash)
-    return `${runs} with ${configHash === null ? "no configuration of ours" : `configuration ${configHash.slice(0, SHORT)}`}, Git wants ${wantedConfig.slice(0, SHORT)}`;
+    return `${runs} with ${configText(configHash)}, Git wants ${wantedConfig.slice(0, SHORT)}`;
   return `${runs}, as Git wants`;
+}
+
+function configText(hash: string | null): string {
+  if (hash === null) return "no configuration of ours";
+  return hash === BASE_CONFIG.hash ? "its base configuration" : `configuration ${hash.slice(0, SHORT)}`;
 }
 
 export const isAsWanted = (it: HostFacts): boolean =>

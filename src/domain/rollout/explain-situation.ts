@@ -1,5 +1,6 @@
 /** What an explanation of a target is made from, and what it says. Times in ms since 1970, hashes hexadecimal. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
 import type { Holds } from "./holds.ts";
 import type { Direction, Ending, Part, Phase, RolloutState, WaveState } from "./phases.ts";
@@ -62,6 +63,10 @@ export type Situation = {
     code: string | null;
     error: string;
     handover?: ShownHandover | null;
+    /** The updater replaces version and configuration together. */
+    paired?: boolean;
+    /** What a failure reverts to when the target has no `fromConfig`. */
+    fallbackConfig?: string | null;
   };
   rollout: ExplainRollout;
   /** Null: the agent is gone. */
@@ -71,6 +76,8 @@ export type Situation = {
     version: string;
     /** Nobody who answers has the archive that it needs. */
     isArtifactLost?: boolean;
+    /** As its supervisor reported last. */
+    healthy?: boolean;
   } | null;
   nowMs: number;
 };
@@ -81,6 +88,12 @@ export const wantedVersion = ({ target, attempt: { direction } }: Situation): st
   target.toVersion === null ? null : direction === "back" ? target.fromVersion : target.toVersion;
 const wantedConfig = ({ target, attempt: { direction } }: Situation): string | null =>
   target.toConfig === null ? null : direction === "back" ? target.fromConfig : target.toConfig;
+
+/** The configuration that a failure reverts to, in words. */
+export const configBeforeText = ({ target, attempt }: Situation): string =>
+  (target.fromConfig ?? attempt.fallbackConfig) === BASE_CONFIG.hash
+    ? "its base configuration"
+    : "the configuration before";
 
 /** What the attempt brings the host to, in words: all of it, or one part. */
 export function goalText(at: Situation, part?: Part): string {

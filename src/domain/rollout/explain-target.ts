@@ -4,7 +4,7 @@
  */
 import { describeEnd } from "./explain-end.ts";
 import { explainPending } from "./explain-pending.ts";
-import { goalText, wantedVersion, type Explained, type Situation } from "./explain-situation.ts";
+import { configBeforeText, goalText, wantedVersion, type Explained, type Situation } from "./explain-situation.ts";
 import { instantText, lengthText } from "./explain-time.ts";
 import { describeHolds, isHeld } from "./holds.ts";
 import { isFinalState, type Phase } from "./phases.ts";
@@ -119,7 +119,8 @@ function explainRollingBack(at: Situation): Explained {
       `the host goes back to ${target.fromVersion ?? "what it ran before"} by itself`,
       "it reports why",
     );
-  const what = attempt.part === "package" ? `version ${target.fromVersion ?? "before"}` : "the configuration before";
+  const version = `version ${target.fromVersion ?? "before"}${attempt.paired === true ? ` with ${configBeforeText(at)}` : ""}`;
+  const what = attempt.part === "package" ? version : configBeforeText(at);
   const doing = `it failed (${attempt.error || attempt.failureClass}) and is taken back: ${what} is offered again`;
   return flight(at, doing, "the collector reports it and is healthy", "if not it ends as failed (rollback_failed)");
 }

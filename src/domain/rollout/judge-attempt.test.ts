@@ -1,15 +1,19 @@
 import { describe, expect, test } from "vitest";
+import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { UpdateAttempt } from "../update/health-report.ts";
 import {
   CONFIG_STATUS,
+  openingOf,
   partsOf,
   type AttemptFacts,
   type CollectorFacts,
   type Evidence,
   type TargetChange,
 } from "./attempt-facts.ts";
+import { isPaired, isStaleHalf } from "./config-handover.ts";
 import { judgeAttempt, notBefore } from "./judge-attempt.ts";
 import type { InFlightPhase, Phase } from "./phases.ts";
+import { fallbackConfigOf } from "./take-back.ts";
 
 const NOW = 1_000_000_000;
 const NANOS = (ms: number): string => (BigInt(ms) * 1_000_000n).toString();
@@ -371,7 +375,26 @@ describe("a configuration", () => {
       failureClass: "health",
     });
   });
-  test("a host without an earlier configuration has no way back", () => {
+  test("a first one that fails is reverted to the base, unless the host never acknowledged it", () => {
+    const target = { ...CONFIG, fromConfig: BASE_CONFIG.hash };
+    expect(judge({ configHash: "bb", configStatus: CONFIG_STATUS.failed }, { target })).toMatchObject({
+      phase: "rolling_back",
+      open: { kind: "config", config: BASE_CONFIG.hash },
+    });
+    expect(judge({ configHash: null }, { target, nowMs: NOW + 40_000 })).toMatchObject({
+      phase: "failed",
+      failureClass: "timeout",
+    });
+  });
+  test.each([
+    ["the plan found one", "aa", { config: "aa", configStatus: 1, lastApplied: "aa" }, null],
+    ["it never had one", null, { config: null, configStatus: 0, lastApplied: null }, BASE_CONFIG.hash],
+    ["it reports FAILED and runs the one before", null, { config: "cc", configStatus: 3, lastApplied: "aa" }, "aa"],
+    ["it has the new one already", null, { config: "bb", configStatus: 1, lastApplied: "bb" }, null],
+  ])("the fallback when %s", (_name, fromConfig, host, fallback) => {
+    expect(fallbackConfigOf({ ...CONFIG, fromConfig }, host)).toBe(fallback);
+  });
+  test("with nothing to revert to, the failure is final", () => {
     const target = { ...CONFIG, fromConfig: null };
     expect(judge({ configHash: "bb", configStatus: CONFIG_STATUS.failed }, { target })).toMatchObject({
       phase: "failed",
@@ -444,6 +467,87 @@ describe("version and configuration together", () => {
   });
 });
 
+describe("configuration handover", () => {
+  const PAIR: TargetChange = { ...BOTH, paired: true };
+  const OLD = { kind: "package", direction: "take_back", version: "0.161.0", config: "aa" };
+  const judge = (change: Parameters<typeof evidence>[0]) => judgeAttempt(evidence({ target: PAIR, ...change }));
+  const answer = (status: string, allPackagesHash = "cc") => ({
+    allPackagesHash,
+    status,
+    version: "",
+    offeredVersion: "",
+    error: "",
+    percent: null,
+  });
+
+  test.each([
+    ["other, config_handover", "updater", "bb", true],
+    [undefined, "updater", "bb", false],
+    ["config_handover_v2", "updater", "bb", false],
+    ["config_handover", "job", "bb", false],
+    ["config_handover", "updater", null, false],
+  ] as const)("features %s, carrier %s, configuration %s: paired is %s", (features, carrier, config, paired) => {
+    expect(isPaired({ version: "0.162.0", config }, features, carrier)).toBe(paired);
+  });
+  test.each([
+    ["an upgrade", PAIR, "forward", "0.162.0", "bb"],
+    ["a downgrade", { ...PAIR, toVersion: "0.160.0" }, "forward", "0.160.0", "bb"],
+    ["a rollback", PAIR, "back", "0.161.0", "aa"],
+  ] as const)(
+    "%s starts with the package, which carries its configuration",
+    (_name, target, direction, version, config) => {
+      expect(partsOf(target, direction)).toEqual(["package", "config"]);
+      expect(openingOf(target, direction, "package")).toMatchObject({ version, config });
+    },
+  );
+  test.each(["aa", "bb"])("a restarted supervisor that reports %s gets nothing until the updater succeeds", (hash) => {
+    const collector = { version: "0.162.0", configHash: hash, missing: ["receivers/of_the_old_build"] };
+    expect(judge({ collector, reported: { status: "health_check" } })?.open).toBeUndefined();
+    expect(judge({ collector, reported: { status: "succeeded" } })?.open).toMatchObject({
+      kind: "config",
+      config: "bb",
+    });
+  });
+  test.each([
+    ["a refusal", { reported: { status: "failed" } }, "failed"],
+    ["the updater's rollback", { reported: { status: "rolled_back" } }, "rolled_back"],
+    ["a deadline after the stop", { attempt: { phase: "health_check", deadlineMs: NOW } }, "failed"],
+  ] as const)("after %s nothing is sent", (_name, change, phase) => {
+    const next = judge({ ...change, collector: { version: "0.162.0", configHash: "bb" } });
+    expect([next?.phase, next?.open, next?.withdraw]).toEqual([phase, undefined, undefined]);
+  });
+  test.each([
+    ["the configuration fails", { part: "config" }, { configStatus: CONFIG_STATUS.failed }],
+    ["it is not confirmed in time", { part: "config", deadlineMs: NOW }, { configHash: "aa" }],
+    ["the health wait fails", { part: "config", phase: "health_wait", deadlineMs: NOW }, { healthy: false }],
+  ] as const)("when %s, the old pair is offered as one", (_name, attempt, seen) => {
+    const next = judge({ attempt, collector: { version: "0.162.0", configHash: "bb", ...seen } });
+    expect(next).toMatchObject({ phase: "rolling_back", open: OLD });
+  });
+  test("the old configuration is confirmed only after the updater has installed the old pair", () => {
+    const offer = { direction: "take_back" as const, packagesHash: "cc", sent: true };
+    const taking = { attempt: { phase: "rolling_back" as const }, offer };
+    expect(judge({ ...taking, packageStatus: answer("installing") })).toBeUndefined();
+    expect(judge({ ...taking, packageStatus: answer("installed", "the new pair") })).toBeUndefined();
+    expect(judge({ ...taking, packageStatus: answer("installed") })?.open).toMatchObject({
+      kind: "config",
+      config: "aa",
+    });
+    expect(judge({ offer, attempt: { phase: "rolling_back", part: "config" } })?.phase).toBe("rolled_back");
+    const refused = judge({ ...taking, collector: { version: "0.162.0" }, packageStatus: answer("install_failed") });
+    expect([refused?.failureClass, refused?.open]).toEqual(["rollback_failed", undefined]);
+  });
+  test.each([
+    ["configuration alone, host on another pair", CONFIG, "0.163.0", "cc", true],
+    ["version alone, host on another pair", { ...BOTH, toConfig: null }, "0.163.0", "cc", true],
+    ["both", BOTH, "0.163.0", "cc", false],
+    ["only the version moved", CONFIG, "0.163.0", "aa", false],
+    ["the host has that half already", CONFIG, "0.163.0", "bb", false],
+  ])("a target is stale: %s", (_name, target, version, config, isStale) => {
+    expect(isStaleHalf(target, { version, config })).toBe(isStale);
+  });
+});
+
 describe("going back", () => {
   test("succeeds as forward does: the collector reports the version before", () => {
     const back = { phase: "health_wait" as const, direction: "back" as const, healthFromMs: NOW - 10_000 };
@@ -457,12 +561,29 @@ describe("more than the status of a configuration", () => {
   const judge = (change: Partial<CollectorFacts>, more: Parameters<typeof evidence>[0] = {}) =>
     judgeAttempt(evidence({ target: CONFIG, attempt: config, collector: change, ...more }));
 
-  test("FAILED and then APPLIED with the one before, seen together, is the agent's own return", () => {
+  test("FAILED and then APPLIED with the one before, seen together, is a failure, and that one is sent again", () => {
     expect(judge({ failedConfig: { hash: "bb", error: "no" } })).toMatchObject({
-      phase: "rolled_back",
+      phase: "rolling_back",
       failureClass: "configuration",
-      close: "rolled back by the agent",
+      open: { direction: "take_back", config: "aa" },
     });
+  });
+  test.each([
+    ["its FAILED was lost", { ...config, phase: "applying" as const }, {}],
+    ["in the health wait", { ...config, phase: "health_wait" as const }, { failedConfig: { hash: "bb", error: "" } }],
+  ])("an automatic rollback is never a success, however alike both look: %s", (_name, attempt, seen) => {
+    expect(judge({ ...seen, effectiveOf: "bb" }, { attempt, nowMs: NOW + 11_000 })).toMatchObject({
+      phase: "rolling_back",
+      failureClass: "configuration",
+    });
+  });
+  test("after an automatic rollback the attempt ends only when the supervisor was sent what it runs", () => {
+    const attempt = { ...config, phase: "rolling_back" as const };
+    const offer = { direction: "take_back" as const, packagesHash: null };
+    const restarted = { configHash: "bb", configStatus: CONFIG_STATUS.failed };
+    expect(judge({}, { attempt, offer: { ...offer, sent: false } })).toBeUndefined();
+    expect(judge(restarted, { attempt, offer: { ...offer, sent: true } })).toBeUndefined();
+    expect(judge({}, { attempt, offer: { ...offer, sent: true } })).toMatchObject({ phase: "rolled_back" });
   });
   test("FAILED while it still runs neither is taken back", () => {
     expect(judge({ configHash: "cc", failedConfig: { hash: "bb", error: "no" } })).toMatchObject({

@@ -201,17 +201,19 @@ function judgeConfig(at: Evidence): Transition | undefined {
 
 /** It reports another configuration than the one that was sent: it refused that one, or never answered. */
 function judgeOtherConfig(at: Evidence, collector: CollectorFacts, wanted: string): Transition | undefined {
-  const { attempt, target, nowMs } = at;
-  const { failedConfig = null } = collector;
-  if (failedConfig?.hash !== wanted)
+  const { attempt, nowMs } = at;
+  const refusal = collector.failedConfig?.hash === wanted ? collector.failedConfig : undefined;
+  const runsOther = collector.configStatus === CONFIG_STATUS.applied;
+  // APPLYING, then APPLIED with another hash: the supervisor rolled back, and its FAILED was lost with a connection.
+  if (refusal === undefined && !(runsOther && attempt.phase === "applying"))
     return hasConfig(collector, wanted, nowMs - attempt.sinceMs) ? partDone(at, "config") : undefined;
-  const error = `configuration: ${failedConfig.error || "the host could not apply it"}`;
-  const isBack = collector.configHash === target.fromConfig && collector.configStatus === CONFIG_STATUS.applied;
-  const parts = partsOf(target, attempt.direction);
-  if (!isBack || parts.length > 1 || attempt.direction === "back") return failOrTakeBack(at, "configuration", error);
-  // Newer supervisors return by themselves: nothing is left to take back.
-  const text = `${error}; the agent returned to the configuration before by itself`;
-  return { phase: "rolled_back", failureClass: "configuration", error: text, close: "rolled back by the agent" };
+  const error = `configuration: ${refusal?.error || "the host could not apply it"}`;
+  const isAutomatic = runsOther && collector.configHash === at.target.fromConfig && attempt.direction === "forward";
+  return failOrTakeBack(
+    at,
+    "configuration",
+    isAutomatic ? `${error}; the supervisor rolled back automatically` : error,
+  );
 }
 
 /** A part is done: the next one is offered, after the last one the health wait begins. */
@@ -223,7 +225,8 @@ function partDone(at: Evidence, part: Part): Transition | undefined {
     return { phase: "health_wait", progress: true, healthFromMs: collector?.healthy === true ? nowMs : null };
   if (part === "package" && collector?.version !== goalOf(target, attempt.direction).version) return undefined;
   const open = openingOf(target, attempt.direction, next);
-  const missing = next === "config" ? (collector?.missing ?? []) : [];
+  // The updater has run a handed-over configuration with the new binary; the list of components may still be the old one.
+  const missing = next === "config" && target.paired !== true ? (collector?.missing ?? []) : [];
   if (missing.length > 0) return refuseSecondPart(at, missing);
   return { phase: "offered", part: next, progress: true, close: `${part} is done`, open };
 }

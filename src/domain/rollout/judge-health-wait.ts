@@ -25,22 +25,22 @@ export function judgeHealthWait(at: Evidence): Transition | undefined {
     if (attempt.silentFromMs !== null) return undefined;
     return { phase: "health_wait", silentFromMs: Math.max(collector?.lastSeenMs ?? nowMs, attempt.sinceMs) };
   }
-  if (hasConfigFailed(at)) {
-    return failOrTakeBack(
-      at,
-      "configuration",
-      `configuration: ${collector.configError || "the host could not apply it"}`,
-    );
-  }
+  const refusal = whyConfigFailed(at, collector);
+  if (refusal !== undefined)
+    return failOrTakeBack(at, "configuration", `configuration: ${refusal || "the host could not apply it"}`);
   const from = healthyFrom(at, collector);
   if (from !== null && nowMs - from >= timing.healthWaitMs) return { phase: "succeeded", close: "succeeded" };
   if (from === attempt.healthFromMs && attempt.silentFromMs === null) return undefined;
   return { phase: "health_wait", healthFromMs: from, silentFromMs: null };
 }
 
-function hasConfigFailed({ target, attempt, collector }: Evidence): boolean {
+/** Undefined: it has not failed. A supervisor that rolled back automatically reports another hash by now. */
+function whyConfigFailed({ target, attempt }: Evidence, collector: CollectorFacts): string | undefined {
   const { config } = goalOf(target, attempt.direction);
-  return config !== null && collector?.configHash === config && collector.configStatus === CONFIG_STATUS.failed;
+  if (config === null) return undefined;
+  if (collector.configHash === config)
+    return collector.configStatus === CONFIG_STATUS.failed ? collector.configError : undefined;
+  return collector.failedConfig?.hash === config ? collector.failedConfig.error : undefined;
 }
 
 /** Start of the unbroken health that counts, shifted by silence; null while it is not as it should be. */

@@ -5,6 +5,7 @@ import { failure } from "../errors.ts";
 import { NEEDS_UPDATER, type CarrierKind } from "../executor/executors.ts";
 import { compareVersions } from "../update/version.ts";
 import type { Goal } from "./attempt-facts.ts";
+import { isPaired } from "./config-handover.ts";
 
 /** AgentCapabilities of OpAMP. */
 const ACCEPTS_REMOTE_CONFIG = 0x2n;
@@ -20,6 +21,8 @@ export type OfferHost = {
   version?: string;
   /** Components of the configuration to offer that its collector does not have. */
   missing?: readonly string[] | null;
+  /** The features attribute of its updater. */
+  updaterFeatures?: string | null;
   updater: { capabilities: bigint; link: "none" | "linked" | "mismatch"; linkReason: string } | null;
 };
 export type Refusal = { code: ErrorCode; message: string };
@@ -34,7 +37,7 @@ export function refuseOffer(
   if (goal.config !== null && (host.capabilities & ACCEPTS_REMOTE_CONFIG) === 0n)
     return refusal("capability_off", { capability: "AcceptsRemoteConfig" });
   const { missing = null, hostName } = host;
-  if (missing !== null && missing.length > 0 && !isPackageFirst(host, goal))
+  if (missing !== null && missing.length > 0 && !isPackageFirst(host, goal, carrier))
     return refusal("incompatible", { host: hostName, missing: missing.slice(0, MAX_NAMED).join(", ") });
   if (goal.version === null) return undefined;
   return (NEEDS_UPDATER[carrier] ? refuseUpdater(host) : undefined) ?? refusePackage(host, distribution, carrier);
@@ -42,9 +45,11 @@ export function refuseOffer(
 
 const MAX_NAMED = 10;
 
-/** The newer version comes before the configuration, and may bring what is missing. */
-const isPackageFirst = ({ version = "" }: OfferHost, goal: Goal): boolean =>
-  goal.version !== null && goal.version !== version && (version === "" || compareVersions(goal.version, version) > 0);
+/** Another build will run the configuration, and may have what is missing. */
+function isPackageFirst({ version = "", updaterFeatures }: OfferHost, goal: Goal, carrier: CarrierKind): boolean {
+  if (goal.version === null || goal.version === version) return false;
+  return version === "" || compareVersions(goal.version, version) > 0 || isPaired(goal, updaterFeatures, carrier);
+}
 
 function refuseUpdater({ hostName, updater }: OfferHost): Refusal | undefined {
   if (updater === null || updater.link === "none") return refusal("updater_missing", { host: hostName });
