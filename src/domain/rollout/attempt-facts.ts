@@ -85,6 +85,12 @@ export type PackageStatus = {
   error: string;
   percent: number | null;
 };
+/**
+ * Whether the updater was restarted during an update to `version`, and its recovery finished that update. The protocol
+ * has it report such an attempt as failed, although the version is active and has passed the health check.
+ */
+export const isRecovered = (status: PackageStatus | null, version: string | null): boolean =>
+  status?.version === version && /\binterrupted\b.* is active and healthy/.test(status.error);
 export type UpdaterFacts = { attempt: UpdateAttempt | null; packageStatus: PackageStatus | null };
 export type Timing = { healthWaitMs: number; targetTimeoutMs: number; targetMaxTimeMs: number | null };
 

@@ -524,6 +524,18 @@ describe("configuration handover", () => {
     const next = judge({ attempt, collector: { version: "0.162.0", configHash: "bb", ...seen } });
     expect(next).toMatchObject({ phase: "rolling_back", open: OLD });
   });
+  test("an update that recovery finished after a reboot goes on; one that it did not begin has failed", () => {
+    const cut = "install: interrupted by a restart of the updater";
+    const after = (version: string, error: string) =>
+      judge({
+        collector: { version },
+        reported: { status: "failed", error },
+        packageStatus: { ...answer("install_failed"), version, error },
+      });
+    expect(after("0.162.0", `${cut}; v0.162.0 is active and healthy`)?.open).toMatchObject({ config: "bb" });
+    expect(after("0.161.0", `${cut}; v0.161.0 is active and healthy`)?.phase).toBe("failed");
+    expect(after("0.161.0", `${cut}; the host was not changed`)?.phase).toBe("failed");
+  });
   test("the old configuration is confirmed only after the updater has installed the old pair", () => {
     const offer = { direction: "take_back" as const, packagesHash: "cc", sent: true };
     const taking = { attempt: { phase: "rolling_back" as const }, offer };

@@ -16,6 +16,7 @@ import { CLASS_OF_STEP } from "../update/step-error.ts";
 import {
   CONFIG_STATUS,
   goalOf,
+  isRecovered,
   openingOf,
   partsOf,
   type CollectorFacts,
@@ -116,7 +117,7 @@ function judgePackage(at: Evidence): Transition | undefined {
   const hostAttemptNanos = BigInt(reported.startNanos);
   const taken = { hostAttemptNanos, steps: reported.steps };
   if (!isOutcome(reported.status)) return stepTransition(at, reported.status, taken);
-  if (reported.status === "succeeded") {
+  if (reported.status === "succeeded" || wasFinishedByRecovery(at, reported)) {
     const next = partDone(at, "package");
     return next === undefined ? undefined : { ...next, ...taken };
   }
@@ -127,6 +128,9 @@ function judgePackage(at: Evidence): Transition | undefined {
   const ended = failOrTakeBack(at, failureClass, error, reported.status === "rolled_back" ? "rolled_back" : "failed");
   return { ...ended, ...taken };
 }
+
+const wasFinishedByRecovery = ({ updater }: Evidence, { status, healthy, version }: UpdateAttempt): boolean =>
+  status === "failed" && healthy && isRecovered(updater?.packageStatus ?? null, version);
 
 /** The class that the error names, else the class of the step that failed. */
 function classOf(reported: UpdateAttempt): FailureClass {

@@ -8,6 +8,7 @@ import { hasConfig } from "./applied-config.ts";
 import {
   CONFIG_STATUS,
   configPairedWith,
+  isRecovered,
   partsOf,
   type Evidence,
   type Opening,
@@ -97,7 +98,7 @@ function isReverted(at: Evidence): boolean {
   if (collector === null || !collector.connected || !collector.healthy) return false;
   // Until the updater reports the pair installed, its own health check may still undo it.
   if (attempt.part === "package")
-    return collector.version === target.fromVersion && (target.paired !== true || answerOf(at)?.status === "installed");
+    return collector.version === target.fromVersion && (target.paired !== true || isInstalled(at));
   // A supervisor that rolled back automatically reports FAILED again after each restart, until it is sent what it runs.
   if (offer?.sent !== true || target.fromConfig === null) return false;
   return hasConfig(collector, target.fromConfig, nowMs - attempt.sinceMs);
@@ -109,6 +110,11 @@ function answerOf({ offer, updater }: Evidence): PackageStatus | undefined {
   return offer?.sent === true && status?.allPackagesHash === offer.packagesHash ? status : undefined;
 }
 
+function isInstalled(at: Evidence): boolean {
+  const answer = answerOf(at) ?? null;
+  return answer?.status === "installed" || isRecovered(answer, at.target.fromVersion);
+}
+
 /** Undefined: it has not failed. Empty: it has, and nobody says why. */
 function whyRevertFailed(at: Evidence): string | undefined {
   const { attempt, collector, target, offer } = at;
@@ -118,7 +124,7 @@ function whyRevertFailed(at: Evidence): string | undefined {
   }
   if (offer?.handover?.state === "failed") return offer.handover.error;
   const answer = answerOf(at);
-  return target.paired === true && answer?.status === "install_failed" ? answer.error : undefined;
+  return target.paired === true && answer?.status === "install_failed" && !isInstalled(at) ? answer.error : undefined;
 }
 
 function nextToRevert({ attempt, target, collector }: Evidence): Part | undefined {
