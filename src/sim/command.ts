@@ -158,6 +158,7 @@ export const scenarioOfFlags = (it: FlagScenario): Scenario => ({
       components: undefined,
       timing: { latency: fixed(0), step: fixed(it.stepMs), steps: {}, start: undefined, apply: fixed(0) },
       download: "real",
+      configHandover: false,
       faults: it.faults,
     },
   ],

@@ -32,6 +32,7 @@ export type HostProfile = {
   /** `receivers/otlp` and so on; absent: it does not report any. */
   components: readonly string[] | undefined;
   download: "real" | "hash";
+  configHandover: boolean;
   timing: Timing;
   /** Those that this host has. */
   faults: readonly Fault[];

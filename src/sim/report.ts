@@ -34,6 +34,7 @@ export function updaterState(
           [attributes.supervisorService, "opampsupervisor.service"],
           [attributes.installMethod, "binary"],
           [attributes.serverEndpoint, serverEndpointAttribute(endpoint)],
+          ...(host.configHandover ? [[attributes.features, BRAND.features.configHandover] as const] : []),
         ]),
       };
     },

@@ -70,6 +70,8 @@ const group = z.strictObject({
   start: spread.optional(),
   apply: spread.prefault("0"),
   download: z.enum(["real", "hash"]).default("real"),
+  /** Whether its updaters take a configuration together with a package; those of 0.1.0 do not. */
+  configHandover: z.boolean().default(false),
   faults: z.array(fault).default([]),
 });
 

@@ -22,6 +22,19 @@ const CAPABILITIES =
 /** What a supervisor says of a collector that does not come up; the reason stays in a log on the host. */
 const EXITED = "Agent exited unexpectedly with exit code 1";
 
+export type SavedConfig = Pick<HostMemory, "config" | "runs" | "broken"> & { files: ConfigMap };
+
+/** What an updater stores for the supervisor when it is handed this configuration. */
+export function savedConfigOf({ config, configHash }: AgentRemoteConfig): SavedConfig {
+  const hash = Buffer.from(configHash).toString("hex");
+  return {
+    config: { hash, status: REMOTE_CONFIG_STATUS.applied, error: "" },
+    runs: hash,
+    broken: false,
+    files: config,
+  };
+}
+
 export class SimCollector {
   private readonly host: HostProfile;
   private readonly memory: HostMemory;
@@ -60,18 +73,30 @@ export class SimCollector {
   }
 
   /** The service restarts: a new process, a new connection, everything told again. Resolves when the collector is up. */
-  async restartService(version: string): Promise<void> {
+  async restartService(version: string, saved?: SavedConfig): Promise<void> {
     this.starts += 1; // whatever the collector was about to do, it is gone
     clearInterval(this.timer);
     await this.client.stop();
     this.context.signal.throwIfAborted();
     this.memory.version = version;
+    if (saved !== undefined) this.replaceSaved(saved);
     this.context.memory.changed();
     this.isHealthy = false;
     this.componentsAsked = false;
     this.client = this.newClient();
     this.client.start();
     await this.startCollector();
+  }
+
+  /** What the supervisor has stored, to be put back by a rollback. */
+  get saved(): SavedConfig {
+    const { config, runs, broken } = this.memory;
+    return { config, runs, broken, files: this.context.memory.config(runs) };
+  }
+
+  private replaceSaved({ files, ...state }: SavedConfig): void {
+    if (state.runs !== undefined) this.context.memory.keepConfig(state.runs, files);
+    Object.assign(this.memory, state);
   }
 
   cut(forMs: number): void {

@@ -11,8 +11,10 @@ import { decideOffer, type OfferedPackage, type OfferedSet } from "../domain/upd
 import { asStepError, CLASS_OF_STEP, failureClassOf, StepError } from "../domain/update/step-error.ts";
 import { normalizeVersion } from "../domain/update/version.ts";
 import type { CuttableClient } from "../protocol/agent-client.ts";
+import { handedOverConfig } from "../protocol/config-handover.ts";
 import type { PackagesAvailable, ServerToAgent } from "../protocol/messages.ts";
 import { toSet } from "../protocol/offered-set.ts";
+import { decodeRemoteConfig } from "../protocol/remote-config.ts";
 import { decideAttempt, decideReaction, latencyMs, stepMs, type AttemptPlan } from "./behaviour.ts";
 import { nowNanos, startedNanos } from "./clock.ts";
 import { createConnection } from "./connect.ts";
@@ -21,15 +23,23 @@ import type { Answer, HostMemory } from "./memory.ts";
 import { headersOf, refusalOf, urlOf } from "./offered.ts";
 import type { HostProfile } from "./plan.ts";
 import { updaterState } from "./report.ts";
-import type { SimCollector } from "./sim-collector.ts";
+import { savedConfigOf, type SavedConfig, type SimCollector } from "./sim-collector.ts";
+
+/** With the configuration that is handed over, if one is. */
+type Offer = PackagesAvailable & { config: SavedConfig | undefined };
 
 type Running = {
   set: OfferedSet;
   attempt: RunningAttempt;
   plan: AttemptPlan;
-  offer: PackagesAvailable;
+  offer: Offer;
+  /** What a handover has replaced. */
+  replaced?: SavedConfig;
   abort: AbortController;
 };
+
+/** The same archive with another configuration is another thing to try. */
+const backoffKey = (contentHash: string, { config }: Offer): string => `${contentHash}${config?.runs ?? ""}`;
 
 export class SimUpdater {
   private readonly host: HostProfile;
@@ -39,7 +49,7 @@ export class SimUpdater {
   private readonly client: CuttableClient;
   private readonly startNanos = startedNanos();
   private running: Running | undefined;
-  private waiting: PackagesAvailable | undefined;
+  private waiting: Offer | undefined;
   private offers = 0;
 
   constructor(host: HostProfile, memory: HostMemory, context: SimContext, collector: SimCollector) {
@@ -94,14 +104,15 @@ export class SimUpdater {
       this.memory.updaterUid = this.client.instanceUid;
       this.context.memory.changed();
     }
-    const { packagesAvailable: offer } = message;
-    if (offer === undefined) return;
+    if (message.packagesAvailable === undefined) return;
+    const handed = this.host.configHandover ? handedOverConfig(message) : undefined;
+    const offer = { ...message.packagesAvailable, config: handed && savedConfigOf(decodeRemoteConfig(handed)) };
     const lateMs = latencyMs(this.host, (this.offers += 1));
     if (lateMs === 0) this.follow(offer);
     else this.begin(wait(lateMs, undefined, { signal: this.context.signal }).then(() => this.follow(offer)));
   }
 
-  private follow(offer: PackagesAvailable): void {
+  private follow(offer: Offer): void {
     const set = toSet(offer);
     const { memory, running } = this;
     const version = normalizeVersion(set.packages[0]?.version ?? "");
@@ -112,7 +123,7 @@ export class SimUpdater {
     const decision = decideOffer(set, {
       running: running && { set: running.set, supervisorStopped: running.attempt.supervisorStopped },
       installed: memory.installed,
-      backoffOf: (hash) => this.backoffOf(hash),
+      backoffOf: (hash) => this.backoffOf(backoffKey(hash, offer)),
     });
     switch (decision.do) {
       case "refresh_token":
@@ -145,7 +156,7 @@ export class SimUpdater {
     return { cause: entry.cause, notBefore: new Date(entry.untilMs).toISOString() };
   }
 
-  private beginAttempt(set: OfferedSet, offered: OfferedPackage, offer: PackagesAvailable): void {
+  private beginAttempt(set: OfferedSet, offered: OfferedPackage, offer: Offer): void {
     const versions = { version: normalizeVersion(offered.version) ?? "0.0.0", from: this.memory.version };
     const plan = decideAttempt(this.host, (this.memory.attempts += 1), versions.version);
     this.memory.attempt = beginReport(versions, nowNanos());
@@ -171,7 +182,10 @@ export class SimUpdater {
       const cause = ended.cause ?? "";
       memory.lastFailure = cause;
       if (!["withdrawn", "policy_refused"].includes(failureClassOf(cause) ?? ""))
-        memory.backoff[offered.contentHash] = { cause, untilMs: Date.now() + this.context.failedRetryBackoffMs };
+        memory.backoff[backoffKey(offered.contentHash, running.offer)] = {
+          cause,
+          untilMs: Date.now() + this.context.failedRetryBackoffMs,
+        };
       this.answer(running.set, "installFailed", cause);
     }
     const next = this.waiting;
@@ -214,8 +228,12 @@ export class SimUpdater {
       running.attempt = supervisorStopping(running.attempt);
       context.journal(this.host.name, { what: "stopping", version: versions.version });
     }
-    if (step === "restarting") await collector.restartService(versions.version);
-    if (step === "rolling_back") await collector.restartService(versions.from);
+    if (step === "restarting") {
+      const config = versions.version === versions.from ? undefined : running.offer.config;
+      if (config !== undefined) running.replaced = collector.saved;
+      await collector.restartService(versions.version, config);
+    }
+    if (step === "rolling_back") await collector.restartService(versions.from, running.replaced);
     const signal = running.attempt.supervisorStopped
       ? context.signal
       : AbortSignal.any([context.signal, running.abort.signal]);

@@ -178,6 +178,76 @@ describe("one commit that changes version and configuration", () => {
   });
 });
 
+describe("configuration handover", () => {
+  /** One host on 0.160.0 with a configuration; then a commit changes both. */
+  async function changeBoth(host: Record<string, unknown>, policy: Record<string, unknown> = {}) {
+    const simulation = await simulate([{ name: "pair", hosts: 1, configHandover: true, ...host }]);
+    await world.commit("0.160.0", {}, {}, { verbosity: "basic" });
+    await configured(1);
+    await settled();
+    const old = (await sendingsTo("pair-0001"))[0]?.config;
+    await world.pool.query("truncate sendings");
+    await world.commit("0.161.0", policy, {}, { verbosity: "detailed" });
+    await world.until("it is planned", async () => (await world.targets(1)).length === 1);
+    const next = (await world.targets(1))[0]?.toConfig;
+    const runs = () => {
+      const collector = simulation.account()[0]?.collector;
+      return [collector?.version, collector?.config?.hash, collector?.config?.status];
+    };
+    const sent = async () =>
+      (await sendingsTo("pair-0001")).map(({ kind, version, config }) => [kind, version, config]);
+    return { old, next, runs, sent };
+  }
+  const reaches = (phase: string) =>
+    world.until(`the host is in ${phase}`, async () => (await phases(1)).get("pair-0001") === phase);
+
+  test("an upgrade and its rollback each carry their configuration, and a pause does not stop between the parts", async () => {
+    const baking = { waves: [{ name: "all", upTo: "100%", bake: "10m" }] };
+    const { old, next, runs, sent } = await changeBoth({ steps: { health_check: "1500ms" } }, baking);
+    await reaches("health_check");
+    await world.control("pause", { reason: "look" });
+    await reaches("succeeded");
+    expect(runs()).toEqual(["0.161.0", next, "applied"]);
+    await world.control("rollback", { reason: "slow" });
+    await world.state(1, "rolled_back");
+    expect(runs()).toEqual(["0.160.0", old, "applied"]);
+    expect(await sent()).toEqual([
+      ["package", "0.161.0", next],
+      ["config", null, next],
+      ["package", "0.160.0", old],
+      ["config", null, old],
+    ]);
+  });
+
+  test("after the updater's rollback the old pair stands, and the supervisor was sent nothing", async () => {
+    const { old, next, runs, sent } = await changeBoth({ faults: [{ kind: "rolled_back" }] });
+    await reaches("rolled_back");
+    expect(runs()).toEqual(["0.160.0", old, "applied"]);
+    expect(await sent()).toEqual([["package", "0.161.0", next]]);
+  });
+
+  test("a pair that fails the health wait is reverted as a pair", async () => {
+    const faults = [{ kind: "unhealthy", version: "0.161.0" }];
+    const { old, next, runs, sent } = await changeBoth({ faults }, { targetTimeout: "8s" });
+    await reaches("rolled_back");
+    expect(runs()).toEqual(["0.160.0", old, "applied"]);
+    expect((await sent()).slice(1)).toEqual([
+      ["config", null, next],
+      ["package", "0.160.0", old],
+      ["config", null, old],
+    ]);
+  });
+
+  test("the withdrawal of an abort carries the old configuration", async () => {
+    const { old, runs, sent } = await changeBoth({ steps: { verifying: "5m" } });
+    await reaches("verifying");
+    await world.control("abort", { reason: "wrong" });
+    await world.until("the withdrawal has left", async () => (await sent()).length === 2);
+    expect((await sent())[1]).toEqual(["withdraw", "0.160.0", old]);
+    expect(runs()).toEqual(["0.160.0", old, "applied"]);
+  });
+});
+
 const WAVES = {
   waves: [
     { name: "canary", upTo: "100%", selector: { matchLabels: { ring: "canary" } } },
