@@ -80,6 +80,14 @@ export async function lockDriftDue(tx: Db, limit: number): Promise<DriftCase[]> 
   return rows;
 }
 
+/** Queues every drifted agent to be checked again. */
+export async function requeueDrifted(db: Db): Promise<void> {
+  await db.query(
+    `update agents set drift_due = true where uid in (
+       select uid from agents where cardinality(drift) > 0 and not drift_due order by uid for update)`,
+  );
+}
+
 export type DriftVerdict = { uid: string; of: Buffer | null; paths: string[] | null };
 
 /** Writes verdicts. Returns the agents whose drift is another one than before. */

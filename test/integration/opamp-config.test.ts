@@ -191,6 +191,34 @@ describe("drift", () => {
     await until(agent, "no drift again", ({ drift }) => Array.isArray(drift) && drift.length === 0);
   });
 
+  it("that an older release stored is checked again when the server starts, also for offline hosts", async () => {
+    const sent = `receivers: {hostmetrics: {scrapers: {cpu: {}}}}\n${SENT}`;
+    const shown = sent.replace("{scrapers: {cpu: {}}}", "{timeout: 0s}");
+    const [clean, changed] = [start(), start()];
+    for (const [agent, text] of [
+      [clean, shown],
+      [changed, shown.replace("detailed", "Basic")],
+    ] as const) {
+      await described(agent);
+      const hash = await offer(agent, sent);
+      await received(agent, 1);
+      say(agent, hash, 1);
+      agent.report(effective(text));
+      await until(agent, "a verdict", ({ state, drift }) => state === "applied" && drift !== null);
+      await agent.stop();
+    }
+    await opamp.stop();
+    await api.database.pool.query(
+      "update agents set drift = '{receivers.hostmetrics.scrapers}', drift_due = false where uid = any($1::uuid[])",
+      [[clean.client.instanceUid, changed.client.instanceUid]],
+    );
+    opamp = await startOpamp(api.database, { sweepMs: 200 });
+    await expect.poll(async () => (await configOf(clean))["drift"], { timeout: 60_000 }).toEqual([]);
+    await expect
+      .poll(async () => (await configOf(changed))["drift"], { timeout: 60_000 })
+      .toEqual(["exporters.debug.verbosity"]);
+  });
+
   it("equal content under a new hash, about which an older supervisor says nothing, is seen by what runs", async () => {
     const agent = start();
     await described(agent);

@@ -7,7 +7,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import { parse } from "yaml";
 import { compareConfig } from "../../domain/agents/config-compare.ts";
 import { CHANNELS } from "../../domain/channels.ts";
-import { lockDriftDue, writeDrift, type DriftCase, type DriftVerdict } from "../../store/agent-config.ts";
+import {
+  lockDriftDue,
+  requeueDrifted,
+  writeDrift,
+  type DriftCase,
+  type DriftVerdict,
+} from "../../store/agent-config.ts";
 import { notify, transaction, type Pool } from "../../store/database.ts";
 import { readEffective } from "./effective-config.ts";
 import type { Seal } from "./seal.ts";
@@ -20,13 +26,26 @@ const LOOK_MS = 1_000;
 /** After a batch it rests for this many times what the batch took. */
 const REST = 3;
 const MAX_PATHS = 100;
+/**
+ * Stored drift may come from the rules of an older release, so it is checked again at these times after the start. The
+ * second pass covers a rolling upgrade, in which an older process can still take part of the first.
+ */
+const RECHECK_AFTER_MS: readonly number[] = [0, 10 * 60_000];
 
 export function createDriftJudge({ pool, seal, onError }: Deps): DriftJudge {
   const ending = new AbortController();
+  const rechecksAtMs = RECHECK_AFTER_MS.map((ms) => performance.now() + ms);
+  const step = async (): Promise<number> => {
+    if (performance.now() >= (rechecksAtMs[0] ?? Infinity)) {
+      await requeueDrifted(pool);
+      rechecksAtMs.shift();
+    }
+    return judgeSome(pool, seal);
+  };
   const work = async (): Promise<void> => {
     while (!ending.signal.aborted) {
       const startMs = performance.now();
-      const judged = await judgeSome(pool, seal).catch((error: unknown) => {
+      const judged = await step().catch((error: unknown) => {
         onError(error);
         return 0;
       });

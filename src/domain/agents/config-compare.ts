@@ -1,8 +1,10 @@
 /**
- * Is what a collector runs still what it was sent? Its effective configuration is its own dump: defaults filled in, headers
- * as lists, durations written anew, variables expanded, a port and a process id that change at each start (design/opamp,
- * 3.5). So what was sent is looked for inside it, leaf by leaf; what else stands there does not count.
+ * Compares the configuration that a collector was sent with its effective configuration. The latter is a dump of the
+ * collector's own structures: it adds defaults, omits many settings and rewrites values. So only what was sent is looked
+ * up, and a setting that the dump does not show is unknown, not different. Components and pipelines are always shown.
  */
+import { sameScalar } from "./config-scalars.ts";
+
 export type Difference = { path: string; sent: unknown; effective: unknown };
 
 export const isMap = (value: unknown): value is Record<string, unknown> =>
@@ -12,29 +14,9 @@ export const isMap = (value: unknown): value is Record<string, unknown> =>
 export const hasExpression = (value: unknown): value is string =>
   typeof value === "string" && /(?:^|[^$])(?:\$\$)*\$\{/.test(value);
 
-/** The supervisor's own additions, which differ from start to start. */
-export function withoutSupervisorParts(effective: unknown): unknown {
-  if (!isMap(effective)) return effective;
-  const { extensions, service } = effective;
-  const isOurs = (id: unknown): boolean => typeof id === "string" && /^opamp(?:\/|$)/.test(id);
-  const kept = { ...effective };
-  if (isMap(extensions))
-    kept["extensions"] = Object.fromEntries(Object.entries(extensions).filter(([id]) => !isOurs(id)));
-  if (!isMap(service)) return kept;
-  const { telemetry, extensions: used } = service;
-  kept["service"] = {
-    ...service,
-    ...(Array.isArray(used) ? { extensions: used.filter((id) => !isOurs(id)) } : {}),
-    ...(isMap(telemetry)
-      ? { telemetry: Object.fromEntries(Object.entries(telemetry).filter(([key]) => key !== "resource")) }
-      : {}),
-  };
-  return kept;
-}
-
 export type Comparison = {
   differences: Difference[];
-  /** What was sent as the effective configuration has it: equal leaves as they were sent, nothing that was not sent. */
+  /** What was sent, with the effective value in place of each difference. */
   projection: unknown;
 };
 
@@ -44,28 +26,88 @@ type Walk = { differences: Difference[]; path: string[] };
 /** Both as parsed YAML. */
 export function compareConfig(sent: unknown, effective: unknown): Comparison {
   const walk: Walk = { differences: [], path: [] };
-  const projection = project(sent, withoutSupervisorParts(effective), walk);
-  return { differences: walk.differences, projection: projection === ABSENT ? null : projection };
+  return { differences: walk.differences, projection: project(sent, effective, walk) };
 }
 
+const SECTIONS: readonly string[] = ["receivers", "processors", "exporters", "connectors", "extensions"];
+const inSection = ([section = ""]: readonly string[]): boolean => SECTIONS.includes(section);
+const isSetting = (path: readonly string[]): boolean => inSection(path) && path.length > 2;
+
+/** A component, a pipeline or a list of components: a collector never omits these. */
+function isAlwaysShown(path: readonly string[]): boolean {
+  if (inSection(path)) return path.length === 2;
+  return path[0] === "service" && (path[1] === "extensions" || (path[1] === "pipelines" && path.length > 2));
+}
+
+/** What a collector prints in place of a secret; the second comes from embedded Prometheus settings. */
+const HIDDEN: readonly unknown[] = ["[REDACTED]", "<secret>"];
+
 function project(sent: unknown, effective: unknown, walk: Walk): unknown {
-  // An expression may come to anything; an empty value is filled with defaults.
-  if (hasExpression(sent) || sent === null || sent === undefined) return sent;
-  if (effective === ABSENT) return sent === "" ? sent : differs(sent, ABSENT, walk);
-  if (isMap(sent)) return projectMap(sent, effective, walk);
-  if (Array.isArray(sent)) return projectList(sent, effective, walk);
-  return sameScalar(sent, effective) ? sent : differs(sent, effective, walk);
+  if (effective === ABSENT) return projectAbsent(sent, walk);
+  // An expression may expand to anything, and an empty value is filled with defaults.
+  if (hasExpression(sent) || sent === null || sent === undefined || HIDDEN.includes(effective)) return sent;
+  const before = walk.differences.length;
+  const projection = isMap(sent)
+    ? projectMap(sent, effective, walk)
+    : Array.isArray(sent)
+      ? projectList(sent, effective, walk)
+      : projectScalar(sent, effective, walk);
+  return walk.differences.length === before ? sent : projection;
+}
+
+function projectAbsent(sent: unknown, walk: Walk): unknown {
+  const { path } = walk;
+  if (!isAlwaysShown(path)) return isMap(sent) ? projectMap(sent, {}, walk) : sent;
+  const isList = path[0] === "service" && path.length !== 3;
+  const mayBeEmpty = isList && (!Array.isArray(sent) || sent.length === 0);
+  return mayBeEmpty ? sent : differs(sent, ABSENT, walk);
+}
+
+function projectScalar(sent: unknown, effective: unknown, walk: Walk): unknown {
+  // Some settings are dumped in their parsed form: `sizer: items` as `sizer: {}`.
+  if (isMap(effective)) return isSetting(walk.path) ? sent : differs(sent, effective, walk);
+  if (!Array.isArray(effective)) return sameScalar(sent, effective, walk.path) ? sent : differs(sent, effective, walk);
+  // A collector reads `a,b` as a list.
+  const list = typeof sent !== "string" ? [sent] : sent === "" ? [] : sent.split(",");
+  return projectList(list, effective, walk);
 }
 
 function projectMap(sent: Record<string, unknown>, effective: unknown, walk: Walk): unknown {
-  const found = isMap(effective) ? effective : Array.isArray(effective) ? namedValues(effective) : undefined;
   const entries = Object.entries(sent);
-  if (found === undefined) return entries.length === 0 && effective === null ? sent : differs(sent, effective, walk);
+  // An optional block that is switched off is dumped as null.
+  if (effective === null && (entries.length === 0 || isOff(sent["enabled"]))) return sent;
+  const found = membersOf(effective, walk.path);
+  if (found === undefined) return differs(sent, effective, walk);
   const kept = entries.flatMap(([key, value]): [string, unknown][] => {
-    const inner = at(walk, key, () => project(value, memberOf(found, key), walk));
+    const inner = at(walk, key, () => {
+      const member = isAlwaysShown(walk.path) ? componentOf(found, key) : memberOf(found, key);
+      // A list of names and values, such as headers, is dumped in full.
+      const isRemoved = member === ABSENT && Array.isArray(effective) && value !== null;
+      return isRemoved ? differs(value, ABSENT, walk) : project(value, member, walk);
+    });
     return inner === ABSENT ? [] : [[key, inner]];
   });
   return Object.fromEntries(kept);
+}
+
+const isOff = (enabled: unknown): boolean => enabled === false || hasExpression(enabled);
+
+function membersOf(effective: unknown, path: readonly string[]): Record<string, unknown> | undefined {
+  if (Array.isArray(effective)) return namedValues(effective);
+  if (!isMap(effective)) return undefined;
+  if (path.join(".") !== "service.telemetry.resource") return effective;
+  // The supervisor converts between the two forms of the resource, and may override its own attributes.
+  const attributes = Object.entries(resourceAttributes(effective)).filter(([name]) => !SUPERVISOR_ATTRIBUTE.test(name));
+  const own = Object.fromEntries(attributes);
+  return { ...own, attributes: own };
+}
+
+const SUPERVISOR_ATTRIBUTE =
+  /^(?:service\.(?:name|version|instance\.id)|host\.(?:name|arch)|os\.(?:type|description))$/;
+
+/** The attributes of `service.telemetry.resource`, written as a map, as an `attributes` list, or as both. */
+export function resourceAttributes({ attributes, ...inline }: Record<string, unknown>): Record<string, unknown> {
+  return { ...(Array.isArray(attributes) ? namedValues(attributes) : {}), ...inline };
 }
 
 function projectList(sent: unknown[], effective: unknown, walk: Walk): unknown {
@@ -74,18 +116,24 @@ function projectList(sent: unknown[], effective: unknown, walk: Walk): unknown {
     return named === undefined ? differs(sent, effective, walk) : projectMap(named, effective, walk);
   }
   if (!Array.isArray(effective)) {
-    // One value in place of a list of one, and an empty list that was left out, say the same.
+    // One value in place of a list of one, and null in place of an empty list, mean the same.
     if (sent.length === 1) return project(sent[0], effective, walk);
     return sent.length === 0 && effective === null ? sent : differs(sent, effective, walk);
   }
-  // The supervisor unites these with its own.
-  if (walk.path.join(".") === "service.extensions")
-    return sent.every((id) => effective.includes(id)) ? sent : differs(sent, effective, walk);
-  if (sent.length !== effective.length) return differs(sent, effective, walk);
-  return sent.map((value, i) => {
-    const inner = at(walk, String(i), () => project(value, effective[i], walk));
-    return inner === ABSENT ? null : inner;
-  });
+  // The supervisor adds its own extension to this list.
+  if (walk.path.join(".") === "service.extensions") {
+    const isUsed = (id: unknown): boolean => hasExpression(id) || effective.includes(id);
+    return sent.every(isUsed) ? sent : differs(sent, effective, walk);
+  }
+  const found = sent.some(isMap) ? effective : effective.flatMap(ungrouped);
+  if (sent.length !== found.length) return differs(sent, effective, walk);
+  return sent.map((value, i) => at(walk, String(i), () => project(value, found[i], walk)));
+}
+
+/** A plain list of OTTL conditions or statements is dumped in groups: `[{conditions: [a, b]}]`. */
+function ungrouped(entry: unknown): unknown[] {
+  const group = isMap(entry) ? (entry["statements"] ?? entry["conditions"]) : undefined;
+  return Array.isArray(group) ? group : [entry];
 }
 
 function at<T>(walk: Walk, key: string, work: () => T): T {
@@ -100,6 +148,12 @@ function at<T>(walk: Walk, key: string, work: () => T): T {
 function differs(sent: unknown, effective: unknown, { differences, path }: Walk): unknown {
   differences.push({ path: path.join("."), sent, effective: effective === ABSENT ? undefined : effective });
   return effective;
+}
+
+/** Component ids are case-sensitive, and a collector trims both of their parts. */
+function componentOf(map: Record<string, unknown>, id: string): unknown {
+  const found = [id, id.trim().replace(/ *\/ */, "/")].find((name) => Object.hasOwn(map, name));
+  return found === undefined ? ABSENT : map[found];
 }
 
 /** The member of that name; header names are written in any case. */
@@ -119,39 +173,4 @@ export function namedValues(list: readonly unknown[]): Record<string, unknown> |
     return typeof name === "string" ? [name, entry["value"]] : undefined;
   });
   return pairs.every((pair) => pair !== undefined) ? Object.fromEntries(pairs) : undefined;
-}
-
-/** What a collector writes in place of a value that it hides. */
-const HIDDEN = "[REDACTED]";
-
-function sameScalar(sent: unknown, effective: unknown): boolean {
-  if (isMap(effective) || Array.isArray(effective)) return false;
-  const [a, b] = [textOf(sent), textOf(effective)];
-  if (a === b || b === HIDDEN) return true;
-  if (a !== "" && b !== "" && Number(a) === Number(b)) return true;
-  const [first, second] = [nanosOf(a), nanosOf(b)];
-  if (first !== undefined && second !== undefined) return first === second;
-  // Words of a fixed list come back in the collector's own spelling: `detailed` as `Detailed`.
-  return /^[a-z_]+$/i.test(a) && a.toLowerCase() === b.toLowerCase();
-}
-
-const textOf = (scalar: unknown): string =>
-  typeof scalar === "string" ? scalar : scalar === null || scalar === undefined ? "" : JSON.stringify(scalar);
-
-const UNIT_NANOS: Readonly<Record<string, number>> = {
-  ns: 1,
-  us: 1e3,
-  µs: 1e3,
-  ms: 1e6,
-  s: 1e9,
-  m: 60e9,
-  h: 3600e9,
-};
-
-/** A duration as Go writes it, `1m30s`; `0` has no unit. */
-function nanosOf(text: string): number | undefined {
-  if (text === "0") return 0;
-  if (!/^(?:\d{1,15}(?:\.\d{1,9})?(?:ns|us|µs|ms|s|m|h))+$/.test(text)) return undefined;
-  const parts = text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g);
-  return Array.from(parts).reduce((sum, [, count, unit]) => sum + Number(count) * (UNIT_NANOS[unit ?? ""] ?? 0), 0);
 }

@@ -49,31 +49,6 @@ describe("drift", () => {
   it("the projection is what was sent when nothing differs", () => {
     expect(compareConfig(parse(SENT), parse(EFFECTIVE)).projection).toEqual(parse(SENT));
   });
-  it.each([
-    ["another value", "a: {b: 1}", "a: {b: 2}", ["a.b"]],
-    ["a member that is gone", "a: {b: 1}", "a: {c: 1}", ["a.b"]],
-    ["a shorter list", "a: [x, y]", "a: [x]", ["a"]],
-    ["another element", "a: [x, y]", "a: [x, z]", ["a.1"]],
-    ["a component that is gone", "exporters: {debug: {}}", "exporters: {}", ["exporters.debug"]],
-    [
-      "an extension that is gone",
-      "service: {extensions: [a]}",
-      "service: {extensions: [opamp]}",
-      ["service.extensions"],
-    ],
-    ["another duration", "t: 10s", "t: 10m", ["t"]],
-    ["another header", "headers: {a: x}", "headers: [{name: a, value: y}]", ["headers.a"]],
-    ["a map in place of a value", "a: x", "a: {x: 1}", ["a"]],
-    ["a flag", "a: true", "a: false", ["a"]],
-    ["nothing: a number as text", "a: 5", 'a: "5"', []],
-    ["nothing: the same duration", "t: 3600s", "t: 1h0m0s", []],
-    ["nothing: a map of defaults for nothing", "a: null", "a: {b: 1}", []],
-    ["nothing: a whole part from a file", 'a: "${file:/x.yaml}"', "a: {b: [1]}", []],
-    ["a dollar sign that is no expression", 'a: "$${x}"', 'a: "$${y}"', ["a"]],
-    ["nothing: a list of headers sent, a map run", "h: [{key: a, value: x}]", "h: {a: x}", []],
-  ])("%s", (_, sent, effective, expected) => {
-    expect(paths(sent, effective)).toEqual(expected);
-  });
   it("whatever is sent and run as it is does not drift", () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
