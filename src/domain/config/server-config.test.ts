@@ -162,6 +162,19 @@ describe("the server's configuration", () => {
     expect(issuesOf(withKeys({ [key]: value }))).toEqual([]);
   });
 
+  it.each([
+    ["https://a.test/?", "https://a.test"],
+    ["https://a.test#", "https://a.test"],
+    ["https://a.test/x/..", "https://a.test"],
+    ["https://@a.test/./", "https://a.test"],
+    ["HTTPS://A.test:443", "https://a.test"],
+    ["https:a.test:8443\\", "https://a.test:8443"],
+    ["https://[FD00:0::1]/ ", "https://[fd00::1]"],
+  ])("normalizes the base URL %j to %s", (written, base) => {
+    const settings = settingsOf(withKeys({ "server.publicUrl": written, "artifacts.agentBaseUrls": [written] }));
+    expect([settings.server.publicUrl, settings.artifacts.agentBaseUrls]).toEqual([base, [base]]);
+  });
+
   it("has sign-in by OIDC only with an issuer, with the usual claims and scopes", () => {
     expect(settingsOf(GOOD).auth).toEqual({ apiTokens: true });
     expect(settingsOf(withKeys({ "auth.oidc": { ...OIDC, clientSecretFile: "/s" } })).auth.oidc).toEqual({

@@ -250,6 +250,11 @@ const readUrl = (value: string, protocols: string[]): URL | undefined => {
   const url = URL.parse(value);
   return url !== null && protocols.includes(url.protocol) ? url : undefined;
 };
+/** A checked URL as a base for paths. The parser accepts text that breaks concatenation: `https://a.test/?`, `/./`, spaces. */
+const baseUrlOf = (value: string): string => {
+  const url = new URL(value);
+  return `${url.origin}${url.pathname}`.replace(/\/+$/, "");
+};
 const extras = (url: URL): boolean =>
   !["", "/"].includes(url.pathname) ||
   url.search !== "" ||
@@ -284,7 +289,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
     mode: it.mode,
     server: {
       listen: it.server.listen,
-      publicUrl: it.server.publicUrl.replace(/\/+$/, ""),
+      publicUrl: baseUrlOf(it.server.publicUrl),
       ...(it.server.tls !== undefined && { tls: tlsFiles(it.server.tls) }),
       trustedProxies: it.server.trustedProxies,
     },
@@ -301,7 +306,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
       certificateIdentityRegexp: artifacts.certificateIdentityRegexp,
       certificateOidcIssuer: artifacts.certificateOidcIssuer,
       downloadTokenTtlMs: artifacts.downloadTokenTtl,
-      agentBaseUrls: artifacts.agentBaseUrls.map((url) => url.replace(/\/+$/, "")),
+      agentBaseUrls: artifacts.agentBaseUrls.map(baseUrlOf),
       minCopies: artifacts.minCopies,
       keepForMs: artifacts.keepFor,
       maxConcurrentDownloads: artifacts.maxConcurrentDownloads,
