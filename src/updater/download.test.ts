@@ -81,7 +81,25 @@ const rest = (request: IncomingMessage, response: ServerResponse, body = BODY) =
     .end(body.subarray(from));
 };
 
+/** Is interrupted once, then answers each request with at most `bytes`. */
+const inParts =
+  (size: string, bytes = 300): Answer =>
+  (request, response, count) => {
+    if (count === 1) return cutAfter(response, 2_000);
+    const from = Number(/bytes=(\d+)-/.exec(request.headers.range ?? "")?.[1]);
+    if (from >= BODY.length) return response.writeHead(416, { "content-range": `bytes */${BODY.length}` }).end();
+    const part = BODY.subarray(from, from + bytes);
+    const range = `bytes ${from}-${from + part.length - 1}/${size}`;
+    return response.writeHead(206, { "content-range": range, "content-length": part.length }).end(part);
+  };
+
 describe("a download", () => {
+  it("fails when partial answers bring no bytes", async () => {
+    const { base } = await serve(inParts(String(BODY.length), 0));
+    await expect(get(base)).rejects.toMatchObject({ failureClass: "download" });
+    expect(files()).toEqual([]);
+  });
+
   it("is spooled and hashed, with the offer's headers [U57]", async () => {
     const { base, requests } = await serve((_, response) => response.end(BODY));
     const spooled = await get(base);
@@ -109,6 +127,8 @@ describe("a download", () => {
         response.write(BODY.subarray(from, from + 500));
       },
     ],
+    ["asks for the rest after each answer that holds only a part of it", inParts(String(BODY.length))],
+    ["asks until the range is refused when such answers name no size", inParts("*")],
     [
       "starts over at a server that ignores the range",
       (_, response, count) => (count === 1 ? cutAfter(response, 2_000) : response.end(BODY)),

@@ -109,7 +109,8 @@ class Transfer {
     try {
       const answer = await this.follow();
       const verdict = await this.take(answer);
-      if (verdict !== "again") return verdict === "complete";
+      if (verdict === "complete" || verdict === "waited") return verdict === "complete";
+      if (verdict === "partial" && this.madeProgress()) return false;
       cause = `answer ${answer.statusCode}`;
       isAway = answer.statusCode >= 500; // what a proxy says in its place
     } catch (error) {
@@ -118,15 +119,22 @@ class Transfer {
       cause = error;
       isAway = NOBODY_THERE.has(reasonOf(error));
     }
-    if (this.spool.bytes > this.best) this.fruitless = { cut: 0, away: 0 };
+    this.madeProgress();
     const tries = ++this.fruitless[isAway ? "away" : "cut"];
-    this.best = Math.max(this.best, this.spool.bytes);
     const reason = reasonOf(cause);
     if (tries > (isAway ? MAX_AWAY : MAX_FRUITLESS))
       throw new StepError("download", `the download was cut: ${reason}`, cause);
     this.deps.log.info({ bytes: this.spool.bytes, reason }, "the download was cut; it goes on from here");
     await this.wait(Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** (tries - 1)));
     return false;
+  }
+
+  /** Records how far the download has come. Progress resets the count of fruitless tries. */
+  private madeProgress(): boolean {
+    if (this.spool.bytes <= this.best) return false;
+    this.best = this.spool.bytes;
+    this.fruitless = { cut: 0, away: 0 };
+    return true;
   }
 
   /** The answer at the end of the redirects. Each hop is judged before it is asked. */
@@ -163,12 +171,18 @@ class Transfer {
     return await request(url, { method: "GET", headers, dispatcher: this.agent, signal });
   }
 
-  private async take(answer: Answer): Promise<"complete" | "again" | "waited"> {
+  private async take(answer: Answer): Promise<"complete" | "partial" | "again" | "waited"> {
     const { statusCode, headers } = answer;
-    if (statusCode === 200 || (statusCode === 206 && this.continues(headers["content-range"]))) {
-      if (statusCode === 200) await this.spool.startOver();
-      await this.receive(answer);
+    if (statusCode === 200) {
+      await this.spool.startOver();
+      await this.receive(answer, undefined);
       return "complete";
+    }
+    if (statusCode === 206 && this.continues(headers["content-range"])) {
+      // A server may send less than the range that was asked for. If it names no size, its 416 ends the download.
+      const size = /\/(\d+)$/.exec(String(headers["content-range"]))?.[1];
+      await this.receive(answer, size === undefined ? undefined : Number(size));
+      return size !== undefined && this.spool.bytes >= Number(size) ? "complete" : "partial";
     }
     await drop(answer);
     if (statusCode === 206) {
@@ -194,23 +208,25 @@ class Transfer {
     return /^bytes (\d+)-/.exec(String(range))?.[1] === String(this.spool.bytes) && this.spool.bytes > 0;
   }
 
-  private async receive(answer: Answer): Promise<void> {
+  /** `size` is that of the whole archive, when the answer holds only a part of it. */
+  private async receive(answer: Answer, size: number | undefined): Promise<void> {
     const { maxBytes, requireRoom } = this.download;
     // a body that is destroyed while it comes says so once more: the loop below, or its end, has told already
     answer.body.on("error", () => undefined);
     const etag = answer.headers["etag"];
     this.etag = typeof etag === "string" && !etag.startsWith("W/") ? etag : undefined;
     const length = Number(answer.headers["content-length"] ?? Number.NaN);
-    const total = Number.isFinite(length) ? this.spool.bytes + length : undefined;
+    const end = Number.isFinite(length) ? this.spool.bytes + length : undefined;
+    const total = size ?? end;
     try {
       if (total !== undefined && total > maxBytes) throw tooLarge(maxBytes);
-      if (total !== undefined) await requireRoom?.({ archiveBytes: total, missingBytes: length });
+      if (total !== undefined) await requireRoom?.({ archiveBytes: total, missingBytes: total - this.spool.bytes });
       await this.takeAll(answer.body, total);
     } finally {
       answer.body.destroy();
       await this.spool.flush(); // what came counts, also when the rest did not
     }
-    if (total !== undefined && this.spool.bytes < total) throw new Error("the body ended early");
+    if (end !== undefined && this.spool.bytes < end) throw new Error("the body ended early");
   }
 
   /** What came before a cut counts, also what was not asked for yet. */
