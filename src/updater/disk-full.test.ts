@@ -95,7 +95,11 @@ describe("a disk that is full from some write on", () => {
         const where = `full before ${roomy.done[writes]}`;
         const end = `${report.status} ${host.active}${host.calls.includes("stop 0.160.0") ? " stopped" : ""}`;
         ends.add(end);
-        if (!end.endsWith("stopped")) expect([report.status, report.error], where).toEqual(["failed", DISK_FULL]);
+        if (!end.endsWith("stopped")) {
+          expect([report.status, report.error], where).toEqual(["failed", DISK_FULL]);
+          const { step } = report.steps.find(({ status }) => status === "failed") ?? {};
+          expect(report.error, where).toMatch(new RegExp(` ${step}, .* /\\S+: .* /`));
+        }
         if (report.healthy) expect(["0.160.0", report.version], where).toContain(host.active);
         if (report.status === "succeeded") expect(host.active, where).toBe("0.161.0");
         if (report.status !== "failed") expect([host.runs, host.journalExists], where).toEqual([host.active, false]);
@@ -137,6 +141,7 @@ describe("a real full disk", () => {
       expect(filled.status).not.toBe(0);
       const report = await runAttempt(offer, tracker, { ...deps, spoolDir: join(root, "spool") });
       expect([report.status, report.error, host.calls]).toEqual(["failed", DISK_FULL, []]);
+      expect(report.error).toMatch(new RegExp(`downloading.* ${root}/spool.* ${root}( |$)`));
       expect([host.active, host.leftovers, host.versions]).toEqual(["0.160.0", [], ["0.160.0"]]);
       host.remove();
     } finally {

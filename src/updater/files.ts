@@ -6,7 +6,10 @@ import { createHash, randomBytes } from "node:crypto";
 import { constants, createReadStream } from "node:fs";
 import { lstat, open, readdir, readFile, readlink, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { systemCalls, type FileCalls } from "./file-calls.ts";
+import { isNoSpace } from "../domain/update/step-error.ts";
+import { mountPointOf } from "./disk.ts";
+import type { Perform } from "./effect.ts";
+import { performed, systemCalls, type FileCalls } from "./file-calls.ts";
 
 export type OutputFile = {
   write: (chunk: Uint8Array) => Promise<void>;
@@ -62,8 +65,20 @@ async function hash(path: string): Promise<string | undefined> {
   return sum.digest("hex");
 }
 
+/** Adds the file and its disk to an out-of-space error: the error of a write to an open file names neither. */
+const namingFullDisk: Perform = async (_kind, target, work) => {
+  try {
+    return await work();
+  } catch (error) {
+    if (!isNoSpace(error)) throw error;
+    const disk = await mountPointOf(dirname(target)).catch(() => undefined);
+    throw Object.assign(error, { path: target, disk });
+  }
+};
+
 /** The files of this system, by the calls that change them. */
-export function createFiles(calls: FileCalls): Files {
+export function createFiles(plainCalls: FileCalls): Files {
+  const calls = performed(plainCalls, namingFullDisk);
   const { replace, ...durable } = durableWrites(calls);
   return {
     read: (path) => absentAs<string | undefined>(readFile(path, "utf8"), undefined),

@@ -15,16 +15,14 @@ describe("room for an update", () => {
 
   it("on one file system is for the rest of the archive and what it unpacks to", async () => {
     await fetch(one, () => 160);
-    await expect(fetch(one, () => 159)).rejects.toThrow(
-      /^disk_full: \S+install has no room for the unpacked collector: 160 bytes are needed, 159 are free$/,
-    );
-    await expect(fetch(one, () => 59)).rejects.toThrow(/^disk_full: \S+spool has no room for the archive: 60 bytes/);
+    await expect(fetch(one, () => 159)).rejects.toThrow(/^disk_full: .*downloading.* \S+install .* 160 .* 159 /);
+    await expect(fetch(one, () => 59)).rejects.toThrow(/^disk_full: .* \S+spool .* 60 .* 59 /);
   });
 
   it.skipIf(process.platform !== "linux")("on two is for each what it takes", async () => {
     const two = { spool: one.spool, install: "/proc" }; // certainly another file system
     await fetch(two, (folder) => (folder === "/proc" ? 100 : 60));
-    await expect(fetch(two, (folder) => (folder === "/proc" ? 99 : 60))).rejects.toThrow(/the unpacked collector: 100/);
+    await expect(fetch(two, (folder) => (folder === "/proc" ? 99 : 60))).rejects.toThrow(/ 100 .* 99 .* \/proc$/);
     await expect(fetch(two, (folder) => (folder === "/proc" ? 100 : 59))).rejects.toThrow(/the archive: 60/);
   });
 });

@@ -47,7 +47,7 @@ export async function unpack({ archive, binary, folder, maxBytes, copies = 1 }: 
       }
       if (found) throw refuse(`it holds ${binary} twice`);
       found = true;
-      await requireRoom(files, folder, (entry.header.size ?? 0) * copies, "the unpacked collector");
+      await requireRoom(files, folder, (entry.header.size ?? 0) * copies, "the unpacked collector", "verifying");
       await write(entry, join(folder, binary), files);
     }
   } catch (error) {

@@ -25,14 +25,27 @@ export const CLASS_OF_STEP: Record<Step, FailureClass> = {
   rolling_back: "rollback_failed",
 };
 
-const DISK_FULL = new Set(["ENOSPC", "EDQUOT"]);
+/** A system error that means no room. `disk` is the mount point of the file system that holds `path`. */
+export type NoSpace = { code: "ENOSPC" | "EDQUOT"; path?: string; disk?: string };
+
+export function isNoSpace(error: unknown): error is NoSpace {
+  const code = (error as { code?: unknown } | null | undefined)?.code;
+  return code === "ENOSPC" || code === "EDQUOT";
+}
+
+export const diskFull = (step: Step, text: string, cause?: unknown): StepError =>
+  new StepError("disk_full", `in step ${step}, ${text}`, cause);
+
+function noSpaceText({ code, path, disk }: NoSpace): string {
+  const where = disk === undefined ? "the file system" : `the file system mounted at ${disk}`;
+  const why = code === "EDQUOT" ? `the quota on ${where} is used up` : `${where} is full`;
+  return `cannot write ${path ?? "a file"}: ${why}`;
+}
 
 /** Any error as an error of the step it happened in. */
 export function asStepError(error: unknown, step: Step): StepError {
   if (error instanceof StepError) return error;
-  const code = (error as { code?: unknown } | undefined)?.code;
-  if (typeof code === "string" && DISK_FULL.has(code))
-    return new StepError("disk_full", "no space left on the disk", error);
+  if (isNoSpace(error)) return diskFull(step, noSpaceText(error), error);
   const text = error instanceof Error ? error.message : "it ended without a reason";
   return new StepError(CLASS_OF_STEP[step], isFailure(error) ? `${text} [${error.code}]` : text, error);
 }
