@@ -31,6 +31,12 @@ const RETENTION_DAYS = 90;
 const NAMESPACE = "default";
 /** The server polls its own queues at a capped rate; without these a chain of steps waits 50 ms for each. */
 const POLL_RATES = ["transfer", "timer", "visibility"].map((queue) => `history.${queue}ProcessorMaxPollRPS=1000`);
+const SETTINGS = [
+  ...POLL_RATES,
+  // By default no timer fires sooner than in one second, and a new namespace is unknown for up to two.
+  'history.timerProcessorMaxTimeShift="100ms"',
+  'system.namespaceCacheRefreshInterval="500ms"',
+];
 
 /** Starts the server. Afterwards workflows can be started, search attributes exist, and the UI answers. */
 export async function startTemporal(options: TemporalOptions): Promise<Temporal> {
@@ -74,7 +80,7 @@ function startServer(
       ["--ip", "127.0.0.1", "--port", String(port)],
       ["--ui-ip", "127.0.0.1", "--ui-port", String(uiPort), "--ui-disable-news-fetch"],
       ["--db-filename", database, "--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=NORMAL"],
-      POLL_RATES.flatMap((rate) => ["--dynamic-config-value", rate]),
+      SETTINGS.flatMap((setting) => ["--dynamic-config-value", setting]),
       SEARCH_ATTRIBUTES.flatMap((name) => ["--search-attribute", `${name}=Keyword`]),
     ].flat(),
     // HOME inside our folder: the program writes nothing elsewhere and reads nobody's settings.
