@@ -95,11 +95,14 @@ describe("commands", () => {
   });
 
   it("run names the setting whose file is absent, and ends with 2", async () => {
+    // Without a root file the program would ask Sigstore's public mirror.
+    const update = { trustedRootFile: join(root, "trusted_root.json") };
+    configure({ update });
     rmSync(join(root, "token"));
     expect(await command("run", "--config", config)).toBe(2);
     expect(err).toMatch(/cannot start: server\.tokenFile: .*token cannot be read \(ENOENT\)/);
     const tls = { caFile: join(root, "ca.pem") };
-    configure({ server: { endpoint: "wss://127.0.0.1:1/v1/opamp", token: "t", tls } });
+    configure({ server: { endpoint: "wss://127.0.0.1:1/v1/opamp", token: "t", tls }, update });
     expect(await command("run", "--config", config)).toBe(2);
     expect(err).toMatch(/cannot start: server\.tls\.caFile: .*ca\.pem cannot be read \(ENOENT\)/);
   });
