@@ -35,6 +35,16 @@ export async function enrolledHost(
   name: string,
   options: EnrolledOptions = {},
 ): Promise<{ host: Host; fleet: Fleet }> {
+  const { version = FIRST } = options;
+  const host = await connectedHost(test, name, options);
+  const fleet = openFleet(name);
+  await fleet.commit({ ...options, version });
+  await settled(host, version);
+  return { host, fleet };
+}
+
+/** A host that runs its base configuration and belongs to no fleet yet. */
+export async function connectedHost(test: TestContext, name: string, options: EnrolledOptions = {}): Promise<Host> {
   const { version = FIRST, updaterSettings, supervisorSettings, defaultWaits = false } = options;
   const host = await bootHost(test, name, options);
   await enroll(host, version);
@@ -44,10 +54,7 @@ export async function enrolledHost(
   await options.prepare?.(host);
   await host.run("systemctl daemon-reload; systemctl restart opampsupervisor myriarch-updater");
   await host.collector(({ link }) => link.state === "linked");
-  const fleet = openFleet(name);
-  await fleet.commit({ ...options, version });
-  await settled(host, version);
-  return { host, fleet };
+  return host;
 }
 
 /** Waits until the host runs this version and its fleet's configuration, and no attempt is open. */

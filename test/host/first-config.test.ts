@@ -1,0 +1,68 @@
+/** Configurations that the collector refuses, under the real supervisors. */
+import { describe, it, type TestContext } from "vitest";
+import type { z } from "zod";
+import { BASE_CONFIG } from "../../src/domain/agents/base-config.ts";
+import type { targetDetail } from "../../src/domain/rest/rollout.ts";
+import { connectedHost, settled } from "./support/enrolled-host.ts";
+import { collectorConfig, openFleet, type Fleet } from "./support/fleet.ts";
+import type { Host } from "./support/host.ts";
+import { FIRST } from "./support/releases.ts";
+import { api } from "./support/server.ts";
+import { cannotBoot } from "./support/site.ts";
+
+/** The server cannot know that the batch processor has no such key. */
+const REFUSED = collectorConfig({ batch: { no_such_key: true } });
+
+const offersOf = async ({ name }: Host, n: number): Promise<string[]> =>
+  (await api<z.output<typeof targetDetail>>(`/rollouts/${name}/${n}/targets/${name}`)).offers.map(
+    ({ direction }) => direction,
+  );
+
+/** Resolves with the server's view once the collector of the new supervisor process is healthy. */
+async function restartSupervisor(host: Host): ReturnType<Host["collector"]> {
+  await host.run("systemctl stop opampsupervisor");
+  await host.collector(({ connected }) => !connected);
+  await host.run("systemctl start opampsupervisor");
+  return host.collector(({ connected, health }) => connected && health.ok);
+}
+
+async function failFirstThenFix({ expect }: TestContext, host: Host): Promise<Fleet> {
+  const fleet = openFleet(host.name);
+  await fleet.commit({ version: FIRST, config: REFUSED });
+
+  const { says } = await host.explain(({ verdict }) => verdict === "failed");
+  expect(says).toContain("is back at its base configuration");
+  await host.run("curl --fail --silent http://127.0.0.1:13133/");
+  const { remoteConfig } = await restartSupervisor(host);
+  expect(remoteConfig).toMatchObject({ hash: BASE_CONFIG.hash, status: "applied", state: "returned" });
+  expect(await offersOf(host, 0)).toEqual(["forward", "take_back"]);
+
+  await fleet.commit({ config: collectorConfig() });
+  await settled(host, FIRST);
+  await host.deliverLog();
+  return fleet;
+}
+
+describe.skipIf(cannotBoot).concurrent("a first configuration that fails", () => {
+  it("returns a host with the old supervisor to its base configuration", async (test) => {
+    await failFirstThenFix(test, await connectedHost(test, "first-config-old", { supervisor: "old" }));
+  });
+
+  it("does so with the current one, whose automatic rollback of a later one is no success", async (test) => {
+    const { expect } = test;
+    const supervisorSettings = { "agent.automatic_config_rollback": true };
+    const host = await connectedHost(test, "first-config", { supervisorSettings });
+    const fleet = await failFirstThenFix(test, host);
+    const good = (await host.collector()).remoteConfig.hash;
+
+    const { rollout, target } = await fleet.rollOut({ config: REFUSED });
+
+    expect(rollout.state).not.toBe("succeeded");
+    expect(target?.attempts).toMatchObject([{ phase: "rolled_back", failureClass: "configuration" }]);
+    const { remoteConfig } = await restartSupervisor(host);
+    expect(remoteConfig).toMatchObject({ hash: good, status: "applied", state: "returned" });
+    await host.deliverLog();
+    expect((await host.explain()).verdict).toBe("failed");
+    expect(await offersOf(host, rollout.n)).toEqual(["forward", "take_back"]);
+  });
+});
