@@ -5,26 +5,33 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { failure } from "../domain/errors.ts";
+import { healthUrlOf } from "../domain/update/health-endpoint.ts";
+import { collectorProblem } from "../domain/update/supervisor-support.ts";
 import { createAgentClient, type AgentClientOptions } from "../protocol/agent-client.ts";
 import { createJournal } from "./attempt-journal.ts";
 import { systemClock } from "./clock.ts";
+import { parseConfig, readLaunch, type CollectorLaunch } from "./collector-launch.ts";
+import { createCollectorWatch } from "./collector-watch.ts";
+import { createConfigHandover } from "./config-handover.ts";
 import type { UpdaterSettings } from "./config.ts";
 import type { Downloader } from "./download.ts";
 import type { Perform } from "./effect.ts";
 import type { HostPorts } from "./fault-points.ts";
-import type { Files } from "./files.ts";
+import { readForeignFile, type Files } from "./files.ts";
 import { findHolders } from "./host/ports.ts";
 import { followOutput, type FollowOutput } from "./container/supervisor-output.ts";
 import { createProcessManager, MAX_LOG_BYTES } from "./host/process.ts";
 import { isCollectorOf } from "./host/processes.ts";
 import { CannotStart } from "./host-folder.ts";
 import type { Log, ServiceManager } from "./host/service.ts";
-import { createSystemdManager, type RunCommand } from "./host/systemd.ts";
+import { readSupervisorVersion } from "./host/supervisor-version.ts";
+import { createSystemdManager, isSystemStopping, type RunCommand } from "./host/systemd.ts";
 import { createWindowsManager, patientFiles } from "./host/windows.ts";
 import type { HostDeps, VerifySignature } from "./install.ts";
 import { Layout } from "./layout.ts";
 import { portProblemOf } from "./port-problem.ts";
 import { runProgram } from "./run-program.ts";
+import { SAVED_CONFIG_FILE } from "./saved-config.ts";
 import { createStartMending, type StartMending } from "./start-mending.ts";
 import type { StateFolder } from "./state-file.ts";
 import type { RootKeeper } from "../verify/tuf-root.ts";
@@ -45,8 +52,9 @@ export function compose(settings: UpdaterSettings, log: Log, ports: HostPorts): 
   const service = ports.service(createService(settings, log, ports.perform));
   const rootKeeper = keeperOf(settings, log);
   const mending = mendingOf(settings, { service, files, log });
-  const { update, supervisor, collector } = settings;
-  const effectiveConfig = collector.effectiveConfigFile ?? join(supervisor.storageDir, "effective.yaml");
+  const { update, supervisor } = settings;
+  const launch = async (): Promise<CollectorLaunch> =>
+    await readLaunch({ command: supervisor.command, ...(await service.account()) }, { clock: systemClock, log });
   const host: HostDeps = {
     files,
     clock: systemClock,
@@ -57,22 +65,10 @@ export function compose(settings: UpdaterSettings, log: Log, ports: HostPorts): 
     ),
     service,
     journal: createJournal(folder),
+    handover: createConfigHandover({ state: folder, storageDir: supervisor.storageDir, launch, clock: systemClock }),
     download: downloader(settings, files, log),
     verifySignature: signatureRule(settings.update, rootKeeper),
-    health: {
-      settings: {
-        supervisorUrl: supervisor.healthUrl,
-        collectorUrl: collector.healthUrl,
-        successes: update.healthSuccesses,
-        intervalMs: update.healthInterval,
-        timeoutMs: update.healthTimeout,
-      },
-      deps: {
-        clock: systemClock,
-        isServiceRunning: async () => await service.isRunning(),
-        mending,
-      },
-    },
+    health: healthOf(settings, { service, mending, launch }),
     policy: update,
     limits: {
       maxArchiveBytes: update.maxArchiveBytes,
@@ -80,20 +76,59 @@ export function compose(settings: UpdaterSettings, log: Log, ports: HostPorts): 
       keepVersions: update.keepVersions,
     },
     preflight: {
-      validate: update.preflightValidate
-        ? { effectiveConfig, account: async () => await service.account() }
-        : undefined,
+      validate: update.preflightValidate ? launch : undefined,
       lastRemoteConfig: savedConfigOf(settings),
-      effectiveConfig,
-      portProblem: portProblemOf({ effectiveConfig, service, isOurs: collectorsOf(settings) }),
+      effectiveConfig: effectiveConfigOf(settings),
+      portProblem: portProblemOf({ service, isOurs: collectorsOf(settings) }),
+      supervisorProblem: async (version) => {
+        const [program] = supervisor.command ?? (await service.account()).command ?? [];
+        return collectorProblem(program && (await readSupervisorVersion(program)), version);
+      },
     },
     spoolDir: join(settings.stateDir, "spool"),
   };
   return { host, folder, mending, rootKeeper };
 }
 
-const savedConfigOf = ({ supervisor }: UpdaterSettings): string =>
-  join(supervisor.storageDir, "last_recv_remote_config.dat");
+type HealthParts = { service: ServiceManager; mending: StartMending; launch: () => Promise<CollectorLaunch> };
+
+function healthOf(settings: UpdaterSettings, { service, mending, launch }: HealthParts): HostDeps["health"] {
+  const { update, supervisor, collector } = settings;
+  const effectiveConfig = effectiveConfigOf(settings);
+  const clock = systemClock;
+  return {
+    settings: {
+      supervisorUrl: supervisor.healthUrl,
+      collectorUrl: collector.healthUrl,
+      successes: update.healthSuccesses,
+      intervalMs: update.healthInterval,
+      timeoutMs: update.healthTimeout,
+    },
+    deps: {
+      clock,
+      mending,
+      isServiceRunning: async () => await service.isRunning(),
+      isShuttingDown: supervisor.manager === "systemd" ? async () => await isSystemStopping(runCommand) : undefined,
+      locateCollector: async (configured) => {
+        const text = (await readForeignFile(effectiveConfig))?.toString("utf8") ?? "";
+        const environment = text.includes("${") ? (await launch()).environment : undefined;
+        return healthUrlOf(parseConfig(text), environment ?? {}, configured);
+      },
+      collector:
+        process.platform === "win32"
+          ? undefined
+          : createCollectorWatch({ effectiveConfig, isCollector: collectorsOf(settings), clock }),
+    },
+  };
+}
+
+const runCommand: RunCommand = async (file, args, timeoutMs) =>
+  await runProgram({ file, args, timeoutMs }, systemClock);
+
+const effectiveConfigOf = ({ collector, supervisor }: UpdaterSettings): string =>
+  collector.effectiveConfigFile ?? join(supervisor.storageDir, "effective.yaml");
+
+const savedConfigOf = ({ supervisor }: UpdaterSettings): string => join(supervisor.storageDir, SAVED_CONFIG_FILE);
 
 const collectorsOf = ({ installDir, binary }: UpdaterSettings) => isCollectorOf(installDir, binary);
 
@@ -129,7 +164,7 @@ function createService(settings: UpdaterSettings, log: Log, perform: Perform): S
   const { supervisor, installDir, binary, stateDir } = settings;
   const { service = "", command = [], user, environmentFile, stopTimeout: stopTimeoutMs } = supervisor;
   const clock = systemClock;
-  const run: RunCommand = async (file, args, timeoutMs) => await runProgram({ file, args, timeoutMs }, clock);
+  const run = runCommand;
   if (supervisor.manager === "systemd")
     return createSystemdManager({ service, installDir, binary, stopTimeoutMs, run, clock, log, perform });
   if (supervisor.manager === "windows") return createWindowsManager({ service, installDir, stopTimeoutMs, run, clock });

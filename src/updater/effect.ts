@@ -6,6 +6,7 @@
 export const EFFECTS = [
   "create",
   "chmod",
+  "chown",
   "write",
   "truncate",
   "sync",

@@ -35,6 +35,7 @@ const FAILURE: Record<EffectKind, { code: string; syscall: string; needsSpace: b
   mkdir: { code: "ENOSPC", syscall: "mkdir", needsSpace: true },
   symlink: { code: "ENOSPC", syscall: "symlink", needsSpace: true },
   chmod: { code: "EIO", syscall: "fchmod", needsSpace: false },
+  chown: { code: "EIO", syscall: "fchown", needsSpace: false },
   truncate: { code: "EIO", syscall: "ftruncate", needsSpace: false },
   sync: { code: "EIO", syscall: "fsync", needsSpace: false },
   rename: { code: "EIO", syscall: "rename", needsSpace: false },

@@ -4,6 +4,7 @@ import type { Perform } from "./effect.ts";
 
 export type NewFile = {
   chmod: (mode: number) => Promise<void>;
+  chown: (uid: number, gid: number) => Promise<void>;
   /** Writes all of `chunk` at `position`. */
   write: (chunk: Uint8Array, position: number) => Promise<void>;
   /** Empties the file. */
@@ -28,6 +29,7 @@ export const systemCalls: FileCalls = {
     const handle = await open(path, "wx", mode);
     return {
       chmod: async (to) => await handle.chmod(to),
+      chown: async (uid, gid) => await handle.chown(uid, gid),
       write: async (chunk, position) => {
         for (let done = 0; done < chunk.byteLength;)
           done += (await handle.write(chunk, done, chunk.byteLength - done, position + done)).bytesWritten;
@@ -64,6 +66,7 @@ export function performed(calls: FileCalls, perform: Perform): FileCalls {
       return {
         ...file,
         chmod: async (to) => await perform("chmod", path, async () => await file.chmod(to)),
+        chown: async (uid, gid) => await perform("chown", path, async () => await file.chown(uid, gid)),
         write: async (chunk, position) =>
           await perform(
             "write",

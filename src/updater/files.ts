@@ -19,10 +19,12 @@ export type OutputFile = {
   close: () => Promise<void>;
 };
 
+export type Owner = { uid: number; gid: number };
+
 export type Files = {
   /** Text of a file; undefined when it does not exist. */
   read: (path: string) => Promise<string | undefined>;
-  writeDurably: (path: string, data: string, mode?: number) => Promise<void>;
+  writeDurably: (path: string, data: string | Uint8Array, mode?: number, owner?: Owner) => Promise<void>;
   /** Renames and makes it durable in both folders. Replaces a file or symlink at `to`. */
   rename: (from: string, to: string) => Promise<void>;
   /** Makes `path` a symlink to `target` by renaming a new one over it: readers see the old or the new one. */
@@ -83,8 +85,8 @@ export function createFiles(plainCalls: FileCalls): Files {
   return {
     read: (path) => absentAs<string | undefined>(readFile(path, "utf8"), undefined),
     ...durable,
-    writeDurably: (path, data, mode = 0o600) =>
-      replace(path, mode, async (file) => await file.write(Buffer.from(data))),
+    writeDurably: (path, data, mode = 0o600, owner) =>
+      replace(path, mode, async (file) => await file.write(Buffer.from(data)), owner),
     copyDurably: (from, to, mode) =>
       replace(to, mode, async (file) => {
         for await (const chunk of createReadStream(from, { highWaterMark: 1 << 20 })) await file.write(chunk as Buffer);
@@ -121,9 +123,9 @@ function durableWrites(calls: FileCalls) {
       throw error;
     }
   }
-  const replace = async (path: string, mode: number, fill: (file: OutputFile) => Promise<void>) =>
+  const replace = async (path: string, mode: number, fill: (file: OutputFile) => Promise<void>, owner?: Owner) =>
     await takePlace(path, async (beside) => {
-      const file = await create(beside, mode);
+      const file = await createFile(calls, beside, mode, owner);
       try {
         await fill(file);
         await file.sync();
@@ -136,10 +138,11 @@ function durableWrites(calls: FileCalls) {
   return { create, rename, replace, replaceSymlink };
 }
 
-async function createFile(calls: FileCalls, path: string, mode: number): Promise<OutputFile> {
+async function createFile(calls: FileCalls, path: string, mode: number, owner?: Owner): Promise<OutputFile> {
   const file = await calls.create(path, mode);
   try {
     await file.chmod(mode); // the umask must not decide who may run a collector
+    if (owner !== undefined) await file.chown(owner.uid, owner.gid);
   } catch (error) {
     await file.close();
     throw error;

@@ -539,7 +539,7 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
     expect(report.error).toMatch(
       /^update to v0\.161\.0 failed: health: .*; there is no previous version to roll back to$/,
     );
-    expect([host.active, host.journalExists]).toEqual(["0.161.0", true]);
+    expect([host.active, host.journalExists]).toEqual(["", false]);
   });
 
   it("a report that cannot be stored does not keep the host from going back", async () => {

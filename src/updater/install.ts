@@ -11,9 +11,10 @@ import { normalizeVersion } from "../domain/update/version.ts";
 import type { AttemptJournal } from "./attempt-journal.ts";
 import type { AttemptTracker } from "./attempt-tracker.ts";
 import type { Clock } from "./clock.ts";
+import { requireUsableConfig, type ConfigHandover } from "./config-handover.ts";
 import type { DownloadHeaders, Downloader } from "./download.ts";
 import type { Files } from "./files.ts";
-import type { HealthDeps, HealthSettings } from "./health.ts";
+import { requireReadableHealth, type HealthDeps, type HealthSettings } from "./health.ts";
 import type { Log, ServiceManager } from "./host/service.ts";
 import { STAGING_PREFIX, writeMarker, type Active, type InstallMarker, type Layout } from "./layout.ts";
 import { preflight, type Preflight } from "./preflight.ts";
@@ -33,13 +34,23 @@ export type Offer = {
   /** Hex; empty when the offer has none. */
   contentHash: string;
   signature: Uint8Array;
+  /** The configuration that belongs to this version, as an encoded `AgentRemoteConfig`; undefined: the current one stays. */
+  config?: Uint8Array | undefined;
 };
 type Allowed = { version: string; offer: Offer; active: Active | undefined };
 type AllowedOffer = Proven<Allowed, "policy">;
 type SpooledArchive = { path: string; sha256: string };
 type VerifiedArchive = Proven<SpooledArchive, "digest and signature">;
 export type StagedBinary = Proven<
-  { folder: string; version: string; archiveSha256: string; binarySha256: string; source: InstallMarker["source"] },
+  {
+    folder: string;
+    version: string;
+    archiveSha256: string;
+    binarySha256: string;
+    source: InstallMarker["source"];
+    /** The offered configuration, which the binary was tried with. */
+    config?: Uint8Array | undefined;
+  },
   "preflight"
 >;
 
@@ -53,6 +64,7 @@ export type HostDeps = {
   layout: Layout;
   service: ServiceManager;
   journal: AttemptJournal;
+  handover: ConfigHandover;
   download: Downloader;
   verifySignature: VerifySignature;
   health: { settings: HealthSettings; deps: HealthDeps };
@@ -72,6 +84,7 @@ export async function install(offer: Offer, tracker: AttemptTracker, host: HostD
   const verified = await verify(archive, allowed, host); // digest, then signature for exactly this version
   const binary = await stage(verified, allowed, host); // unpacked beside the running one; the preflight ran it
   if (await holdsBinary(binary, host)) return await tracker.succeedEarly();
+  await requireReadableHealth(host.health.settings, host.health.deps, tracker.signal);
   await tracker.stepDone();
   await swap(binary, tracker, host); // from here on: forward, or back to the version before
 }
@@ -87,6 +100,7 @@ async function checkPolicy(offer: Offer, host: HostDeps): Promise<AllowedOffer> 
   await host.service.checkExists();
   if (!/^[0-9a-f]{64}$/.test(offer.contentHash))
     throw new StepError("verification", "the offer carries no SHA-256 of the archive");
+  if (offer.config !== undefined) requireUsableConfig(offer.config);
   return { version: normalizeVersion(offer.versionText), offer, active } as AllowedOffer;
 }
 
@@ -138,7 +152,11 @@ const UNPACKED_FACTOR = 8;
 /** Of the binary on the disk at once: with copies, the version's own, the one that runs, and the one before beside it. */
 const COPIES = { symlink: 1, copy: 3 } as const;
 
-async function stage(archive: VerifiedArchive, { version }: AllowedOffer, host: HostDeps): Promise<StagedBinary> {
+async function stage(
+  archive: VerifiedArchive,
+  { version, offer }: AllowedOffer,
+  host: HostDeps,
+): Promise<StagedBinary> {
   const { files, layout, limits } = host;
   const { binary, activation } = layout.settings;
   const folder = join(layout.versions, `${STAGING_PREFIX}${randomBytes(6).toString("hex")}`);
@@ -146,10 +164,17 @@ async function stage(archive: VerifiedArchive, { version }: AllowedOffer, host: 
   const maxBytes = limits.maxArchiveBytes * UNPACKED_FACTOR;
   await unpack({ archive: archive.path, binary, folder, maxBytes, copies: COPIES[activation] }, files);
   const { timeoutMs, ...checks } = host.preflight;
-  await preflight({ binaryPath: join(folder, binary), version, ...checks }, host.clock, host.log, timeoutMs);
+  const { config } = offer;
+  const effectiveConfig = config === undefined ? checks.effectiveConfig : await host.handover.writeCandidate(config);
+  await preflight(
+    { binaryPath: join(folder, binary), version, ...checks, effectiveConfig },
+    host.clock,
+    host.log,
+    timeoutMs,
+  );
   const binarySha256 = await files.hash(join(folder, binary));
   if (binarySha256 === undefined) throw new StepError("preflight", "the binary removed itself while it was tried");
-  return { folder, version, archiveSha256: archive.sha256, binarySha256, source: "package" } as StagedBinary;
+  return { folder, version, archiveSha256: archive.sha256, binarySha256, source: "package", config } as StagedBinary;
 }
 
 /**

@@ -142,6 +142,12 @@ export class Layout {
     if ((await files.readLink(current)) !== target) await files.replaceSymlink(target, current);
   }
 
+  /** Afterwards no version is active. The supervisor must be stopped. */
+  async deactivate(): Promise<void> {
+    const { installDir, activation } = this.settings;
+    await this.files.remove(activation === "symlink" ? join(installDir, "current") : this.stable);
+  }
+
   /** The way back has to work on a full disk: bytes that `.previous` still holds are moved, not copied. */
   private async activateCopy(version: string): Promise<void> {
     const { files, stable } = this;

@@ -1,7 +1,7 @@
 /** An offered set as it is judged, and the answer to it as it is remembered. */
 import type { UpdateAttempt } from "../domain/update/health-report.ts";
 import type { OfferedSet } from "../domain/update/offer.ts";
-import { boundedText } from "../domain/update/step-error.ts";
+import { boundedText, failureClassOf } from "../domain/update/step-error.ts";
 import type { PackagesAvailable } from "../protocol/messages.ts";
 import type { DownloadHeaders } from "./download.ts";
 import type { PackageAnswer, PackageMemory } from "./state.ts";
@@ -26,12 +26,16 @@ export function answerOf(
   return { allPackagesHash: set.allPackagesHash, packages };
 }
 
-/** A status that was in progress when the program ended has failed: the server must not see it stuck. */
+/**
+ * A status that was in progress when the program ended has failed: the server must not see it stuck. One that names a failed
+ * rollback is outdated once the report says that the host is healthy again.
+ */
 export function closeStale(memory: PackageMemory, report: UpdateAttempt | undefined): PackageMemory {
   const error = report?.error || "interrupted by a restart of the updater";
   let stale = false;
   const packages = memory.answer?.packages.map((it): PackageAnswer => {
-    if (it.status === "installed" || it.status === "installFailed") return it;
+    const isRepaired = failureClassOf(it.error) === "rollback_failed" && report?.healthy === true;
+    if ((it.status === "installed" || it.status === "installFailed") && !isRepaired) return it;
     stale = true;
     return { ...it, status: "installFailed", error };
   });

@@ -2,17 +2,19 @@
  * The updater towards its server: takes offers one at a time, runs the attempts and keeps health and package statuses
  * current. What to do with an offer is decided in `domain/update/offer.ts`.
  */
-import { UPDATER_CAPABILITIES } from "../domain/brand.ts";
+import { BRAND, UPDATER_CAPABILITIES } from "../domain/brand.ts";
 import { decideOffer, type OfferDecision, type OfferedPackage, type OfferedSet } from "../domain/update/offer.ts";
 import { isOutcome, type UpdateAttempt } from "../domain/update/health-report.ts";
 import type { Activity } from "../domain/update/step-limits.ts";
 import { failureClassOf } from "../domain/update/step-error.ts";
 import type { AgentClient, AgentClientOptions } from "../protocol/agent-client.ts";
+import { handedOverConfig } from "../protocol/config-handover.ts";
 import type { PackagesAvailable, ServerToAgent } from "../protocol/messages.ts";
 import { toSet } from "../protocol/offered-set.ts";
 import { describeUpdater, readCollectorUid } from "./attributes.ts";
 import type { AttemptTracker } from "./attempt-tracker.ts";
 import type { Backoff } from "./backoff.ts";
+import { configSha256 } from "./config-handover.ts";
 import type { UpdaterSettings } from "./config.ts";
 import type { DownloadHeaders } from "./download.ts";
 import type { HostDeps, Offer } from "./install.ts";
@@ -20,6 +22,7 @@ import { answerOf, closeStale, headersOf } from "./offered-set.ts";
 import { healthOf, packageStatusesOf, type Progress } from "./report-status.ts";
 import { beginTracking, runAttempt } from "./run-attempt.ts";
 import type { PublishStatus } from "./runtime-status.ts";
+import { SystemShutdown } from "./shutdown.ts";
 import type { PackageAnswer, PackageMemory, State } from "./state.ts";
 
 export type UpdaterDeps = {
@@ -38,7 +41,11 @@ export type UpdaterDeps = {
   connect: (options: Omit<AgentClientOptions, "endpoint" | "headers" | "tls" | "log">) => AgentClient;
 };
 
+/** A set of packages, and the configuration that the same message handed over. */
+type Delivery = PackagesAvailable & { config: Uint8Array | undefined };
+
 type Running = {
+  configSha256: string | undefined;
   set: OfferedSet;
   offered: OfferedPackage;
   tracker: AttemptTracker;
@@ -63,10 +70,11 @@ export class Updater {
   private activeVersion = "";
   private collectorUid: string | undefined;
   private running: Running | undefined;
-  private waiting: PackagesAvailable | undefined;
+  private waiting: Delivery | undefined;
   private progress: Progress | undefined;
   private progressAtMs = 0;
   private movedAtMs = 0;
+  private crashesAt: readonly number[] | undefined;
   private connection = { connected: false, since: "", connectionError: "" };
   /** Offers are judged one after the other. */
   private turn: Promise<void> = Promise.resolve();
@@ -91,7 +99,9 @@ export class Updater {
           updating: this.running !== undefined,
           lastFailure: this.memory.lastFailure,
           attempt: this.report,
+          crashesAt: this.crashesAt,
         }),
+        customCapabilities: [BRAND.configHandover.capability],
         packageStatuses: packageStatusesOf(this.memory, this.activeVersion, this.progress),
       }),
       onMessage: async (message) => await this.receive(message),
@@ -102,17 +112,35 @@ export class Updater {
 
   /** Restores what was known, then connects. The host must have been recovered. */
   async start(): Promise<void> {
-    const { state, host, settings } = this.deps;
-    const stored = await state.attempt();
-    this.report = stored.state === "ok" ? stored.value : undefined;
-    this.memory = closeStale(await state.packages(), this.report);
-    await state.storePackages(this.memory);
-    this.activeVersion = (await host.layout.active())?.version ?? "";
+    const { settings } = this.deps;
+    await this.load();
     this.collectorUid = await readCollectorUid(settings.supervisor.storageDir);
     this.noteConnection(false, "");
     this.client.start();
     this.background(this.watchCollectorUid());
     this.deps.atRest?.();
+  }
+
+  /** Reads the last attempt and the package statuses again, after a repair changed them. */
+  async reload(): Promise<void> {
+    await this.load();
+    this.client.update(["health", "packageStatuses"]);
+  }
+
+  private async load(): Promise<void> {
+    const { state, host } = this.deps;
+    const stored = await state.attempt();
+    this.report = stored.state === "ok" ? stored.value : undefined;
+    this.activeVersion = (await host.layout.active())?.version ?? "";
+    this.memory = closeStale(await state.packages(), this.report);
+    await state.storePackages(this.memory);
+  }
+
+  /** `crashesAt`: when the collector exited unexpectedly in the last hour, in milliseconds since 1970. */
+  noteCrashes(crashesAt: readonly number[]): void {
+    this.crashesAt = crashesAt;
+    this.publish();
+    this.client.update(["health"]);
   }
 
   /** Takes back what can be taken back, waits for what cannot, says goodbye. */
@@ -146,7 +174,12 @@ export class Updater {
     const unchanged = this.connection.connected === connected && this.connection.since !== "";
     const now = new Date(Number(this.deps.host.clock.nowNanos() / 1_000_000n)).toISOString();
     this.connection = { connected, since: unchanged ? this.connection.since : now, connectionError };
-    this.deps.publish?.({ ...this.connection, collectorRestarts: [] });
+    this.publish();
+  }
+
+  private publish(): void {
+    const collectorRestarts = (this.crashesAt ?? []).map((ms) => new Date(ms).toISOString());
+    this.deps.publish?.({ ...this.connection, collectorRestarts });
   }
 
   private async receive(message: ServerToAgent): Promise<void> {
@@ -154,10 +187,10 @@ export class Updater {
     if (message.agentIdentification !== undefined)
       await this.deps.state.storeInstanceUid(message.agentIdentification.newInstanceUid);
     const offer = message.packagesAvailable;
-    if (offer !== undefined) await this.judge(offer);
+    if (offer !== undefined) await this.judge({ ...offer, config: handedOverConfig(message) });
   }
 
-  private async judge(offer: PackagesAvailable): Promise<void> {
+  private async judge(offer: Delivery): Promise<void> {
     const mine = this.turn.then(async () => {
       if (!this.stopping.signal.aborted) await this.follow(offer);
     });
@@ -167,19 +200,19 @@ export class Updater {
     await this.turn;
   }
 
-  private async follow(offer: PackagesAvailable): Promise<void> {
+  private async follow(offer: Delivery): Promise<void> {
     const set = toSet(offer);
     const { running } = this;
     const decision = decideOffer(set, {
       running: running && { set: running.set, supervisorStopped: running.tracker.supervisorStopped },
       installed: running === undefined ? ((await this.intactInstalled()) ?? undefined) : undefined,
-      backoffOf: (hash) => this.deps.backoff.of(hash),
+      backoffOf: (hash) => this.deps.backoff.of(hash, offer.config && configSha256(offer.config)),
     });
     this.deps.host.log.info({ decision: decision.do, versions: set.packages.map(({ version }) => version) }, "offer");
     await this.act(decision, set, offer);
   }
 
-  private async act(decision: OfferDecision, set: OfferedSet, offer: PackagesAvailable): Promise<void> {
+  private async act(decision: OfferDecision, set: OfferedSet, offer: Delivery): Promise<void> {
     switch (decision.do) {
       case "refresh_token":
         if (this.running !== undefined) this.running.headers = headersOf(offer);
@@ -225,7 +258,7 @@ export class Updater {
     return agrees ? installed : undefined;
   }
 
-  private async begin(set: OfferedSet, offered: OfferedPackage, packages: PackagesAvailable): Promise<void> {
+  private async begin(set: OfferedSet, offered: OfferedPackage, packages: Delivery): Promise<void> {
     const { host, state } = this.deps;
     const file = packages.packages.get(offered.name)?.file;
     const offer: Offer = {
@@ -234,6 +267,7 @@ export class Updater {
       headers: () => this.running?.headers ?? headersOf(packages),
       contentHash: offered.contentHash,
       signature: file?.signature ?? new Uint8Array(),
+      config: packages.config,
     };
     this.progress = undefined;
     const tracker = await beginTracking(offer, host, {
@@ -243,7 +277,14 @@ export class Updater {
       changed: (report) => this.changed(report, set),
     });
     const startedMs = host.clock.monotonicMs();
-    const running: Running = { set, offered, tracker, headers: headersOf(packages), ended: Promise.resolve() };
+    const running: Running = {
+      configSha256: offer.config && configSha256(offer.config),
+      set,
+      offered,
+      tracker,
+      headers: headersOf(packages),
+      ended: Promise.resolve(),
+    };
     this.running = running;
     await this.answer(set, "downloading", "");
     const onProgress = (bytes: number, of: number | undefined) => this.noteProgress(bytes, of, startedMs);
@@ -262,11 +303,19 @@ export class Updater {
 
   private async finish(running: Running, attempt: Promise<UpdateAttempt>): Promise<void> {
     const { set, offered } = running;
-    const report = await attempt;
+    const report = await attempt.catch((error: unknown) => {
+      if (!(error instanceof SystemShutdown)) throw error;
+      this.deps.host.log.warn({ version: offered.version }, error.message);
+    });
+    if (report === undefined) return; // the attempt stays open, so that no other begins
     this.report = report;
     this.activeVersion = (await this.deps.host.layout.active())?.version ?? "";
+    if (report.from === "") {
+      // a first install changes both, and the server waits for them
+      this.collectorUid = await readCollectorUid(this.deps.settings.supervisor.storageDir);
+      this.client.update(["agentDescription"]);
+    }
     this.running = undefined;
-    if (report.from === "") this.client.update(["agentDescription"]);
     if (report.status === "succeeded") {
       const { contentHash: archiveSha256, packageHash } = offered;
       const installed = { version: report.version, archiveSha256, packageHash, allPackagesHash: set.allPackagesHash };
@@ -274,7 +323,7 @@ export class Updater {
       await this.answer(set, "installed", "");
     } else {
       this.memory = { ...this.memory, lastFailure: report.error };
-      await this.rememberFailure(offered.contentHash, report.error);
+      await this.rememberFailure(running, report.error);
       await this.answer(set, "installFailed", report.error);
     }
     const next = this.waiting;
@@ -283,9 +332,10 @@ export class Updater {
     else this.deps.atRest?.();
   }
 
-  private async rememberFailure(contentHash: string, error: string): Promise<void> {
+  private async rememberFailure({ offered, configSha256 }: Running, error: string): Promise<void> {
+    const { contentHash } = offered;
     if (contentHash === "" || NOT_REMEMBERED.has(failureClassOf(error)) || error.includes(STOPPED)) return;
-    await this.deps.backoff.remember(contentHash, error);
+    await this.deps.backoff.remember(contentHash, error, configSha256);
   }
 
   /** Answers for every package of the set, stores the answer and sends it. */

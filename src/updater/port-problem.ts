@@ -8,15 +8,13 @@ import { listProcesses, type HostProcess } from "./host/processes.ts";
 import type { ServiceManager } from "./host/service.ts";
 
 export type PortProblemDeps = {
-  /** What the supervisor's collector runs with, and will run with again. */
-  effectiveConfig: string;
   service: Pick<ServiceManager, "supervisorPid">;
   isOurs: (it: HostProcess) => boolean;
 };
 
-export function portProblemOf({ effectiveConfig, service, isOurs }: PortProblemDeps) {
-  return async (): Promise<string | undefined> => {
-    const wanted = await wantedPorts(effectiveConfig);
+export function portProblemOf({ service, isOurs }: PortProblemDeps) {
+  return async (effectiveConfig: string | undefined): Promise<string | undefined> => {
+    const wanted = effectiveConfig === undefined ? [] : await wantedPorts(effectiveConfig);
     return judgePorts({
       holders: await findHolders(new Set([METRICS_PORT, ...wanted.map(({ port }) => port)])),
       processes: await listProcesses(),

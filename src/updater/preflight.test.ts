@@ -14,7 +14,9 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { SAVED_BODIES, savedRemoteConfig } from "../../test/support/saved-config.ts";
 import { systemClock } from "./clock.ts";
+import type { CollectorLaunch } from "./collector-launch.ts";
 import { MAX_FOREIGN_BYTES, readForeignFile } from "./files.ts";
+import { readAsAccount } from "./host/account.ts";
 import type { ServiceAccount } from "./host/service.ts";
 import { hasForeignProviders, namesVersion, preflight, type Preflight } from "./preflight.ts";
 import { savedConfigProblem } from "./saved-config.ts";
@@ -48,13 +50,14 @@ const config = (text: string): string => {
   writeFileSync(join(root, "effective.yaml"), text);
   return join(root, "effective.yaml");
 };
-const check = async (effectiveConfig: string, account: ServiceAccount = ours) =>
+const check = async (effectiveConfig: string, account: CollectorLaunch = ours) =>
   await preflight(
     {
       binaryPath: binary(),
       version: "0.161.0",
       lastRemoteConfig: join(root, "none"),
-      validate: { effectiveConfig, account: async () => account },
+      effectiveConfig,
+      validate: async () => account,
     },
     systemClock,
     log,
@@ -84,6 +87,22 @@ describe("validate", () => {
       /^preflight: validate refuses the effective configuration \(exit code 7\)/,
     );
     await expect(check(config("good: true\n"), { ...ours, environment: {} })).rejects.toThrow(/^preflight: /);
+  });
+
+  it("gets the supervisor's agent.args", async () => {
+    const binaryPath = join(root, "gated");
+    const script = `#!/bin/sh\ncase "$1" in --version) echo 0.161.0;; validate) [ "$4" = --feature-gates=+x ];; esac\n`;
+    writeFileSync(binaryPath, script, { mode: 0o755 });
+    const base = {
+      binaryPath,
+      version: "0.161.0",
+      lastRemoteConfig: join(root, "none"),
+      effectiveConfig: config("a: 1"),
+    };
+    const run = async (args: string[]) =>
+      await preflight({ ...base, validate: async () => ({ ...ours, args }) }, systemClock, log);
+    await run(["--feature-gates=+x"]);
+    await expect(run([])).rejects.toMatchObject({ failureClass: "preflight" });
   });
 
   it("is not run before the supervisor has written a configuration [U70]", async () => {
@@ -136,33 +155,27 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
   const root0 = process.getuid?.() === 0;
   if (!root0) console.warn("skipped: only root can become the supervisor's account");
 
-  it.skipIf(!root0)(
-    "runs as root with that user, its group alone and its environment, whatever it provides [U71]",
-    async () => {
-      chmodSync(root, 0o755);
-      writeFileSync(join(root, "otelcol"), teller, { mode: 0o755 });
-      writeFileSync(join(root, "root-only"), "secret", { mode: 0o600 });
-      const effectiveConfig = config("token: ${file:/etc/shadow}\n");
-      const account = nobody();
-      chownSync(effectiveConfig, account.uid ?? 0, account.gid ?? 0);
-      const validate = { effectiveConfig, account: async () => account };
-      const told = join(root, "told");
-      writeFileSync(told, "");
-      chownSync(told, account.uid ?? 0, account.gid ?? 0);
-      await preflight(
-        { binaryPath: join(root, "otelcol"), version: "0.161.0", lastRemoteConfig: join(root, "none"), validate },
-        systemClock,
-        log,
-      );
-      expect(readFileSync(told, "utf8").trim().split("\n")).toEqual([
-        String(account.uid),
-        String(account.gid),
-        String(account.gid),
-        "t",
-        "refused",
-      ]);
-    },
-  );
+  it.skipIf(!root0).each<[string, Partial<ServiceAccount>, string, string]>([
+    ["its group alone", {}, "", "refused"],
+    ["its supplementary groups", { groups: [4] }, " 4", "secret"],
+    ["its ambient capabilities", { capabilities: ["dac_read_search"] }, "", "secret"],
+  ])("runs with that user, its environment and %s, whatever it provides [U71]", async (_, more, groups, read) => {
+    chmodSync(root, 0o755);
+    writeFileSync(join(root, "otelcol"), teller, { mode: 0o755 });
+    writeFileSync(join(root, "root-only"), "secret", { mode: 0o640 });
+    chownSync(join(root, "root-only"), 0, 4);
+    const effectiveConfig = config("token: ${file:/etc/shadow}\n");
+    const account = { ...nobody(), ...more };
+    const { uid = 0, gid = 0 } = account;
+    const told = join(root, "told");
+    writeFileSync(told, "");
+    chownSync(told, uid, gid);
+    const files = { binaryPath: join(root, "otelcol"), lastRemoteConfig: join(root, "none"), effectiveConfig };
+    await preflight({ ...files, version: "0.161.0", validate: async () => account }, systemClock, log);
+    expect(readFileSync(told, "utf8").trim().split("\n")).toEqual([`${uid}`, `${gid}`, `${gid}${groups}`, "t", read]);
+    const direct = await readAsAccount(account, join(root, "root-only"), systemClock);
+    expect(direct ?? "refused").toBe(read);
+  });
 
   it("otherwise only for configurations without non-environment providers [U71]", async () => {
     // an account that nobody here can become, or an environment that nobody knows
@@ -182,10 +195,11 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
 
 describe("components", () => {
   /** A collector with these components; `validate` ends with `code`. */
-  function build(components: string, code = 0): string {
+  function build(components: string, code = 0, says = ""): string {
     const path = join(root, "otelcol");
     writeFileSync(join(root, "list.yaml"), components);
-    const script = `#!/bin/sh\ncase "$1" in --version) echo "otelcol version 0.161.0";;\ncomponents) echo "a warning" >&2; cat ${root}/list.yaml;;\nvalidate) exit ${code};; esac\n`;
+    writeFileSync(join(root, "says"), says);
+    const script = `#!/bin/sh\ncase "$1" in --version) echo "otelcol version 0.161.0";;\ncomponents) echo "a warning" >&2; cat ${root}/list.yaml;;\nvalidate) cat ${root}/says; exit ${code};; esac\n`;
     writeFileSync(path, script, { mode: 0o755 });
     return path;
   }
@@ -215,12 +229,20 @@ describe("components", () => {
   });
 
   it("are named also where validate refuses them, but not where it understands them under another name", async () => {
-    const validate = { effectiveConfig: config(wanted), account: async () => ours };
-    await expect(judge(build(listed("otlp, nop"), 1), wanted, { validate })).rejects.toThrow(
+    const validate = async () => ours;
+    const unknownKafka = `'receivers' unknown type: "kafka" for id: "kafka"`;
+    await expect(judge(build(listed("otlp, nop"), 1, unknownKafka), wanted, { validate })).rejects.toThrow(
       /lacks receivers\/kafka: /,
     );
     await judge(build(listed("otlp, nop"), 0), wanted, { validate });
     expect(logged).toContain("preflight: not listed, but the collector understands them");
+  });
+
+  it("are not blamed when validate fails for another reason, and its output stays on the host", async () => {
+    const refusing = build(listed("otlp, nop"), 1, "exporters::otlphttp/x: open /etc/hunter2: permission denied");
+    const message = await judge(refusing, wanted, { validate: async () => ours }).then(String, String);
+    expect(message).toContain("exporters/otlphttp/x");
+    expect(message).not.toMatch(/kafka|hunter2/);
   });
 
   it("that every supervisor needs: without the opamp extension it is refused, without nop it is warned of", async () => {
@@ -251,7 +273,15 @@ describe("the supervisor's next start", () => {
     writeFileSync(lastRemoteConfig, Buffer.from([0x0a, 0xff]));
     await expect(
       preflight({ binaryPath: binary(), version: "0.161.0", validate: undefined, lastRemoteConfig }, systemClock, log),
-    ).rejects.toThrow(/^preflight: the supervisor could not start again: .* does not decode; mend or remove /);
+    ).rejects.toThrow(/^preflight: the supervisor could not start again: .* does not decode; repair or remove /);
+  });
+
+  it("with a collector that it cannot run is refused, before the stop", async () => {
+    const it = { binaryPath: binary(), version: "0.161.0", validate: undefined, lastRemoteConfig: join(root, "none") };
+    const supervisorProblem = async (version: string) => `cannot run ${version}`;
+    await expect(preflight({ ...it, supervisorProblem }, systemClock, log)).rejects.toThrow(
+      "preflight: cannot run 0.161.0",
+    );
   });
 
   it("with a stranger on its port is refused, before the stop", async () => {

@@ -15,9 +15,10 @@ import {
   type Archive,
   type ArchiveServer,
 } from "../../test/support/updater-host.ts";
-import { systemFiles, TEMPORARY, type Files } from "./files.ts";
-import type { ServiceManager } from "./host/service.ts";
-import { recover, REPAIR, type Recovered } from "./recover.ts";
+import { Mortal } from "../../test/support/mortal-ports.ts";
+import { systemFiles, type Files } from "./files.ts";
+import { closeStale } from "./offered-set.ts";
+import { closeIfRepaired, recover, REPAIR, type Recovered } from "./recover.ts";
 import { beginTracking, runAttempt } from "./run-attempt.ts";
 import { sweepState } from "./state-file.ts";
 
@@ -33,60 +34,6 @@ afterAll(async () => {
   removeAuthority(authority);
   await server.close();
 });
-
-/** Ports that die before their `at`-th effect, as by kill -9: that effect and all later ones never happen. */
-class Mortal {
-  effects = 0;
-  readonly names: string[] = [];
-  private readonly at: number;
-  constructor(at: number) {
-    this.at = at;
-  }
-  get dead(): boolean {
-    return this.effects >= this.at;
-  }
-  live(name: string): void {
-    if (this.dead) throw new Error("dead");
-    this.effects++;
-    this.names.push(name);
-    if (this.dead) throw new Error("dead");
-  }
-  files(): Files {
-    const guard =
-      <A extends [string, ...unknown[]], R>(name: string, work: (...args: A) => Promise<R>) =>
-      async (...args: A): Promise<R> => {
-        this.live(`${name} ${args[0]}`);
-        return await work(...args);
-      };
-    return {
-      ...systemFiles,
-      writeDurably: async (path, data, mode) => {
-        // it may die in the middle as well: with the new file half written beside the old one
-        if (this.effects === this.at - 1) writeFileSync(`${path}${TEMPORARY}dead`, data.slice(0, data.length / 2));
-        this.live(`write ${path}`);
-        await systemFiles.writeDurably(path, data, mode);
-      },
-      rename: guard("rename", systemFiles.rename),
-      replaceSymlink: async (target, path) => {
-        if (this.effects === this.at - 1) writeFileSync(`${path}${TEMPORARY}dead`, "");
-        this.live(`symlink ${path}`);
-        await systemFiles.replaceSymlink(target, path);
-      },
-      copyDurably: guard("copy", systemFiles.copyDurably),
-      remove: guard("remove", systemFiles.remove),
-      makeFolder: guard("folder", systemFiles.makeFolder),
-      create: async (path, mode) => {
-        this.live(`create ${path}`);
-        const file = await systemFiles.create(path, mode);
-        return { ...file, write: async (chunk) => (this.live(`chunk ${path}`), await file.write(chunk)) };
-      },
-    };
-  }
-  service(real: ServiceManager): ServiceManager {
-    const guard = (name: string, work: () => Promise<void>) => async () => (this.live(name), await work());
-    return { ...real, start: guard("start", real.start), stop: guard("stop", real.stop) };
-  }
-}
 
 async function runMortal(host: TestHost, at: number): Promise<Mortal> {
   const mortal = new Mortal(at);
@@ -270,6 +217,70 @@ describe("repair at start", () => {
       host.remove();
     },
   );
+
+  const answering = (status: "installing" | "installed" | "installFailed", error = "") => ({
+    installed: null,
+    lastFailure: error,
+    answer: {
+      allPackagesHash: "",
+      packages: [{ name: "", offeredVersion: "v0.161.0", offeredHash: "", status, error }],
+    },
+  });
+
+  it.each([
+    ["the journal", { journal: true, packages: false }],
+    ["the journal, not by the active version", { journal: true, packages: true }],
+    ["the marker", { journal: false, packages: true }],
+  ])("a lost report of an activated version is rebuilt from %s", async (_, { journal, packages }) => {
+    const host = new TestHost();
+    await runMortal(host, Number.POSITIVE_INFINITY);
+    const binarySha256 = host.marker("0.161.0")["binarySha256"];
+    if (journal) writeFileSync(join(host.stateDir, "journal.json"), JSON.stringify(entry({ binarySha256 })));
+    if (packages) await host.state().storePackages(answering("installing"));
+    writeFileSync(join(host.stateDir, "attempt.json"), "{");
+    expect((await restart(host)).report).toMatchObject({ version: "0.161.0", from: "0.160.0", healthy: true });
+    host.remove();
+  });
+
+  it.each([answering("installed"), { installed: null, lastFailure: "", answer: null }])(
+    "a report lost after a clean stop does not become a failure",
+    async (packages) => {
+      const host = new TestHost();
+      await runMortal(host, Number.POSITIVE_INFINITY);
+      await host.state().storePackages(packages);
+      writeFileSync(join(host.stateDir, "attempt.json"), "{");
+      expect((await restart(host)).report).toBeUndefined();
+      host.remove();
+    },
+  );
+
+  it("a failed rollback is closed without a restart once the host is healthy, in the package status too", async () => {
+    const host = new TestHost();
+    host.healthOf = () => 503;
+    await runMortal(host, Number.POSITIVE_INFINITY);
+    const deps = { host: host.deps(server, authority), state: host.state(), backoff: await host.backoff() };
+    const report = async () => ((await deps.state.attempt()) as { value: UpdateAttempt }).value;
+    const failed = answering("installFailed", (await report()).error);
+    expect([await closeIfRepaired(deps), closeStale(failed, await report())]).toEqual([false, failed]);
+    host.healthOf = () => 200;
+    const calls = host.calls.length;
+    expect([await closeIfRepaired(deps), host.journalExists, host.calls.length]).toEqual([true, false, calls]);
+    expect(await report()).toMatchObject({ status: "rolled_back", healthy: true });
+    expect(JSON.stringify(closeStale(failed, await report()))).not.toContain("rollback_failed");
+    host.remove();
+  });
+
+  it("a first install that fails leaves no version active, wherever it is killed", { timeout: 180_000 }, async () => {
+    for (let at = 1, died = true; died; at++) {
+      const host = new TestHost();
+      host.empty();
+      host.healthOf = () => 503;
+      died = (await runMortal(host, at)).dead;
+      await restart(host);
+      expect([host.active, host.runs, host.journalExists], `effect ${at}`).toEqual(["", undefined, false]);
+      host.remove();
+    }
+  });
 
   it("when both versions fail, the journal stays, the report says so, and a later start mends it [U84]", async () => {
     const host = new TestHost();

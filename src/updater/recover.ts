@@ -3,26 +3,21 @@
  * disk are to the repair, by one table. Afterwards the host is on exactly one version, healthy, and the journal is gone;
  * or both failed, the journal stays and the next start tries again.
  */
-import {
-  closeInterrupted,
-  closeRolledBack,
-  isOutcome,
-  reportTransition,
-  type UpdateAttempt,
-} from "../domain/update/health-report.ts";
 import { asStepError } from "../domain/update/step-error.ts";
 import type { JournalEntry } from "./attempt-journal.ts";
 import type { Backoff } from "./backoff.ts";
-import { waitHealthy } from "./health.ts";
+import { checkOnce, waitHealthy } from "./health.ts";
 import type { HostDeps } from "./install.ts";
 import type { Active } from "./layout.ts";
+import { CUT_OFF, reportRepair, reportWithoutJournal, type RepairOutcome } from "./recovery-report.ts";
 import { discard } from "./run-attempt.ts";
+import { throwIfShuttingDown } from "./shutdown.ts";
 import type { State } from "./state.ts";
-import { finish, rollBack, startWhatIsThere } from "./swap.ts";
+import { finish, rollBack, startWhatIsThere, undoFirstInstall } from "./swap.ts";
 
 /** What would run if the supervisor started now. */
 type OnDisk = "new" | "new_damaged" | "previous" | "other";
-type Repair = "finish" | "keep_previous" | "roll_back";
+type Repair = RepairOutcome["repair"];
 
 export const REPAIR: Record<JournalEntry["phase"], Record<OnDisk, Repair>> = {
   swapping: { new: "finish", new_damaged: "roll_back", previous: "keep_previous", other: "roll_back" },
@@ -43,13 +38,13 @@ export type RecoverDeps = {
   signal?: AbortSignal;
 };
 
-/** Brings the host to one version and closes the attempt that was cut off. Throws only when it is cancelled. */
-export async function recover({ host, state, backoff, seedTakenBack, signal }: RecoverDeps): Promise<Recovered> {
+/** Brings the host to one version and closes the attempt that was cut off. Throws only when it is cancelled or the system shuts down. */
+export async function recover(deps: RecoverDeps): Promise<Recovered> {
+  const { host, state, signal } = deps;
   await discard(host);
   const lost = await host.layout.lostMarkers();
   if (lost.length > 0)
     host.log.warn({ lost }, "install markers are unreadable; these versions count as put there by hand");
-  const last = await lastReport(host, state);
   const journal = await host.journal.read();
   const active = await host.layout.active();
   const entry =
@@ -59,7 +54,7 @@ export async function recover({ host, state, backoff, seedTakenBack, signal }: R
         ? await guessEntry(active, host)
         : undefined;
   if (entry === undefined) {
-    if (last !== undefined) await state.storeAttempt(closeInterrupted(last, interrupted(last), host.clock.nowNanos()));
+    await reportWithoutJournal(state, active, host.clock);
     return { repair: "none" };
   }
   if (entry.source === "image" && entry.previous === null && active === undefined) {
@@ -67,21 +62,66 @@ export async function recover({ host, state, backoff, seedTakenBack, signal }: R
     return { repair: "none" };
   }
   const repair = REPAIR[entry.phase][whatIsOnDisk(active, entry)];
-  host.log.warn({ phase: entry.phase, active: active?.version, repair }, "repairing a host that was cut off");
-  const outcome = await mend(repair, entry, host, signal);
+  host.log.warn({ phase: entry.phase, active: active?.version, repair }, "repairing an interrupted update");
+  const configSha256 = await host.handover.appliedSha256();
+  const isFirstInstall = journal.state === "open" && (await isOwnFirstInstall(entry, active, state));
+  const outcome =
+    isFirstInstall && active === undefined
+      ? ({ ok: false, repair, error: CUT_OFF, cause: CUT_OFF } as const)
+      : await carryOut(repair, entry, host, signal);
+  await record({ entry, outcome, configSha256, guessed: journal.state !== "open" }, deps);
+  if (outcome.ok) {
+    await finish(host);
+    return { repair: outcome.repair, ok: true, version: outcome.version };
+  }
+  if (isFirstInstall) await undoFirstInstall(host);
+  return { repair: outcome.repair, ok: false, error: outcome.error };
+}
+
+/** Whether undoing it removes only what that attempt installed, and not a version that an operator has put there. */
+async function isOwnFirstInstall(entry: JournalEntry, active: Active | undefined, state: State): Promise<boolean> {
+  if (entry.previous !== null || entry.source === "image") return false;
+  if (active === undefined) return true;
+  const last = await state.attempt();
+  return last.state === "ok" && last.value.from === "" && whatIsOnDisk(active, entry) === "new";
+}
+
+/**
+ * Closes a failed rollback once the previous version has become healthy, for example after an operator fixed the cause.
+ * Starts and stops nothing. Returns whether it did.
+ */
+export async function closeIfRepaired(deps: RecoverDeps): Promise<boolean> {
+  const { host, signal } = deps;
+  const journal = await host.journal.read();
+  if (journal.state !== "open" || journal.entry.phase !== "rolling_back") return false;
+  const { entry } = journal;
+  if ((await checkOnce(host.health.settings, host.health.deps)) !== undefined) return false;
+  const active = await host.layout.active();
+  // a backup that is still there has not been restored
+  if (active === undefined || whatIsOnDisk(active, entry) !== "previous" || (await host.handover.appliedSha256()))
+    return false;
+  try {
+    await waitHealthy(host.health.settings, host.health.deps, { signal });
+  } catch {
+    return false; // the report already says that the host is unhealthy
+  }
+  const outcome = { ok: true, repair: "roll_back", version: active.version, cause: entry.cause || CUT_OFF } as const;
+  await record({ entry, outcome, configSha256: undefined, guessed: false }, deps);
+  await finish(host);
+  return true;
+}
+
+type Repaired = { entry: JournalEntry; outcome: RepairOutcome; configSha256: string | undefined; guessed: boolean };
+
+async function record({ entry, outcome, configSha256, guessed }: Repaired, deps: RecoverDeps): Promise<void> {
+  const rolledBack = outcome.ok && outcome.repair === "roll_back";
   if (entry.source === "image") {
     // no attempt of the server's: the component goes on showing the last one
-    if (outcome.ok && outcome.repair === "roll_back") await seedTakenBack?.(entry, outcome.cause);
-  } else {
-    // an attempt that a full disk did not take is told from the journal
-    const isTold = journal.state !== "open" || last?.version === entry.version;
-    const report = isTold ? last : begunReport(entry.version, entry.previous?.version, host);
-    if (report !== undefined) await state.storeAttempt(closeReport(report, entry, outcome, host));
-    if (outcome.ok && outcome.repair === "roll_back") await backoff.remember(entry.archiveSha256, outcome.cause);
+    if (rolledBack) await deps.seedTakenBack?.(entry, outcome.cause);
+    return;
   }
-  if (!outcome.ok) return { repair: outcome.repair, ok: false, error: outcome.error };
-  await finish(host);
-  return { repair: outcome.repair, ok: true, version: outcome.version };
+  await reportRepair(deps.state, { entry, outcome, guessed }, deps.host.clock);
+  if (rolledBack) await deps.backoff.remember(entry.archiveSha256, outcome.cause, configSha256);
 }
 
 function whatIsOnDisk(active: Active | undefined, { version, binarySha256, previous }: JournalEntry): OnDisk {
@@ -105,27 +145,29 @@ async function guessEntry(active: Active | undefined, host: HostDeps): Promise<J
   };
 }
 
-type Mended =
-  | { ok: true; repair: Repair; version: string; cause: string }
-  | { ok: false; repair: Repair; error: string; cause: string };
-
-const CUT_OFF = "install: interrupted by a restart of the updater";
-
-async function mend(repair: Repair, entry: JournalEntry, host: HostDeps, signal?: AbortSignal): Promise<Mended> {
+async function carryOut(
+  repair: Repair,
+  entry: JournalEntry,
+  host: HostDeps,
+  signal?: AbortSignal,
+): Promise<RepairOutcome> {
   const { previous } = entry;
   const cause = entry.cause === "" ? CUT_OFF : entry.cause;
-  if (repair === "roll_back" && previous !== null) return await mendBack({ ...entry, previous, cause }, host, signal);
+  if (repair === "roll_back" && previous !== null)
+    return await carryOutRollback({ ...entry, previous, cause }, host, signal);
   try {
     await host.service.stop(); // whatever runs now may have been started before the swap
-    await host.service.start();
-    await waitHealthy(host.health.settings, host.health.deps, signal);
     const version = repair === "keep_previous" ? (previous?.version ?? "") : entry.version;
+    await host.handover.restore(version);
+    await host.service.start();
+    await waitHealthy(host.health.settings, host.health.deps, { signal, patient: repair === "keep_previous" });
     return { ok: true, repair, version, cause };
   } catch (error) {
     signal?.throwIfAborted();
+    await throwIfShuttingDown(host.health.deps, error);
     const { message } = asStepError(error, "health_check");
     if (repair === "finish" && previous !== null)
-      return await mendBack(
+      return await carryOutRollback(
         { ...entry, previous, cause: `${message}; interrupted by a restart of the updater` },
         host,
         signal,
@@ -135,60 +177,18 @@ async function mend(repair: Repair, entry: JournalEntry, host: HostDeps, signal?
   }
 }
 
-async function mendBack(
+async function carryOutRollback(
   entry: JournalEntry & { previous: NonNullable<JournalEntry["previous"]> },
   host: HostDeps,
   signal?: AbortSignal,
-): Promise<Mended> {
+): Promise<RepairOutcome> {
   const { cause } = entry;
   try {
     await rollBack(entry, host, signal);
     return { ok: true, repair: "roll_back", version: entry.previous.version, cause };
   } catch (error) {
     signal?.throwIfAborted();
+    await throwIfShuttingDown(host.health.deps, error);
     return { ok: false, repair: "roll_back", error: asStepError(error, "rolling_back").message, cause };
   }
-}
-
-/** The last attempt; one whose file was lost is told from what was offered. */
-async function lastReport(host: HostDeps, state: State): Promise<UpdateAttempt | undefined> {
-  const found = await state.attempt();
-  if (found.state === "ok") return found.value;
-  if (found.state === "absent") return undefined;
-  const { answer } = await state.packages();
-  const version = answer?.packages[0]?.offeredVersion.replace(/^v/, "") ?? "";
-  return begunReport(version, (await host.layout.active())?.version, host);
-}
-
-function begunReport(version: string, from: string | undefined, host: HostDeps): UpdateAttempt {
-  const now = host.clock.nowNanos().toString();
-  return {
-    version,
-    from: from ?? "",
-    status: "installing",
-    healthy: true,
-    error: "",
-    startNanos: now,
-    statusNanos: now,
-    steps: [],
-  };
-}
-
-const interrupted = ({ status }: UpdateAttempt): string =>
-  isOutcome(status)
-    ? ""
-    : asStepError(new Error("interrupted by a restart of the updater; the host was not changed"), status).message;
-
-/** An attempt that was cut off is closed as failed ("interrupted"); one whose swap was taken back, as rolled back. */
-function closeReport(report: UpdateAttempt, entry: JournalEntry, mended: Mended, host: HostDeps): UpdateAttempt {
-  const now = host.clock.nowNanos();
-  const update = `update to v${entry.version} failed: ${mended.cause}`;
-  const from = entry.previous?.version ?? "";
-  if (!mended.ok) {
-    const cause = `rollback_failed: ${update}; rollback${from === "" ? "" : ` to v${from}`} failed: ${mended.error}`;
-    return reportTransition(report, { kind: "ended", outcome: "failed", cause, healthy: false }, now, mended.error);
-  }
-  if (mended.repair === "roll_back")
-    return closeRolledBack(report, mended.cause, `${update}; rolled back to v${from}`, now);
-  return closeInterrupted(report, `${CUT_OFF}; v${mended.version} is active and healthy`, now);
 }

@@ -12,10 +12,16 @@ export type HealthParts = {
   updating: boolean;
   lastFailure: string;
   attempt: UpdateAttempt | undefined;
+  /** When the collector exited unexpectedly in the last hour, in milliseconds since 1970; undefined where that is not known. */
+  crashesAt?: readonly number[] | undefined;
 };
 
 /** Unhealthy only when an update left the host without a healthy version. */
-export function healthOf({ startNanos, statusNanos, updating, lastFailure, attempt }: HealthParts): ComponentHealth {
+export function healthOf(parts: HealthParts): ComponentHealth {
+  const { startNanos, statusNanos, updating, lastFailure, attempt, crashesAt } = parts;
+  const components = new Map<string, ComponentHealth>();
+  if (attempt !== undefined) components.set(BRAND.updateComponent, toComponentHealth(attempt));
+  if (crashesAt !== undefined) components.set(BRAND.collectorComponent, collectorComponent(crashesAt));
   const healthy = attempt?.healthy ?? true;
   return {
     healthy,
@@ -23,8 +29,19 @@ export function healthOf({ startNanos, statusNanos, updating, lastFailure, attem
     lastError: lastFailure === "" ? "" : boundedText(`${BRAND.lastUpdateFailed}${lastFailure}`),
     status: updating ? BRAND.statusUpdating : healthy ? "StatusOK" : "StatusPermanentError",
     statusTimeUnixNano: statusNanos,
-    componentHealthMap: new Map(attempt === undefined ? [] : [[BRAND.updateComponent, toComponentHealth(attempt)]]),
+    componentHealthMap: components,
   };
+}
+
+function collectorComponent(crashesAt: readonly number[]): ComponentHealth {
+  const blank = { healthy: true, startTimeUnixNano: 0n, lastError: "", status: "", statusTimeUnixNano: 0n };
+  const restarts: ComponentHealth = {
+    ...blank,
+    status: String(crashesAt.length),
+    statusTimeUnixNano: BigInt(crashesAt.at(-1) ?? 0) * 1_000_000n,
+    componentHealthMap: new Map(),
+  };
+  return { ...blank, componentHealthMap: new Map([[BRAND.restartsChild, restarts]]) };
 }
 
 export type Progress = { percent: number; bytesPerSecond: number };

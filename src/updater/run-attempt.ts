@@ -4,7 +4,8 @@ import { normalizeVersion } from "../domain/update/version.ts";
 import type { AttemptJournal } from "./attempt-journal.ts";
 import { AttemptTracker, type TrackerDeps } from "./attempt-tracker.ts";
 import { install, type HostDeps, type Offer } from "./install.ts";
-import { clearJournal, rollBack, versionBefore } from "./swap.ts";
+import { throwIfShuttingDown } from "./shutdown.ts";
+import { clearJournal, rollBack, undoFirstInstall, versionBefore } from "./swap.ts";
 
 /** Begins an attempt; its report can be told from now on. A malformed version is reported as it came, bounded. */
 export async function beginTracking(offer: Offer, host: HostDeps, deps: TrackerDeps): Promise<AttemptTracker> {
@@ -15,7 +16,10 @@ export async function beginTracking(offer: Offer, host: HostDeps, deps: TrackerD
   return tracker;
 }
 
-/** Afterwards the attempt has ended, and the host runs one version, or the report says that both failed. */
+/**
+ * Afterwards the attempt has ended, and the host runs one version, or the report says that both failed. Throws
+ * `SystemShutdown`, with the attempt and its journal still open, when the system goes down during the swap.
+ */
 export async function runAttempt(offer: Offer, tracker: AttemptTracker, host: HostDeps): Promise<UpdateAttempt> {
   const before = { versions: await host.layout.installed(), journal: await host.journal.read() };
   try {
@@ -26,9 +30,11 @@ export async function runAttempt(offer: Offer, tracker: AttemptTracker, host: Ho
       host.log.error({ error: String(error) }, "tidying up after the update failed");
     } else {
       const wasStopped = tracker.supervisorStopped;
+      if (wasStopped) await throwIfShuttingDown(host.health.deps, error);
       await tracker.stepFailed(error);
       if (!wasStopped) await undoUnused(before, tracker, host);
-      else if (tracker.versions.from !== "") await goBack(tracker, host);
+      else if (tracker.versions.from === "") await undoFirstInstall(host);
+      else await goBack(tracker, host);
     }
   }
   await discard(host);
@@ -36,6 +42,7 @@ export async function runAttempt(offer: Offer, tracker: AttemptTracker, host: Ho
 }
 
 async function goBack(tracker: AttemptTracker, host: HostDeps): Promise<void> {
+  await discard(host); // the archive's space may be needed to restore the configuration
   try {
     const found = await host.journal.read();
     if (found.state !== "open" || found.entry.previous === null)
@@ -43,11 +50,12 @@ async function goBack(tracker: AttemptTracker, host: HostDeps): Promise<void> {
     const cause = tracker.attempt.kind === "running" ? (tracker.attempt.cause ?? "") : "";
     await rollBack({ ...found.entry, previous: found.entry.previous, cause }, host);
   } catch (error) {
+    await throwIfShuttingDown(host.health.deps, error);
     await tracker.stepFailed(error);
     return;
   }
   await tracker.stepDone();
-  await clearJournal(host.journal, host.log);
+  await clearJournal(host);
 }
 
 type Before = { versions: readonly string[]; journal: Awaited<ReturnType<AttemptJournal["read"]>> };
@@ -65,15 +73,11 @@ async function undoUnused(before: Before, tracker: AttemptTracker, host: HostDep
 }
 
 /** Spool and staging are worth nothing once an attempt has ended. */
-export async function discard({
-  files,
-  layout,
-  spoolDir,
-  log,
-}: Pick<HostDeps, "files" | "layout" | "spoolDir" | "log">) {
+export async function discard({ files, layout, handover, spoolDir, log }: HostDeps): Promise<void> {
   try {
     await files.remove(spoolDir);
     await layout.sweep();
+    await handover.sweep();
   } catch (error) {
     log.warn({ error: String(error) }, "spool or staging could not be removed");
   }

@@ -7,6 +7,7 @@ export type ProgramRun = {
   args: readonly string[];
   timeoutMs: number;
   env?: Record<string, string> | undefined;
+  cwd?: string | undefined;
   uid?: number | undefined;
   gid?: number | undefined;
   /** What is kept of its output; default: both streams, 64 KiB. */
@@ -39,11 +40,12 @@ export async function runProgram(run: ProgramRun, clock: Clock): Promise<Program
   }
 }
 
-async function runOnce({ file, args, timeoutMs, env, uid, gid, keep = KEEP }: ProgramRun): Promise<ProgramResult> {
+async function runOnce({ file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP }: ProgramRun): Promise<ProgramResult> {
   return await new Promise((resolve, reject) => {
     const child = spawn(file, args, {
       stdio: ["ignore", "pipe", "pipe"],
       detached: true,
+      cwd,
       ...(env === undefined ? {} : { env }),
       ...(uid === undefined ? {} : { uid }),
       ...(gid === undefined ? {} : { gid }),

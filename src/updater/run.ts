@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { openBackoff } from "./backoff.ts";
 import { systemClock } from "./clock.ts";
+import { reportCrashes } from "./collector-watch.ts";
 import { compose, connectorOf } from "./compose.ts";
 import { isHanging, type StepTimes } from "../domain/update/step-limits.ts";
 import type { UpdaterSettings } from "./config.ts";
@@ -12,10 +13,12 @@ import { CannotStart, prepareFolder, tokenFileWarnings } from "./host-folder.ts"
 import type { Log } from "./host/service.ts";
 import { feedWatchdog, takeNotifier } from "./notify.ts";
 import { Updater } from "./opamp-client.ts";
-import { recover, type Recovered } from "./recover.ts";
+import { closeIfRepaired, recover, type RecoverDeps, type Recovered } from "./recover.ts";
 import { rootFileWarnings } from "./root-file.ts";
 import { runProgram } from "./run-program.ts";
 import { createStatusPublisher } from "./runtime-status.ts";
+import { SystemShutdown } from "./shutdown.ts";
+import type { StartMending } from "./start-mending.ts";
 import { sweepState } from "./state-file.ts";
 import { createState } from "./state.ts";
 import { watchSupervisor } from "./watch-supervisor.ts";
@@ -109,7 +112,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
       atRest: tidyMemory,
     });
     await updater.start();
-    const watching = watchSupervisor({ mending, updater, clock: systemClock, signal });
+    const watching = watchHost(updater, mending, { host, state, backoff, signal, ...container });
     await notifier.ready();
     ready();
     await feedWatchdog(notifier, () => isHanging(updater.activity, systemClock.monotonicMs(), stepTimes(settings)), {
@@ -123,8 +126,8 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
     await updater.stop();
     await watching;
   } catch (error) {
-    if (!signal.aborted) throw error;
-    log.info({ reason: String(signal.reason) }, "stopped before the start was complete");
+    if (!signal.aborted && !(error instanceof SystemShutdown)) throw error;
+    log.info({ reason: String(signal.reason ?? error) }, "stopped before the start was complete");
   } finally {
     await host.service.close();
     await lock.release();
@@ -138,6 +141,29 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
       log.error({ error: String(error) }, "the supervisor does not start");
     }
   }
+}
+
+/** What runs beside the offers until `signal` is aborted: repairs while idle, and the count of collector restarts. */
+async function watchHost(
+  updater: Updater,
+  mending: StartMending,
+  deps: RecoverDeps & { signal: AbortSignal },
+): Promise<void> {
+  const { signal, host } = deps;
+  const { clock, log } = host;
+  const lookAtRest = async (): Promise<boolean> => {
+    try {
+      if (await closeIfRepaired(deps)) await updater.reload();
+    } catch (error) {
+      log.error({ error: String(error) }, "cannot check whether a failed rollback has been repaired");
+    }
+    return await mending.lookAtRest();
+  };
+  const watch = host.health.deps.collector;
+  await Promise.all([
+    watchSupervisor({ mending: { lookAtRest }, updater, clock, signal }),
+    watch && reportCrashes({ watch, report: (times) => updater.noteCrashes(times), clock, log, signal }),
+  ]);
 }
 
 const stepTimes = ({ update, supervisor }: UpdaterSettings): StepTimes => ({

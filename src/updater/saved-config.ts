@@ -10,6 +10,8 @@ import { parseAllDocuments } from "yaml";
 import { decodeRemoteConfig } from "../protocol/remote-config.ts";
 import { readForeignFile } from "./files.ts";
 
+export const SAVED_CONFIG_FILE = "last_recv_remote_config.dat";
+
 /** `because` follows "its saved remote configuration". */
 export type SavedConfig =
   | { state: "absent" | "usable" }
@@ -21,9 +23,7 @@ export type SavedConfig =
 export async function readSavedConfig(path: string): Promise<SavedConfig> {
   const bytes = await readForeignFile(path);
   if (bytes === undefined) return { state: "absent" };
-  // what a server sent is never that short: it has at least its hash
-  if (bytes.byteLength === 0) return { state: "empty", because: "is empty" };
-  return judge(bytes);
+  return inspectRemoteConfig(bytes);
 }
 
 /** Why the supervisor must not be stopped on the file at `path`; undefined: it may, or the file can be mended afterwards. */
@@ -32,7 +32,9 @@ export async function savedConfigProblem(path: string): Promise<string | undefin
   return found.state === "refused" || found.state === "undecodable" ? found.because : undefined;
 }
 
-function judge(bytes: Uint8Array): SavedConfig {
+export function inspectRemoteConfig(bytes: Uint8Array): SavedConfig {
+  // what a server sent is never that short: it has at least its hash
+  if (bytes.byteLength === 0) return { state: "empty", because: "is empty" };
   let bodies: Uint8Array[];
   try {
     bodies = Array.from(decodeRemoteConfig(bytes).config.values(), ({ body }) => body);

@@ -10,10 +10,13 @@ import type { UpdaterSettings } from "./config.ts";
 import { systemFiles, type Files } from "./files.ts";
 import { lockOwner } from "./folder-lock.ts";
 import { Layout } from "./layout.ts";
+import { readRuntimeStatus, RUNTIME_FILE, type RuntimeStatus } from "./runtime-status.ts";
 
 export type HostStatus = {
   /** Process of the updater; null while none runs. */
   updater: { pid: number } | null;
+  /** The running updater's connection and the collector restarts it saw; null while none runs or it is still starting. */
+  runtime: Omit<RuntimeStatus, "pid"> | null;
   active: { version: string; marker: boolean; previousVersion: string; source: string; binarySha256: string } | null;
   versions: string[];
   /** `"unreadable"` when its content is no JSON; the next start then goes by the bytes on disk. */
@@ -46,6 +49,12 @@ export async function readStatus(settings: UpdaterSettings, clock: Clock): Promi
     updater: await inState("lock", null, async () => {
       const pid = await lockOwner(stateDir);
       return pid === undefined ? null : { pid };
+    }),
+    runtime: await inState(RUNTIME_FILE, null, async () => {
+      const found = await readRuntimeStatus(stateDir);
+      if (found === undefined) return null;
+      const { pid: _, ...runtime } = found;
+      return runtime;
     }),
     active: await reading(installDir, null, async () => await readActive(layout)),
     versions: await reading(installDir, [], async () => await layout.installed()),
@@ -92,7 +101,9 @@ export function describeStatus(status: HostStatus): string {
   const by = active?.marker === true ? `installed from ${active.source}` : "put there by hand: no signed way back";
   return [
     `updater:      ${updater === null ? (unreadable.length > 0 ? "unknown" : "does not run") : `runs (process ${updater.pid})`}`,
+    `server:       ${describeConnection(status)}`,
     active === null ? `active:       ${unknown}` : `active:       v${active.version} (${by})`,
+    ...describeRestarts(status.runtime?.collectorRestarts ?? []),
     `on disk:      ${versions.map((version) => `v${version}`).join(", ") || unknown}`,
     `journal:      ${describeJournal(journal, updater !== null, unknown)}`,
     `last attempt: ${describeAttempt(status.lastAttempt, unknown)}`,
@@ -100,6 +111,17 @@ export function describeStatus(status: HostStatus): string {
     ...unreadable.map((path) => `unreadable:   ${path}; ask as root, or as the account of the updater`),
   ].join("\n");
 }
+
+function describeConnection({ runtime, updater, unreadable }: HostStatus): string {
+  if (runtime === null) return updater === null && unreadable.length === 0 ? "not connected" : "unknown";
+  if (runtime.connected) return `connected since ${runtime.since}`;
+  return `not connected since ${runtime.since}${runtime.connectionError === "" ? "" : `: ${runtime.connectionError}`}`;
+}
+
+const describeRestarts = (times: readonly string[]): string[] =>
+  times.length === 0
+    ? []
+    : [`restarts:     ${times.length} unexpected in the last hour, the latest at ${times.at(-1)}`];
 
 function describeJournal(journal: unknown, runs: boolean, absent: string): string {
   if (journal === null) return absent;

@@ -23,6 +23,7 @@ import { openSigningAuthority, type SigningAuthority } from "../../src/signing/a
 import { CONTRACT_DEFAULTS } from "../../src/domain/brand.ts";
 import { createJournal } from "../../src/updater/attempt-journal.ts";
 import type { Clock } from "../../src/updater/clock.ts";
+import { createConfigHandover } from "../../src/updater/config-handover.ts";
 import { createDownloader } from "../../src/updater/download.ts";
 import { portsOf, shorten } from "../../src/updater/fault-points.ts";
 import { systemFiles, type Files } from "../../src/updater/files.ts";
@@ -185,6 +186,8 @@ export class TestHost {
       ...this.versions.filter((name) => name.startsWith(".")),
       ...(existsSync(spool) ? readdirSync(spool) : []),
       ...readdirSync(this.stateDir).filter((name) => name.includes(".tmp-")),
+      ...readdirSync(this.stateDir).filter((name) => name === "handover.json"),
+      ...readdirSync(this.storageDir).filter((name) => /\.tmp-|preflight/.test(name)),
       ...readdirSync(this.installDir).filter((name) => name.includes(".tmp-")),
     ];
   }
@@ -248,6 +251,12 @@ export class TestHost {
       layout: new Layout({ installDir: this.installDir, binary: BINARY, activation: "symlink" }, files),
       service,
       journal: createJournal(folder),
+      handover: createConfigHandover({
+        state: folder,
+        storageDir: this.storageDir,
+        launch: service.account,
+        clock: this.clock,
+      }),
       download: createDownloader({ files, clock: this.clock, log: folder.log }),
       verifySignature: signatureRule({
         trustedRootFile: authority.trustedRootFile,

@@ -128,7 +128,7 @@ async function takeBack(image: Collector, cause: string, deps: SeedDeps, signal:
   try {
     await rollBack({ ...found.entry, previous, cause }, host, signal);
     await memory.note(image, "taken_back", cause);
-    await clearJournal(host.journal, host.log);
+    await clearJournal(host);
   } catch (error) {
     signal.throwIfAborted();
     const { message } = asStepError(error, "rolling_back");

@@ -181,7 +181,7 @@ describe("a systemd service", () => {
     expect(await systemd(() => ({ output: "ActiveState=active\n" })).manager.isRunning()).toBe(true);
     expect(await systemd(() => ({ output: "ActiveState=activating\n" })).manager.isRunning()).toBe(false);
     const { manager } = systemd(() => ({ output: "User=\nEnvironment=A=1 B=2\nEnvironmentFiles=\n" }));
-    expect(await manager.account()).toEqual({ uid: 0, gid: 0, environment: { A: "1", B: "2" } });
+    expect(await manager.account()).toMatchObject({ uid: 0, gid: 0, environment: { A: "1", B: "2" } });
   });
 
   it("has the environment of its unit and of all its files, unless one that must be there cannot be read", async () => {
@@ -189,7 +189,7 @@ describe("a systemd service", () => {
     writeFileSync(join(root, "a"), "TOKEN=t\nB=file\n");
     const shown = (files: string) =>
       systemd(() => ({ output: `User=root\nEnvironment=A=1 "B=two words" C=3\n${files}` })).manager.account();
-    expect((await shown(`EnvironmentFiles=${root}/a (ignore_errors=no)\n`)).environment).toEqual({
+    expect((await shown(`EnvironmentFiles=${root}/a (ignore_errors=no)\n`)).environment).toMatchObject({
       A: "1",
       B: "file",
       C: "3",
@@ -199,6 +199,26 @@ describe("a systemd service", () => {
     expect((await shown(optional)).environment).toMatchObject({ TOKEN: "t" });
     expect((await shown(`EnvironmentFiles=${root}/absent (ignore_errors=no)\n`)).environment).toBeUndefined();
     rmSync(root, { recursive: true });
+  });
+
+  it("has the groups, capabilities, folder and expanded command line of its unit", async () => {
+    const output = [
+      "User=nobody",
+      "Group=7",
+      "SupplementaryGroups=root 4",
+      "AmbientCapabilities=cap_dac_read_search",
+      "WorkingDirectory=!/srv",
+      'Environment="OPTIONS=-v --config=/etc/s.yaml" ID=7',
+      "ExecStart={ path=/usr/bin/s ; argv[]=/usr/bin/s $OPTIONS --id=${ID} ; ignore_errors=no ; pid=0 }",
+    ].join("\n");
+    expect(await systemd(() => ({ output })).manager.account()).toMatchObject({
+      gid: 7,
+      groups: expect.arrayContaining([0, 4]) as number[],
+      capabilities: ["dac_read_search"],
+      workingDirectory: "/srv",
+      environment: { USER: "nobody" },
+      command: ["/usr/bin/s", "-v", "--config=/etc/s.yaml", "--id=7"],
+    });
   });
 
   it("goes on when the updater ends", async () => {

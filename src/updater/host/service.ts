@@ -5,6 +5,13 @@ export type ServiceAccount = {
   gid: number | undefined;
   /** Undefined when it cannot be determined. */
   environment: Record<string, string> | undefined;
+  /** Supplementary groups. This and the following are absent where the service manager sets none. */
+  groups?: readonly number[];
+  /** Ambient capabilities, without `cap_`. */
+  capabilities?: readonly string[];
+  workingDirectory?: string;
+  /** The supervisor's program and arguments. */
+  command?: readonly string[] | undefined;
 };
 
 export type ServiceManager = {

@@ -7,10 +7,9 @@ import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Perform } from "../effect.ts";
 import type { ProgramResult } from "../run-program.ts";
-import { parseEnvironment, readEnvironmentFile } from "./environment.ts";
-import { lookUpAccount } from "./process.ts";
 import { endLeftovers, isCollectorOf, listProcesses } from "./processes.ts";
-import type { Log, ServiceAccount, ServiceManager } from "./service.ts";
+import type { Log, ServiceManager } from "./service.ts";
+import { ACCOUNT_PROPERTIES, unitAccount } from "./unit-account.ts";
 
 export type RunCommand = (file: string, args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 export type SystemdOptions = {
@@ -127,7 +126,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
       return code === 0 ? output : undefined;
     },
     supervisorPid: async () => await systemctl.mainPid(),
-    account: async () => await accountOf(await systemctl.show("User", "Environment", "EnvironmentFiles")),
+    account: async () => await unitAccount(await systemctl.show(...ACCOUNT_PROPERTIES)),
     close: async () => undefined, // the service is the system's and goes on
   };
 }
@@ -136,27 +135,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
 const microseconds = (nanos: bigint): string =>
   `${nanos / 1_000_000_000n}.${String((nanos / 1_000n) % 1_000_000n).padStart(6, "0")}`;
 
-async function accountOf(shown: Map<string, string>): Promise<ServiceAccount> {
-  const user = shown.get("User") ?? "";
-  const ids = user === "" ? { uid: 0, gid: 0 } : await lookUpAccount(user);
-  return { ...ids, environment: await environmentOf(shown) };
-}
-
-/** As systemd composes it: inline first, then each file. Undefined when a file that must be there cannot be read. */
-async function environmentOf(shown: Map<string, string>): Promise<Record<string, string> | undefined> {
-  // systemctl quotes an assignment as a whole when it has white space
-  const words = (shown.get("Environment") ?? "").match(/"(?:[^"\\]|\\.)*"|\S+/g) ?? [];
-  const lines = words.map((word) => (word.startsWith('"') ? word.slice(1, -1).replaceAll(/\\(.)/g, "$1") : word));
-  let environment = parseEnvironment(lines.join("\n"));
-  for (const line of (shown.get("EnvironmentFiles") ?? "").split("\n")) {
-    const [, file, optional] = /^(.+) \(ignore_errors=(yes|no)\)$/.exec(line) ?? [];
-    if (file === undefined) continue;
-    const read = await readEnvironmentFile(file).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === undefined) throw error;
-      return undefined;
-    });
-    if (read === undefined && optional === "no") return undefined;
-    environment = { ...environment, ...read };
-  }
-  return environment;
+export async function isSystemStopping(run: RunCommand): Promise<boolean> {
+  const answer = await run("systemctl", ["is-system-running"], QUERY_MS).catch(() => undefined);
+  return answer?.output.trim() === "stopping";
 }

@@ -1,0 +1,94 @@
+/** The identity, environment and command that a systemd unit will start with, from its `systemctl show` properties. */
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { parseEnvironment, readEnvironmentFile } from "./environment.ts";
+import { lookUpAccount } from "./process.ts";
+import type { ServiceAccount } from "./service.ts";
+
+export const ACCOUNT_PROPERTIES = [
+  "User",
+  "Group",
+  "SupplementaryGroups",
+  "AmbientCapabilities",
+  "WorkingDirectory",
+  "Environment",
+  "EnvironmentFiles",
+  "ExecStart",
+] as const;
+
+type Shown = ReadonlyMap<string, string>;
+
+const SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+const wordsOf = (text: string | undefined): string[] => text?.match(/\S+/g) ?? [];
+
+export async function unitAccount(shown: Shown): Promise<ServiceAccount> {
+  const user = shown.get("User") ?? "";
+  const { uid, gid } = user === "" ? { uid: 0, gid: 0 } : await lookUpAccount(user);
+  const [primary = gid] = await groupIds(wordsOf(shown.get("Group")));
+  const memberOf = user === "" ? [] : wordsOf(await outputOf("id", ["-G", "--", user])).map(Number);
+  const groups = new Set([...memberOf, ...(await groupIds(wordsOf(shown.get("SupplementaryGroups"))))]);
+  const login = user === "" ? {} : await loginVariables(user);
+  const own = await environmentOf(shown);
+  const environment: Record<string, string> | undefined = own && { PATH: SYSTEMD_PATH, ...login, ...own };
+  // a leading "!" or "-" marks the folder as optional
+  const folder = (shown.get("WorkingDirectory") ?? "").replace(/^[!-]/, "");
+  return {
+    uid,
+    gid: primary,
+    groups: [...groups].filter((id) => id !== primary),
+    capabilities: wordsOf(shown.get("AmbientCapabilities")).map((name) => name.replace(/^cap_/, "")),
+    workingDirectory: (folder === "~" ? environment?.["HOME"] : folder) || "/",
+    environment,
+    command: commandOf(shown.get("ExecStart") ?? "", environment ?? {}),
+  };
+}
+
+/** Empty when the program fails: an unknown group keeps the unit from starting, and systemd says so. */
+const outputOf = async (file: string, args: readonly string[]): Promise<string> =>
+  await promisify(execFile)(file, args).then(
+    ({ stdout }) => stdout,
+    () => "",
+  );
+
+async function groupIds(names: readonly string[]): Promise<number[]> {
+  const ids = names.map(async (name) =>
+    /^\d+$/.test(name) ? name : (await outputOf("getent", ["group", name])).split(":")[2],
+  );
+  return (await Promise.all(ids)).filter((id) => id !== undefined).map(Number);
+}
+
+async function loginVariables(user: string): Promise<Record<string, string>> {
+  const [name = user, , , , , home = "/"] = (await outputOf("getent", ["passwd", user])).split(":");
+  return { USER: name, LOGNAME: name, HOME: home };
+}
+
+/** As systemd expands a command line: `$NAME` alone becomes several words, `${NAME}` stays one. */
+function commandOf(execStart: string, environment: Readonly<Record<string, string>>): string[] {
+  const [, path, argv] = /\{ path=(.*?) ; argv\[\]=(.*?) ; ignore_errors=/.exec(execStart) ?? [];
+  if (path === undefined) return [];
+  const args = wordsOf(argv).flatMap((word) =>
+    /^\$\w+$/.test(word)
+      ? wordsOf(environment[word.slice(1)]).map((part) => part.replaceAll(/["']/g, ""))
+      : [word.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => environment[name] ?? "")],
+  );
+  return [path, ...args.slice(1)];
+}
+
+/** As systemd composes it: inline first, then each file. Undefined when a file that must be there cannot be read. */
+async function environmentOf(shown: Shown): Promise<Record<string, string> | undefined> {
+  // systemctl quotes an assignment as a whole when it has white space
+  const words = (shown.get("Environment") ?? "").match(/"(?:[^"\\]|\\.)*"|\S+/g) ?? [];
+  const lines = words.map((word) => (word.startsWith('"') ? word.slice(1, -1).replaceAll(/\\(.)/g, "$1") : word));
+  let environment = parseEnvironment(lines.join("\n"));
+  for (const line of (shown.get("EnvironmentFiles") ?? "").split("\n")) {
+    const [, file, optional] = /^(.+) \(ignore_errors=(yes|no)\)$/.exec(line) ?? [];
+    if (file === undefined) continue;
+    const read = await readEnvironmentFile(file).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === undefined) throw error;
+      return undefined;
+    });
+    if (read === undefined && optional === "no") return undefined;
+    environment = { ...environment, ...read };
+  }
+  return environment;
+}
