@@ -97,7 +97,7 @@ function toPlanInput(
 
 function toPlanHost(
   { agent, want, error, matches, missing }: Rendered,
-  { wanted, last, stepDown, refused, aborted, openIn, waiting }: HostHistory,
+  { wanted, last, stepDown, refused, failed, aborted, openIn, waiting }: HostHistory,
   facts: { isTarget: boolean; canReturn: boolean; supersededBy: string | null },
 ): PlanHost {
   const isSame = (to: string | null, wanted: string | null): boolean => to === null || to === wanted;
@@ -117,6 +117,7 @@ function toPlanHost(
     wayBack: facts.canReturn ? "yes" : "no_way_back",
     hasFailed: hasEndedBadly && isSame(last.toVersion, want.version) && isSame(last.toConfig, want.config),
     refused,
+    failed,
     aborted,
     supersededBy: facts.supersededBy,
     openIn,

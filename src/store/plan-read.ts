@@ -92,6 +92,8 @@ export type HostHistory = {
   last: (TriedChange & { phase: Phase; direction: string }) | null;
   /** What its catch-up was refused a short while ago, for a reason that nobody has taken away. */
   refused: TriedChange | null;
+  /** What its last attempt failed at, if that was a catch-up. */
+  failed: TriedChange | null;
   /** What a person stopped its last catch-up from. */
   aborted: TriedChange | null;
 };
@@ -103,6 +105,7 @@ export const NO_HISTORY: HostHistory = {
   stepDown: null,
   last: null,
   refused: null,
+  failed: null,
   aborted: null,
 };
 
@@ -166,14 +169,16 @@ async function readOpen(db: Db, hosts: readonly string[]): Promise<Open[]> {
   return rows;
 }
 
-type Ended = { host: string } & Pick<HostHistory, "last" | "refused" | "aborted">;
+type Ended = { host: string } & Pick<HostHistory, "last" | "refused" | "failed" | "aborted">;
 
 /** The attempt of each that ended last. */
 async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<Ended[]> {
-  const { rows } = await db.query<{ host: string; isRefused: boolean; isAborted: boolean; last: HostHistory["last"] }>(
+  const { rows } = await db.query<
+    Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted", boolean>
+  >(
     `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and finished_at > $3
           and not (code = any($4) and exists (select from agents u where u.collector_uid = l.host and u.link = 'linked'))
-          as "isRefused",
+          as "isRefused", n = 0 and phase in ('failed', 'rolled_back') as "isFailed",
         n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted"
        from (select distinct on (a.host) a.host, a.n, coalesce(a.code, '') as code, a.phase,
              coalesce(a.failure_class, '') as failure_class, a.finished_at,
@@ -183,10 +188,11 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
           where a.host = any($1::uuid[]) and a.finished_at is not null order by a.host, a.finished_at desc) l`,
     [hosts, LASTING_REFUSALS, new Date(now.getTime() - REFUSED_MS), UPDATER_REFUSALS],
   );
-  return rows.map(({ host, last, isRefused, isAborted }) => ({
+  return rows.map(({ host, last, isRefused, isFailed, isAborted }) => ({
     host,
     last,
     refused: isRefused ? last : null,
+    failed: isFailed ? last : null,
     aborted: isAborted ? last : null,
   }));
 }

@@ -38,6 +38,8 @@ export type PlanHost = {
   hasFailed: boolean;
   /** What its catch-up was refused a short while ago, and would be refused again. */
   refused?: TriedChange | null;
+  /** What its last catch-up failed at. While a change is blocked, that is not the desired state. */
+  failed?: TriedChange | null;
   /** What a person stopped its catch-up from, while the fleet's change was this one. */
   aborted?: TriedChange | null;
   /** The agent that its host came back as. */
@@ -105,7 +107,9 @@ const isSameGoal = (tried: TriedChange, target: PlanTarget): boolean =>
  * reason to plan again, for ever. A change, `retry` or the host itself lifts it.
  */
 export function whyNotAgain(host: PlanHost, target: PlanTarget): Omit<LeftOut, "host" | "hostName"> | undefined {
-  const { refused = null, aborted = null } = host;
+  const { refused = null, aborted = null, failed = null } = host;
+  if (failed !== null && isSameGoal(failed, target))
+    return { code: "tried_before", message: "its catch-up to the last known good state failed" };
   // It waits for another configuration or build; each try would only be cancelled again.
   if (host.isIncompatible === true && target.toVersion === null)
     return { code: "incompatible", message: "its build lacks components of the wanted configuration" };

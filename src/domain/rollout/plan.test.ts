@@ -46,6 +46,10 @@ describe("a host whose catch-up was refused", () => {
     expect(catchUps({ refused })).toEqual([]);
     expect(catchUps({ refused: null })).toEqual(["a"]);
   });
+  test("and so is one whose catch-up failed at the same", () => {
+    expect(catchUps({ failed: refused })).toEqual([]);
+    expect(catchUps({ failed: { ...refused, toVersion: "0.161.5" } })).toEqual(["a"]);
+  });
   test("is tried again with something else", () => {
     expect(catchUps({ refused: { ...refused, toVersion: "0.161.5" } })).toEqual(["a"]);
     expect(catchUps({ refused: { ...refused, toConfig: "cc" } })).toEqual(["a"]);
