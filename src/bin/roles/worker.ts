@@ -37,6 +37,8 @@ const EXECUTOR_SLOTS = 100;
 const PERMISSION_DENIED = 7;
 const UNIMPLEMENTED = 12;
 const SHUTDOWN_MS = 10_000;
+/** Activities of the observe queue wait rather than work, so they would sit out any grace time. The next worker resumes them. */
+const OBSERVE_SHUTDOWN_MS = 500;
 /** After this an activity that does not hear is left to another worker. */
 const FORCE_MS = 20_000;
 
@@ -133,9 +135,14 @@ async function createWorkers(
     maxHeartbeatThrottleInterval: "2s",
     interceptors: { activity: [observeActivities(record)] },
   };
-  const slots = (taskQueue: string, maxConcurrentActivityTaskExecutions: number): Promise<Worker> =>
+  const slots = (
+    taskQueue: string,
+    maxConcurrentActivityTaskExecutions: number,
+    shutdownGraceTime = SHUTDOWN_MS,
+  ): Promise<Worker> =>
     Worker.create({
       ...base,
+      shutdownGraceTime,
       taskQueue,
       activities,
       maxConcurrentActivityTaskExecutions,
@@ -155,7 +162,7 @@ async function createWorkers(
       activityTaskPollerBehavior: { type: "autoscaling" },
     }),
     io: await slots(QUEUES.io, IO_SLOTS),
-    observe: await slots(QUEUES.observe, OBSERVE_SLOTS),
+    observe: await slots(QUEUES.observe, OBSERVE_SLOTS, OBSERVE_SHUTDOWN_MS),
     notify: await slots(QUEUES.notify, NOTIFY_SLOTS),
     executor: await slots(QUEUES.executor, EXECUTOR_SLOTS),
     staging: await slots(stagingQueue(hostname()), IO_SLOTS),
