@@ -26,8 +26,8 @@ const OTHER_PROGRAMS = {
   conformance: "scripts/conformance.ts",
 };
 
-/** What serves the pages, or tests them. */
-const WITH_PAGES = ["quickstart", "myriarchd", "test", "bench"];
+/** What serves the pages, or tests them. The quickstart builds them itself, while its services start. */
+const WITH_PAGES = ["myriarchd", "test", "bench"];
 
 /** Runs the program to its end and ends this process the same way: its exit code, or its signal. */
 export async function launch(program, args) {

@@ -1,2 +1,2 @@
 export function sourcesOf(root: string): string;
-export function ensureWebBuilt(root: string): Promise<boolean>;
+export function ensureWebBuilt(root: string, signal?: AbortSignal): Promise<boolean>;

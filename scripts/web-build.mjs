@@ -28,8 +28,8 @@ const stampOf = (root) => {
   return existsSync(file) ? readFileSync(file, "utf8") : undefined;
 };
 
-/** Afterwards `web/dist` is of these sources, or it is said why not. Returns whether it is. */
-export async function ensureWebBuilt(root) {
+/** Afterwards `web/dist` is of these sources, or it is said why not. Returns whether it is. `signal` ends a build. */
+export async function ensureWebBuilt(root, signal) {
   if (!existsSync(join(root, "web", "src"))) return existsSync(join(root, "web", "dist"));
   if (stampOf(root) === sourcesOf(root)) return true;
   const canBuild = existsSync(join(root, "node_modules", "vite", "package.json"));
@@ -41,16 +41,20 @@ export async function ensureWebBuilt(root) {
   try {
     if (stampOf(root) === sourcesOf(root)) return true;
     say("building the pages of web/, once …");
-    return await runBuild(root);
+    return await runBuild(root, signal);
   } finally {
     held.release();
   }
 }
 
-function runBuild(root) {
+function runBuild(root, signal) {
   return new Promise((resolve, reject) => {
     const node = join(root, "node_modules", ".bin", "node");
-    const child = spawn(node, [join(root, "scripts", "build-web.ts")], { cwd: root, stdio: ["ignore", "ignore", 2] });
+    const child = spawn(node, [join(root, "scripts", "build-web.ts")], {
+      cwd: root,
+      signal,
+      stdio: ["ignore", "ignore", 2],
+    });
     child.once("error", reject);
     child.once("exit", (code) => resolve(code === 0));
   });

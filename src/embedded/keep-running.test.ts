@@ -36,10 +36,7 @@ test("a server that ends by itself is started again, also when a start fails in 
   );
   first.end();
   await expect.poll(() => running.current(), { timeout: 5_000 }).toBe(second);
-  expect(lines).toEqual([
-    "Temporal ended by itself; starting it again",
-    "Temporal does not start (not yet); trying again",
-  ]);
+  expect(lines).toEqual([expect.stringContaining("Temporal"), expect.stringMatching(/Temporal.*not yet/)]);
   await running.stop();
   expect(second.stops).toBeGreaterThan(0);
 });

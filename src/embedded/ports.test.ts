@@ -37,7 +37,7 @@ test("a kept port that a stranger took is chosen again, said so, and kept", asyn
   try {
     const after = await (await open(lines)).take("api");
     expect(after).not.toBe(before);
-    expect(lines).toEqual([expect.stringContaining(`port ${before} of api is taken`)]);
+    expect(lines).toEqual([expect.stringMatching(`${before}\\b.*\\b${after}`)]);
     expect(await (await open()).take("api")).toBe(after);
   } finally {
     stranger.close();

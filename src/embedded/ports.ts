@@ -1,6 +1,9 @@
 /** Ports of one data folder: chosen once, written down, kept; chosen again only when a stranger holds one. */
+import { once } from "node:events";
 import { readFile, rename, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
+
+const CONNECT_MS = 10_000;
 
 export type PortBook = {
   /** The port kept under `name`, free at this moment; the first time `wanted`, if that is free, or any free one. */
@@ -59,6 +62,17 @@ const isFree = (port: number): Promise<boolean> =>
       throw error;
     },
   );
+
+/** Resolves when something accepts connections at `host:port`; rejects with the reason when nothing does. */
+export async function accepts(address: string): Promise<void> {
+  const { hostname, port } = new URL(`tcp://${address}`);
+  const socket = connect({ host: hostname.replaceAll(/^\[|\]$/g, ""), port: Number(port) });
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(CONNECT_MS) });
+  } finally {
+    socket.destroy();
+  }
+}
 
 export const freePort = (): Promise<number> => listenOnce(0);
 

@@ -16,6 +16,8 @@ export type PostgresOptions = {
   log: (line: string) => void;
   /** Server settings beyond ours, for example `fsync=off` in tests. */
   settings?: Readonly<Record<string, string>>;
+  /** Aborts the start. */
+  signal?: AbortSignal | undefined;
 };
 export type Postgres = { url: string; port: number; child: Child; stop(): Promise<void> };
 
@@ -40,11 +42,12 @@ export async function startPostgres(options: PostgresOptions): Promise<Postgres>
   await createCluster(home, password);
   await endOrphan(home, options.log);
   for (let attempt = 1; ; attempt += 1) {
+    options.signal?.throwIfAborted();
     const port = await options.ports.take("postgres");
     const child = await startServer(home, port, options);
     try {
       const url = (database: string): string => `postgres://${USER}:${password}@127.0.0.1:${port}/${database}`;
-      await untilAnswers(url("postgres"), child);
+      await untilAnswers(url("postgres"), child, options.signal);
       await createDatabase(url("postgres"));
       return { url: url(DATABASE), port, child, stop: async () => void (await child.stop()) };
     } catch (error) {
@@ -157,9 +160,10 @@ async function endOrphan({ cluster }: PostgresHome, log: (line: string) => void)
 }
 
 /** During recovery the port accepts while SQL does not yet: only an answered statement counts. */
-async function untilAnswers(url: string, child: Child): Promise<void> {
+async function untilAnswers(url: string, child: Child, signal: AbortSignal | undefined): Promise<void> {
   const deadline = performance.now() + READY_MS;
   for (;;) {
+    signal?.throwIfAborted();
     const failure = await answerOnce(url);
     if (failure === undefined) return;
     if (child.exit() !== undefined || performance.now() > deadline)

@@ -1,6 +1,5 @@
 /** Our own programs as children: `node src/bin/x.ts …`, with a log file, a ready line, and an end no later than ours. */
-import { once } from "node:events";
-import { existsSync, watch, type FSWatcher } from "node:fs";
+import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,6 +17,10 @@ export type ProgramOptions = {
   env?: Readonly<Record<string, string>>;
   cwd?: string;
   readyMs?: number;
+  /** Aborting ends the start: the program is stopped, and the abort's reason is thrown. */
+  signal?: AbortSignal | undefined;
+  /** For a program that keeps running after a failed start: the cause, if these log lines show one. */
+  failure?: LogWait["failure"];
 };
 
 /** What a program prints on standard output once it serves: `{"ready":true,"url":"http://127.0.0.1:4711"}`. */
@@ -28,12 +31,14 @@ const STOP: readonly StopStep[] = [
   { signal: "SIGTERM", waitMs: 15_000 },
   { signal: "SIGKILL", waitMs: 5_000 },
 ];
+const READ_EVERY_MS = 50;
 const END_WITH_PARENT = new URL("./end-with-parent.ts", import.meta.url).href;
 export const programPath = (name: string): string => fileURLToPath(new URL(`../bin/${name}.ts`, import.meta.url));
 
 /** Starts the program and waits for its ready line. One of this name that an earlier run left is ended first. */
 export async function startProgram(options: ProgramOptions): Promise<Program> {
-  const { name, dataDir } = options;
+  const { name, dataDir, signal, failure, readyMs = 60_000 } = options;
+  signal?.throwIfAborted();
   await Promise.all(["logs", "run"].map((folder) => mkdir(join(dataDir, folder), { recursive: true, mode: 0o700 })));
   const note = join(dataDir, "run", `${name}.json`);
   await endEarlier(note);
@@ -51,43 +56,44 @@ export async function startProgram(options: ProgramOptions): Promise<Program> {
   });
   await remember(note, child.pid);
   try {
-    return { ...child, ready: await untilReady(child, options.readyMs ?? 60_000) };
+    return { ...child, ready: await untilLogged(child, readyLineOf, { withinMs: readyMs, signal, failure }) };
   } catch (error) {
     await child.stop();
     throw error;
   }
 }
 
-async function untilReady(child: Child, readyMs: number): Promise<ReadyLine> {
-  const seen = watchForReady(child);
-  const outcome = await within(Promise.race([seen.ready, child.exited]), readyMs);
-  seen.watcher.close();
-  if (outcome !== undefined && "ready" in outcome) return outcome;
-  const why = outcome === undefined ? `is not ready after ${readyMs} ms` : `ended (${outcome.signal ?? outcome.code})`;
-  throw new Error(`${child.name} ${why}; its log ends:\n${logTail(child)}`);
-}
+type LogWait = {
+  withinMs: number;
+  signal?: AbortSignal | undefined;
+  failure?: ((lines: readonly string[]) => string | undefined) | undefined;
+};
 
-/** The log is a file, so that the program never waits for us; a watch says when there is more of it. */
-function watchForReady(child: Child): { ready: Promise<ReadyLine>; watcher: FSWatcher } {
-  const watcher = watch(child.logFile);
-  const ready = (async () => {
-    for (;;) {
-      const changed = once(watcher, "change");
-      const line = await findReadyLine(child);
-      if (line !== undefined) return line;
-      await changed;
+/** Waits until `find` finds something in the log of this start. Throws as soon as the program has exited or failed. */
+export async function untilLogged<T>(
+  child: Child,
+  find: (lines: readonly string[]) => T | undefined,
+  { withinMs, signal, failure }: LogWait,
+): Promise<T> {
+  const deadline = performance.now() + withinMs;
+  for (;;) {
+    signal?.throwIfAborted();
+    const exit = child.exit(); // before the log is read: an exited program has written everything
+    const lines = (await readFile(child.logFile)).subarray(child.logStart).toString("utf8").split("\n").slice(0, -1);
+    const cause = failure?.(lines);
+    if (cause !== undefined) throw new Error(`${child.name} cannot start: ${cause}`);
+    const found = find(lines);
+    if (found !== undefined) return found;
+    if (exit !== undefined || performance.now() > deadline) {
+      const why = exit === undefined ? `is not ready after ${withinMs} ms` : `ended (${exit.signal ?? exit.code})`;
+      throw new Error(`${child.name} ${why}; its log ends:\n${logTail(child)}`);
     }
-  })();
-  ready.catch(() => undefined); // reported by whoever races it; afterwards nobody needs it
-  return { ready, watcher };
+    await within(child.exited, READ_EVERY_MS);
+  }
 }
 
-async function findReadyLine(child: Child): Promise<ReadyLine | undefined> {
-  const written = (await readFile(child.logFile)).subarray(child.logStart).toString("utf8");
-  const line = written
-    .split("\n")
-    .slice(0, -1)
-    .find((text) => text.startsWith('{"ready":true'));
+function readyLineOf(lines: readonly string[]): ReadyLine | undefined {
+  const line = lines.find((text) => text.startsWith('{"ready":true'));
   return line === undefined ? undefined : (JSON.parse(line) as ReadyLine);
 }
 

@@ -5,22 +5,26 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { ensureWebBuilt } from "../../scripts/web-build.mjs";
 import { openPool } from "../store/database.ts";
 import { createLoginLink } from "../store/sessions.ts";
 import { defaultDataDir } from "./data-folder.ts";
-import { openStage, startHosts, type Stage } from "./stage/stage.ts";
+import { explainFailure } from "./explain-failure.ts";
+import { openStage, type Stage } from "./stage/stage.ts";
 import { createTourApi } from "./tour/api.ts";
-import { FactFailed } from "./tour/facts.ts";
 import { showLive } from "./tour/screen.ts";
 import { beginFleet } from "./tour/begin.ts";
 import { runTour } from "./tour/script.ts";
-import { untilEnd, type End } from "./until-end.ts";
+import { untilEnd } from "./until-end.ts";
 
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const HELP = `npm run quickstart [-- OPTIONS]
 
-Starts PostgreSQL, Temporal, three depots, myriarchd, two real hosts and 60 simulated ones on 127.0.0.1, commits a first
-version to a local Git repository and shows the rollout. Ctrl-C ends everything; starting again goes on where it was.
+Starts PostgreSQL, Temporal, three depots, myriarchd, two demo hosts and 60 simulated ones on 127.0.0.1, commits a first
+version to a local Git repository and shows the rollout. Ctrl-C stops everything; starting again resumes.
+A demo host runs the real updater with a stand-in supervisor and a demo collector.
 
   --once           run the scripted tour in a new folder, check every fact from outside, exit 0 or 1; the folder is
                    removed afterwards, unless MYRIARCH_DATA names it
@@ -30,13 +34,8 @@ version to a local Git repository and shows the rollout. Ctrl-C ends everything;
   --hosts N        simulated hosts (default 60)
 `;
 const say = (line: string): void => console.log(line);
-
-/** The person ended the tour: no fact failed. */
-class Interrupted extends Error {
-  constructor(reason: End["reason"]) {
-    super(`ended (${reason})`);
-  }
-}
+/** Since this process began. */
+const seconds = (): number => performance.now() / 1000;
 
 const { values } = parseArgs({
   options: {
@@ -49,7 +48,11 @@ const { values } = parseArgs({
   },
 });
 const simulated = Number(values.hosts);
-const ended = untilEnd(() => process.exit(130));
+const ending = new AbortController();
+const ended = untilEnd(() => process.exit(130)).then(({ reason }) => {
+  say(`Stopping (${reason}) …`);
+  ending.abort();
+});
 if (values.help) {
   say(HELP);
   process.exit(0);
@@ -63,58 +66,57 @@ else process.exit(await stay());
 async function once(): Promise<number> {
   const named = process.env["MYRIARCH_DATA"];
   const dataDir = named || (await mkdtemp(join(tmpdir(), "myriarch-tour-")));
-  const startedAt = performance.now();
-  let stage: Stage | undefined;
-  try {
-    stage = await openStage({ dataDir, log: say, simulated });
-    for (const line of stage.services.describe()) say(line);
-    await Promise.race([
-      runTour(stage, say, values.record),
-      ended.then(({ reason }) => Promise.reject(new Interrupted(reason))),
-    ]);
-  } catch (error) {
-    say(
-      error instanceof FactFailed
-        ? `\n✗ ${error.message}`
-        : `\n✗ ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
-    );
-    say(`Logs: ${join(dataDir, "logs")}`);
-    return error instanceof Interrupted ? 130 : 1;
-  } finally {
-    await stage?.stop();
-  }
+  const outcome = await onStage(dataDir, (stage) => runTour(stage, say, values.record));
+  if (outcome !== "done") return outcome === "failed" ? 1 : 130;
   if (!named && !values.keep) await rm(dataDir, { recursive: true, force: true });
-  say(
-    `\nThe tour went well: every fact was checked from outside, in ${Math.round((performance.now() - startedAt) / 1000)} s.`,
-  );
+  say(`\nThe tour went well: every fact was checked from outside, in ${Math.round(seconds())} s.`);
   return 0;
 }
 
-/** Starts everything and stays until Ctrl-C. */
+/** Starts everything and stays until Ctrl-C, or until the first rollout has succeeded. */
 async function stay(): Promise<number> {
-  const startedAt = performance.now();
-  const stage = await openStage({ dataDir: defaultDataDir(), log: say, simulated });
-  try {
-    for (const line of stage.services.describe()) say(line);
-    await startHosts(stage);
+  const isFirstOnly = values["first-rollout"];
+  const outcome = await onStage(defaultDataDir(), async (stage) => {
     const api = createTourApi(stage.server.url, stage.credentials.adminToken);
     const links = await linksOf(stage);
     for (const line of links) say(line);
-    const first = beginFleet(stage, api, values["first-rollout"]);
-    if (values["first-rollout"]) {
-      const interrupted = await Promise.race([first, ended]);
-      if (interrupted !== undefined) return 130;
-      say(`The first rollout has succeeded ${((performance.now() - startedAt) / 1000).toFixed(1)} s after the start.`);
-      return 0;
+    if (isFirstOnly) {
+      await beginFleet(stage, api, true);
+      return say(`The first rollout has succeeded ${seconds().toFixed(1)} s after the start.`);
     }
-    const live = showLive(api, links, say);
-    const end = await Promise.race([ended, first.then(() => ended)]);
-    live.stop();
-    say(`Ending (${end.reason}) …`);
-    return 0;
+    const live = showLive(api, links, say, () => stage.server.lastFailure(stage.programs.get("myriarchd")));
+    await Promise.race([beginFleet(stage, api, false).then(() => ended), ended]).finally(() => live.stop());
+  });
+  if (outcome === "failed") return 1;
+  return outcome === "interrupted" && isFirstOnly ? 130 : 0;
+}
+
+/** Starts everything, runs `work`, and stops everything. Prints why it failed, if it did. */
+async function onStage(
+  dataDir: string,
+  work: (stage: Stage) => Promise<void>,
+): Promise<"done" | "failed" | "interrupted"> {
+  const { signal } = ending;
+  const step = (title: string): void => say(`${seconds().toFixed(1).padStart(5)} s  ${title}`);
+  let stage: Stage | undefined;
+  try {
+    stage = await openStage({ dataDir, log: say, simulated, hosts: {}, beforeServer: buildPages, step, signal });
+    step("Ready");
+    for (const line of stage.services.describe()) say(line);
+    await Promise.race([work(stage), ended]);
+    return signal.aborted ? "interrupted" : "done";
+  } catch (error) {
+    if (signal.aborted) return "interrupted";
+    say(`\n✗ ${explainFailure(error)}\nLogs: ${join(dataDir, "logs")}`);
+    return "failed";
   } finally {
-    await stage.stop();
+    await stage?.stop();
   }
+}
+
+async function buildPages(signal: AbortSignal): Promise<void> {
+  if (!(await ensureWebBuilt(ROOT, signal)) && !signal.aborted)
+    say("The web UI could not be built from these sources. The API works without it.");
 }
 
 async function linksOf(stage: Stage): Promise<string[]> {

@@ -3,6 +3,7 @@ import { openDataFolder, type DataFolder } from "./data-folder.ts";
 import { keepRunning, type Running, type Server } from "./keep-running.ts";
 import { startPostgres, type Postgres } from "./postgres.ts";
 import { startTemporal, type Temporal } from "./temporal.ts";
+import { together } from "./together.ts";
 
 export type Services = {
   /** The locked data folder, with its real path and port book. */
@@ -22,6 +23,8 @@ export type ServicesOptions = {
   log: (line: string) => void;
   env?: NodeJS.ProcessEnv;
   postgresSettings?: Readonly<Record<string, string>>;
+  /** Aborts the start. */
+  signal?: AbortSignal | undefined;
 };
 
 /** Starts both servers together. `DATABASE_URL` and `TEMPORAL_ADDRESS` name running ones: then nothing is started. */
@@ -30,15 +33,11 @@ export async function startServices(options: ServicesOptions): Promise<Services>
   const folder = await openDataFolder(options.dataDir, log);
   const external = { database: env["DATABASE_URL"] || undefined, temporal: env["TEMPORAL_ADDRESS"] || undefined };
   const shared = { dataDir: folder.path, ports: folder.ports, log };
-  const [postgres, temporal] = await Promise.allSettled([
-    external.database === undefined
-      ? keepRunning("PostgreSQL", () => startPostgres({ ...shared, settings: options.postgresSettings ?? {} }), log)
-      : undefined,
-    external.temporal === undefined ? keepRunning("Temporal", () => startTemporal(shared), log) : undefined,
-  ]);
-  const end = async (name: string, result: PromiseSettledResult<Running<Server> | undefined>): Promise<void> => {
-    if (result.status === "rejected" || result.value === undefined) return;
-    await result.value.stop();
+  let postgres: Running<Postgres> | undefined;
+  let temporal: Running<Temporal> | undefined;
+  const end = async (name: string, running: Running<Server> | undefined): Promise<void> => {
+    if (running === undefined) return;
+    await running.stop();
     log(`${name} ended`);
   };
   const stop = async (): Promise<void> => {
@@ -49,19 +48,29 @@ export async function startServices(options: ServicesOptions): Promise<Services>
       folder.release();
     }
   };
-  if (postgres.status === "rejected" || temporal.status === "rejected") {
+  const settings = options.postgresSettings ?? {};
+  await together(
+    [
+      async (signal) => {
+        if (external.database === undefined)
+          postgres = await keepRunning("PostgreSQL", () => startPostgres({ ...shared, settings, signal }), log);
+      },
+      async (signal) => {
+        if (external.temporal === undefined)
+          temporal = await keepRunning("Temporal", () => startTemporal({ ...shared, signal }), log);
+      },
+    ],
+    options.signal,
+  ).catch(async (error: unknown) => {
     await stop();
-    throw [postgres, temporal].find((result) => result.status === "rejected")?.reason;
-  }
+    throw error;
+  });
   return {
     folder,
-    databaseUrl: external.database ?? started(postgres.value?.current()).url,
-    temporalAddress: external.temporal ?? started(temporal.value?.current()).address,
-    temporalUiUrl: temporal.value?.current().uiUrl,
-    describe: () => [
-      describePostgres(postgres.value?.current()),
-      describeTemporal(temporal.value?.current(), external.temporal),
-    ],
+    databaseUrl: external.database ?? started(postgres?.current()).url,
+    temporalAddress: external.temporal ?? started(temporal?.current()).address,
+    temporalUiUrl: temporal?.current().uiUrl,
+    describe: () => [describePostgres(postgres?.current()), describeTemporal(temporal?.current(), external.temporal)],
     stop,
   };
 }

@@ -7,12 +7,18 @@ import { join } from "node:path";
 import { Connection } from "@temporalio/client";
 import { SEARCH_ATTRIBUTES } from "../workflows/messages.ts";
 import { logTail, startChild, within, type Child, type StopStep } from "./child.ts";
-import type { PortBook } from "./ports.ts";
+import { accepts, type PortBook } from "./ports.ts";
 import { endProcess, findProcesses } from "./processes.ts";
 import { raiseRetention, registerSearchAttributes } from "./temporal-namespace.ts";
-import { ensureTemporal, type FoundProgram } from "./temporal-program.ts";
+import { ensureTemporal, knownFlags, type FoundProgram } from "./temporal-program.ts";
 
-export type TemporalOptions = { dataDir: string; ports: PortBook; log: (line: string) => void };
+export type TemporalOptions = {
+  dataDir: string;
+  ports: PortBook;
+  log: (line: string) => void;
+  /** Aborts the start. */
+  signal?: AbortSignal | undefined;
+};
 export type Temporal = {
   address: string;
   uiUrl: string;
@@ -26,6 +32,8 @@ const STOP: readonly StopStep[] = [
   { signal: "SIGINT", waitMs: 15_000 },
   { signal: "SIGKILL", waitMs: 5_000 },
 ];
+/** Older versions lack some of these, and work without them. */
+const NEWER_FLAGS = ["--disable-config-env", "--disable-config-file", "--ui-disable-news-fetch"];
 const READY_MS = 60_000;
 const RETENTION_DAYS = 90;
 const NAMESPACE = "default";
@@ -40,32 +48,39 @@ const SETTINGS = [
 
 /** Starts the server. Afterwards workflows can be started, search attributes exist, and the UI answers. */
 export async function startTemporal(options: TemporalOptions): Promise<Temporal> {
-  const program = await ensureTemporal(options.log);
+  const program = await ensureTemporal(options.log, process.env, options.signal);
+  const flags = await knownFlags(program, NEWER_FLAGS);
   const folder = join(options.dataDir, "temporal");
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const database = join(folder, "temporal.db");
   await endOrphans(database, options.log);
   await setAsideOtherVersion(folder, database, program.version, options.log);
   for (let attempt = 1; ; attempt += 1) {
+    options.signal?.throwIfAborted();
     const [port, uiPort] = [await options.ports.take("temporal"), await options.ports.take("temporal-ui")];
-    const child = await startServer(program.path, folder, database, port, uiPort, options.dataDir);
+    const child = await startServer(program.path, flags, folder, database, port, uiPort, options.dataDir);
     try {
       const address = `127.0.0.1:${port}`;
       const uiUrl = `http://127.0.0.1:${uiPort}`;
-      await untilServes(address, uiUrl, child);
+      await untilServes(address, uiUrl, child, options.signal);
       return { address, uiUrl, program, child, stop: async () => void (await child.stop()) };
     } catch (error) {
       const said = logTail(child, 40);
       await child.stop();
-      if (attempt >= 3 || !/address already in use|can't set (ui )?port/i.test(said)) throw error;
+      if (attempt >= 3 || !/address already in use|can't set (ui )?port/i.test(said)) throw withOrigin(error, program);
       await options.ports.forget("temporal");
       await options.ports.forget("temporal-ui");
     }
   }
 }
 
+/** Which `temporal` failed matters most when it is one that we did not pin. */
+const withOrigin = (cause: unknown, { path, version, source }: FoundProgram): Error =>
+  new Error(`cannot start ${path} (${version}, from ${source}; MYRIARCH_TEMPORAL_BIN names another one)`, { cause });
+
 function startServer(
   command: string,
+  flags: readonly string[],
   folder: string,
   database: string,
   port: number,
@@ -76,9 +91,9 @@ function startServer(
     name: "temporal",
     command,
     args: [
-      ["server", "start-dev", "--disable-config-env", "--disable-config-file", "--log-level", "warn"],
+      ["server", "start-dev", ...flags, "--log-level", "warn"],
       ["--ip", "127.0.0.1", "--port", String(port)],
-      ["--ui-ip", "127.0.0.1", "--ui-port", String(uiPort), "--ui-disable-news-fetch"],
+      ["--ui-ip", "127.0.0.1", "--ui-port", String(uiPort)],
       ["--db-filename", database, "--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=NORMAL"],
       SETTINGS.flatMap((setting) => ["--dynamic-config-value", setting]),
       SEARCH_ATTRIBUTES.flatMap((name) => ["--search-attribute", `${name}=Keyword`]),
@@ -117,9 +132,10 @@ async function setAsideOtherVersion(
   await rename(`${note}.tmp`, note);
 }
 
-async function untilServes(address: string, uiUrl: string, child: Child): Promise<void> {
+async function untilServes(address: string, uiUrl: string, child: Child, signal?: AbortSignal): Promise<void> {
   const deadline = performance.now() + READY_MS;
   for (;;) {
+    signal?.throwIfAborted();
     const failure = await prepareNamespace(address, uiUrl);
     if (failure === undefined) return;
     if (child.exit() !== undefined || performance.now() > deadline)
@@ -131,6 +147,8 @@ async function untilServes(address: string, uiUrl: string, child: Child): Promis
 /** Everything that must hold before anyone uses the server; the first thing that does not, is returned. */
 async function prepareNamespace(address: string, uiUrl: string): Promise<Error | undefined> {
   try {
+    // After a refused connection gRPC waits a second before it tries again.
+    await accepts(address);
     const connection = await Connection.connect({ address, connectTimeout: 2_000 });
     try {
       await raiseRetention(connection, NAMESPACE, RETENTION_DAYS);

@@ -21,7 +21,7 @@ import { flipByte } from "../support/flip-byte.ts";
 
 const SIMULATED = 9;
 /** One with an updater, a supervisor and a collector that it really installs. */
-const REAL_HOST = "real-1";
+const DEMO_HOST = "demo-1";
 const HOSTS = SIMULATED + 1;
 const VERSION = "0.161.0";
 const WITHIN_MS = 180_000;
@@ -38,7 +38,7 @@ beforeAll(async () => {
   api = createTourApi(stage.server.url, stage.credentials.adminToken);
   temporal = await Connection.connect({ address: stage.services.temporalAddress });
   events = await followEvents(stage.server.url, stage.credentials.adminToken);
-  await startHosts(stage, { realHosts: [REAL_HOST] });
+  await startHosts(stage, { realHosts: [DEMO_HOST] });
 }, LIMIT_MS);
 afterAll(async () => {
   await events?.close();

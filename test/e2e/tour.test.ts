@@ -10,7 +10,7 @@ const QUICKSTART = fileURLToPath(new URL("../../src/embedded/quickstart.ts", imp
 const LIMIT_MS = 15 * 60_000;
 
 test(
-  "npm run quickstart -- --once: one commit after the other updates real hosts, and every fact holds [V17]",
+  "npm run quickstart -- --once: one commit after the other updates the demo hosts, and every fact holds [V17]",
   async () => {
     const dataDir = await mkdtemp(join(tmpdir(), "myriarch-tour-"));
     const tour = spawn(process.execPath, [QUICKSTART, "--once"], {
@@ -26,7 +26,7 @@ test(
       });
     const code = await new Promise<number | null>((resolve) => tour.once("exit", resolve));
     expect(code, said.slice(-4_000)).toBe(0);
-    expect(said).toContain("every fact was checked from outside");
+    expect(said).toMatch(/✓ .*rollout\/demo\/6/); // the last fact of the last chapter
     await rm(dataDir, { recursive: true, force: true });
   },
   LIMIT_MS,

@@ -6,7 +6,7 @@ metadata:
   description: One wave over the whole fleet, few hosts at a time
 spec:
   maxConcurrent: 5
-  healthWait: 5s
+  healthWait: 2s
   targetTimeout: 3m
   failureThreshold: {rollout: "10%"}
   onThreshold: pause

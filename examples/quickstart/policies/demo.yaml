@@ -5,17 +5,17 @@ apiVersion: myriarch.dev/v1alpha1
 kind: RolloutPolicy
 metadata:
   name: demo
-  description: One real host first, then a quarter of the fleet when somebody approves, then the rest
+  description: One demo host first, then a quarter of the fleet when somebody approves, then the rest
 spec:
   waves:
     - name: canary
-      selector: {matchLabels: {demo.real: "true"}}
+      selector: {matchLabels: {demo.host: "true"}}
       upTo: 1
     - name: quarter
       upTo: "25%"
       approval: required
-  maxConcurrent: 10
-  healthWait: 5s
+  maxConcurrent: "75%"
+  healthWait: 2s
   targetTimeout: 3m
   # no failure is allowed in any wave: the first one pauses the rollout
   failureThreshold: {wave: 0}

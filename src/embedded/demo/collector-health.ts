@@ -11,6 +11,8 @@ export const STARTING: CollectorHealth = { healthy: false, status: "StatusStarti
 const OK: CollectorHealth = { healthy: true, status: "StatusOK", lastError: "" };
 
 const ASK_EVERY_MS = 500;
+/** The real supervisor hears of a start at once, from the collector itself. */
+const WHILE_STARTING_MS = 100;
 const ANSWER_WITHIN_MS = 2_000;
 
 /**
@@ -31,7 +33,7 @@ export function watchHealth(
     answered ||= health !== undefined;
     if (health !== undefined) onHealth(health);
     else if (answered) onHealth(unhealthy("the health endpoint does not answer"));
-    timer = setTimeout(() => void ask(), ASK_EVERY_MS);
+    timer = setTimeout(() => void ask(), answered ? ASK_EVERY_MS : WHILE_STARTING_MS);
   };
   timer = setTimeout(() => void ask(), 0);
   return () => {

@@ -7,7 +7,7 @@ import { keptSecret, writeYaml } from "./files.ts";
 export type Depots = {
   controlTokenFile: string;
   readTokenFile: string;
-  nodes: { nodeId: string; controlUrl: string; readUrl: string; start(): Promise<Program> }[];
+  nodes: { nodeId: string; controlUrl: string; readUrl: string; start(signal?: AbortSignal): Promise<Program> }[];
 };
 
 const NODES = ["depot-1", "depot-2", "depot-3"] as const;
@@ -34,8 +34,14 @@ export async function prepareDepots(dataDir: string, ports: PortBook): Promise<D
       nodeId,
       controlUrl: `http://${control}`,
       readUrl: `http://${read}`,
-      start: () =>
-        startProgram({ name: nodeId, script: programPath("myriarch-depot"), args: ["--config", file], dataDir }),
+      start: (signal) =>
+        startProgram({
+          name: nodeId,
+          script: programPath("myriarch-depot"),
+          args: ["--config", file],
+          dataDir,
+          signal,
+        }),
     });
   }
   return { controlTokenFile, readTokenFile, nodes };

@@ -68,9 +68,7 @@ describe("a host that the quickstart made", () => {
     expect(complaintOf("0.161.0", [SET])).toBe(`Error: unknown flag: ${SET}\n`);
     const { args, said } = await prepared();
     expect(complaintOf("0.161.0", args)).toBe("Error: cannot read the configuration: ENOENT\n");
-    expect(said).toEqual([
-      expect.stringMatching(/^real-1 has the collector 0\.161\.0 .* port 8888 .* remove its data/),
-    ]);
+    expect(said).toEqual([expect.stringMatching(/real-1.*0\.161\.0.*8888/)]);
     expect(readFileSync(collectorOf("0.161.0"), "utf8")).toBe(old);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * A real host of the quickstart: a folder in which a real `myriarch-updater` manages a supervisor and a collector binary.
+ * A demo host of the quickstart: a folder in which a real `myriarch-updater` manages a supervisor and a collector binary.
  * It begins with 0.160.0 put there by hand: no marker, and no artifact of it on the server. The interop tests put the
  * upstream supervisor and a collector written in Go in the place of stand-in and demo collector.
  */
@@ -32,6 +32,8 @@ export type RealHostOptions = {
   env?: Readonly<Record<string, string>>;
   /** Hears what a person should know of this host. */
   log?: ((line: string) => void) | undefined;
+  /** Aborts the start. */
+  signal?: AbortSignal | undefined;
 };
 
 export type HostSoftware = {
@@ -67,6 +69,7 @@ export const demoSoftware = (version: string): HostSoftware => ({
   supervisor: [process.execPath, SUPERVISOR],
   // several on one machine, and whoever else is on port 8888 of it; an updater asks for that port where nobody says this
   collectorArgs: ["--set=service.telemetry.metrics.level=none"],
+  applyTimeout: "3s",
   refusesArgs: async (collector) => !(await knowsSet(collector)),
   version,
   writeCollector: (file) => writeDemoBinary(file, version),
@@ -82,6 +85,7 @@ export async function startRealHost(options: RealHostOptions): Promise<RealHost>
     args: ["run", "--config", updaterFile],
     dataDir: options.dataDir,
     env,
+    signal: options.signal,
   });
   const collectorHealthUrl = `http://127.0.0.1:${ports.collectorHealth}/`;
   return { name, folder, installDir: paths.installDir, stateDir: paths.stateDir, collectorHealthUrl, updater };
@@ -198,7 +202,7 @@ function placesOf(options: Complete, { installDir, stateDir, storageDir }: Paths
       [["collector", "effectiveConfigFile"], join(storageDir, "effective.yaml")],
       [["update", "trustedRootFile"], options.trustedRootFile],
       // Short values, so that the demo can be watched; the defaults of the code are the contract's.
-      [["update", "healthInterval"], "1s"],
+      [["update", "healthInterval"], "500ms"],
       [["update", "healthTimeout"], "15s"],
       [["update", "failedRetryBackoff"], "30s"],
     ],

@@ -1,7 +1,9 @@
 /** The server of the quickstart: its configuration, and its processes. */
 import { join } from "node:path";
-import { programPath, startProgram, type Program } from "../program.ts";
+import { logTail } from "../child.ts";
+import { programPath, startProgram, untilLogged, type Program } from "../program.ts";
 import { keptSecret, writeFileWhole, writeYaml } from "./files.ts";
+import { isWorkerReady, roleFailure } from "./server-log.ts";
 
 export type ServerOptions = {
   dataDir: string;
@@ -20,8 +22,12 @@ export type ServerOptions = {
 export type DemoServer = {
   url: string;
   configFile: string;
-  /** `aheadMs`: how far its clock is put forward. */
-  start(aheadMs?: number): Promise<Program>;
+  /** Resolves when the API listens; throws as soon as a role exits. `aheadMs`: how far its clock is put forward. */
+  start(aheadMs?: number, signal?: AbortSignal): Promise<Program>;
+  /** Resolves when the worker of that start is ready too; throws as soon as a role exits. */
+  untilWorkerReady(program: Program, signal?: AbortSignal): Promise<void>;
+  /** Why a role of that start exited last, if one did. */
+  lastFailure(program: Program | undefined): string | undefined;
 };
 
 /** The environment of a program, and of what it starts, whose clock is put forward. */
@@ -51,7 +57,7 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
     secrets: { keyFile },
     gitops: {
       url: options.gitUrl,
-      pollInterval: "2s",
+      pollInterval: "1s",
       cloneDir: join(folder, "clone"),
       webhookSecretFile: options.webhookSecretFile,
     },
@@ -75,14 +81,21 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
   return {
     url,
     configFile,
-    start: (aheadMs = 0) =>
+    start: (aheadMs = 0, signal) =>
       startProgram({
         name: "myriarchd",
         script: programPath("myriarchd"),
         args: ["--config", configFile],
         dataDir: options.dataDir,
         readyMs: READY_MS,
+        signal,
+        failure: roleFailure,
         ...(aheadMs > 0 && { env: clockAhead(aheadMs) }),
       }),
+    untilWorkerReady: async (program, signal) => {
+      const wait = { withinMs: READY_MS, signal, failure: roleFailure };
+      await untilLogged(program, (lines) => isWorkerReady(lines) || undefined, wait);
+    },
+    lastFailure: (program) => program && roleFailure(logTail(program, 200).split("\n")),
   };
 }

@@ -14,7 +14,6 @@ import {
   type Tour,
 } from "./parts.ts";
 
-const AWAY = "real-2";
 const FRAME = { distribution: "otelcol-contrib", choice: { list: ["0.161.0", "0.162.0"], default: "0.162.0" } };
 
 /** `n`: the rollout that comes of the choice. Before it everybody runs 0.162.0. */
@@ -22,7 +21,7 @@ export async function chooseVersion(tour: Tour, n: number): Promise<void> {
   const { facts, api } = tour;
   facts.chapter("Git gives a frame, a person chooses 0.161.0 in it, and a host that was off meanwhile catches up");
   await giveFrame(tour, n - 1);
-  await switchOff(tour);
+  const away = await switchOff(tour);
   await facts.check("a version outside the frame is refused", async () => {
     const status = await api.put(`/api/v1/fleets/${FLEET}/version`, {
       version: "0.163.0",
@@ -35,14 +34,14 @@ export async function chooseVersion(tour: Tour, n: number): Promise<void> {
     return status === 200 ? "" : `it was answered ${status}`;
   });
   await finish(tour, n, "succeeded");
-  await facts.check(`rollout #${n} says who chose, and left ${AWAY} behind`, async () => {
+  await facts.settles(`rollout #${n} says who chose, and left ${away} behind`, async () => {
     const { chosen, counts } = await api.rollout(FLEET, n);
     return chosen?.reason === "the tour chooses" && counts.pending === 1 ? "" : JSON.stringify({ chosen, counts });
   });
-  await startHost(tour.stage, AWAY);
-  await facts.until(`${AWAY} is back and catches up`, async () => {
+  await startHost(tour.stage, away);
+  await facts.until(`${away} is back and catches up`, async () => {
     const caught = (await api.targets(FLEET, 0)).find(
-      ({ hostName, toVersion }) => hostName === AWAY && toVersion === "0.161.0",
+      ({ hostName, toVersion }) => hostName === away && toVersion === "0.161.0",
     );
     return caught?.phase === "succeeded";
   });
@@ -57,9 +56,9 @@ async function giveFrame({ facts, api, stage, ...tour }: Tour, rollouts: number)
     "People may choose, and nobody waits long for a host that is off",
     async (work) => {
       await editYaml(join(work, FLEET_FILE), ["spec", "version"], { ...FRAME, allowDowngrade: true });
-      await editYaml(join(work, "policies/at-once.yaml"), ["spec", "offline"], { action: "skip", after: "5s" });
+      await editYaml(join(work, "policies/at-once.yaml"), ["spec", "offline"], { action: "skip", after: "2s" });
       // It is about who is left behind and catches up, not about the pace.
-      await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maxConcurrent"], "50%");
+      await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maxConcurrent"], "100%");
     },
   );
   await facts.until("the frame is in force, and what it gives by itself everybody runs", async () => {
@@ -71,14 +70,17 @@ async function giveFrame({ facts, api, stage, ...tour }: Tour, rollouts: number)
   await facts.check("no rollout came of it", () => rolloutCount({ facts, api, stage, ...tour }, rollouts));
 }
 
-async function switchOff({ facts, api, stage }: Tour): Promise<void> {
-  const host = stage.hosts.find(({ name }) => name === AWAY);
-  if (host === undefined) throw new Error(`no host ${AWAY}`);
+/** Switches the last demo host off, and returns its name. */
+async function switchOff({ facts, api, stage }: Tour): Promise<string> {
+  const host = stage.hosts.at(-1);
+  if (host === undefined) throw new Error("there is no demo host");
+  const away = host.name;
   await host.updater.stop();
-  await facts.check(`${AWAY} is switched off: no collector of it runs`, () =>
+  await facts.settles(`${away} is switched off: no collector of it runs`, () =>
     collectorsOf(host) === 0 ? "" : `${collectorsOf(host)} run`,
   );
   await facts.until("the server knows that it is away", async () =>
-    (await api.collectors()).some(({ hostName, connected }) => hostName === AWAY && !connected),
+    (await api.collectors()).some(({ hostName, connected }) => hostName === away && !connected),
   );
+  return away;
 }

@@ -8,12 +8,16 @@ export class FactFailed extends Error {
 export type Facts = {
   /** Waits until `look` answers something, asking again until the deadline; says what it saw last when it does not. */
   until: <T>(name: string, look: () => Promise<T | undefined | false>, options?: UntilOptions) => Promise<T>;
-  /** Checks once. `complaint` undefined or empty means it holds. */
-  check(name: string, complaint: () => Promise<string | undefined> | string | undefined): Promise<void>;
+  /** Waits until there is no complaint. For all state that is written later than what the tour has just seen. */
+  settles(name: string, complaint: Complaint): Promise<void>;
+  /** Checks once. Only for the answer to a request, for final records, and for what must not have happened. */
+  check(name: string, complaint: Complaint): Promise<void>;
   chapter(title: string): void;
   /** Chapter titles with their seconds. */
   times(): { title: string; seconds: number }[];
 };
+/** What is wrong; undefined or empty means that the fact holds. */
+type Complaint = () => Promise<string | undefined> | string | undefined;
 type UntilOptions = { withinMs?: number; seen?: () => Promise<string> | string; quiet?: boolean; againMs?: number };
 
 const WITHIN_MS = 120_000;
@@ -23,7 +27,7 @@ export function createFacts(say: (line: string) => void, now: () => number): Fac
   const chapters: { title: string; startedAt: number }[] = [];
   const startedAt = now();
   const ok = (name: string): void => say(`  ✓ ${name} (${((now() - startedAt) / 1000).toFixed(1)} s)`);
-  return {
+  const facts: Facts = {
     async until(name, look, { withinMs = WITHIN_MS, seen, quiet = false, againMs = AGAIN_MS } = {}) {
       const deadline = now() + withinMs;
       let trouble = "";
@@ -49,6 +53,10 @@ export function createFacts(say: (line: string) => void, now: () => number): Fac
         await delay(againMs);
       }
     },
+    async settles(name, complaint) {
+      let wrong = "";
+      await facts.until(name, async () => (wrong = (await complaint()) ?? "") === "", { seen: () => wrong });
+    },
     async check(name, complaint) {
       const wrong = await complaint();
       if (wrong !== undefined && wrong !== "") throw new FactFailed(`${name}: ${wrong}`);
@@ -64,4 +72,5 @@ export function createFacts(say: (line: string) => void, now: () => number): Fac
         seconds: Math.round(((chapters[i + 1]?.startedAt ?? now()) - from) / 100) / 10,
       })),
   };
+  return facts;
 }

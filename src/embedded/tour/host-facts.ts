@@ -1,4 +1,4 @@
-/** A real host looked at from outside: files, the binary's own answer, and the processes that run. */
+/** A demo host looked at from outside: files, the binary's own answer, and the processes that run. */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";

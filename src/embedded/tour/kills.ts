@@ -41,7 +41,8 @@ export async function killServer({ stage, facts }: Pick<Tour, "stage" | "facts">
     "kill -9 of myriarchd, its API and its worker",
     async () => findProcesses((args) => args.includes(stage.server.configFile)).length === 0,
   );
-  await facts.check("the hosts run on meanwhile", () =>
+  // A host in the middle of its update has no collector for a moment; it must finish without the server.
+  await facts.settles("the hosts run on meanwhile", () =>
     stage.hosts.every((host) => collectorsOf(host) === 1) ? "" : "a collector is gone",
   );
 }

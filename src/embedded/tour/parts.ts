@@ -28,8 +28,9 @@ export const removeTypo = (work: string): Promise<void> =>
 
 export const gitStatus = (api: TourApi): Promise<GitStatus> => api.get<GitStatus>("/api/v1/gitops/status");
 
-export const inFlight = (counts: Rollout["counts"]): number =>
-  (["offered", "downloading", "verifying", "installing", "restarting", "health_check", "health_wait"] as const)
+/** Hosts that have accepted their offer and have not finished. */
+export const updating = (counts: Rollout["counts"]): number =>
+  (["downloading", "verifying", "installing", "restarting", "health_check", "health_wait"] as const)
     .map((phase) => counts[phase] ?? 0)
     .reduce((sum, n) => sum + n, 0);
 
@@ -44,22 +45,26 @@ export async function rolloutCount({ api }: Tour, want: number): Promise<string>
   return changes.length === want ? "" : `there are ${changes.length} rollouts, expected ${want}`;
 }
 
-export async function describeRollout({ api }: Tour, n: number): Promise<string> {
+export async function describeRollout({ api }: Pick<Tour, "api">, n: number): Promise<string> {
   const { state, reason, counts, next } = await api.rollout(FLEET, n);
   const phases = Object.entries(counts).filter(([, count]) => count > 0);
   return `${FLEET} #${n} ${state}: ${reason}; ${phases.map(([phase, count]) => `${phase} ${count}`).join(", ")}; next: ${next?.what ?? "nothing"}`;
 }
 
-export async function waitForApproval(tour: Tour, n: number): Promise<void> {
-  await tour.facts.until(
+/** Waits until a wave of the rollout waits for an approval, and returns its name. A pause or an end fails at once. */
+export const waitForApproval = (tour: Tour, n: number): Promise<string> =>
+  tour.facts.until(
     `rollout #${n}: the canary succeeded, the second wave waits for an approval`,
-    async () => (await tour.api.rollout(FLEET, n)).state === "waiting_approval",
+    async () => {
+      const { state, waves } = await tour.api.rollout(FLEET, n);
+      if (UNWANTED.includes(state)) throw new FactFailed(await describeRollout(tour, n));
+      return state === "waiting_approval" && waves.find((wave) => wave.state === "waiting_approval")?.name;
+    },
     { seen: () => describeRollout(tour, n) },
   );
-}
 
 /** Waits for the end of a rollout; another end than the wanted one, or a pause, is told at once. */
-export const finish = (tour: Tour, n: number, state: Rollout["state"]): Promise<unknown> =>
+export const finish = (tour: Pick<Tour, "api" | "facts">, n: number, state: Rollout["state"]): Promise<unknown> =>
   tour.facts.until(
     `rollout #${n} ${state}`,
     async () => {
@@ -70,15 +75,16 @@ export const finish = (tour: Tour, n: number, state: Rollout["state"]): Promise<
     { withinMs: 240_000, seen: () => describeRollout(tour, n) },
   );
 const UNWANTED: readonly Rollout["state"][] = ["paused", "failed", "aborted", "superseded", "rolled_back", "succeeded"];
+/** Paused or ended: waiting brings no progress. */
+export const hasStopped = ({ state }: Pick<Rollout, "state">): boolean => UNWANTED.includes(state);
 
 export async function approveAndFinish(tour: Tour, n: number, state: Rollout["state"]): Promise<void> {
-  await waitForApproval(tour, n);
-  const rollout = await tour.api.rollout(FLEET, n);
-  await tour.api.control(FLEET, n, "approve", { wave: waitingWave(rollout), reason: "the canary looks good" });
+  const wave = await waitForApproval(tour, n);
+  await tour.api.control(FLEET, n, "approve", { wave, reason: "the canary looks good" });
   await finish(tour, n, state);
 }
 
-/** The collectors' own reports, and the real hosts from outside. */
+/** The collectors' own reports, and the demo hosts from outside. */
 export async function everybodyRuns(tour: Tour, version: string): Promise<void> {
   const { facts, api, stage } = tour;
   const total = stage.simulated + stage.hosts.length;
@@ -87,20 +93,17 @@ export async function everybodyRuns(tour: Tour, version: string): Promise<void> 
     return collectors.filter((it) => it.version === version && it.healthy && it.connected).length === total;
   });
   for (const host of stage.hosts)
-    await facts.check(`${host.name}: current, marker, journal and --version say ${version}`, () =>
+    await facts.settles(`${host.name}: current, marker, journal and --version say ${version}`, () =>
       hostComplaints(host, version),
     );
 }
 
+/** A workflow writes the rollout's end to the database first, and completes afterwards. */
 export async function historyIsClosed({ facts, temporal }: Tour, n: number): Promise<void> {
   const handle = temporal.workflow.getHandle(`rollout/${FLEET}/${n}`);
-  let events = 0;
-  await facts.check(`Temporal has the closed history of rollout/${FLEET}/${n}`, async () => {
-    const description = await handle.describe();
-    events = description.historyLength;
-    return description.status.name === "COMPLETED" && events < 4_000
-      ? ""
-      : `${description.status.name}, ${events} events`;
+  await facts.settles(`Temporal has the closed history of rollout/${FLEET}/${n}`, async () => {
+    const { status, historyLength } = await handle.describe();
+    return status.name === "COMPLETED" && historyLength < 4_000 ? "" : `${status.name}, ${historyLength} events`;
   });
 }
 

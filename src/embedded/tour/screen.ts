@@ -7,17 +7,25 @@ const BAR = 40;
 
 export type Live = { stop(): void };
 
-/** Draws until `stop`. On a terminal the picture is drawn in place; elsewhere only changes are printed. */
-export function showLive(api: TourApi, links: readonly string[], say: (line: string) => void): Live {
+/** Draws until `stop`. On a terminal the picture is drawn in place; elsewhere only changes are printed.
+ * `serverFailure`: why the server is down, if its log says so. */
+export function showLive(
+  api: TourApi,
+  links: readonly string[],
+  say: (line: string) => void,
+  serverFailure: () => string | undefined,
+): Live {
   const stopping = new AbortController();
   const inPlace = process.stdout.isTTY;
   const draw = async (): Promise<void> => {
     let last = "";
     while (!stopping.signal.aborted) {
-      const picture = await pictureOf(api).catch((error: Error) => `The server does not answer (${error.message}).`);
+      const picture = await pictureOf(api).catch(
+        (error: Error) => `The server does not answer (${serverFailure() ?? error.message}).`,
+      );
       if (inPlace)
         process.stdout.write(
-          `\u001b[H\u001b[J${[...links, "", picture].join("\n")}\n\nCtrl-C ends everything; starting again goes on where it was.\n`,
+          `\u001b[H\u001b[J${[...links, "", picture].join("\n")}\n\nCtrl-C stops everything; starting again resumes.\n`,
         );
       else if (picture !== last) say(picture);
       last = picture;

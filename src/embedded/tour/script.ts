@@ -1,12 +1,12 @@
 /**
- * The scripted tour: one commit after the other, each fact checked from outside (files on the real hosts, `--version` of
+ * The scripted tour: one commit after the other, each fact checked from outside (files on the demo hosts, `--version` of
  * the binaries that run, the API, Temporal's history). It reads like the story that the README tells.
  */
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
 import { editYaml } from "../stage/repository.ts";
 import { FIRST_VERSION } from "../stage/real-host.ts";
-import { startHosts, type Stage } from "../stage/stage.ts";
+import type { Stage } from "../stage/stage.ts";
 import { createTourApi } from "./api.ts";
 import { chooseVersion } from "./choose-version.ts";
 import { createFacts } from "./facts.ts";
@@ -21,20 +21,19 @@ import {
   FLEET_FILE,
   gitStatus,
   historyIsClosed,
-  inFlight,
   pollsPlanNothing,
   removeTypo,
   rolloutCount,
   setVersion,
+  updating,
   waitForApproval,
-  waitingWave,
   type Tour,
 } from "./parts.ts";
 import { recordHistories } from "./record.ts";
 import { waitForWindow } from "./wait-for-window.ts";
 
 /**
- * Runs the whole tour. Throws `FactFailed` with the first fact that does not hold. `recordTo`: a folder for the histories.
+ * Runs the whole tour on a stage whose hosts were started. Throws `FactFailed` with the first fact that does not hold. `recordTo`: a folder for the histories.
  */
 export async function runTour(stage: Stage, say: (line: string) => void, recordTo?: string): Promise<void> {
   const facts = createFacts(say, () => performance.now());
@@ -67,8 +66,7 @@ export async function runTour(stage: Stage, say: (line: string) => void, recordT
 
 async function hostsBegin(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("Two real hosts and simulated ones connect; nobody has told them anything yet");
-  await startHosts(stage);
+  facts.chapter("Two demo hosts and the simulated hosts connect; no fleet manages them yet");
   const total = stage.simulated + stage.hosts.length;
   await facts.until(`${total} collectors are connected and healthy, each with a linked updater`, async () => {
     const agents = await api.agents();
@@ -77,7 +75,7 @@ async function hostsBegin(tour: Tour): Promise<void> {
     return collectors.length === total && linked.length === total;
   });
   for (const host of stage.hosts)
-    await facts.check(`${host.name} runs ${FIRST_VERSION}, put there by hand`, () =>
+    await facts.settles(`${host.name} runs ${FIRST_VERSION}, put there by hand`, () =>
       hostComplaints(host, FIRST_VERSION, true),
     );
 }
@@ -91,7 +89,9 @@ async function firstCommit(tour: Tour): Promise<void> {
   await approveAndFinish(tour, 1, "succeeded");
   await restartDepot(tour, "depot-2");
   await facts.check("no host of it had a signed way back, and the plan says so", async () => {
-    const without = (await api.targets(FLEET, 1)).filter(({ wayBack }) => wayBack === "yes");
+    const targets = await api.targets(FLEET, 1);
+    if (targets.length !== stage.simulated + stage.hosts.length) return `the rollout has ${targets.length} targets`;
+    const without = targets.filter(({ wayBack }) => wayBack === "yes");
     return without.length === 0 ? "" : `${without.length} targets claim a way back to ${FIRST_VERSION}`;
   });
   await everybodyRuns(tour, "0.161.0");
@@ -125,16 +125,16 @@ async function commitThroughKills(tour: Tour): Promise<void> {
     await removeTypo(work);
     await setVersion(work, "0.162.0");
   });
-  await waitForApproval(tour, 2);
-  await facts.check("the canary alone has the new version", async () => {
+  const wave = await waitForApproval(tour, 2);
+  await facts.settles("the canary alone has the new version", async () => {
     const updated = (await api.targets(FLEET, 2)).filter(({ runs }) => runs === "0.162.0");
-    return updated.length === 1 && updated[0]?.hostName.startsWith("real-") ? "" : `${updated.length} hosts have it`;
+    const isDemoHost = stage.hosts.some(({ name }) => name === updated[0]?.hostName);
+    return updated.length === 1 && isDemoHost ? "" : `on [${updated.map(({ hostName }) => hostName).join(", ")}]`;
   });
-  const waiting = await api.rollout(FLEET, 2);
-  await api.control(FLEET, 2, "approve", { wave: waitingWave(waiting), reason: "the canary looks good" });
+  await api.control(FLEET, 2, "approve", { wave, reason: "the canary looks good" });
   await facts.until("the approved wave is on its way", async () => {
     const { counts } = await api.rollout(FLEET, 2);
-    return inFlight(counts) > 0 && (counts.succeeded ?? 0) >= 1;
+    return updating(counts) > 0 && (counts.succeeded ?? 0) >= 1;
   });
   await killServer(tour);
   stage.programs.set("myriarchd", await stage.server.start());
@@ -161,16 +161,18 @@ async function badRelease(tour: Tour): Promise<void> {
     },
     { seen: () => describeRollout(tour, 3) },
   );
-  const canary = (await api.targets(FLEET, 3)).find(({ phase }) => phase === "rolled_back");
-  const host = stage.hosts.find(({ name }) => name === canary?.hostName);
-  await facts.check("the canary was a real host and ended rolled_back", () =>
-    host ? "" : `canary: ${canary?.hostName ?? "none"}`,
+  const host = await facts.until(
+    "the canary was a demo host and ended rolled_back",
+    async () => {
+      const canary = (await api.targets(FLEET, 3)).find(({ phase }) => phase === "rolled_back");
+      return stage.hosts.find(({ name }) => name === canary?.hostName);
+    },
+    { seen: () => describeRollout(tour, 3) },
   );
-  if (host === undefined) throw new Error("checked before");
-  await facts.check(`${host.name}: current, marker, journal and --version say 0.162.0`, () =>
+  await facts.settles(`${host.name}: current, marker, journal and --version say 0.162.0`, () =>
     hostComplaints(host, "0.162.0"),
   );
-  await facts.check("its update component says rolled_back", async () => {
+  await facts.settles("its update component says rolled_back", async () => {
     const updater = (await api.agents()).find(({ kind, hostName }) => kind === "updater" && hostName === host.name);
     const detail = updater && (await api.agent(updater.uid));
     const attempt = detail?.updateAttempt as { status?: string; version?: string } | null | undefined;
@@ -181,9 +183,7 @@ async function badRelease(tour: Tour): Promise<void> {
     return begun.length === 0 ? "" : `${begun.length} other targets have begun`;
   });
   await api.control(FLEET, 3, "abort", { reason: "0.163.0 answers 503" });
-  await facts.until("the rollout is aborted", async () => (await api.rollout(FLEET, 3)).state === "aborted", {
-    withinMs: 10_000,
-  });
+  await facts.until("the rollout is aborted", async () => (await api.rollout(FLEET, 3)).state === "aborted");
   await facts.until(
     "the fleet is held: Git says 0.163.0, hosts run 0.162.0",
     async () => (await api.fleet(FLEET))?.held?.n === 3,
@@ -233,9 +233,10 @@ async function rollbackInTheMiddle(tour: Tour): Promise<void> {
     const back = targets.filter(({ attempts }) =>
       attempts.some((it) => it.direction === "back" && it.phase === "succeeded"),
     );
-    return forward.every((target) => back.includes(target))
+    const untouched = back.filter(({ attempts }) => !attempts.some((it) => it.direction === "forward"));
+    return forward.length > 0 && forward.every((target) => back.includes(target)) && untouched.length === 0
       ? ""
-      : `${forward.length} were changed, ${back.length} went back`;
+      : `${forward.length} were changed, ${back.length} went back, ${untouched.length} of them never offered the change`;
   });
   await everybodyRuns(tour, "0.162.0");
   await historyIsClosed(tour, 4);

@@ -1,0 +1,17 @@
+/** A failure of the quickstart as its user reads it. */
+
+/** Mistakes in our code: only for these does a stack trace help. */
+const BUGS = [TypeError, RangeError, ReferenceError, SyntaxError];
+
+/** The message with its causes, and what to do about a port that is taken. */
+export function explainFailure(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if (error.cause === undefined && BUGS.some((kind) => error instanceof kind)) return error.stack ?? error.message;
+  let text = error.message;
+  for (let { cause } = error; cause instanceof Error; { cause } = cause)
+    if (!text.includes(cause.message)) text += `: ${cause.message}`;
+  const address = /EADDRINUSE.*?([\d.]+:\d+)/.exec(text)?.[1];
+  return address === undefined
+    ? text
+    : `${text}\nAnother program listens on ${address}. Start the quickstart again: it then chooses a free port.`;
+}

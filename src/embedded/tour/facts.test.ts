@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { createFacts, FactFailed } from "./facts.ts";
+
+test("a fact that settles is asked again after a complaint or an error", async () => {
+  const answers = [() => "RUNNING", () => Promise.reject(new Error("no such file")), () => ""];
+  const said: string[] = [];
+  await createFacts(said.push.bind(said), () => 0).settles("closed", () => answers.shift()?.());
+  expect(answers).toEqual([]);
+  expect(said).toEqual([expect.stringContaining("closed")]);
+});
+
+test("a fact that never settles fails with its last complaint", async () => {
+  let nowMs = 0;
+  const failing = createFacts(
+    () => undefined,
+    () => nowMs,
+  ).settles("closed", () => `RUNNING at ${(nowMs += 100_000)}`);
+  await expect(failing).rejects.toThrow(FactFailed);
+  await expect(failing).rejects.toThrow("RUNNING at 200000");
+});

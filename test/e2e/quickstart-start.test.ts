@@ -1,0 +1,104 @@
+/** The quickstart's start-up when something goes wrong: it says why at once, and leaves nothing running. */
+import { spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { findProcesses } from "../../src/embedded/processes.ts";
+import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
+import { eventually } from "../support/eventually.ts";
+import { lowPort } from "../support/low-port.ts";
+
+const QUICKSTART = fileURLToPath(new URL("../../src/embedded/quickstart.ts", import.meta.url));
+/** Temporal's CLI 1.7.0 neither lists nor accepts it. */
+const NEWER_FLAG = "--ui-disable-news-fetch";
+
+let dataDir: string;
+let serverPort: number;
+let child: ChildProcess | undefined;
+let said: string;
+
+beforeAll(async () => {
+  dataDir = await mkdtemp(join(tmpdir(), "myriarch-start-"));
+  serverPort = await lowPort();
+  await writeFile(join(dataDir, "ports.json"), JSON.stringify({ server: serverPort, metrics: await lowPort() }));
+  const { path } = await ensureTemporal(console.error);
+  const olderTemporal = `#!/bin/sh
+case "$*" in
+  *${NEWER_FLAG}*) echo "Error: unknown flag: ${NEWER_FLAG}" >&2; exit 1 ;;
+  *--help*) '${path}' "$@" | grep -v -e ${NEWER_FLAG} ;;
+  *) exec '${path}' "$@" ;;
+esac
+`;
+  await mkdir(join(dataDir, "bin"));
+  await writeFile(join(dataDir, "bin", "temporal"), olderTemporal, { mode: 0o755 });
+});
+afterEach(async () => {
+  child?.kill("SIGTERM");
+  await exitCode();
+});
+afterAll(() => rm(dataDir, { recursive: true, force: true }));
+
+function start(env: NodeJS.ProcessEnv = {}): void {
+  said = "";
+  child = spawn(process.execPath, [QUICKSTART, "--first-rollout"], {
+    env: {
+      ...process.env,
+      PATH: `${join(dataDir, "bin")}${delimiter}${process.env["PATH"]}`,
+      MYRIARCH_DATA: dataDir,
+      MYRIARCH_TEMPORAL_BIN: "",
+      DATABASE_URL: "",
+      TEMPORAL_ADDRESS: "",
+      ...env,
+    },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  for (const stream of [child.stdout, child.stderr]) stream?.on("data", (part: Buffer) => (said += part.toString()));
+}
+
+async function exitCode(): Promise<number | null | undefined> {
+  if (child?.exitCode === null && child.signalCode === null) await once(child, "close");
+  return child?.exitCode;
+}
+
+/** The step that starts myriarchd has begun: Temporal runs, the ports are chosen, and the server does not listen yet. */
+const untilServerStarts = () =>
+  eventually("the step that starts myriarchd", () => {
+    expect(child?.exitCode, said).toBeNull();
+    return said.includes("myriarchd");
+  });
+const leftRunning = () => findProcesses((args) => args.some((arg) => arg.includes(dataDir)));
+
+function expectCleanFailure(...named: string[]): void {
+  for (const word of named) expect(said).toContain(word);
+  expect(said).not.toMatch(/^\s+at .*:\d+:\d+/m);
+  expect(leftRunning()).toEqual([]);
+}
+
+test("starts an older Temporal from PATH; SIGTERM during start-up stops everything", async () => {
+  start();
+  await untilServerStarts();
+  child?.kill("SIGTERM");
+  expect(await exitCode(), said).toBe(130);
+  expect(said).not.toContain("/login?link=");
+  expect(leftRunning()).toEqual([]);
+});
+
+test("a port that another program takes during start-up ends it with the cause, not in a crash loop", async () => {
+  start();
+  await untilServerStarts();
+  const other = createServer().listen(serverPort, "127.0.0.1");
+  onTestFinished(() => void other.close());
+  expect(await exitCode(), said).toBe(1);
+  expectCleanFailure("EADDRINUSE", `127.0.0.1:${serverPort}`);
+});
+
+test("a TEMPORAL_ADDRESS where nothing listens ends it with the cause", async () => {
+  const address = `127.0.0.1:${await lowPort()}`;
+  start({ TEMPORAL_ADDRESS: address });
+  expect(await exitCode(), said).toBe(1);
+  expectCleanFailure("TEMPORAL_ADDRESS", address, "ECONNREFUSED");
+});
