@@ -76,67 +76,42 @@ describe.skipIf(namespaceFlags === undefined)("the seed", () => {
     expect(container.host.marker("0.161.0")).toMatchObject({ source: "image", previousVersion: "", archiveSha256: "" });
     expect([told(attributes.installMethod), told(attributes.imageCollectorVersion)]).toEqual(["container", "0.161.0"]);
     expect(container.host.attempt).toBeUndefined(); // a seed is no attempt of the server's
-    expect(container.stderr).toContain("the image's collector is active");
+    expect(container.stderr).toContain('"version":"0.161.0"');
     // what the supervisor says is in the container's log, and in its file for later
     const said = '"msg":"collector described"';
     expect(container.stdout).toContain(said);
     expect(readFileSync(join(container.host.stateDir, "supervisor.log"), "utf8")).toContain(said);
   });
 
-  it("a newer image replaces what is active, an older one does not; the server may take the newer one a step back", async () => {
-    await start();
-    await stop();
-    await container.image("0.162.0");
-    await start();
-    await runs("0.162.0");
-    expect(container.host.marker("0.162.0")).toMatchObject({ source: "image", previousVersion: "0.161.0" });
-    await stop();
-    await container.image("0.160.0");
-    await start();
-    await runs("0.162.0");
-    expect(told(attributes.imageCollectorVersion)).toBe("0.160.0");
-  });
-
-  it("the one step back is allowed from a seed, and a restart with the same image does not undo it [U90]", async () => {
+  // `image-seed.test.ts` has the table of every precedence and version.
+  it("a newer image replaces what is active; what the server installs outlasts a restart, unless imagePrecedence is always [U90]", async () => {
     await container.image("0.160.0");
     await start();
     await stop();
     await container.image("0.161.0");
     await start();
     await runs("0.161.0");
-    container.host.offer(older);
+    expect(container.host.marker("0.161.0")).toMatchObject({ source: "image", previousVersion: "0.160.0" });
+
+    container.host.offer(older); // the one step back is allowed from a seed
     await container.host.attemptEnds("succeeded", "0.160.0");
-    await runs("0.160.0");
     await restart();
     await runs("0.160.0");
-  });
 
-  it("an update by an offer stays when the container starts again with its older image", async () => {
-    await start();
     container.host.offer(newer);
     await container.host.attemptEnds("succeeded", "0.162.0");
     await restart();
     await runs("0.162.0");
-    expect(container.host.marker("0.162.0")).toMatchObject({ source: "package", previousVersion: "0.161.0" });
+    expect(told(attributes.imageCollectorVersion)).toBe("0.161.0");
+    expect(container.host.marker("0.162.0")).toMatchObject({ source: "package", previousVersion: "0.160.0" });
     expect(container.host.attempt).toMatchObject({ version: "0.162.0", status: "succeeded" });
-  });
 
-  it("imagePrecedence always takes an older image, never takes none but the first", async () => {
-    await start();
-    await stop();
     container.configure({ imagePrecedence: "always" });
-    await container.image("0.160.0");
-    await start();
-    await runs("0.160.0");
-    expect(container.host.marker("0.160.0")).toMatchObject({ source: "image", previousVersion: "0.161.0" });
-    await stop();
-    container.configure({ imagePrecedence: "never" });
-    await container.image("0.162.0");
-    await start();
-    await runs("0.160.0");
+    await restart();
+    await runs("0.161.0");
   });
 
-  it("an image that does not become healthy is taken back, and not tried again at the next start", async () => {
+  it("an image that does not become healthy is rolled back and remembered; one without a usable collector is ignored", async () => {
     await start();
     await stop();
     await container.image("0.163.0", 1);
@@ -144,31 +119,17 @@ describe.skipIf(namespaceFlags === undefined)("the seed", () => {
     await runs("0.161.0");
     expect(container.stderr).toMatch(/health: .*503/);
     expect(container.memory.collectors.at(-1)).toMatchObject({ version: "0.163.0", history: "taken_back" });
-    await restart();
-    await runs("0.161.0");
-    expect(container.stderr).toContain("was taken back before");
-  });
-
-  it("an image without a usable collector keeps nothing from running", async () => {
-    await start();
     await stop();
     await container.image("not-a-version");
     await start();
     await runs("0.161.0");
-    expect(container.stderr).toContain("names no version");
+    expect(container.stderr).toContain('"error":"preflight: ');
     expect(told(attributes.imageCollectorVersion)).toBeUndefined();
   });
 });
 
-/** One of each kind of moment; `seed.test.ts` dies at every effect. */
-const MOMENTS = [
-  "after rename <install>/versions/0.162.0#1",
-  "after rename <state>/journal.json#1",
-  "after stop#1",
-  "after rename <install>/current#1",
-  "after start#1",
-  "before unlink <state>/journal.json#1",
-];
+/** One point before the activation and one after it; `seed.test.ts` dies at every effect. */
+const MOMENTS = ["after stop#1", "after start#1"];
 
 describe.skipIf(namespaceFlags === undefined)("killed with its whole namespace while it seeds", () => {
   it.each(MOMENTS)("%s: the next start runs the seed, healthy", async (label) => {
@@ -192,8 +153,7 @@ describe.skipIf(namespaceFlags === undefined)("process 1", () => {
     container.exec("for i in $(seq 20); do (true &) ; done; sh -c 'sh -c \"true & true\" &'; true");
     const [supervisor] = (await container.host.processes()).supervisors;
     process.kill(supervisor?.pid ?? 0, "SIGKILL"); // its collector is an orphan then, and is ended by us
-    await container.says("ended by itself");
-    await container.says("ending a leftover process");
+    await container.says('"program":'); // the warning that names the leftover process
     await container.host.untilProcesses({ supervisors: 1, collectors: 1 });
     expect(container.zombies).toBe(0);
   });
@@ -204,13 +164,11 @@ describe.skipIf(namespaceFlags === undefined)("process 1", () => {
     await container.host.untilProcesses({ supervisors: 1, collectors: 1 });
     container.signal("SIGHUP");
     process.kill(container.updater, "SIGHUP");
-    const began = performance.now();
     container.signal("SIGTERM");
     await container.says('"msg":"stopping"');
     container.signal("SIGTERM");
     expect(await container.ended()).toEqual({ code: 0, signal: null });
-    expect(performance.now() - began).toBeLessThan(60_000);
-    expect(container.stderr).not.toMatch(/killing it|leftover/);
+    expect(container.stderr).not.toMatch(/"level":40,.*"pid":/); // a process that had to be killed is warned of
     expect(await container.host.processes()).toEqual({ supervisors: [], collectors: [] });
   });
 

@@ -3,21 +3,21 @@
  * or hosts are only ever tested against a friend.
  */
 import { spawn, type ChildProcess } from "node:child_process";
-import { EventEmitter, once } from "node:events";
+import { once } from "node:events";
 import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { WebSocketServer, type WebSocket } from "ws";
 import { parse, stringify } from "yaml";
 import { decodeAgentToServer, encodeServerToAgent } from "../../src/protocol/codec.ts";
 import { REMOTE_CONFIG_STATUS, type AgentToServer, type ServerToAgent } from "../../src/protocol/messages.ts";
 import { writeDemoBinary } from "../../src/embedded/demo/binary.ts";
+import { eventually } from "../support/eventually.ts";
 import { lowPort } from "../support/low-port.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../src/embedded/demo/supervisor.ts");
-const DEADLINE_MS = 30_000;
 const { applied, applying, failed } = REMOTE_CONFIG_STATUS;
 
 let folder: string;
@@ -30,7 +30,6 @@ class RecordingServer {
   readonly messages: AgentToServer[] = [];
   readonly closes: number[] = [];
   readonly port: number;
-  private readonly changed = new EventEmitter().setMaxListeners(0);
   private readonly listener: WebSocketServer;
   private socket: WebSocket | undefined;
 
@@ -43,12 +42,8 @@ class RecordingServer {
         const message = decodeAgentToServer(data as Buffer);
         this.messages.push(message);
         this.send({}, message.instanceUid);
-        this.changed.emit("change");
       });
-      socket.on("close", (code) => {
-        this.closes.push(code);
-        this.changed.emit("change");
-      });
+      socket.on("close", (code) => this.closes.push(code));
     });
   }
 
@@ -68,16 +63,8 @@ class RecordingServer {
   }
 
   /** The first message from `since` on that the test accepts; waits for it, bounded. */
-  async message(accepts: (message: AgentToServer) => boolean, since = 0): Promise<AgentToServer> {
-    await this.until(() => this.messages.slice(since).some(accepts));
-    const found = this.messages.slice(since).find(accepts);
-    if (found === undefined) throw new Error("cannot happen: it was there");
-    return found;
-  }
-
-  async until(holds: () => boolean): Promise<void> {
-    const signal = AbortSignal.timeout(DEADLINE_MS);
-    while (!holds()) await once(this.changed, "change", { signal });
+  message(accepts: (message: AgentToServer) => boolean, since = 0): Promise<AgentToServer> {
+    return eventually(`a message for ${String(accepts)}`, () => this.messages.slice(since).find(accepts));
   }
 
   async close(): Promise<void> {
@@ -106,6 +93,10 @@ beforeEach(async () => {
   await writeDemoBinary(join(folder, "versions", "0.161.0", "otelcol-contrib"), "0.161.0");
   await symlink("versions/0.161.0", join(folder, "current"));
   await writeFile(join(folder, "base.yaml"), stringify(collectorConfig()));
+  await configure("1h"); // whatever is reported under this timeout did not wait for it
+});
+
+async function configure(applyTimeout: string): Promise<void> {
   await writeFile(
     join(folder, "supervisor.yaml"),
     stringify({
@@ -115,14 +106,14 @@ beforeEach(async () => {
       agent: {
         executable: join(folder, "current", "otelcol-contrib"),
         config_files: [join(folder, "base.yaml"), "$REMOTE_CONFIG"],
-        description: { non_identifying_attributes: { "demo.real": "true" } },
-        config_apply_timeout: "1500ms",
+        description: { non_identifying_attributes: { "demo.host": "true" } },
+        config_apply_timeout: applyTimeout,
         bootstrap_timeout: "20s",
       },
       healthcheck: { endpoint: `127.0.0.1:${healthPort}` },
     }),
   );
-});
+}
 
 afterEach(async () => {
   for (const child of children.splice(0)) {
@@ -166,8 +157,8 @@ async function collectorPid(): Promise<number> {
 }
 
 describe("the stand-in supervisor", () => {
-  it("reports the version and health of the collector that it started, and its description once [U6]", async () => {
-    start();
+  it("reports the version and health of the collector that it started, and its description once; stops cleanly on SIGINT [U6]", async () => {
+    const child = start();
     const first = await server.message(() => true);
     expect(first.sequenceNum).toBe(0n);
     expect(first.capabilities).toBe(0x2845n | 0x2n | 0x1000n | 0x400n);
@@ -177,22 +168,18 @@ describe("the stand-in supervisor", () => {
       "service.name": "otelcol-contrib",
       "service.version": "0.161.0",
     });
-    expect(first.agentDescription?.nonIdentifyingAttributes.get("demo.real")).toBe("true");
+    expect(first.agentDescription?.nonIdentifyingAttributes.get("demo.host")).toBe("true");
     const up = await server.message(healthy);
     expect(up.health).toMatchObject({ status: "StatusOK", lastError: "" });
     expect([...(up.health?.componentHealthMap.keys() ?? [])]).toEqual(["extensions", "pipeline:traces"]);
     expect((await state())["instance_id"]).toBe(first.instanceUid);
     expect((await fetch(`http://127.0.0.1:${healthPort}/health`)).status).toBe(200);
-  });
 
-  it("stops collector and connection cleanly on SIGINT", async () => {
-    const child = start();
-    await server.message(healthy);
     const pid = await collectorPid();
     child.kill("SIGINT");
     expect(await once(child, "exit")).toEqual([0, null]);
     expect(alive(pid)).toBe(false);
-    await server.until(() => server.closes.length > 0);
+    await eventually("the connection is closed", () => server.closes.length > 0);
     expect(server.closes).toEqual([1000]);
     expect(server.messages.at(-1)?.agentDisconnect).toBe(true);
     expect(server.messages.some((message) => message.health?.lastError === "Supervisor is shutdown")).toBe(true);
@@ -205,7 +192,7 @@ describe("the stand-in supervisor", () => {
     orphans.push(pid);
     child.kill("SIGTERM");
     expect(await once(child, "exit")).toEqual([null, "SIGTERM"]);
-    await server.until(() => server.closes.length > 0);
+    await eventually("the connection is closed", () => server.closes.length > 0);
     expect(server.closes).toEqual([1006]);
     expect(server.messages.at(-1)?.agentDisconnect).toBeUndefined();
     expect(alive(pid)).toBe(true);
@@ -222,15 +209,14 @@ describe("the stand-in supervisor", () => {
     expect(await readFile(storage("agent.log"), "utf8")).toContain("EADDRINUSE");
   });
 
-  it("says APPLYING at once and APPLIED after the apply timeout, and keeps that over a restart", async () => {
+  it("says APPLYING, then APPLIED, and keeps that over a restart; an empty configuration stops the collector", async () => {
+    await configure("3s");
     const child = start();
     await server.message(healthy);
     const before = await collectorPid();
     server.offer(stringify({ exporters: { debug: { verbosity: "detailed" } } }), "hash-1");
-    const began = performance.now();
     await server.message(status(applying));
     const done = await server.message(status(applied));
-    expect(performance.now() - began).toBeGreaterThan(1_000);
     expect(Buffer.from(done.remoteConfigStatus?.lastRemoteConfigHash ?? []).toString()).toBe("hash-1");
     expect(await collectorPid()).not.toBe(before);
     await server.message((message) =>
@@ -253,11 +239,26 @@ describe("the stand-in supervisor", () => {
     expect(first).toMatchObject({ sequenceNum: 0n, remoteConfigStatus: { status: applied } });
     await server.message(healthy, restarted);
     expect(await readFile(storage("effective.yaml"), "utf8")).toContain("detailed");
+
+    const pid = await collectorPid();
+    const emptied = server.messages.length;
+    server.offer(undefined, "empty");
+    await server.message(status(applied), emptied);
+    await server.message(healthy, emptied);
+    expect(alive(pid)).toBe(false);
   });
 
-  it("says FAILED at once when the collector exits, without a way back", async () => {
+  it("says APPLYING until the apply timeout, healthy or not, but FAILED at once when the collector exits, without a rollback", async () => {
     start();
     await server.message(healthy);
+    const offered = server.messages.length;
+    server.offer(stringify({ exporters: { debug: { verbosity: "detailed" } } }), "good");
+    await server.message(healthy, offered);
+    const asked = server.messages.length;
+    server.send({ flags: 1n });
+    const fullState = await server.message((message) => message.agentDescription !== undefined, asked);
+    expect(fullState.remoteConfigStatus?.status).toBe(applying);
+
     server.offer(stringify({ service: { pipelines: { traces: { exporters: ["absent"] } } } }), "bad");
     const refused = await server.message(status(failed));
     expect(refused.remoteConfigStatus?.errorMessage).toBe("Agent exited unexpectedly with exit code 1");
@@ -286,17 +287,6 @@ describe("the stand-in supervisor", () => {
     const since = server.messages.length;
     start();
     await server.message(healthy, since);
-  });
-
-  it("stops the collector for an empty configuration and calls that applied and healthy", async () => {
-    start();
-    await server.message(healthy);
-    const pid = await collectorPid();
-    const since = server.messages.length;
-    server.offer(undefined, "empty");
-    await server.message(status(applied), since);
-    await server.message(healthy, since);
-    expect(alive(pid)).toBe(false);
   });
 
   it("describes the collector only at its own start: a swap needs a restart of the service [U79]", async () => {
@@ -329,7 +319,9 @@ describe("the stand-in supervisor", () => {
     server.send({ agentIdentification: { newInstanceUid: uid } });
     await server.message((message) => message.instanceUid === uid && healthy(message), since);
     // The file is written in place, as the real one writes it: a reader may meet it empty, or a moment too early.
-    await vi.waitFor(async () => expect((await state())["instance_id"]).toBe(uid), { timeout: 10_000 });
+    await eventually("the new id is stored", async () =>
+      (await readFile(storage("persistent_state.yaml"), "utf8")).includes(uid),
+    );
     expect(server.closes).toEqual([]);
   });
 

@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { stringify } from "yaml";
 import { findProcesses, signalProcess } from "../../src/embedded/processes.ts";
 import { programPath } from "../../src/embedded/program.ts";
+import { eventually } from "../support/eventually.ts";
 
 let folder: string;
 let config: string;
@@ -38,7 +38,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   for (const { pid } of ours()) signalProcess(pid, "SIGKILL");
-  await until("everything is gone", () => ours().length === 0);
+  await eventually("everything is gone", () => ours().length === 0);
   silent.close();
   rmSync(folder, { recursive: true, force: true });
 });
@@ -55,27 +55,21 @@ function start(): ChildProcess {
   return parent;
 }
 
-async function until(what: string, fits: () => boolean): Promise<void> {
-  const deadline = performance.now() + 45_000;
-  while (!fits()) {
-    if (performance.now() > deadline) throw new Error(`not in time: ${what}`);
-    await delay(50);
-  }
-}
-
 test("a role that dies is started again, and no role outlives a parent that was killed", async () => {
   const { pid } = start();
-  await until("both roles run", () => roles().join() === "api,worker");
+  await eventually("both roles run", () => roles().join() === "api,worker");
   const before = ours().find(({ args }) => args.at(-1) === "worker");
   signalProcess(before?.pid ?? 0, "SIGKILL");
-  await until("another worker runs", () => ours().some((it) => it.args.at(-1) === "worker" && it.pid !== before?.pid));
+  await eventually("another worker runs", () =>
+    ours().some((it) => it.args.at(-1) === "worker" && it.pid !== before?.pid),
+  );
   signalProcess(pid ?? 0, "SIGKILL");
-  await until("nothing is left", () => ours().length === 0);
+  await eventually("nothing is left", () => ours().length === 0);
 });
 
 test("SIGTERM ends the parent and both roles, also while they wait for their database", async () => {
   const running = start();
-  await until("both roles run", () => roles().join() === "api,worker");
+  await eventually("both roles run", () => roles().join() === "api,worker");
   running.kill("SIGTERM");
   const code = await new Promise<number | null>((resolve) => running.once("exit", resolve));
   expect(code).toBe(0);

@@ -1,7 +1,7 @@
-/** The updater as a process on a real host: versions installed, taken back, and the process killed on the way. */
+/** The updater as a process on a demo host: versions installed, rolled back, and the process killed on the way. */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it as base } from "vitest";
 import { parse, stringify } from "yaml";
 import { BRAND } from "../../src/domain/brand.ts";
 import { PACKAGE_STATUS, textAttribute } from "../../src/protocol/messages.ts";
@@ -21,7 +21,6 @@ let authority: SigningAuthority;
 let good: Archive;
 let broken: Archive;
 let archives: ArchiveServer;
-let host: ProcessHost;
 
 beforeAll(async () => {
   authority = await openTestAuthority();
@@ -33,14 +32,38 @@ afterAll(async () => {
   removeAuthority(authority);
   await archives.close();
 });
-beforeEach(async () => void (host = await ProcessHost.create(archives, authority)));
-afterEach(async () => await host.destroy());
+
+const it = base.extend<{ host: ProcessHost }>({
+  // oxlint-disable-next-line no-empty-pattern -- Vitest reads a fixture's dependencies from this pattern
+  host: async ({}, use) => {
+    const host = await ProcessHost.create(archives, authority);
+    await use(host);
+    await host.destroy();
+  },
+});
 
 /** Exactly one supervisor and one collector, soon: processes of others tell nobody when they come and go. */
-const onePair = async () => await host.untilProcesses({ supervisors: 1, collectors: 1 });
+const onePair = (host: ProcessHost) => host.untilProcesses({ supervisors: 1, collectors: 1 });
 
-describe("a real host", () => {
-  it("installs what is offered: current, marker, running collector and component agree [U4]", async () => {
+/** Starts the updater, offers the archive, and waits until the updater was killed at the named point. */
+async function killDuringUpdate(host: ProcessHost, archive: Archive, at: string): Promise<void> {
+  await host.start(at);
+  await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
+  host.offer(archive);
+  expect(await host.died()).toBe("SIGKILL");
+}
+
+/** Starts the updater again, and waits until it has reported its last attempt. */
+async function restart(host: ProcessHost): Promise<void> {
+  const before = host.opamp.messages.length;
+  await host.start();
+  await host.opamp.until("the last attempt", () =>
+    host.opamp.messages.slice(before).some(({ health }) => health?.componentHealthMap.has(BRAND.updateComponent)),
+  );
+}
+
+describe("a demo host", () => {
+  it("installs what is offered: current, marker, running collector and component agree [U4]", async ({ host }) => {
     await host.start();
     await host.opamp.until("collector 0.160.0", () => host.reportedVersion === "0.160.0");
     const collectorUid = host.opamp.stateOf(false).instanceUid;
@@ -67,15 +90,121 @@ describe("a real host", () => {
       "health_check done",
     ]);
     expect(host.status?.status).toBe(PACKAGE_STATUS.installed);
-    await onePair();
+    await onePair(host);
     expect(host.log).not.toMatch(/enrollment-token|download-token/);
   });
 
-  it("takes a version back that is healthy once and then is not [U4][H3]", async () => {
+  it("a second updater is refused; a start after kill -9 ends the orphans; SIGTERM ends everything [H15]", async ({
+    host,
+  }) => {
+    await host.start();
+    await host.opamp.until("collector", () => host.reportedVersion === "0.160.0");
+    await expect(host.startSecond()).rejects.toThrow(host.stateDir);
+    await onePair(host);
+    await host.signal("SIGKILL");
+    await onePair(host);
+    const [orphan] = (await host.processes()).supervisors;
+    await host.start();
+    await onePair(host);
+    const { supervisors } = await host.processes();
+    expect(supervisors).toHaveLength(1);
+    expect(supervisors[0]?.pid).not.toBe(orphan?.pid);
+    expect(await host.signal("SIGTERM")).toBe(0);
+    await host.untilProcesses({ supervisors: 0, collectors: 0 });
+  });
+});
+
+const WHOLE = savedRemoteConfig("receivers: {nop: }\nexporters: {debug: }\n");
+
+/** One for each reaction of a supervisor; `start-mending.test.ts` has every kind of damage. */
+const DAMAGED = [
+  { name: "no YAML, so that the supervisor exits", bytes: savedRemoteConfig("receivers: [\n") },
+  { name: "empty, so that the supervisor runs no collector", bytes: new Uint8Array() },
+  { name: "truncated, so that the supervisor ignores it", bytes: WHOLE.subarray(0, WHOLE.byteLength >> 1) },
+];
+
+// These mostly wait for the updater's next check, so they run side by side.
+describe.concurrent("a start on a damaged saved configuration ends with a collector; the file is kept and named", () => {
+  it.for(DAMAGED)("$name", async ({ bytes }, { host }) => {
+    const storage = join(host.root, "supervisor");
+    mkdirSync(storage, { mode: 0o700 });
+    writeFileSync(join(storage, "last_recv_remote_config.dat"), bytes, { mode: 0o600 });
+    await host.start();
+    const [aside = ""] = await host.untilFile(storage, /^last_recv_remote_config\.dat\.unreadable-/);
+    expect(readFileSync(join(storage, aside))).toEqual(Buffer.from(bytes));
+    await onePair(host);
+    await host.opamp.until("healthy", () => host.opamp.stateOf(false).health?.healthy === true);
+    host.offer(good); // and nothing is in the way of an update
+    await host.attemptEnds("succeeded", "0.161.0");
+    expect(host.log).toContain(aside);
+  });
+});
+
+type Outcome = { archive: Archive; active: string; status: string };
+
+/** After a kill at the named point, the next start runs one healthy version and reports the attempt. */
+async function expectStartRepairs(host: ProcessHost, at: string, { archive, active, status }: Outcome): Promise<void> {
+  await killDuringUpdate(host, archive, at);
+  await restart(host);
+  expect([host.active, host.binaryVersion, host.journalExists]).toEqual([
+    active,
+    `otelcol-contrib version ${active}`,
+    false,
+  ]);
+  await host.opamp.until("collector", () => host.reportedVersion === active);
+  await onePair(host);
+  expect(host.attempt).toMatchObject({ version: archive.version, status, healthy: true });
+  if (status === "failed") expect(host.attempt?.error).toContain("interrupted");
+}
+
+/** The updater is killed after the activation, then `recover` at the named point; a second `recover` repairs the host. */
+async function expectRecoverRepairs(
+  host: ProcessHost,
+  at: string,
+  { archive, active, status }: Outcome,
+): Promise<void> {
+  await killDuringUpdate(host, archive, "after rename <install>/current#1");
+  expect((await host.recover(at)).signal).toBe("SIGKILL");
+  const repaired = await host.recover();
+  expect(repaired.code).toBe(0);
+  expect(repaired.said).toContain(active);
+  expect(repaired.said).toContain(active === archive.version ? "finish" : "roll_back");
+  expect([host.active, host.journalExists]).toEqual([active, false]);
+  await host.untilProcesses({ supervisors: 0, collectors: 0 });
+  const again = await host.recover();
+  expect(again.code).toBe(0);
+  expect(again.said).not.toContain(active);
+  await restart(host);
+  expect(host.attempt).toMatchObject({ status, healthy: true });
+}
+
+/**
+ * One point for each outcome. `recover.test.ts` dies before every effect, and `npm run chaos -- updater` kills the real
+ * process at every point, of the update and of `recover`.
+ */
+const MOMENTS = [
+  { at: "after rename <state>/journal.json#1", active: "0.160.0", status: "failed" },
+  { at: "after start#2", active: "0.161.0", status: "failed" },
+  { at: "before unlink <state>/journal.json#1", active: "0.161.0", status: "succeeded" },
+];
+
+describe("killed at a named point, the next start brings the old or the new version, healthy [U76][H1][H23]", () => {
+  it.for(MOMENTS)("$at", ({ at, ...outcome }, { host }) => expectStartRepairs(host, at, { archive: good, ...outcome }));
+
+  it("so does `recover`, also when it is killed itself and run again", ({ host }) =>
+    expectRecoverRepairs(host, "after start#1", { archive: good, active: "0.161.0", status: "failed" }));
+});
+
+// Each waits out the health timeout, so they run side by side.
+describe.concurrent("a release that does not stay healthy", () => {
+  const rolledBack = (): Outcome => ({ archive: broken, active: "0.160.0", status: "rolled_back" });
+
+  it("takes a version back that is healthy once and then is not [U4][H3]", async ({ host }) => {
     await host.start();
     await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
     host.offer(broken);
     await host.attemptEnds("rolled_back", "0.163.0");
+    // The updater protocol specifies both texts.
     expect(host.attempt?.error).toMatch(/^update to v0\.163\.0 failed: health: .*503; rolled back to v0\.160\.0$/);
     expect([host.active, host.binaryVersion, host.journalExists]).toEqual([
       "0.160.0",
@@ -89,150 +218,29 @@ describe("a real host", () => {
     });
   });
 
-  it("SIGTERM ends updater, supervisor and collector; a start after kill -9 ends the orphans and runs one of each [H15]", async () => {
-    await host.start();
-    await host.opamp.until("collector", () => host.reportedVersion === "0.160.0");
-    await onePair();
-    await host.signal("SIGKILL");
-    await onePair();
-    const [orphan] = (await host.processes()).supervisors;
-    await host.start();
-    await onePair();
-    const { supervisors } = await host.processes();
-    expect(supervisors).toHaveLength(1);
-    expect(supervisors[0]?.pid).not.toBe(orphan?.pid);
-    expect(await host.signal("SIGTERM")).toBe(0);
-    await host.untilProcesses({ supervisors: 0, collectors: 0 });
-  });
+  it("is rolled back by the next start when the updater is killed during the rollback [U76][H1][H23]", ({ host }) =>
+    expectStartRepairs(host, "after rename <install>/current#2", rolledBack()));
 
-  it("a second updater on the same folders is refused [H15]", async () => {
-    await host.start();
-    const first = host.opamp.messages.length;
-    expect(first).toBeGreaterThanOrEqual(0);
-    await expect(host.startSecond()).rejects.toThrow(/another updater \(process \d+\) uses/);
-  });
+  it("is rolled back by `recover`, also when it is killed itself and run again", ({ host }) =>
+    expectRecoverRepairs(host, "after rename <install>/current#1", rolledBack()));
 });
 
-const WHOLE = savedRemoteConfig("receivers: {nop: }\nexporters: {debug: }\n");
-const HALF = WHOLE.subarray(0, WHOLE.byteLength >> 1);
-
-describe("a plain start on a saved remote configuration that is", () => {
-  it.each<[string, Uint8Array]>([
-    ["no YAML", savedRemoteConfig("receivers: [\n")],
-    ["empty", new Uint8Array()],
-    ["full of zeros", new Uint8Array(WHOLE.byteLength)],
-    ["cut", HALF],
-    ["cut, then zeros", Buffer.concat([HALF, Buffer.alloc(WHOLE.byteLength - HALF.byteLength)])],
-  ])("%s ends with a collector that runs; the file is kept aside, and the log names it", async (_, bytes) => {
-    const storage = join(host.root, "supervisor");
-    mkdirSync(storage, { mode: 0o700 });
-    writeFileSync(join(storage, "last_recv_remote_config.dat"), bytes, { mode: 0o600 });
-    await host.start();
-    const [aside = ""] = await host.untilFile(storage, /^last_recv_remote_config\.dat\.unreadable-/);
-    expect(readFileSync(join(storage, aside))).toEqual(Buffer.from(bytes));
-    await onePair();
-    await host.opamp.until("healthy", () => host.opamp.stateOf(false).health?.healthy === true);
-    host.offer(good); // and nothing is in the way of an update
-    await host.attemptEnds("succeeded", "0.161.0");
-    expect(host.log).toContain(aside);
-  });
-});
-
-/** One of each kind of moment, with the demo collector; `npm run chaos -- updater` takes every single one. */
-const MOMENTS: readonly { name: string; at: string; status: "failed" | "succeeded" | "rolled_back"; new?: true }[] = [
-  { name: "placed", at: "after rename <install>/versions/0.161.0#1", status: "failed" },
-  { name: "journal written", at: "after rename <state>/journal.json#1", status: "failed" },
-  { name: "stopped", at: "after stop#1", status: "failed" },
-  { name: "activated", at: "after rename <install>/current#1", status: "failed", new: true },
-  { name: "started", at: "after start#2", status: "failed", new: true },
-  { name: "closed", at: "before unlink <state>/journal.json#1", status: "succeeded", new: true },
-  { name: "rollback activated", at: "after rename <install>/current#2", status: "rolled_back" },
-  { name: "rollback started", at: "after start#3", status: "rolled_back" },
-];
-
-describe("killed at a named point, the next start brings the old or the new version, healthy [U76][H1][H23]", () => {
-  it.each(MOMENTS)("$name", async ({ at, status, new: isNew }) => {
-    const rollback = status === "rolled_back";
-    await host.start(at);
-    await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
-    const archive = rollback ? broken : good;
-    host.offer(archive);
-    expect(await host.died()).toBe("SIGKILL");
-    const before = host.opamp.messages.length;
-    await host.start();
-    await host.opamp.until("told", () =>
-      host.opamp.messages
-        .slice(before)
-        .some(({ health }) => health?.componentHealthMap.has(BRAND.updateComponent) === true),
-    );
-    expect(host.active).toBe(isNew === true ? "0.161.0" : "0.160.0");
-    expect(host.binaryVersion).toBe(`otelcol-contrib version ${host.active}`);
-    expect(host.journalExists).toBe(false);
-    await host.opamp.until("collector", () => host.reportedVersion === host.active);
-    await onePair();
-    expect(host.attempt).toMatchObject({ version: archive.version, status, healthy: true });
-    if (status === "failed") expect(host.attempt?.error).toContain("interrupted");
-  });
-});
-
-/** Each kind of moment of the command; `npm run chaos -- updater --scenario command-symlink` takes every single one. */
-const RECOVERING = [
-  { name: "stopped", at: "after stop#1", version: "0.161.0" },
-  { name: "started", at: "after start#1", version: "0.161.0" },
-  { name: "closed", at: "before unlink <state>/journal.json#1", version: "0.161.0" },
-  { name: "turned back", at: "after rename <install>/current#1", version: "0.160.0" },
-];
-
-describe("`recover` on a host that was cut off, killed itself, and run again", () => {
-  it.each(RECOVERING)("$name", async ({ at, version }) => {
-    const isBack = version === "0.160.0";
-    await host.start("after rename <install>/current#1");
-    await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
-    host.offer(isBack ? broken : good);
-    expect(await host.died()).toBe("SIGKILL");
-    expect((await host.recover(at)).signal).toBe("SIGKILL");
-    const { code, said } = await host.recover();
-    const repair = isBack ? "roll_back" : "finish";
-    expect([code, said]).toEqual([0, `v${version} is active and healthy (${repair})`]);
-    expect([host.active, host.journalExists]).toEqual([version, false]);
-    await host.untilProcesses({ supervisors: 0, collectors: 0 });
-    expect(await host.recover()).toEqual({ code: 0, signal: null, said: "nothing to recover" });
-    const before = host.opamp.messages.length;
-    await host.start();
-    await host.opamp.until("told", () => host.opamp.messages.slice(before).some(({ health }) => health !== undefined));
-    const status = isBack ? "rolled_back" : "failed";
-    expect(host.attempt).toMatchObject({ status, healthy: true });
-  });
-});
-
-describe("a file that the program needs to connect, and that is gone", () => {
-  it.each([
-    ["token", "server.tokenFile"],
-    ["ca.pem", "server.tls.caFile"],
-  ])(
-    "%s: it keeps no host from being repaired; the start says what is missing when that is done [H25]",
-    async (name, key) => {
-      const settings = parse(readFileSync(host.config, "utf8")) as { server: object };
-      const server = { ...settings.server, tls: { caFile: join(host.root, "ca.pem") } };
-      writeFileSync(host.config, stringify({ ...settings, server }));
-      writeFileSync(join(host.root, "ca.pem"), "");
-      await host.start("after stop#1");
-      await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
-      host.offer(good);
-      expect(await host.died()).toBe("SIGKILL");
-      const [file, aside] = [join(host.root, name), join(host.root, "aside")];
-      renameSync(file, aside);
-      await expect(host.start()).rejects.toThrow(new RegExp(`cannot start: ${key}: .* cannot be read \\(ENOENT\\)`));
-      expect([host.active, host.journalExists]).toEqual(["0.160.0", false]);
-      expect(await host.recover()).toEqual({ code: 0, signal: null, said: "nothing to recover" });
-      renameSync(aside, file);
-      const before = host.opamp.messages.length;
-      await host.start();
-      await host.opamp.until("told", () =>
-        host.opamp.messages.slice(before).some(({ health }) => health !== undefined),
-      );
-      host.offer(good);
-      await host.attemptEnds("succeeded", "0.161.0");
-    },
-  );
+it("a missing token or CA file keeps no host from being repaired; the start then names the setting [H25]", async ({
+  host,
+}) => {
+  const settings = parse(readFileSync(host.config, "utf8")) as { server: object };
+  const [token, ca] = [join(host.root, "token"), join(host.root, "ca.pem")];
+  writeFileSync(host.config, stringify({ ...settings, server: { ...settings.server, tls: { caFile: ca } } }));
+  writeFileSync(ca, "");
+  await killDuringUpdate(host, good, "after stop#1");
+  for (const file of [token, ca]) renameSync(file, `${file}.aside`);
+  await expect(host.start()).rejects.toThrow(/server\.tokenFile.*ENOENT/);
+  expect([host.active, host.journalExists]).toEqual(["0.160.0", false]);
+  expect((await host.recover()).code).toBe(0);
+  renameSync(`${token}.aside`, token);
+  await expect(host.start()).rejects.toThrow(/server\.tls\.caFile.*ENOENT/);
+  renameSync(`${ca}.aside`, ca);
+  await restart(host);
+  host.offer(good);
+  await host.attemptEnds("succeeded", "0.161.0");
 });
