@@ -11,17 +11,30 @@ import { openPool, transaction } from "../../src/store/database.ts";
 import { migrate } from "../../src/store/migrate.ts";
 import { createApiToken, listApiTokens } from "../../src/store/tokens.ts";
 
-const USAGE = "usage: first-token.ts --config FILE NAME";
-const { values, positionals } = parseArgs({
-  options: { config: { type: "string" }, help: { type: "boolean", default: false } },
-  allowPositionals: true,
-});
+const USAGE = "usage: myriarch-first-token --config FILE NAME";
+const { values, positionals } = readArguments();
 const [name] = positionals;
-if (values.help) console.log(USAGE);
+if (values.help === true) console.log(USAGE);
 else if (values.config === undefined || name === undefined) {
   console.error(USAGE);
   process.exitCode = 2;
-} else process.exitCode = await firstToken(values.config, name);
+} else process.exitCode = await firstToken(values.config, name).catch(report);
+
+function readArguments(): { values: { config?: string; help?: boolean }; positionals: string[] } {
+  try {
+    return parseArgs({ options: { config: { type: "string" }, help: { type: "boolean" } }, allowPositionals: true });
+  } catch (error) {
+    report(error);
+    return { values: {}, positionals: [] };
+  }
+}
+
+function report(error: unknown): number {
+  // A refused connection to a name with several addresses has a code, but no message.
+  const { message, code } = error as NodeJS.ErrnoException;
+  console.error(`myriarch-first-token: ${message || code}`);
+  return 1;
+}
 
 async function firstToken(configFile: string, owner: string): Promise<number> {
   const settings = await loadSettings(configFile);

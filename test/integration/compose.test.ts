@@ -64,6 +64,18 @@ test.each(["src/bin/myriarchd.ts", "src/bin/myriarch-depot.ts", "deploy/compose/
   },
 );
 
+test.each([
+  ["an invalid configuration", ["--config", join(ROOT, "package.json"), "ada"], 1],
+  ["a missing configuration", ["--config", join(ROOT, "missing.yaml"), "ada"], 1],
+  ["an unknown option", ["--mistyped"], 2],
+])("first-token.ts reports %s without a stack trace", async (_, args, code) => {
+  await expect(run(process.execPath, [join(ROOT, "deploy/compose/first-token.ts"), ...args])).rejects.toMatchObject({
+    code,
+    stdout: "",
+    stderr: expect.stringMatching(/^myriarch-first-token: (?!.*\n +at )/s),
+  });
+});
+
 test("scripts and flags are those that the quickstart starts", () => {
   for (const [stage, list] of [
     ["server", servers],
