@@ -99,7 +99,7 @@ async function makeBlob(work: string): Promise<Buffer> {
     output: join(work, "blob"),
     disableExperimentalSEAWarning: true,
     useCodeCache: true,
-    execArgv: V8_FLAGS,
+    execArgv: [...V8_FLAGS, "--use-system-ca"],
     execArgvExtension: "none", // NODE_OPTIONS of whoever starts it must not change what runs as root
     assets: { version: join(work, "version"), licences: join(work, "licences") },
   };

@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync 
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { workflowBundle } from "../src/bin/roles/workflow-bundle.ts";
-import { enrolmentSnippet } from "../src/domain/agents/enrolment-snippet.ts";
+import { publicTrustedRoot } from "../src/updater/enroll/public-root.ts";
 import { buildExecutable } from "./build-executable.ts";
 import { licencesOf } from "./licences.ts";
 import { ensureWebBuilt } from "./web-build.mjs";
@@ -34,15 +34,17 @@ const SERVER_FILES = {
   "tmpfiles.conf": "usr/lib/tmpfiles.d/myriarch-server.conf",
 };
 
-/** The executable, with the unit that `install-service` writes and the configuration that enrolment writes. */
+/** The executable, its units and the public trusted root. No configuration: dpkg would prompt after enrollment wrote it. */
 export async function fillUpdater(tree: string): Promise<void> {
   const program = join(tree, "usr/bin/myriarch-updater");
   renameSync(await buildExecutable(dirname(program)), program);
   copy("deploy/systemd", join(tree, UNITS));
-  const unit = join(tree, UNITS, "myriarch-updater.service");
-  put(unit, readFileSync(unit, "utf8").replace("/usr/local/bin/", "/usr/bin/"));
-  const { files } = enrolmentSnippet({ publicUrl: "https://fleet.example.com", transport: "websocket" });
-  for (const { name, path, content } of files) if (name === "updater") put(join(tree, path), content);
+  for (const name of ["myriarch-updater.service", "opampsupervisor.service.d/60-myriarch-prepare.conf"]) {
+    const unit = join(tree, UNITS, name);
+    put(unit, readFileSync(unit, "utf8").replace("/usr/local/bin/", "/usr/bin/"));
+  }
+  put(join(tree, "usr/share/myriarch-updater/trusted_root.json"), publicTrustedRoot());
+  mkdirSync(join(tree, "etc/myriarch"), { recursive: true });
   // the unit does not start without the folders that it may write to
   for (const path of ["var/lib/myriarch-updater", "opt/otelcol"]) mkdirSync(join(tree, path), { recursive: true });
   const licences = execFileSync(program, ["--licences"], { encoding: "utf8", maxBuffer: Infinity });

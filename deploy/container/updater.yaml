@@ -11,6 +11,9 @@ supervisor:
   stopTimeout: 30s
 collector:
   healthUrl: http://127.0.0.1:13133/
+update:
+  # Watches a new version for 30 s, to catch a release that exits soon after its start.
+  healthSuccesses: 7
 container:
   imageDir: /usr/share/myriarch/image
   imagePrecedence: newer

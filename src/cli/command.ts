@@ -8,7 +8,7 @@ import { findConnection, type ConnectionOptions } from "./connection.ts";
 import type { Judge } from "../activities/git-reader/run-validation.ts";
 import type { Fit, Output } from "./print.ts";
 import { paintFor, type Paint } from "./terminal.ts";
-import { trustingFetch } from "./trusting-fetch.ts";
+import { fetchFor } from "./trusting-fetch.ts";
 import { UsageError } from "./usage-error.ts";
 
 export type Context = {
@@ -79,12 +79,12 @@ export function contextOf(
         server,
         token,
         ...(timeoutMs !== undefined && { timeoutMs }),
-        ...(ca !== undefined && { fetch: trustingFetch(ca) }),
+        ...fetchFor(server, ca),
       });
     },
     follow: async (signal) => {
       const { ca, server, token } = await findConnection(program.opts<Globals>(), env);
-      return followEvents({ server, token, signal, ...(ca !== undefined && { fetch: trustingFetch(ca) }) });
+      return followEvents({ server, token, signal, ...fetchFor(server, ca) });
     },
     show: (value, text) => {
       const format = formatOf(program);

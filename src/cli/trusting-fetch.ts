@@ -1,9 +1,16 @@
 /** A fetch that trusts an authority of one's own besides those of the system. */
 import { getCACertificates } from "node:tls";
 import { Agent, fetch } from "undici";
+import { trustSystemCertificates } from "../verify/system-ca.ts";
+
+/** The client options for one server. Loading the system's CAs takes time, so it happens only for https. */
+export function fetchFor(server: string, ca: string | undefined): { fetch?: typeof globalThis.fetch } {
+  if (server.startsWith("https:")) trustSystemCertificates();
+  return ca === undefined ? {} : { fetch: trustingFetch(ca) };
+}
 
 /** `ca`: certificates in PEM. Connections end with the process. */
-export function trustingFetch(ca: string): typeof globalThis.fetch {
+function trustingFetch(ca: string): typeof globalThis.fetch {
   const dispatcher = new Agent({ connect: { ca: [...getCACertificates("default"), ca] } });
   return async (input, init) => {
     if (!(input instanceof Request)) throw new TypeError("the client sends requests");

@@ -1,16 +1,21 @@
 /** The commands of myriarch-updater. Exit codes: 0 done, 1 refused or failed, 2 used wrongly or not able to run. */
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { Command, CommanderError } from "commander";
 import { pino } from "pino";
 import { formatIssue } from "../domain/config/strict-yaml.ts";
+import { trustSystemCertificates } from "../verify/system-ca.ts";
 import { systemClock } from "./clock.ts";
 import { parseUpdaterConfig, type UpdaterSettings } from "./config.ts";
 import { handOverFirstProcess } from "./container/first-process.ts";
+import { addEnrollCommand } from "./enroll/command.ts";
+import { prepareSupervisor } from "./enroll/prepare-supervisor.ts";
 import { CannotStart } from "./host-folder.ts";
 import { installService } from "./install-service.ts";
 import { namedFileWarnings } from "./named-files.ts";
 import { recoverOnce, run, type RunOptions } from "./run.ts";
+import { NO_COLLECTOR } from "./service-file.ts";
 import { describeStatus, readStatus } from "./status.ts";
 
 export type CommandContext = {
@@ -36,7 +41,8 @@ const HELP = `
 Exit codes:
   0  done; the host is as it should be
   1  refused or failed: the configuration is wrong, a repair failed, a signature is refused, status could not read a part
-  2  used wrongly or not able to run; one line says what to mend
+  2  used wrongly or not able to run; one line says what to fix
+  3  prepare-supervisor only: no collector is installed yet
 
 \`run\` says {"ready":true} on standard output when it has repaired the host and connects, and logs to standard error.`;
 
@@ -45,6 +51,7 @@ type Action = (file: string, options: Options) => Promise<number>;
 
 /** Runs one command; the result is the exit code. */
 export async function runCommand(context: CommandContext): Promise<number> {
+  if (["run", "enroll", "verify-bundle"].includes(context.argv[0] ?? "")) trustSystemCertificates();
   // its arguments are read by the code that defines them
   if (context.argv[0] === "verify-bundle") {
     const { runVerifyBundle } = await import("../verify/verify-bundle.ts");
@@ -78,6 +85,7 @@ function createProgram(context: CommandContext, ended: (code: number) => void): 
       .description(description)
       .option("--config <file>", "configuration file (YAML)", DEFAULT_CONFIG)
       .action(async (options: Options) => ended(await action(resolve(options.config), options)));
+  addEnrollCommand(program, { ...context, say, complain, ended });
   command("run", "connect to the server and carry out its offers", async (file) => await runForever(file, context));
   command("check-config", "check the configuration file", checkConfig);
   command("status", "show what is active, on disk and going on, and the last attempt", showStatus).option(
@@ -96,6 +104,7 @@ function createProgram(context: CommandContext, ended: (code: number) => void): 
   )
     .option("--dry-run", "only show what would be written")
     .option("--root <folder>", "write below this folder instead of /, for an image that is made elsewhere", "");
+  command("prepare-supervisor", "adapt the supervisor's configuration to its version (run by its unit)", prepare);
   program
     .command("verify-bundle")
     .description("judge a Sigstore bundle by the rules that updates are judged by (its own --help)");
@@ -135,6 +144,13 @@ async function checkConfig(file: string): Promise<number> {
   if (settings === undefined) return 1;
   say(`${file}: ok`);
   return 0;
+}
+
+async function prepare(file: string): Promise<number> {
+  if (!existsSync(file)) return 0; // the package is installed, but the host is not enrolled
+  const settings = await load(file);
+  if (settings === undefined) return 1;
+  return (await prepareSupervisor(settings, say)) === "no_collector" ? NO_COLLECTOR : 0;
 }
 
 async function showStatus(file: string, { json }: Options): Promise<number> {

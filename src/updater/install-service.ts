@@ -5,7 +5,7 @@ import { systemClock } from "./clock.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { CannotStart, prepareFolder } from "./host-folder.ts";
 import { runProgram } from "./run-program.ts";
-import { SERVICE, supervisorDropIn, systemdUnit, windowsTask, type ServiceFile } from "./service-file.ts";
+import { SERVICE, systemdFiles, windowsTask, type ServiceFile } from "./service-file.ts";
 
 export type ServiceRequest = {
   settings: UpdaterSettings;
@@ -28,8 +28,7 @@ export async function installService(request: ServiceRequest): Promise<void> {
 }
 
 async function installUnit({ settings, configFile, program, dryRun, root, say }: ServiceRequest): Promise<void> {
-  const dropIn = supervisorDropIn(settings);
-  const files = [systemdUnit(settings, program, configFile), ...(dropIn === undefined ? [] : [dropIn])];
+  const files = systemdFiles(settings, program, configFile);
   if (dryRun) {
     for (const { path, text } of files) say(`# ${path}\n${text}`);
     return;
@@ -40,8 +39,7 @@ async function installUnit({ settings, configFile, program, dryRun, root, say }:
   for (const file of files) await write({ ...file, path: `${root}${file.path}` });
   for (const { path } of files) say(`wrote ${root}${path}`);
   say(`now run:\n  systemctl daemon-reload\n  systemctl enable --now ${SERVICE}.service`);
-  if (dropIn !== undefined)
-    say(`the supervisor takes its new stop signal with the reload; it need not be restarted for it`);
+  if (files.length > 1) say("the supervisor's drop-ins apply after the reload; it needs no restart");
 }
 
 async function installTask({ settings, configFile, program, dryRun, say }: ServiceRequest): Promise<void> {

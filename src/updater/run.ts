@@ -7,6 +7,7 @@ import { compose, connectorOf } from "./compose.ts";
 import { isHanging, type StepTimes } from "../domain/update/step-limits.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { openContainer } from "./container/mode.ts";
+import { watchAdoptedConfig } from "./enroll/adopted-config.ts";
 import { hostPorts } from "./fault-points.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { CannotStart, prepareFolder, tokenFileWarnings } from "./host-folder.ts";
@@ -112,7 +113,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
       atRest: tidyMemory,
     });
     await updater.start();
-    const watching = watchHost(updater, mending, { host, state, backoff, signal, ...container });
+    const watching = watchHost(updater, mending, settings, { host, state, backoff, signal, ...container });
     await notifier.ready();
     ready();
     await feedWatchdog(notifier, () => isHanging(updater.activity, systemClock.monotonicMs(), stepTimes(settings)), {
@@ -147,6 +148,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
 async function watchHost(
   updater: Updater,
   mending: StartMending,
+  settings: UpdaterSettings,
   deps: RecoverDeps & { signal: AbortSignal },
 ): Promise<void> {
   const { signal, host } = deps;
@@ -162,6 +164,7 @@ async function watchHost(
   const watch = host.health.deps.collector;
   await Promise.all([
     watchSupervisor({ mending: { lookAtRest }, updater, clock, signal }),
+    watchAdoptedConfig({ settings, host, updater, signal }),
     watch && reportCrashes({ watch, report: (times) => updater.noteCrashes(times), clock, log, signal }),
   ]);
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { parseUpdaterConfig, type UpdaterSettings } from "./config.ts";
-import { supervisorDropIn, systemdUnit, wholeUpdateSeconds, windowsTask } from "./service-file.ts";
+import { prepareDropIn, supervisorDropIn, systemdUnit, wholeUpdateSeconds, windowsTask } from "./service-file.ts";
 
 let root: string;
 beforeAll(() => void (root = mkdtempSync(join(tmpdir(), "updater-unit-"))));
@@ -37,6 +37,8 @@ function judged(settings: UpdaterSettings): string {
   if (dropIn !== undefined) {
     mkdirSync(join(folder, "opampsupervisor.service.d"));
     writeFileSync(join(folder, "opampsupervisor.service.d", "50.conf"), dropIn.text);
+    const prepare = prepareDropIn(settings, [join(folder, "my $updater")], "/etc/my %config.yaml");
+    writeFileSync(join(folder, "opampsupervisor.service.d", "60.conf"), prepare?.text ?? "");
   }
   // the unit names a program that exists, with a name that needs quoting
   writeFileSync(join(folder, "my $updater"), "#!/bin/sh\n", { mode: 0o755 });
@@ -110,6 +112,9 @@ describe("the files in deploy/systemd", () => {
     await expect(supervisorDropIn(settings())?.text).toMatchFileSnapshot(
       deploy("opampsupervisor.service.d/50-myriarch-stop.conf"),
     );
+    await expect(
+      prepareDropIn(settings(), ["/usr/local/bin/myriarch-updater"], "/etc/myriarch/updater.yaml")?.text,
+    ).toMatchFileSnapshot(deploy("opampsupervisor.service.d/60-myriarch-prepare.conf"));
   });
 });
 

@@ -20,10 +20,14 @@ export const wholeUpdateSeconds = ({ update, supervisor }: UpdaterSettings): num
 /** Fed three times a period: a message costs some milliseconds, and a hanging attempt is no matter of seconds. */
 const WATCHDOG_S = 180;
 
+/** The updater's unit, then the drop-ins for the supervisor if it is a systemd service. */
+export function systemdFiles(settings: UpdaterSettings, program: readonly string[], configFile: string): ServiceFile[] {
+  const dropIns = [supervisorDropIn(settings), prepareDropIn(settings, program, configFile)];
+  return [systemdUnit(settings, program, configFile), ...dropIns.filter((file) => file !== undefined)];
+}
+
 export function systemdUnit(settings: UpdaterSettings, program: readonly string[], configFile: string): ServiceFile {
-  // only in commands a dollar sign is a variable
-  const words = [...program, "run", "--config", configFile].map((word) => quoted(word).replaceAll("$", "$$$$"));
-  const command = words.join(" ");
+  const command = commandLine([...program, "run", "--config", configFile]);
   const { supervisor, stateDir, installDir } = settings;
   const isParent = supervisor.manager === "process";
   // the supervisor's storage too: a saved configuration that it cannot read is moved aside there; it need not exist yet
@@ -97,18 +101,48 @@ ${ALWAYS}`;
 /** For the supervisor's service; undefined when it is no service of systemd. Beside what an enrolment wrote there. */
 export function supervisorDropIn({ supervisor }: UpdaterSettings): ServiceFile | undefined {
   if (supervisor.manager !== "systemd" || supervisor.service === undefined) return undefined;
-  const unit = supervisor.service.endsWith(".service") ? supervisor.service : `${supervisor.service}.service`;
   return {
-    path: `${UNIT_FOLDER}/${unit}.d/50-myriarch-stop.conf`,
+    path: `${dropInFolder(supervisor.service)}/50-myriarch-stop.conf`,
     text: `# Written by "myriarch-updater install-service".
 [Service]
-# The supervisor handles SIGINT only. On SIGTERM, systemd's default, it dies without a word and leaves its collector on
-# its ports, where the next start fails.
+# Older supervisors handle only SIGINT. On SIGTERM they leave the collector running, and the next start fails.
 KillSignal=SIGINT
 TimeoutStopSec=${Math.ceil(supervisor.stopTimeout / 1_000)}
 `,
   };
 }
+
+/** Exit code of `prepare-supervisor` while the host has no collector. */
+export const NO_COLLECTOR = 3;
+
+/**
+ * Runs `prepare-supervisor` before each start of the supervisor. It is a file of its own, because a copy of the other
+ * drop-in in /etc, written by an earlier `install-service`, hides the packaged one of the same name.
+ */
+export function prepareDropIn(
+  { supervisor }: UpdaterSettings,
+  program: readonly string[],
+  configFile: string,
+): ServiceFile | undefined {
+  if (supervisor.manager !== "systemd" || supervisor.service === undefined) return undefined;
+  const command = commandLine([...program, "prepare-supervisor", "--config", configFile]);
+  return {
+    path: `${dropInFolder(supervisor.service)}/60-myriarch-prepare.conf`,
+    text: `# Written by "myriarch-updater install-service".
+[Service]
+# Adapts the configuration to the installed supervisor, and skips the start until a collector is installed.
+# Only that answer (${NO_COLLECTOR}) skips it: a broken or missing updater must not keep the collector down.
+ExecCondition=+/bin/sh -c '"$$@"; test $$? -ne ${NO_COLLECTOR}' myriarch-prepare ${command}
+`,
+  };
+}
+
+export const dropInFolder = (service: string): string =>
+  `${UNIT_FOLDER}/${service.replace(/\.service$/, "")}.service.d`;
+
+/** Only in commands is a dollar sign a variable. */
+const commandLine = (words: readonly string[]): string =>
+  words.map((word) => quoted(word).replaceAll("$", "$$$$")).join(" ");
 
 /**
  * Windows: a task that the system starts, and starts again. Not a service: a service must answer the service control

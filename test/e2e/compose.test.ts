@@ -48,8 +48,8 @@ describe("the compose file (skipped without Linux, nginx, curl and openssl)", op
   });
 
   it("hosts that connect to the one address are spread over both replicas", async () => {
-    await follow(FIRST_FLEET, "Enrol real hosts");
-    expect(secret("enrol.sh")).toContain(`wss://${machine.address}/v1/opamp`);
+    await follow(FIRST_FLEET, "Enroll real hosts");
+    expect(secret("token").trim()).toMatch(/^myr_\S+$/);
     await untilPrinted(await machine.start("hosts", stepOf(FIRST_FLEET, "Or simulate hosts")), '{"ready":true');
     for (const replica of REPLICAS) expect(await connectionsOf(replica)).toBeGreaterThan(0);
     await expect.poll(async () => new Set((await ctl("get agents")).out.match(/sim-\d+/g)).size, PATIENTLY).toBe(HOSTS);

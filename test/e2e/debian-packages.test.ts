@@ -10,6 +10,7 @@ import { MACHINE, UNITS } from "../../scripts/deb-contents.ts";
 import { enrolmentSnippet, snippetScript, withToken } from "../../src/domain/agents/enrolment-snippet.ts";
 import { logTail, startChild, type Child } from "../../src/embedded/child.ts";
 import { openSigningAuthority } from "../../src/signing/authority.ts";
+import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
 import { lowPort } from "../support/low-port.ts";
 import {
   hasLinuxTools,
@@ -92,7 +93,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
   afterAll(async () => await rm(folder, { recursive: true, force: true }));
 
   it.each([
-    ["updater", ["updater.yaml"]],
+    ["updater", []],
     ["server", ["depot.yaml", "server.yaml"]],
   ] as const)(
     "%s: root alone may change its files, the configuration is marked, nothing is for development",
@@ -111,7 +112,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
   it.skipIf(canInstall)("unpacked, the programs run (where the packages cannot be installed)", async () => {
     for (const deb of Object.values(debs)) dpkgDeb("--extract", deb, at(""));
     await sh(rooted("myriarchd check-config --config /etc/myriarch/server.yaml"));
-    await sh(rooted("myriarch-updater check-config --config /etc/myriarch/updater.yaml"));
+    expect(await sh("myriarch-updater enroll --help")).toContain("--adopt");
     expect(await sh("myriarch-depot --help; myrctl init starter")).toContain("files written");
   });
 
@@ -161,13 +162,22 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
         expect(secrets.gid).not.toBe(statSync(at("var/lib/myriarch-depot")).gid);
       });
 
-      it("a host is enrolled, and installing again keeps its configuration", async () => {
+      it("a host is enrolled by the script, and installing again keeps its configuration and its own root", async () => {
         const snippet = enrolmentSnippet({ publicUrl: "https://ours.example.com", transport: "websocket" });
-        await writeFile(join(folder, "enrol.sh"), snippetScript(withToken(snippet, "token-of-this-host")));
-        await follow("A host");
-        await sh("dpkg --install myriarch-updater_*.deb");
+        await writeFile(join(folder, "enroll.sh"), snippetScript(withToken(snippet, "token-of-this-host")));
+        const [root, lastPackaged] = [at("etc/myriarch/trusted_root.json"), at("etc/myriarch/.packaged_root.json")];
+        const install = () => sh("dpkg --install myriarch-updater_*.deb");
+        await writeFile(root, "the operator's root");
+        await install();
+        await follow("Enroll with a script");
+        await install();
         expect(readFileSync(at("etc/myriarch/updater.yaml"), "utf8")).toContain("ours.example.com");
+        expect(readFileSync(root, "utf8")).toBe("the operator's root");
         expect(statSync(at("var/lib/myriarch-updater")).mode & 0o777).toBe(0o700);
+
+        for (const file of [root, lastPackaged]) await writeFile(file, "the root of an earlier package");
+        await install();
+        expect(readFileSync(root, "utf8")).toBe(publicTrustedRoot());
       });
 
       it("systemd finds nothing wrong in the units", async () => {
@@ -183,7 +193,12 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
         await sh("dpkg --purge myriarch-server myriarch-updater");
         expect(await enabled()).toBe("0");
         const kept = ["etc/myriarch/server-secrets/key", "etc/myriarch/enrollment-token", "var/lib/myriarch-depot"];
-        const gone = ["usr/lib/myriarch", "usr/bin/myriarch-updater", "etc/myriarch/server.yaml"];
+        const gone = [
+          "usr/lib/myriarch",
+          "usr/bin/myriarch-updater",
+          "etc/myriarch/server.yaml",
+          "etc/myriarch/updater.yaml",
+        ];
         expect([...kept, ...gone].filter((path) => existsSync(at(path)))).toEqual(kept);
       });
     },

@@ -19,7 +19,7 @@ const TOKEN_PLACEHOLDER = "<enrollment token>";
 /** The variable of the supervisor's service that holds the token. */
 export const TOKEN_VARIABLE = "MYRIARCH_ENROLLMENT_TOKEN";
 
-const PATHS = {
+export const PATHS = {
   supervisor: "/etc/opampsupervisor/config.yaml",
   base: "/etc/opampsupervisor/base.yaml",
   environment: "/etc/opampsupervisor/myriarch.env",
@@ -27,6 +27,7 @@ const PATHS = {
   updater: "/etc/myriarch/updater.yaml",
   token: "/etc/myriarch/enrollment-token",
 } as const;
+export const TRUSTED_ROOT_PATH = "/etc/myriarch/trusted_root.json";
 const INSTALL_DIR = "/opt/otelcol";
 const STORAGE_DIR = "/var/lib/opampsupervisor";
 const SUPERVISOR_HEALTH = "127.0.0.1:13135";
@@ -53,10 +54,11 @@ export function enrolmentSnippet(of: { publicUrl: string; transport: SnippetTran
       file("token", `${TOKEN_PLACEHOLDER}\n`, "0600"),
     ],
     next: [
-      "systemctl daemon-reload",
-      "systemctl restart opampsupervisor.service",
       `myriarch-updater check-config --config ${PATHS.updater}`,
       `myriarch-updater install-service --config ${PATHS.updater}`,
+      "systemctl daemon-reload",
+      "systemctl restart opampsupervisor.service",
+      "systemctl enable --now opampsupervisor.service myriarch-updater.service",
     ],
   };
 }
@@ -75,7 +77,7 @@ export function snippetScript({ files, next }: EnrolmentSnippet): string {
   const END = "END_OF_FILE";
   return [
     "#!/bin/sh",
-    "# Enrols this host: writes the files below, replacing what was there. Run it as root; it holds a token, remove it then.",
+    "# Enrolls this host by writing the files below over any existing ones. Run it as root, then delete it: it holds a token.",
     "set -eu",
     'put() { mkdir -p "$(dirname "${PREFIX:-}$2")"; (umask 077; cat >"${PREFIX:-}$2"); chmod "$1" "${PREFIX:-}$2"; }',
     ...files.map(({ path, mode, content }) => `\nput ${mode} ${path} <<'${END}'\n${content}${END}`),
@@ -85,22 +87,23 @@ export function snippetScript({ files, next }: EnrolmentSnippet): string {
 }
 
 const supervisor = (endpoint: string): string => `\
-# OpAMP supervisor of this host. Parts of the collector's configuration that are this host's own belong into
-# base.yaml, not into effective.yaml, which is written anew at every change.
+# Configuration of the OpAMP Supervisor. Put collector settings for this host alone into base.yaml.
+# Before each start, "myriarch-updater prepare-supervisor" adds or removes the keys that depend on the supervisor's
+# version: capabilities.reports_remote_config and agent.collector_crash_log_snippet_kib.
 server:
   endpoint: ${JSON.stringify(endpoint)}
   headers:
-    # From the environment of the service. A new token counts when the service was restarted.
+    # From the service's environment. Restart the service after changing the token.
     Authorization: "Bearer \${env:${TOKEN_VARIABLE}}"
-  # Where the server's certificate is of an authority of your own:
+  # For a private CA that is not in the system's store:
   # tls: { ca_file: /etc/myriarch/ca.pem }
 
-# Upstream's defaults leave the first four off: such a collector is seen, but cannot be managed.
+# With upstream's defaults, a collector is visible but cannot be managed.
 capabilities:
-  accepts_remote_config: true # takes its configuration from the server
-  reports_remote_config: true # says whether it applied it; without this nobody ever knows
+  accepts_remote_config: true
+  reports_remote_config: true
   accepts_restart_command: true
-  reports_available_components: true # what it cannot run is then not even offered
+  reports_available_components: true # the server then offers no configuration that needs a missing component
   reports_effective_config: true
   reports_health: true
   reports_heartbeat: true
@@ -109,37 +112,42 @@ storage:
   directory: ${STORAGE_DIR}
 
 agent:
-  # A link that the updater turns. It is followed at every start of the service.
+  # "current" is a link that the updater switches. The supervisor follows it when it starts.
   executable: ${INSTALL_DIR}/current/otelcol-contrib
   config_files:
     - ${PATHS.base}
     - $REMOTE_CONFIG
-  # At its start the supervisor runs the collector once to ask who it is; upstream's 3 s are too few for a slow or busy
-  # host, and then the supervisor ends with "collector's OpAMP client never connected".
+  description:
+    identifying_attributes:
+      # The server takes this for the distribution, so service.name in a collector configuration must not change it.
+      service.name: otelcol-contrib
+  # Sends the collector's output to the journal, which keeps the reason why a configuration was refused.
+  passthrough_logs: true
+  # The supervisor runs the collector once at its start to identify it. Upstream's 3 s are too short for a busy host,
+  # where the supervisor then exits with "collector's OpAMP client never connected".
   bootstrap_timeout: 20s
-  # So long after a new configuration the collector must be healthy: then it is APPLIED, else FAILED. Nothing is said
-  # before, so every change takes at least this long. Raise it where collectors start slowly.
+  # A new configuration is APPLIED if the collector is healthy after this time, and FAILED otherwise. Every change takes
+  # at least this long. Raise it where collectors start slowly.
   config_apply_timeout: 5s
-  # True: \`validate\` runs before the collector is stopped, and a configuration that it refuses leaves the old one running.
-  # Off, because it opens what the running collector has open, so that on some builds a good configuration fails for a
-  # port in use. The server checks syntax and components in any case, and takes a failed configuration back.
+  # Off, because validation runs beside the old collector, and on some builds a good configuration then fails on a port
+  # in use. The server checks syntax and components, and reverts a configuration that fails.
   validate_config: false
-  # The collector has no use for the token, and a configuration could send it away.
+  # The collector does not need the token, and a configuration could leak it.
   env:
     ${TOKEN_VARIABLE}: ""
 
-# Asked by the updater: answers when the supervisor has loaded its state, which is not yet a running collector.
+# Polled by the updater. It answers once the supervisor has loaded its state, even if no collector runs.
 healthcheck:
   endpoint: ${SUPERVISOR_HEALTH}
 `;
 
 const BASE = `\
-# What every configuration of this host begins with; what the server sends is laid over it.
-# The updater asks this health endpoint whether a new version runs.
+# The base of this host's collector configuration. The server's configuration is merged over it.
+# The updater polls this health endpoint after it installs a version.
 extensions:
   health_check:
     endpoint: ${COLLECTOR_HEALTH}
-# A collector without any pipeline does not start: this one carries nothing.
+# A collector needs a pipeline to start. This one carries no data.
 receivers:
   nop: {}
 exporters:
@@ -155,16 +163,15 @@ service:
 const DROP_IN = `\
 [Service]
 EnvironmentFile=${PATHS.environment}
-# The supervisor handles SIGINT only. On SIGTERM, systemd's default, it dies without a word and leaves its collector on
-# its ports, where the next start fails.
+# Older supervisors handle only SIGINT. On SIGTERM they leave the collector running, and the next start fails.
 KillSignal=SIGINT
 `;
 
 const updater = (endpoint: string): string => `\
-# myriarch-updater of this host: what the server may have installed here is decided by this file.
+# Configuration of myriarch-updater. This file decides what the server may install on this host.
 server:
   endpoint: ${JSON.stringify(endpoint)}
-  tokenFile: ${PATHS.token} # the supervisor's token: both must come with the same
+  tokenFile: ${PATHS.token} # must be the same token as the supervisor's
 stateDir: /var/lib/myriarch-updater
 installDir: ${INSTALL_DIR}
 supervisor:
@@ -176,8 +183,10 @@ collector:
   healthUrl: http://${COLLECTOR_HEALTH}/
   effectiveConfigFile: ${STORAGE_DIR}/effective.yaml
 update:
-  # The Sigstore root that signatures are judged by: copy it from where the server has its own.
-  trustedRootFile: /etc/myriarch/trusted_root.json
-  # A floor that no server can go below:
+  # The Sigstore root that signatures are verified against. The Debian package provides the public one.
+  trustedRootFile: ${TRUSTED_ROOT_PATH}
+  # Watches a new version for 30 s, to catch a release that exits soon after its start.
+  healthSuccesses: 7
+  # The server cannot install anything older than this:
   # minimumVersion: "0.158.0"
 `;

@@ -11,6 +11,7 @@ import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { FollowOutput } from "../container/supervisor-output.ts";
 import { performDirectly, type Perform } from "../effect.ts";
+import { adaptedCommand, commandWithCopy } from "./adapted-command.ts";
 import { readEnvironmentFile } from "./environment.ts";
 import { endLeftovers, isCollectorOf, isCommand, listProcesses, treeOf, type HostProcess } from "./processes.ts";
 import type { Log, ServiceAccount, ServiceManager } from "./service.ts";
@@ -59,7 +60,8 @@ class ProcessManager implements ServiceManager {
     this.options = options;
     this.perform = options.perform ?? performDirectly;
     this.isCollector = isCollectorOf(options.installDir, options.binary);
-    this.isSupervisor = isCommand(options.command);
+    const matchers = [options.command, commandWithCopy(options)].map((command) => isCommand(command));
+    this.isSupervisor = (it) => matchers.some((matches) => matches(it));
   }
 
   async checkExists(): Promise<void> {
@@ -130,9 +132,9 @@ class ProcessManager implements ServiceManager {
   }
 
   private async spawn(): Promise<void> {
-    const [program = "", ...args] = this.options.command;
     const { follow } = this.options;
     const { uid, gid } = await this.ids();
+    const [program = "", ...args] = await adaptedCommand({ ...this.options, uid, gid });
     const log = await openLog(this.options.logFile);
     const startedAt = this.options.clock.monotonicMs();
     let child: ChildProcess;

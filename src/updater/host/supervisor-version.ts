@@ -1,12 +1,6 @@
 /** Identifies an upstream supervisor from its binary: it has no `--version`, and OpAMP does not report its version. */
 import { open } from "node:fs/promises";
-
-export type SupervisorBuild = {
-  /** Without `v`. */
-  version: string;
-  /** Whether it knows `agent.collector_crash_log_snippet_kib`. A supervisor exits on a key that it does not know. */
-  hasCrashLogSnippet: boolean;
-};
+import type { SupervisorBuild } from "../../domain/update/supervisor-config.ts";
 
 /** Lines of the build information that Go embeds, and a struct tag. */
 const MARKS = {

@@ -63,7 +63,7 @@ async function loginVariables(user: string): Promise<Record<string, string>> {
 }
 
 /** As systemd expands a command line: `$NAME` alone becomes several words, `${NAME}` stays one. */
-function commandOf(execStart: string, environment: Readonly<Record<string, string>>): string[] {
+export function commandOf(execStart: string, environment: Readonly<Record<string, string>>): string[] {
   const [, path, argv] = /\{ path=(.*?) ; argv\[\]=(.*?) ; ignore_errors=/.exec(execStart) ?? [];
   if (path === undefined) return [];
   const args = wordsOf(argv).flatMap((word) =>
@@ -75,7 +75,7 @@ function commandOf(execStart: string, environment: Readonly<Record<string, strin
 }
 
 /** As systemd composes it: inline first, then each file. Undefined when a file that must be there cannot be read. */
-async function environmentOf(shown: Shown): Promise<Record<string, string> | undefined> {
+export async function environmentOf(shown: Shown): Promise<Record<string, string> | undefined> {
   // systemctl quotes an assignment as a whole when it has white space
   const words = (shown.get("Environment") ?? "").match(/"(?:[^"\\]|\\.)*"|\S+/g) ?? [];
   const lines = words.map((word) => (word.startsWith('"') ? word.slice(1, -1).replaceAll(/\\(.)/g, "$1") : word));

@@ -1,0 +1,45 @@
+import { expect, it } from "vitest";
+import { parse } from "yaml";
+import { enrollmentFiles, type EnrollmentChoices, type ExistingFiles } from "./enrollment-files.ts";
+
+const FIRST = { server: "https://a.example.com", token: "first" };
+const filesFor = (choices: EnrollmentChoices, existing: ExistingFiles = {}): Record<string, string> =>
+  Object.fromEntries(enrollmentFiles(choices, existing).map(({ name, content }) => [name, content]));
+
+it("changes nothing when it runs again, even without the earlier options", () => {
+  const files = filesFor({ ...FIRST, transport: "http", caFile: "/ca.pem" });
+  expect(parse(files["supervisor"] ?? "").server).toMatchObject({
+    endpoint: "https://a.example.com/v1/opamp",
+    tls: { ca_file: "/ca.pem" },
+  });
+  expect(parse(files["updater"] ?? "").server.tls).toEqual({ caFile: "/ca.pem" });
+  expect(filesFor(FIRST, files)).toEqual(files);
+});
+
+it("switches server and token, and keeps the operator's edits", () => {
+  const files = filesFor(FIRST);
+  const edited = {
+    ...files,
+    updater: `${files["updater"]?.replace(/tokenFile: .*/, "token: first")}  minimumVersion: "0.160.0"\n`,
+    base: "# my own\n",
+    environment: `API_KEY=mine\n${files["environment"]}`,
+  };
+  const next = filesFor({ server: "https://b.example.com", token: "second" }, edited);
+  expect(JSON.stringify(next)).not.toMatch(/a\.example\.com|first/);
+  expect(parse(next["updater"] ?? "")).toMatchObject({
+    server: { endpoint: "wss://b.example.com/v1/opamp", tokenFile: "/etc/myriarch/enrollment-token" },
+    update: { minimumVersion: "0.160.0" },
+  });
+  expect(next).toMatchObject({
+    base: "# my own\n",
+    environment: "API_KEY=mine\nMYRIARCH_ENROLLMENT_TOKEN=second\n",
+    token: "second\n",
+  });
+});
+
+it("pins service.name to the distribution that an existing configuration runs", () => {
+  const { supervisor = "" } = filesFor(FIRST, {
+    supervisor: "agent:\n  executable: /opt/otelcol/current/otelcol-k8s\n",
+  });
+  expect(parse(supervisor).agent.description.identifying_attributes).toEqual({ "service.name": "otelcol-k8s" });
+});

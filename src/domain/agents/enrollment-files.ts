@@ -1,0 +1,61 @@
+/** The files that `myriarch-updater enroll` writes: the snippet's on a new host, and edited ones on an enrolled host. */
+import type { Document } from "yaml";
+import { editYaml, setDefault, settingIn } from "../update/supervisor-config.ts";
+import {
+  enrolmentSnippet,
+  TOKEN_VARIABLE,
+  withToken,
+  type SnippetFile,
+  type SnippetTransport,
+} from "./enrolment-snippet.ts";
+
+export type EnrollmentChoices = {
+  /** The server's origin, with `http` or `https`. */
+  server: string;
+  token: string;
+  /** Undefined keeps the supervisor's current transport; a new host uses WebSocket. */
+  transport?: SnippetTransport | undefined;
+  /** Where the private CA will be; undefined keeps the current setting. */
+  caFile?: string | undefined;
+};
+export type ExistingFiles = Partial<Record<SnippetFile["name"], string>>;
+
+const ENDPOINT = ["server", "endpoint"];
+
+/** Only the server, the token and the CA change in an existing file. Everything else in it is the operator's. */
+export function enrollmentFiles(choices: EnrollmentChoices, existing: ExistingFiles): SnippetFile[] {
+  const { server, token, caFile } = choices;
+  const polls = settingIn(existing.supervisor ?? "", ENDPOINT)?.startsWith("http") === true;
+  const transport = choices.transport ?? (polls ? "http" : "websocket");
+  const { files } = withToken(enrolmentSnippet({ publicUrl: server, transport }), token);
+  return files.map((file) => {
+    const current = existing[file.name] ?? file.content;
+    const copy = (document: Document, path: string[]): void => document.setIn(path, settingIn(file.content, path));
+    const edits: Partial<Record<SnippetFile["name"], (document: Document) => void>> = {
+      updater: (document) => {
+        copy(document, ENDPOINT);
+        copy(document, ["server", "tokenFile"]);
+        document.deleteIn(["server", "token"]);
+        if (caFile !== undefined) document.setIn(["server", "tls", "caFile"], caFile);
+      },
+      supervisor: (document) => {
+        copy(document, ENDPOINT);
+        copy(document, ["server", "headers", "Authorization"]);
+        copy(document, ["agent", "env", TOKEN_VARIABLE]);
+        if (caFile !== undefined) document.setIn(["server", "tls", "ca_file"], caFile);
+        const distribution = settingIn(current, ["agent", "executable"])?.split("/").at(-1);
+        setDefault(document, ["agent", "description", "identifying_attributes", "service.name"], distribution);
+      },
+    };
+    const edit = edits[file.name];
+    if (edit !== undefined) return { ...file, content: editYaml(current, edit) };
+    if (file.name === "environment") return { ...file, content: withVariable(current, file.content) };
+    return file.name === "token" ? file : { ...file, content: current };
+  });
+}
+
+/** The environment file may hold variables for the collector too. */
+function withVariable(text: string, assignment: string): string {
+  const line = new RegExp(`^${TOKEN_VARIABLE}=.*\\n?`, "gm");
+  return text.search(line) < 0 ? assignment + text : text.replaceAll(line, () => assignment);
+}

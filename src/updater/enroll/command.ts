@@ -1,0 +1,106 @@
+/** The options of `enroll`. The token is never an argument, because other users can read those. */
+import { readFile } from "node:fs/promises";
+import { addAbortSignal } from "node:stream";
+import { text } from "node:stream/consumers";
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { PATHS, TOKEN_VARIABLE, type SnippetTransport } from "../../domain/agents/enrolment-snippet.ts";
+import { BRAND } from "../../domain/brand.ts";
+import { durationMs } from "../../domain/config/units.ts";
+import { CannotStart } from "../host-folder.ts";
+import type { EnrollContext } from "./enroll.ts";
+import { Refused } from "./refused.ts";
+
+type Options = {
+  server: string;
+  tokenFile?: string;
+  caFile?: string;
+  trustedRoot?: string;
+  transport?: SnippetTransport;
+  adopt?: boolean;
+  timeout: number;
+};
+type Context = EnrollContext & {
+  env: NodeJS.ProcessEnv;
+  complain: (line: string) => void;
+  ended: (code: number) => void;
+};
+
+export function addEnrollCommand(program: Command, context: Context): void {
+  program
+    .command("enroll")
+    .description("check this host, configure and start the supervisor and the updater, and wait until it is connected")
+    .requiredOption("--server <url>", "the server's public URL, for example https://fleet.example.com")
+    .option(
+      "--token-file <file>",
+      `file with the enrollment token, or - for standard input; default: $${TOKEN_VARIABLE}`,
+    )
+    .option("--ca-file <file>", "CA of the server's certificate (PEM), if it is not in the system's store")
+    .option("--trusted-root <file>", "Sigstore trusted root; default: the public one")
+    .option("--adopt", "take over the collector that upstream's otelcol-contrib package runs")
+    .addOption(new Option("--transport <name>", "the supervisor's transport").choices(["websocket", "http"]))
+    .addOption(
+      new Option("--timeout <duration>", "how long to wait for the collector's health, and for the connection")
+        .argParser(readTimeout)
+        .default(60_000, "60s"),
+    )
+    .action(async (options: Options) => context.ended(await runEnroll(options, context)));
+}
+
+async function runEnroll(options: Options, context: Context): Promise<number> {
+  const server = serverOrigin(options.server);
+  if (process.platform !== "linux" || process.getuid?.() !== 0)
+    throw new CannotStart("enroll must run as root on a Linux host with systemd");
+  const request = {
+    server,
+    token: await readToken(options.tokenFile, context),
+    ca: options.caFile === undefined ? undefined : await readNamed("--ca-file", options.caFile),
+    trustedRootFile: options.trustedRoot,
+    transport: options.transport,
+    adopt: options.adopt === true,
+    timeoutMs: options.timeout,
+  };
+  const { enroll } = await import("./enroll.ts"); // the running updater has no use for it
+  try {
+    await enroll(request, context);
+    return 0;
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    context.complain(error.message);
+    return 1;
+  }
+}
+
+/** Also takes the OpAMP endpoint. The error does not repeat the value, which may hold a password. */
+export function serverOrigin(value: string): string {
+  const url = URL.parse(value.replace(/^ws/i, "http"));
+  const isPlain = url?.href === `${url?.origin}/` || url?.href === `${url?.origin}${BRAND.opampPath}`;
+  if (url === null || !/^https?:$/.test(url.protocol) || !isPlain)
+    throw new CannotStart("--server must be a URL without a path or credentials, like https://fleet.example.com");
+  return url.origin;
+}
+
+function readTimeout(value: string): number {
+  const { data = 0 } = durationMs.safeParse(value);
+  if (data <= 0) throw new InvalidArgumentError("Write a duration such as 90s or 5m.");
+  return data;
+}
+
+/** From the option, the environment, or an earlier enrollment, in this order. */
+async function readToken(file: string | undefined, { env, signal }: Context): Promise<string> {
+  let token: string | undefined;
+  if (file === "-") token = await text(addAbortSignal(signal, process.stdin)).catch(() => undefined);
+  else if (file !== undefined) token = await readNamed("--token-file", file);
+  else token = env[TOKEN_VARIABLE] ?? (await readFile(PATHS.token, "utf8").catch(() => undefined));
+  if (token === undefined) throw new CannotStart(`no enrollment token: pass --token-file or set ${TOKEN_VARIABLE}`);
+  // It goes into a header and an environment file as it is.
+  if (!/^[\w.~+/=-]+$/.test(token.trim()))
+    throw new CannotStart("the enrollment token must be one word, as `myrctl tokens create enrollment` prints it");
+  return token.trim();
+}
+
+/** The error does not repeat the path: a token may have been passed in its place. */
+async function readNamed(option: string, file: string): Promise<string> {
+  return await readFile(file, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+    throw new CannotStart(`the file named by ${option} cannot be read (${code})`);
+  });
+}

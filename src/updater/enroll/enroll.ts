@@ -1,0 +1,160 @@
+/** `myriarch-updater enroll`: checks everything, applies the plan, and undoes it unless the host ends up connected. */
+import { chown, stat } from "node:fs/promises";
+import { pino } from "pino";
+import { isUntestedSupervisor, TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
+import { systemClock } from "../clock.ts";
+import { compose } from "../compose.ts";
+import { hostPorts } from "../fault-points.ts";
+import { waitHealthy } from "../health.ts";
+import { prepareFolder } from "../host-folder.ts";
+import { lookUpAccount } from "../host/process.ts";
+import { readRuntimeStatus } from "../runtime-status.ts";
+import { importCollector, retireService } from "./adopt.ts";
+import { Changes } from "./changes.ts";
+import { planEnrollment, type EnrollRequest, type Plan } from "./plan.ts";
+import { Refused } from "./refused.ts";
+import { readUnit, systemctl, type Unit } from "./units.ts";
+
+export type EnrollContext = {
+  /** How this program is started, for unit files. */
+  program: readonly string[];
+  /** Aborting it undoes the enrollment. */
+  signal: AbortSignal;
+  say: (line: string) => void;
+};
+type Run = EnrollContext & { plan: Plan; changes: Changes; timeoutMs: number };
+
+const POLL_MS = 200;
+const HEALTH = { successes: 3, intervalMs: 1_000 };
+
+/** Throws `Refused`, which says in what state the host is left. */
+export async function enroll(request: EnrollRequest, context: EnrollContext): Promise<void> {
+  const { say } = context;
+  const plan = await planEnrollment(request, context.program).catch((error: Error) => {
+    throw new Refused(`${error.message}\nThe host was not enrolled. Nothing was changed.`);
+  });
+  say(`Checked OpAMP Supervisor ${plan.supervisorVersion}, the host, the server and the token.`);
+  if (isUntestedSupervisor(plan.supervisorVersion))
+    say(`Warning: the newest supervisor that Myriarch is tested with is ${TESTED_SUPERVISORS.newest}.`);
+  if (request.server.startsWith("http:")) say("Warning: with http://, the token is sent unencrypted.");
+  const changes = new Changes();
+  // A closed SSH session must not leave an adoption half done.
+  process.on("SIGHUP", () => undefined);
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  try {
+    await apply({ ...context, plan, changes, timeoutMs: request.timeoutMs });
+  } catch (error) {
+    const failures = await changes.undo();
+    const outcome =
+      failures.length === 0 ? ["All changes were undone."] : ["Some changes could not be undone:", ...failures];
+    throw new Refused([`Enrollment failed: ${(error as Error).message}`, ...outcome].join("\n"));
+  }
+  say(`This host is connected to ${request.server}.`);
+  if (plan.collectorVersion === undefined && plan.adoption === undefined)
+    say("It gets its collector as soon as it matches a fleet. To follow that, run: myriarch-updater status");
+}
+
+async function apply(run: Run): Promise<void> {
+  const { plan, changes, say } = run;
+  const { supervisor, updater, replaced, adoption, settings } = plan;
+  const disturbed = new Set<Unit>();
+  // Registered first, so that they run last, on the restored files.
+  for (const unit of [replaced, updater, supervisor])
+    if (unit?.isActive === true) changes.onUndo(async () => disturbed.has(unit) && (await start(unit)));
+  changes.onUndo(async () => await systemctl("daemon-reload"));
+
+  const changed = await writeFiles(run);
+  if (adoption !== undefined) await importCollector(adoption, settings, changes);
+  await systemctl("daemon-reload");
+  for (const { name } of [supervisor, updater].filter((unit) => !unit.isEnabled)) {
+    changes.onUndo(async () => await systemctl("disable", name));
+    await systemctl("enable", name);
+  }
+
+  const version = adoption?.version ?? plan.collectorVersion;
+  const isRunning = updater.isActive && (version === undefined || supervisor.isActive);
+  if (changed || replaced !== undefined || !isRunning) {
+    run.signal.throwIfAborted();
+    // The updater stops first and starts last, because it controls the supervisor during an update.
+    for (const unit of [supervisor, updater]) changes.onUndo(async () => await stop(unit));
+    for (const unit of [updater, supervisor, replaced].filter((it) => it !== undefined)) {
+      disturbed.add(unit);
+      await stop(unit);
+    }
+    const retired = replaced === undefined ? [] : await retireService(replaced, changes);
+    await start(supervisor); // its unit skips the start while there is no collector
+    if (replaced !== undefined) {
+      await waitForCollector(run);
+      for (const line of [`Collector ${version} now runs under the supervisor.`, ...retired]) say(line);
+    }
+    await start(updater);
+  }
+  await waitForConnection(run);
+}
+
+/** True if any file changed. */
+async function writeFiles({ plan, changes, say }: Run): Promise<boolean> {
+  const { stateDir, installDir, supervisor } = plan.settings;
+  for (const [folder, mode] of [
+    [stateDir, 0o700],
+    [installDir, 0o755],
+  ] as const) {
+    await changes.makeFolder(folder, mode);
+    await prepareFolder(folder, mode);
+  }
+  // The updater's unit can write to the supervisor's storage only if that exists when the unit starts.
+  if ((await stat(supervisor.storageDir).catch(() => undefined)) === undefined) {
+    const { uid, gid } = plan.adoption?.account ?? (await lookUpAccount(plan.supervisor.property("User") || "root"));
+    await changes.makeFolder(supervisor.storageDir, 0o755);
+    await chown(supervisor.storageDir, uid, gid);
+  }
+  let changed = false;
+  for (const { path, content, mode } of plan.files) {
+    if (!(await changes.write(path, content, mode))) continue;
+    say(`Wrote ${path}`);
+    changed = true;
+  }
+  return changed;
+}
+
+async function stop({ name }: Unit): Promise<void> {
+  await systemctl("stop", name);
+  await systemctl("reset-failed", name).catch(() => undefined); // it fails for a unit that systemd has unloaded
+}
+
+const start = async ({ name }: Unit): Promise<string> => await systemctl("start", name);
+
+async function waitForCollector({ plan, timeoutMs, signal }: Run): Promise<void> {
+  const { settings, supervisor } = plan;
+  const ports = hostPorts({}, { state: settings.stateDir, install: settings.installDir });
+  const { health, service } = compose(settings, pino({ enabled: false }), ports).host;
+  // Without repairs: one of them would move the adopted configuration aside, and the empty collector would pass.
+  const { mending: _, ...deps } = health.deps;
+  try {
+    await waitHealthy({ ...health.settings, ...HEALTH, timeoutMs }, deps, { signal });
+  } catch (error) {
+    const cause = (await service.saidSinceStart())?.split("\n").findLast((line) => /\bError: |failed to /.test(line));
+    const lines = [
+      `the adopted collector: ${(error as Error).message}`,
+      cause,
+      `See: journalctl -u ${supervisor.name}`,
+    ];
+    throw new Refused(lines.filter((line) => line !== undefined).join("\n"));
+  }
+}
+
+async function waitForConnection({ plan, timeoutMs, signal }: Run): Promise<void> {
+  const deadline = systemClock.monotonicMs() + timeoutMs;
+  for (;;) {
+    const status = await readRuntimeStatus(plan.settings.stateDir);
+    if (status?.connected === true) return;
+    if (systemClock.monotonicMs() >= deadline) {
+      const { name, property } = await readUnit(plan.updater.name);
+      const cause = status?.connectionError || `its service is ${property("ActiveState")}`;
+      throw new Refused(
+        `the updater did not connect within ${timeoutMs / 1_000} s: ${cause}\nSee: journalctl -u ${name}`,
+      );
+    }
+    await systemClock.sleep(POLL_MS, signal);
+  }
+}

@@ -1,0 +1,212 @@
+/** Checks the host and the server, and works out what enrollment would change. It changes nothing. */
+import { X509Certificate } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { basename } from "node:path";
+import { enrollmentFiles, type ExistingFiles } from "../../domain/agents/enrollment-files.ts";
+import { PATHS, TRUSTED_ROOT_PATH, type SnippetTransport } from "../../domain/agents/enrolment-snippet.ts";
+import { formatIssue } from "../../domain/config/strict-yaml.ts";
+import { configFileOf } from "../../domain/update/collector-launch.ts";
+import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
+import { adaptSupervisorConfig, settingIn, type SupervisorBuild } from "../../domain/update/supervisor-config.ts";
+import { collectorProblem, supervisorProblem, TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
+import { loadTrustedRoot } from "../../verify/policy.ts";
+import { parseUpdaterConfig, type UpdaterSettings } from "../config.ts";
+import { systemFiles } from "../files.ts";
+import { findHolders, holderText } from "../host/ports.ts";
+import { isCollectorOf } from "../host/processes.ts";
+import { readSupervisorBuild } from "../host/supervisor-version.ts";
+import { SERVICE, systemdFiles } from "../service-file.ts";
+import { planAdoption, withCollectorArgs, type Adoption } from "./adoption-plan.ts";
+import { layoutOf } from "./prepare-supervisor.ts";
+import { probeServer } from "./probe-server.ts";
+import { publicTrustedRoot } from "./public-root.ts";
+import { Refused } from "./refused.ts";
+import { readUnit, type Unit } from "./units.ts";
+
+export type EnrollRequest = {
+  server: string;
+  token: string;
+  /** Certificates in PEM. */
+  ca: string | undefined;
+  trustedRootFile: string | undefined;
+  transport: SnippetTransport | undefined;
+  adopt: boolean;
+  timeoutMs: number;
+};
+export type PlannedFile = { path: string; content: string; mode: number };
+export type Plan = {
+  settings: UpdaterSettings;
+  files: PlannedFile[];
+  supervisor: Unit;
+  supervisorVersion: string;
+  updater: Unit;
+  /** The active version before enrollment. */
+  collectorVersion: string | undefined;
+  /** The collector's own service, which the supervisor replaces. */
+  replaced: Unit | undefined;
+  /** Undefined when the updater has a collector already, for example after an adoption that was killed. */
+  adoption: Adoption | undefined;
+};
+
+const SUPERVISOR = "opampsupervisor";
+const CA_PATH = "/etc/myriarch/ca.pem";
+
+/** Throws `Refused`, which lists every problem found. */
+export async function planEnrollment(request: EnrollRequest, program: readonly string[]): Promise<Plan> {
+  if (!existsSync("/run/systemd/system")) throw new Refused("systemd is not running, and enroll needs it.");
+  const { settings, files: configFiles } = await planConfiguration(request);
+  const supervisor = await readUnit(`${SUPERVISOR}.service`);
+  const updater = await readUnit(`${SERVICE}.service`);
+  const own = await readUnit(`${settings.binary}.service`);
+  const replaced = own.loadState === "loaded" ? own : undefined;
+  const collectorVersion = (await layoutOf(settings).active())?.version;
+
+  const problems: string[] = [];
+  const check = async <T>(work: Promise<T>): Promise<T | undefined> =>
+    await work.catch((error: Error) => void problems.push(error.message));
+  const build = await check(identifySupervisor(supervisor));
+  if (updater.loadState === "masked") problems.push(`${updater.name} is masked. Run: systemctl unmask ${updater.name}`);
+  if (replaced !== undefined && !request.adopt) problems.push(conflictText(replaced));
+  const adopts = replaced !== undefined && request.adopt && collectorVersion === undefined;
+  const adoption = adopts ? await check(planAdoption(replaced)) : undefined;
+  const version = adoption?.version ?? collectorVersion;
+  const mismatch = version === undefined ? undefined : collectorProblem(build?.version, version);
+  if (mismatch !== undefined) problems.push(`${mismatch}. Upgrade the collector, or install an older supervisor.`);
+  // A running supervisor has its ports already, and its configuration may have moved them.
+  if (supervisor.mainPid === undefined) problems.push(...(await portProblems(settings, replaced)));
+  const trustFiles = await check(planTrust(request, settings));
+  await check(checkServer(request, settings));
+  if (problems.length > 0 || build === undefined) throw new Refused(problems.join("\n"));
+
+  const files = configFiles.map((file) =>
+    file.path === PATHS.supervisor
+      ? { ...file, content: withCollectorArgs(adaptSupervisorConfig(file.content, build), adoption) }
+      : file,
+  );
+  files.push(
+    ...(trustFiles ?? []),
+    ...(adoption?.files ?? []),
+    ...missingUnits(settings, program, supervisor, updater),
+  );
+  return {
+    settings,
+    files,
+    supervisor,
+    supervisorVersion: build.version,
+    updater,
+    collectorVersion,
+    replaced,
+    adoption,
+  };
+}
+
+async function planConfiguration(request: EnrollRequest): Promise<Pick<Plan, "settings" | "files">> {
+  const existing: ExistingFiles = {};
+  for (const [name, path] of Object.entries(PATHS) as [keyof ExistingFiles, string][]) {
+    const text = await systemFiles.read(path);
+    if (text !== undefined) existing[name] = text;
+  }
+  const before = existing.updater === undefined ? undefined : settingsIn(existing.updater);
+  const { manager = "systemd", service = SUPERVISOR } = before?.supervisor ?? {};
+  if (manager !== "systemd" || service.replace(/\.service$/, "") !== SUPERVISOR)
+    throw new Refused(`${PATHS.updater} does not manage ${SUPERVISOR}.service. Edit it by hand, or move it away.`);
+  const runs = settingIn(existing.supervisor ?? "", ["agent", "executable"]);
+  const foreign = `${PATHS.supervisor} does not run the updater's collector. Stop the supervisor and move that file away.`;
+  if (existing.supervisor !== undefined && runs === undefined) throw new Refused(foreign);
+
+  const planned = enrollmentFiles({ ...request, caFile: request.ca === undefined ? undefined : CA_PATH }, existing);
+  const contentOf = (name: keyof ExistingFiles): string => planned.find((file) => file.name === name)?.content ?? "";
+  const settings = settingsIn(contentOf("updater"));
+  const { stable } = layoutOf(settings);
+  if (settingIn(contentOf("supervisor"), ["agent", "executable"]) !== stable)
+    throw new Refused(
+      runs === undefined
+        ? `${PATHS.updater} has folders of its own. Write ${PATHS.supervisor} to run ${stable}.`
+        : foreign,
+    );
+  return {
+    settings,
+    files: planned.map(({ path, content, mode }) => ({ path, content, mode: Number.parseInt(mode, 8) })),
+  };
+}
+
+function settingsIn(text: string): UpdaterSettings {
+  const read = parseUpdaterConfig(text, PATHS.updater);
+  if (!read.ok) throw new Refused(read.issues.map(formatIssue).join("\n"));
+  return read.settings;
+}
+
+async function identifySupervisor({ name, loadState, command }: Unit): Promise<SupervisorBuild> {
+  const wanted = `upstream's ${SUPERVISOR} package, ${TESTED_SUPERVISORS.oldest} or newer`;
+  if (loadState === "not-found") throw new Refused(`${name} is not installed. Install ${wanted}.`);
+  if (loadState !== "loaded")
+    throw new Refused(`${name} cannot be started (${loadState}). See: systemctl status ${name}`);
+  const build = await readSupervisorBuild(command[0] ?? "");
+  if (build === undefined) throw new Refused(`${command[0]} is not a known OpAMP Supervisor. Install ${wanted}.`);
+  const problem = supervisorProblem(build.version);
+  if (problem !== undefined) throw new Refused(`${problem}.`);
+  if (configFileOf(command) !== PATHS.supervisor)
+    throw new Refused(`${name} does not use --config=${PATHS.supervisor}. Restore that option.`);
+  return build;
+}
+
+const conflictText = ({ name, isActive }: Unit): string =>
+  `${name} is ${isActive ? "running" : "installed, and its next package upgrade starts it"}. It would conflict with the ` +
+  "managed collector. Pass --adopt to take it over with its configuration, or remove its package.";
+
+async function portProblems(settings: UpdaterSettings, replaced: Unit | undefined): Promise<string[]> {
+  const urls = [settings.supervisor.healthUrl, settings.collector.healthUrl].filter((url) => url !== undefined);
+  const ports = new Set([METRICS_PORT, ...urls.map((url) => Number(new URL(url).port))]);
+  const isOurs = isCollectorOf(settings.installDir, settings.binary);
+  const others = (await findHolders(ports)).filter(
+    ({ on, process }) => on !== "other" && process.pid !== replaced?.mainPid && !isOurs(process),
+  );
+  return [
+    ...new Set(
+      others.map((holder) => `A port that the collector or the supervisor needs is in use: ${holderText(holder)}.`),
+    ),
+  ];
+}
+
+/** The root comes from the operator or from this program, never from the server whose offers it verifies. */
+async function planTrust({ ca, trustedRootFile }: EnrollRequest, { update }: UpdaterSettings): Promise<PlannedFile[]> {
+  const files = ca === undefined ? [] : [{ path: CA_PATH, content: ca, mode: 0o644 }];
+  const path = update.trustedRootFile;
+  if (path === "" && trustedRootFile !== undefined)
+    throw new Refused(`${PATHS.updater} gets its root by TUF. Set update.trustedRootFile, or drop --trusted-root.`);
+  if (path === "") return files;
+  if (trustedRootFile === undefined && path === TRUSTED_ROOT_PATH && !existsSync(path))
+    return [...files, { path, content: publicTrustedRoot(), mode: 0o644 }];
+  await loadTrustedRoot(trustedRootFile ?? path);
+  if (trustedRootFile === undefined) return files;
+  return [...files, { path, content: await readFile(trustedRootFile, "utf8"), mode: 0o644 }];
+}
+
+async function checkServer({ token, ca }: EnrollRequest, { server }: UpdaterSettings): Promise<void> {
+  if (ca !== undefined && !holdsOnlyCertificates(ca))
+    throw new Refused("--ca-file must hold certificates in PEM format, and no private key.");
+  const read = async (path: string | undefined) => (path === undefined ? undefined : await readFile(path));
+  const { caFile, certFile, keyFile } = server.tls ?? {};
+  const tls = { ca: ca ?? (await read(caFile)), cert: await read(certFile), key: await read(keyFile) };
+  const problem = await probeServer({ endpoint: server.endpoint, token, tls });
+  if (problem !== undefined) throw new Refused(problem);
+}
+
+/** The copy is readable by every account. */
+function holdsOnlyCertificates(pem: string): boolean {
+  try {
+    return new X509Certificate(pem).raw.length > 0 && !pem.includes("PRIVATE KEY-----");
+  } catch {
+    return false;
+  }
+}
+
+/** A host without the Debian package has only the executable. */
+function missingUnits(settings: UpdaterSettings, program: readonly string[], ...units: Unit[]): PlannedFile[] {
+  const paths = units.flatMap((unit) => [unit.property("FragmentPath"), ...unit.property("DropInPaths").split(" ")]);
+  const present = new Set(paths.map((path) => basename(path)));
+  return systemdFiles(settings, program, PATHS.updater)
+    .filter(({ path }) => !present.has(basename(path)))
+    .map(({ path, text }) => ({ path, content: text, mode: 0o644 }));
+}

@@ -1,0 +1,44 @@
+/** The command `prepare-supervisor`, which the supervisor's unit runs as root before each start. */
+import { existsSync } from "node:fs";
+import { readFile, realpath, stat } from "node:fs/promises";
+import { configFileOf } from "../../domain/update/collector-launch.ts";
+import { adaptSupervisorConfig, settingIn } from "../../domain/update/supervisor-config.ts";
+import type { UpdaterSettings } from "../config.ts";
+import { systemFiles } from "../files.ts";
+import { CannotStart } from "../host-folder.ts";
+import { readSupervisorBuild } from "../host/supervisor-version.ts";
+import { Layout } from "../layout.ts";
+import { readUnit } from "./units.ts";
+
+export const layoutOf = ({ installDir, binary, update }: UpdaterSettings): Layout =>
+  new Layout({ installDir, binary, activation: update.activation }, systemFiles);
+
+/** Leaves a supervisor alone that runs a collector other than the updater's. Throws `CannotStart` with the cause. */
+export async function prepareSupervisor(
+  settings: UpdaterSettings,
+  say: (line: string) => void,
+): Promise<"ready" | "no_collector" | "not_managed"> {
+  const { manager, service } = settings.supervisor;
+  if (manager !== "systemd" || service === undefined) return "not_managed";
+  try {
+    const { command } = await readUnit(service);
+    const file = configFileOf(command);
+    if (file === undefined) return "not_managed";
+    const text = await readFile(file, "utf8");
+    const collector = layoutOf(settings).stable;
+    if (settingIn(text, ["agent", "executable"]) !== collector) return "not_managed";
+    if (!existsSync(collector)) {
+      say("No collector is installed yet. The updater starts the supervisor when it has installed one.");
+      return "no_collector";
+    }
+    const build = await readSupervisorBuild(command[0] ?? "");
+    const adapted = build === undefined ? text : adaptSupervisorConfig(text, build);
+    if (adapted === text) return "ready";
+    const before = await stat(file);
+    await systemFiles.writeDurably(await realpath(file), adapted, before.mode & 0o777, before);
+    say(`Adapted ${file} to OpAMP Supervisor ${build?.version}.`);
+    return "ready";
+  } catch (error) {
+    throw new CannotStart(`the configuration of ${service} was not adapted: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,54 @@
+/** The systemd units that enrollment looks at and changes. */
+import { readFile } from "node:fs/promises";
+import { systemClock } from "../clock.ts";
+import { commandOf, environmentOf } from "../host/unit-account.ts";
+import { runProgram } from "../run-program.ts";
+import { Refused } from "./refused.ts";
+
+export type Unit = {
+  name: string;
+  /** `loaded`, `not-found`, `masked`, or an error state. */
+  loadState: string;
+  isActive: boolean;
+  isEnabled: boolean;
+  mainPid: number | undefined;
+  /** ExecStart, with its variables expanded. */
+  command: string[];
+  /** The text of its environment files, in order. */
+  environmentText: string;
+  /** A property as `systemctl show` prints it; empty if it is not set. */
+  property: (name: string) => string;
+};
+
+/** A stop of the updater waits for a running update, and systemd bounds that itself. */
+const LONGEST_JOB_MS = 30 * 60_000;
+
+/** Returns the output. Throws `Refused` with systemd's own message. */
+export async function systemctl(...args: string[]): Promise<string> {
+  const run = { file: "systemctl", args: ["--no-ask-password", ...args], timeoutMs: LONGEST_JOB_MS };
+  const { code, output } = await runProgram(run, systemClock);
+  if (code !== 0) throw new Refused(`systemctl ${args.join(" ")} failed: ${output.trim()}`);
+  return output;
+}
+
+export async function readUnit(name: string): Promise<Unit> {
+  const lines = (await systemctl("show", name)).split("\n");
+  const values = (key: string): string[] =>
+    lines.filter((line) => line.startsWith(`${key}=`)).map((line) => line.slice(key.length + 1));
+  const property = (key: string): string => values(key)[0] ?? "";
+  const files = values("EnvironmentFiles").map((value) => value.replace(/ \(ignore_errors=\w+\)$/, ""));
+  const texts = await Promise.all(files.map(async (file) => await readFile(file, "utf8").catch(() => "")));
+  const environment = await environmentOf(
+    new Map(["Environment", "EnvironmentFiles"].map((key) => [key, values(key).join("\n")])),
+  );
+  return {
+    name,
+    loadState: property("LoadState"),
+    isActive: ["active", "activating", "reloading"].includes(property("ActiveState")),
+    isEnabled: property("UnitFileState") === "enabled",
+    mainPid: Number(property("MainPID")) || undefined,
+    command: commandOf(property("ExecStart"), environment ?? {}),
+    environmentText: texts.join("\n"),
+    property,
+  };
+}

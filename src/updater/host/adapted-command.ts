@@ -1,0 +1,53 @@
+/**
+ * The command of a supervisor that runs as the updater's child. Its configuration may be mounted read-only, as in a
+ * container, so the supervisor gets a copy that is adapted to its version.
+ */
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { delimiter, join } from "node:path";
+import { configFileOf } from "../../domain/update/collector-launch.ts";
+import { adaptSupervisorConfig } from "../../domain/update/supervisor-config.ts";
+import { systemFiles } from "../files.ts";
+import { ownerOf } from "./account.ts";
+import type { Log, ServiceAccount } from "./service.ts";
+import { readSupervisorBuild } from "./supervisor-version.ts";
+
+type Child = { command: readonly string[]; installDir: string };
+
+/** Not in the state folder, which is closed to the supervisor's account. */
+const copyPath = (installDir: string): string => join(installDir, "supervisor.yaml");
+
+/** The supervisor takes the last `--config` flag. */
+export const commandWithCopy = ({ command, installDir }: Child): readonly string[] => [
+  ...command,
+  `--config=${copyPath(installDir)}`,
+];
+
+/** Falls back to the command as configured: the supervisor then reports what is wrong. */
+export async function adaptedCommand(
+  child: Child & Pick<ServiceAccount, "uid" | "gid"> & { log: Log },
+): Promise<readonly string[]> {
+  const { command, installDir, uid, gid, log } = child;
+  const file = configFileOf(command);
+  const build = file === undefined ? undefined : await readSupervisorBuild(locate(command[0] ?? ""));
+  if (file === undefined || build === undefined) return command;
+  try {
+    const text = await readFile(file, "utf8");
+    const adapted = adaptSupervisorConfig(text, build);
+    if (adapted === text) return command;
+    const path = copyPath(installDir);
+    // A rollback must be able to start the supervisor on a full disk.
+    if ((await readFile(path, "utf8").catch(() => undefined)) !== adapted)
+      await systemFiles.writeDurably(path, adapted, 0o600, ownerOf({ uid, gid, environment: undefined }));
+    return commandWithCopy(child);
+  } catch (error) {
+    log.warn({ file, error: String(error) }, "cannot adapt the supervisor's configuration to its version");
+    return command;
+  }
+}
+
+function locate(program: string): string {
+  if (/[\\/]/.test(program)) return program;
+  const candidates = (process.env["PATH"] ?? "").split(delimiter).map((folder) => join(folder, program));
+  return candidates.find((path) => existsSync(path)) ?? program;
+}
