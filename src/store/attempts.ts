@@ -47,6 +47,7 @@ type Row = {
   steps: StepReport[];
   healthFrom: Date | null;
   silentFrom: Date | null;
+  exitedPids: string[];
   failureClass: FailureClass | null;
   error: string;
   /** Elements of arrays come as text, unlike single values. */
@@ -84,7 +85,8 @@ export async function readInFlight(db: Db, fleet: string, n: number): Promise<In
   const { rows } = await db.query<Row>(
     `select a.host, a.attempt, a.wave, a.phase, a.direction, a.part, a.since, a.deadline_at as "deadlineAt",
         coalesce(a.offered_at, a.since) as "offeredAt", a.host_attempt_nanos as "hostAttemptNanos", a.percent, a.steps,
-        a.health_from as "healthFrom", a.silent_from as "silentFrom", a.failure_class as "failureClass", a.error,
+        a.health_from as "healthFrom", a.silent_from as "silentFrom", a.exited_pids as "exitedPids",
+        a.failure_class as "failureClass", a.error,
         array(select x.host_attempt_nanos from attempts x where x.host = a.host and x.host_attempt_nanos is not null
           and (x.fleet, x.n, x.attempt) <> (a.fleet, a.n, a.attempt)) as taken, a.seen_attempt as "seenAttempt",
         jsonb_build_object('fromVersion', t.from_version, 'toVersion', t.to_version,
@@ -134,6 +136,7 @@ function toInFlight(row: Row): InFlight {
       steps: row.steps,
       healthFromMs: ms(row.healthFrom),
       silentFromMs: ms(row.silentFrom),
+      exitedPids: row.exitedPids,
       failureClass: row.failureClass,
       error: row.error,
       takenNanos: [...row.taken, ...(row.seenAttempt === null ? [] : [row.seenAttempt])].map(BigInt),
@@ -176,14 +179,15 @@ export async function applyMoves(tx: Db, fleet: string, n: number, moves: readon
     `update attempts a set phase = m.phase, part = m.part, since = case when a.phase = m.phase then a.since else $4 end,
         progress_at = case when m.progress then $4 else a.progress_at end, deadline_at = m.deadline_at,
         host_attempt_nanos = m.host_attempt_nanos, percent = m.percent, steps = m.steps, health_from = m.health_from,
-        silent_from = m.silent_from, not_before = coalesce(m.not_before, a.not_before),
+        silent_from = m.silent_from, exited_pids = coalesce(m.exited_pids, a.exited_pids),
+        not_before = coalesce(m.not_before, a.not_before),
         failure_class = m.failure_class, error = m.error,
         offered_at = case when m.phase = 'pending' then null else a.offered_at end,
         finished_at = case when m.final then $4 end
        from jsonb_to_recordset($3) as m(host uuid, attempt int, was text, was_health_from timestamptz,
          was_silent_from timestamptz, phase text, part text, progress boolean, deadline_at timestamptz,
          host_attempt_nanos bigint, percent real, steps jsonb, health_from timestamptz, silent_from timestamptz,
-         not_before timestamptz, failure_class text, error text, final boolean)
+         exited_pids text[], not_before timestamptz, failure_class text, error text, final boolean)
       where a.fleet = $1 and a.n = $2 and a.host = m.host and a.attempt = m.attempt and a.finished_at is null
         and a.phase = m.was and a.health_from is not distinct from m.was_health_from
         and a.silent_from is not distinct from m.was_silent_from
@@ -215,6 +219,7 @@ function toRecord({ from: { host, attempt, facts }, to }: Move): Record<string, 
     steps: to.steps ?? facts.steps,
     health_from: iso(kept(to.healthFromMs, facts.healthFromMs)),
     silent_from: iso(kept(to.silentFromMs, facts.silentFromMs)),
+    exited_pids: to.exitedPids ?? null,
     not_before: iso(to.notBeforeMs ?? null),
     failure_class: to.failureClass ?? facts.failureClass,
     error: to.error ?? facts.error,

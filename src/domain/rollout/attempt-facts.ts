@@ -29,6 +29,8 @@ export type AttemptFacts = {
   steps: readonly StepReport[];
   healthFromMs: number | null;
   silentFromMs: number | null;
+  /** Collector processes that exited unexpectedly during the health wait. */
+  exitedPids?: readonly string[];
   failureClass: FailureClass | null;
   error: string;
   /** Start times of host attempts that other attempts have taken, and of the one that was known when this one was offered. */
@@ -122,6 +124,7 @@ export type Transition = {
   steps?: readonly StepReport[];
   healthFromMs?: number | null;
   silentFromMs?: number | null;
+  exitedPids?: readonly string[];
   notBeforeMs?: number;
   failureClass?: FailureClass;
   error?: string;

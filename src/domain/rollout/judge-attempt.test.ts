@@ -560,6 +560,37 @@ describe("configuration handover", () => {
   });
 });
 
+describe("exits during the health wait", () => {
+  const exited = (pid: number, exitedPids: string[], more: Parameters<typeof evidence>[0] = {}) =>
+    judgeAttempt(
+      evidence({
+        ...more,
+        attempt: { phase: "health_wait", exitedPids, ...more.attempt },
+        collector: {
+          version: "0.162.0",
+          healthy: false,
+          healthySinceMs: null,
+          lastError: `Agent process PID=${pid} exited unexpectedly, exit code=1. Will restart in a bit...`,
+        },
+      }),
+    );
+  test("the first one starts the wait again, and counts once", () => {
+    expect(exited(7, [])).toMatchObject({ phase: "health_wait", exitedPids: ["7"], healthFromMs: null });
+    expect(exited(7, ["7"])).toBeUndefined();
+  });
+  test.each([
+    ["a version", PACKAGE, { kind: "package", version: "0.161.0", config: null }],
+    ["a configuration", CONFIG, { kind: "config", config: "aa" }],
+    ["a pair", { ...BOTH, paired: true }, { kind: "package", version: "0.161.0", config: "aa" }],
+  ])("the second one reverts %s", (_name, target, open) => {
+    expect(exited(8, ["7"], { target })).toMatchObject({ phase: "rolling_back", failureClass: "health", open });
+  });
+  test("a rollback that keeps exiting fails, and nothing more is offered", () => {
+    const next = exited(8, ["7"], { attempt: { direction: "back" } });
+    expect([next?.phase, next?.open]).toEqual(["failed", undefined]);
+  });
+});
+
 describe("going back", () => {
   test("succeeds as forward does: the collector reports the version before", () => {
     const back = { phase: "health_wait" as const, direction: "back" as const, healthFromMs: NOW - 10_000 };

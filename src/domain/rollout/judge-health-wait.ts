@@ -1,6 +1,7 @@
 /**
  * The health wait: the collector itself reports the version (and the configuration APPLIED) and stays healthy unbroken
  * for `healthWait`. Silence stops the clock and does not reset it; a restart or an unhealthy report starts it again.
+ * Repeated exits end it at once.
  */
 import { judgeHealth, type HealthVerdict } from "../agents/judge-health.ts";
 import { hasConfig } from "./applied-config.ts";
@@ -13,7 +14,7 @@ import {
   type TargetChange,
   type Transition,
 } from "./attempt-facts.ts";
-import { failOrTakeBack } from "./take-back.ts";
+import { failAndRevertAll, failOrTakeBack } from "./take-back.ts";
 
 /** Components that are unhealthy now and were not before the update. */
 export const newlyUnhealthy = (collector: CollectorFacts, target: TargetChange): string[] =>
@@ -28,10 +29,32 @@ export function judgeHealthWait(at: Evidence): Transition | undefined {
   const refusal = whyConfigFailed(at, collector);
   if (refusal !== undefined)
     return failOrTakeBack(at, "configuration", `configuration: ${refusal || "the host could not apply it"}`);
+  const exit = judgeExit(at, collector);
+  if (exit !== undefined) return exit;
   const from = healthyFrom(at, collector);
   if (from !== null && nowMs - from >= timing.healthWaitMs) return { phase: "succeeded", close: "succeeded" };
   if (from === attempt.healthFromMs && attempt.silentFromMs === null) return undefined;
   return { phase: "health_wait", healthFromMs: from, silentFromMs: null };
+}
+
+/** One exit may be an accident. A release that exits every half minute passes the updater's short health check. */
+const MAX_EXITS = 2;
+/** The supervisor's health error for the five seconds until it restarts the collector. */
+const EXITED = /PID=(\d+) exited unexpectedly/;
+
+/** Undefined unless the supervisor reports an exit that was not counted yet. */
+function judgeExit(at: Evidence, { healthy, lastError }: CollectorFacts): Transition | undefined {
+  const { exitedPids: known = [] } = at.attempt;
+  const pid = healthy ? undefined : EXITED.exec(lastError)?.[1];
+  if (pid === undefined || known.includes(pid)) return undefined;
+  const exitedPids = [...known, pid];
+  if (exitedPids.length < MAX_EXITS)
+    return { phase: "health_wait", exitedPids, healthFromMs: null, silentFromMs: null };
+  return failAndRevertAll(
+    at,
+    "health",
+    `health: the collector exited ${MAX_EXITS} times during the health wait: ${lastError}`,
+  );
 }
 
 /** Undefined: it has not failed. A supervisor that rolled back automatically reports another hash by now. */

@@ -1,6 +1,6 @@
 /**
- * A configuration that failed is reverted at once; if the second part of two fails, both are. A package alone is never
- * reverted here: the host does that itself, and a version that it accepted stays until someone asks.
+ * A configuration that failed is reverted at once; if the second part of two fails, both are. A package alone is
+ * the host's to roll back: a version that it accepted stays until someone asks, unless the collector keeps exiting.
  */
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
@@ -41,6 +41,14 @@ export function failOrTakeBack(
   const first = at.attempt.direction === "back" ? undefined : firstToRevert(at);
   const cause = { failureClass, error, close: end };
   return first === undefined ? { phase: end, ...cause } : { ...revert(at, first), ...cause, healthFromMs: null };
+}
+
+/** As `failOrTakeBack` in the health wait, and a version is reverted even if nothing else changed. */
+export function failAndRevertAll(at: Evidence, failureClass: FailureClass, error: string): Transition {
+  const { target, attempt } = at;
+  const isVersionAlone = attempt.direction === "forward" && target.toConfig === null && target.fromVersion !== null;
+  const end = failOrTakeBack(at, failureClass, error);
+  return isVersionAlone ? { ...end, ...revert(at, "package"), healthFromMs: null } : end;
 }
 
 /** Undefined when no configuration is among the parts that were begun, or there is none to return to. */
