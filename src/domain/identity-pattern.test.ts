@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { cpuMsOf } from "../../test/support/cpu-time.ts";
 import { CONTRACT_DEFAULTS } from "./brand.ts";
 import { compilePattern, isAnchored } from "./identity-pattern.ts";
 
@@ -90,15 +91,16 @@ describe("anchored identity patterns", () => {
     ["^(.*a){12}$", "a".repeat(40) + "b"],
     ["^(a?){50}a{50}$", "a".repeat(50) + "b"],
     ["^((a{100}){100}){1,10}$", "a".repeat(500)],
-  ])("%s ends within a second on an identity made to stall it", (pattern, identity) => {
-    const began = performance.now();
+  ])("%s needs less than a second of CPU on an identity made to stall it", (pattern, identity) => {
     let accepted = false;
-    try {
-      accepted = compilePattern(pattern)(identity);
-    } catch (error) {
-      expect(error).toMatchObject({ code: "identity_pattern_refused" });
-    }
+    const cpuMs = cpuMsOf(() => {
+      try {
+        accepted = compilePattern(pattern)(identity);
+      } catch (error) {
+        expect(error).toMatchObject({ code: "identity_pattern_refused" });
+      }
+    });
     expect(accepted).toBe(false);
-    expect(performance.now() - began).toBeLessThan(1_000);
+    expect(cpuMs).toBeLessThan(1_000);
   });
 });

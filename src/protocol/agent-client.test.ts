@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
-import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { eventually } from "../../test/support/eventually.ts";
 import { WebSocketServer, type WebSocket } from "ws";
 import { createAgentClient, type AgentClient, type AgentClientOptions } from "./agent-client.ts";
 import { decodeAgentToServer, encodeServerToAgent } from "./codec.ts";
@@ -107,13 +107,6 @@ function start(more: Partial<AgentClientOptions> = {}): AgentClient {
   client.start();
   return client;
 }
-async function until(what: string, fits: () => boolean): Promise<void> {
-  const deadline = performance.now() + 8_000;
-  while (!fits()) {
-    if (performance.now() > deadline) throw new Error(`waited for: ${what}`);
-    await pause(5);
-  }
-}
 const partsOf = ({ sequenceNum, agentDescription, health }: AgentToServer) => [
   Number(sequenceNum),
   agentDescription !== undefined,
@@ -123,9 +116,9 @@ const partsOf = ({ sequenceNum, agentDescription, health }: AgentToServer) => [
 describe("what an agent says", () => {
   it("everything first, then what changed, then only that it is there", async () => {
     const agent = start({ heartbeatIntervalMs: 60 });
-    await until("the first message", () => server.heard.length === 1);
+    await eventually("the first message", () => server.heard.length === 1);
     agent.update(["health"]);
-    await until("a heartbeat", () => server.heard.length >= 3);
+    await eventually("a heartbeat", () => server.heard.length >= 3);
     expect(server.heard.slice(0, 3).map(partsOf)).toEqual([
       [0, true, true],
       [1, false, true],
@@ -137,9 +130,9 @@ describe("what an agent says", () => {
   it("goes on counting after a reconnect and says only what changed meanwhile", async () => {
     // It reconnects at once: only between the two connections is there a moment without one.
     const agent: AgentClient = start({ onDisconnected: () => agent.update(["health"]) });
-    await until("the first message", () => server.heard.length === 1);
+    await eventually("the first message", () => server.heard.length === 1);
     server.sockets[0]?.terminate();
-    await until("the second connection", () => server.heard.length === 2);
+    await eventually("the second connection", () => server.heard.length === 2);
     expect(server.heard.map(partsOf)).toEqual([
       [0, true, true],
       [1, false, true],
@@ -149,20 +142,20 @@ describe("what an agent says", () => {
   it("nothing into a connection that is closing, so that the next one finds no gap", async () => {
     const opamp = { destinationEndpoint: "", heartbeatIntervalSeconds: 1n };
     start();
-    await until("the first message", () => server.heard.length === 1);
+    await eventually("the first message", () => server.heard.length === 1);
     const [socket] = server.sockets;
     socket?.send(encodeServerToAgent(reply(UID, { connectionSettings: { hash: Buffer.of(1), opamp } })));
     // A server that begins to close and never finishes.
     socket?.close(1001);
     socket?.pause();
-    await until("the second connection", () => server.heard.length >= 2);
+    await eventually("the second connection", () => server.heard.length >= 2);
     expect(server.heard[1]?.sequenceNum).toBe(1n);
   });
 
   it("everything again when the server asks, once", async () => {
     server.answer = ({ sequenceNum }) => ({ flags: sequenceNum === 0n ? 1n : 0n });
     start();
-    await until("the answer", () => received.length === 2);
+    await eventually("the answer", () => received.length === 2);
     expect(server.heard.map(partsOf)).toEqual([
       [0, true, true],
       [1, true, true],
@@ -171,9 +164,9 @@ describe("what an agent says", () => {
 
   it("nothing in answer to a message that asks for nothing", async () => {
     const agent = start();
-    await until("the answer", () => received.length === 1);
+    await eventually("the answer", () => received.length === 1);
     agent.update(["health"]);
-    await until("what was asked for by us", () => received.length === 2);
+    await eventually("what was asked for by us", () => received.length === 2);
     expect(server.heard.map(partsOf)).toEqual([
       [0, true, true],
       [1, false, true],
@@ -182,9 +175,9 @@ describe("what an agent says", () => {
 
   it("goodbye when it is stopped, and closes with 1000", async () => {
     const agent = start();
-    await until("the first message", () => server.heard.length === 1);
+    await eventually("the first message", () => server.heard.length === 1);
     await agent.stop();
-    await until("the close", () => server.closes.length === 1);
+    await eventually("the close", () => server.closes.length === 1);
     expect(server.heard.at(-1)?.agentDisconnect).toBe(true);
     expect(server.closes).toEqual([1000]);
   });
@@ -197,9 +190,9 @@ describe("what an agent says", () => {
     const heardOf = (uid: string) => server.heard.filter(({ instanceUid }) => instanceUid === uid).length;
     const witness = start({ heartbeatIntervalMs: 300, instanceUid: OTHER });
     start({ heartbeatIntervalMs: 60_000 });
-    await until("one heartbeat", () => heardOf(UID) === 2);
+    await eventually("one heartbeat", () => heardOf(UID) === 2);
     const before = heardOf(OTHER);
-    await until("more than a second of the witness's heartbeats", () => heardOf(OTHER) >= before + 4);
+    await eventually("more than a second of the witness's heartbeats", () => heardOf(OTHER) >= before + 4);
     expect(heardOf(UID)).toBe(2);
     await witness.stop();
   });
@@ -210,7 +203,7 @@ describe("another UID", () => {
     server.answer = ({ instanceUid }) =>
       instanceUid === UID ? { agentIdentification: { newInstanceUid: OTHER } } : {};
     const agent = start();
-    await until("the second message", () => server.heard.length === 2);
+    await eventually("the second message", () => server.heard.length === 2);
     expect(server.heard.map(({ instanceUid }) => instanceUid)).toEqual([UID, OTHER]);
     expect(server.heard.map(partsOf)).toEqual([
       [0, true, true],
@@ -223,10 +216,10 @@ describe("another UID", () => {
   it("of a message for somebody else is ignored", async () => {
     server.answer = () => undefined;
     start();
-    await until("the first message", () => server.heard.length === 1);
+    await eventually("the first message", () => server.heard.length === 1);
     server.sockets[0]?.send(encodeServerToAgent(reply(OTHER, { command: { type: 0 } })));
     server.sockets[0]?.send(encodeServerToAgent(reply(UID)));
-    await until("its own", () => received.length === 1);
+    await eventually("its own", () => received.length === 1);
     expect(received[0]?.command).toBeUndefined();
   });
 });
@@ -236,7 +229,7 @@ describe("a server that refuses", () => {
     server.refuse = [{ status, headers: { "Retry-After": "1" } }];
     const began = performance.now();
     start();
-    await until("the second try", () => server.heard.length === 1);
+    await eventually("the second try", () => server.heard.length === 1);
     expect(performance.now() - began).toBeGreaterThanOrEqual(1_000);
   });
 
@@ -249,7 +242,7 @@ describe("a server that refuses", () => {
         token = "new";
       },
     });
-    await until("the second try", () => server.heard.length === 1);
+    await eventually("the second try", () => server.heard.length === 1);
     expect(server.upgrades.map(({ headers }) => headers.authorization)).toEqual(["Bearer old", "Bearer new"]);
   });
 
@@ -257,7 +250,7 @@ describe("a server that refuses", () => {
     const elsewhere = await startScript();
     server.refuse = [{ status: 302, headers: { Location: elsewhere.endpoint } }];
     start();
-    await until("the second try", () => server.heard.length === 1);
+    await eventually("the second try", () => server.heard.length === 1);
     expect(elsewhere.upgrades).toHaveLength(0);
     await elsewhere.stop();
   });
@@ -269,7 +262,7 @@ describe("a server that refuses", () => {
         : {};
     const began = performance.now();
     start();
-    await until("the second connection", () => server.heard.length === 2);
+    await eventually("the second connection", () => server.heard.length === 2);
     expect(server.upgrades).toHaveLength(2);
     expect(performance.now() - began).toBeGreaterThanOrEqual(700);
   });
@@ -277,16 +270,16 @@ describe("a server that refuses", () => {
   it("a server that sends what is no message is left and tried again", async () => {
     server.answer = ({ sequenceNum }) => (sequenceNum === 0n ? undefined : {});
     start();
-    await until("the first message", () => server.heard.length === 1);
+    await eventually("the first message", () => server.heard.length === 1);
     server.sockets[0]?.send(Buffer.from("05aa", "hex"));
-    await until("the second connection", () => server.heard.length === 2);
+    await eventually("the second connection", () => server.heard.length === 2);
     expect(server.closes).toEqual([1007]);
   });
 
   it("a server that answers nothing for three heartbeats is gone, whatever TCP believes", async () => {
     server.answer = () => undefined;
     start({ heartbeatIntervalMs: 50 });
-    await until("another connection", () => server.upgrades.length >= 2);
+    await eventually("another connection", () => server.upgrades.length >= 2);
   });
 
   it("a handler that fails does not end the conversation", async () => {
@@ -296,8 +289,8 @@ describe("a server that refuses", () => {
         throw new Error("handler");
       },
     });
-    await until("the first answer", () => received.length === 1);
+    await eventually("the first answer", () => received.length === 1);
     agent.update(["health"]);
-    await until("the second answer", () => received.length === 2);
+    await eventually("the second answer", () => received.length === 2);
   });
 });

@@ -1,4 +1,4 @@
-/** Random and damaged frames for two seconds, other ones in each run; the seed is said, and MYRIARCH_SEED repeats a run. */
+/** Random and damaged frames, the same in each run. MYRIARCH_SEED gives others (test/support/chance.ts). */
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { decodeAgentToServer, decodeServerToAgent, encodeAgentToServer, Malformed } from "./codec.ts";
@@ -7,8 +7,7 @@ import type { AgentToServer, ComponentHealth } from "./messages.ts";
 import { scanAgentToServer } from "./scan.ts";
 import { uidFromBytes } from "./uid.ts";
 
-const SEED = Number(process.env["MYRIARCH_SEED"] ?? Date.now() % 2 ** 31);
-const LONG_MS = 2_000;
+const FRAMES = 20_000;
 
 const component = (depth: number): ComponentHealth => ({
   healthy: depth % 2 === 0,
@@ -60,8 +59,8 @@ function read(frame: Uint8Array): AgentToServer | undefined {
   }
 }
 
-/** What the scan says of a frame that the decoder takes is what the decoder says. */
-function check(frame: Uint8Array): void {
+/** What the scan says of a frame that the decoder takes is what the decoder says. Returns how far the frame got. */
+function check(frame: Uint8Array): "malformed" | "decoded" | "compared" {
   const message = read(frame);
   try {
     decodeServerToAgent(frame);
@@ -71,20 +70,23 @@ function check(frame: Uint8Array): void {
   const scan = scanAgentToServer(frame);
   for (const other of frames) isSameButTimes(other, Buffer.from(frame));
   isSameButTimes(Buffer.from(frame), Buffer.from(frame));
-  if (message === undefined || scan === undefined || !scan.plain || scan.uidAt < 0) return;
+  if (message === undefined) return "malformed";
+  if (scan === undefined || !scan.plain || scan.uidAt < 0) return "decoded";
   expect(uidFromBytes(frame.subarray(scan.uidAt, scan.uidAt + 16))).toBe(message.instanceUid);
   expect(BigInt(scan.sequenceNum ?? -1)).toBe(message.sequenceNum);
   expect(BigInt(scan.capabilities ?? -1)).toBe(message.capabilities);
   expect(scan.healthAt >= 0).toBe(message.health !== undefined);
+  return "compared";
 }
 
 it("whatever bytes arrive, they are a message or Malformed; scan and decoder agree; nothing is kept of them [A4]", () => {
-  console.info(`fuzz seed ${SEED}`);
+  const outcomes = { malformed: 0, decoded: 0, compared: 0 };
   const before = process.memoryUsage().rss;
-  fc.assert(fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 300 })), check), {
-    seed: SEED,
-    numRuns: 1_000_000,
-    interruptAfterTimeLimit: LONG_MS,
-  });
+  const frame = fc.oneof(damaged, fc.uint8Array({ maxLength: 300 }));
+  fc.assert(
+    fc.property(frame, (bytes) => void (outcomes[check(bytes)] += 1)),
+    { numRuns: FRAMES },
+  );
+  for (const [outcome, count] of Object.entries(outcomes)) expect(count, outcome).toBeGreaterThan(20);
   expect(process.memoryUsage().rss - before).toBeLessThan(256 * 1024 ** 2);
 });

@@ -3,6 +3,7 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promise
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { cpuMsOf } from "../../test/support/cpu-time.ts";
 import { serveTufRepository } from "../../test/support/tuf-repository.ts";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import type { ErrorCode } from "../domain/errors.ts";
@@ -192,13 +193,14 @@ describe("what is no bundle", () => {
     expect(codeOf(Buffer.from(text))).toBe(code);
   });
 
-  it("refuses 300 kB of copied timestamps within a second, and other large texts by size", async () => {
+  it("refuses 300 kB of copied timestamps within a second of CPU, and other large texts by size", async () => {
     const copies = await sign({ defect: "copied-timestamps" });
     expect(copies.length).toBeGreaterThan(200_000);
-    const began = performance.now();
-    expect(codeOf(copies)).toBe("bundle_oversized");
-    expect(codeOf(Buffer.from(`{"a":"${"x".repeat(300_000)}"}`))).toBe("bundle_oversized");
-    expect(performance.now() - began).toBeLessThan(1_000);
+    const cpuMs = cpuMsOf(() => {
+      expect(codeOf(copies)).toBe("bundle_oversized");
+      expect(codeOf(Buffer.from(`{"a":"${"x".repeat(300_000)}"}`))).toBe("bundle_oversized");
+    });
+    expect(cpuMs).toBeLessThan(1_000);
   });
 
   it("refuses invalid UTF-8", () => {

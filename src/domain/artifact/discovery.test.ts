@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { cpuMsOf } from "../../../test/support/cpu-time.ts";
 import { candidatesOf, fleetsBehind, MAX_RELEASES, newestFirst, nextLookMs, readReleaseIndex } from "./discovery.ts";
 
 const GITHUB_ATOM = `<?xml version="1.0" encoding="UTF-8"?>
@@ -82,9 +83,8 @@ describe("an index of releases", () => {
 
   test("that was made to be slow to read is read in a moment", () => {
     const evil = `<feed ${"<a ".repeat(400_000)}${"<a href=".repeat(200_000)}`;
-    const before = performance.now();
-    expect(readReleaseIndex(evil)).toEqual([]);
-    expect(performance.now() - before).toBeLessThan(5_000); // linear it takes some 50 ms, quadratic it takes hours
+    const cpuMs = cpuMsOf(() => expect(readReleaseIndex(evil)).toEqual([]));
+    expect(cpuMs).toBeLessThan(5_000); // linear it takes some 50 ms, quadratic it takes hours
   });
 });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { cpuMsOf } from "../../../test/support/cpu-time.ts";
 import { excerptOf as excerptFrom, readableLines } from "./excerpt.ts";
 
 const excerptOf = (text: string, line: number) => excerptFrom(readableLines(text), line);
@@ -62,10 +63,11 @@ describe("secrets around an issue are masked", () => {
   it("in time that grows with the file, whatever it is made of", () => {
     const parts = ["a", " ", "- ", "a: ", "{", ":", "token: "];
     for (const part of parts) {
-      const began = performance.now();
-      excerptOf(`${part.repeat(4 * 1024 ** 2)}\n`, 1);
-      excerptOf(`${part.repeat(500)}\n`.repeat(2_000), 2_000);
-      expect(performance.now() - began, JSON.stringify(part)).toBeLessThan(10_000);
+      const cpuMs = cpuMsOf(() => {
+        excerptOf(`${part.repeat(4 * 1024 ** 2)}\n`, 1);
+        excerptOf(`${part.repeat(500)}\n`.repeat(2_000), 2_000);
+      });
+      expect(cpuMs, JSON.stringify(part)).toBeLessThan(10_000);
     }
   });
   it("for any file and line the excerpt has at most five lines, and the line is among them", () => {
