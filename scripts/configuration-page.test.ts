@@ -188,7 +188,13 @@ describe.each(programs)("the page of $program", ({ program, keys, required, read
     for (const missing of Object.keys(required)) {
       const rest = Object.fromEntries(Object.entries(required).filter(([key]) => key !== missing));
       const refused = (): boolean => !read(files(program, rest).least).ok;
-      if (program === "myriarch-depot") expect(refused).toThrow(/a value is required|expected/i);
+      if (program === "myriarch-depot")
+        expect(refused).toThrow(
+          expect.objectContaining({
+            code: "config_invalid",
+            message: expect.stringContaining(missing) as string,
+          }) as Error,
+        );
       else expect([missing, refused()]).toEqual([missing, true]);
     }
   });

@@ -37,6 +37,10 @@ describe("sizes of pages", () => {
     expect(judgeSizes(sizes(of))).toEqual(said);
   });
   it("says when there is nothing to judge", () => {
-    expect(judgeSizes([])).toEqual(["the build has no overview page: its budget could not be checked"]);
+    expect(judgeSizes([])).toMatchInlineSnapshot(`
+      [
+        "the build has no overview page: its budget could not be checked",
+      ]
+    `);
   });
 });

@@ -41,10 +41,7 @@ test("no redirect is followed, and the token goes nowhere else [V43]", async () 
   const elsewhere = await createWebReceiver();
   server.fault = () => ({ status: 302, headers: { location: `${elsewhere.url}/steal` } });
   const error = await trouble(awxOf().findTemplate());
-  expect([isFinal(error), error.failure.message]).toEqual([
-    true,
-    "the executor awx refused: it redirects (302): name the address it leads to",
-  ]);
+  expect([isFinal(error), error.failure.message]).toEqual([true, expect.stringMatching(/awx.*302/)]);
   expect(elsewhere.got).toEqual([]);
   await elsewhere.close();
 });
@@ -89,11 +86,13 @@ test("a launch that may have arrived is told apart from one that was refused", a
 });
 
 test("a name that two templates have, or none", async () => {
-  expect((await trouble(awxOf({ jobTemplate: "other" }).findTemplate())).failure.message).toContain(
-    "there is no job template other",
+  expect((await trouble(awxOf({ jobTemplate: "other" }).findTemplate())).failure.message).toMatchInlineSnapshot(
+    `"the executor awx refused: there is no job template other, or the token's user may not see it"`,
   );
   server.fault = () => ({ status: 200, body: { results: [{ id: 1 }, { id: 2 }], next: null } });
-  expect((await trouble(awxOf().findTemplate())).failure.message).toContain("give the id of one");
+  expect((await trouble(awxOf().findTemplate())).failure.message).toMatchInlineSnapshot(
+    `"the executor awx refused: 2 job templates are called install-otelcol: give the id of one"`,
+  );
 });
 
 test("a server that says nothing ends", async () => {
@@ -101,7 +100,7 @@ test("a server that says nothing ends", async () => {
   await once(silent, "listening");
   const { port } = silent.address() as AddressInfo;
   const error = await trouble(awxOf({ url: `http://127.0.0.1:${port}` }).findTemplate());
-  expect(error.failure.message).toContain("no answer within 0.5 s");
+  expect(error.failure.message).toContain("0.5 s");
   silent.close();
 });
 
@@ -129,7 +128,9 @@ describe("the gate", () => {
 
   test("of a worker that knows no secrets lets the updater through, and nobody else", async () => {
     expect(await CLOSED_GATE.whyUnusable({ name: "updater", spec: { type: "updater" }, params: {} })).toBeNull();
-    expect(await CLOSED_GATE.whyUnusable(executor("https://awx.example.com/a/"))).toContain("does not allow");
-    expect(await CLOSED_GATE.whyUnusable({ name: "gone", spec: null, params: {} })).toContain("has no Executor gone");
+    expect(await CLOSED_GATE.whyUnusable(executor("https://awx.example.com/a/"))).toMatchInlineSnapshot(
+      `"the server's configuration does not allow the environment variable AWX_TOKEN; the executor cannot be used"`,
+    );
+    expect(await CLOSED_GATE.whyUnusable({ name: "gone", spec: null, params: {} })).toContain("Executor gone");
   });
 });

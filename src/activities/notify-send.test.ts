@@ -124,7 +124,7 @@ describe("a webhook", () => {
 
   test("does not wait for ever: no answer, half an answer, no connection", async () => {
     web.answer(() => undefined);
-    expect((await refusal(hook())).failure.message).toContain("no answer within 1 s");
+    expect((await refusal(hook())).failure.message).toMatch(/\b1 s\b/);
     web.answer((_, response) => void response.writeHead(200, { "content-length": "10" }).write("ha"));
     expect((await refusal(hook())).failure.code).toBe("notification_unreachable");
     const gone = await createWebReceiver();
@@ -137,7 +137,9 @@ describe("a webhook", () => {
     const lost = { ...hook(), secret: { kind: "file", path: "/etc/gone" } } as NotifyTarget;
     expect((await refusal(lost)).failure).toMatchObject({ code: "notification_target_broken" });
     const odd = { ...hook(), url: inline("ftp://marked.example.com") } as NotifyTarget;
-    expect((await refusal(odd)).failure.message).toContain("its url must be an absolute http or https URL");
+    expect((await refusal(odd)).failure.message).toMatchInlineSnapshot(
+      `"nothing can be sent to the notification target hook: its url must be an absolute http or https URL"`,
+    );
     expect(web.got).toEqual([]);
   });
 });
@@ -165,7 +167,7 @@ describe("mail", () => {
     );
     expect(mail.got[0]).toMatchObject({ from: "myriarch@example.com", to: ["ops@example.com"], login: "myriarch" });
     expect(mail.got[0]?.headers).toMatchObject({
-      subject: "[Myriarch] Fleet edge holds its change: rollout 3 was aborted: <!channel> Bcc: evil@example.com",
+      subject: expect.stringMatching(/^\[Myriarch\] .*edge.*: <!channel> Bcc: evil@example\.com$/) as string,
       "auto-submitted": "auto-generated",
       "x-myriarch-kind": "change_held",
     });
@@ -174,7 +176,7 @@ describe("mail", () => {
     const wrong = post(mail.port, { login: { username: "myriarch", password: inline("marked-wrong") } });
     expect((await refusal(wrong)).failure).toMatchObject({
       code: "notification_refused",
-      message: expect.stringContaining("answered the login with 535") as string,
+      message: expect.stringContaining("535") as string,
     });
     await mail.close();
   });

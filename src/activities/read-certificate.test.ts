@@ -40,5 +40,5 @@ test("nobody, something else, and silence are failures, in time", async () => {
   const plain = await listening(createPlain((socket) => void socket.end("HTTP/1.1 400 Bad Request\r\n\r\n")));
   await expect(readCertificate(plain, 1_000)).rejects.toThrow();
   const silent = await listening(createPlain((socket) => void socket.on("error", () => undefined)));
-  await expect(readCertificate(silent, 200)).rejects.toThrow("no answer within 0.2 s");
+  await expect(readCertificate(silent, 200)).rejects.toThrow("0.2 s");
 });

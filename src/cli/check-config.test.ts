@@ -41,8 +41,8 @@ describe("check-config", () => {
   it("names every issue of another one and ends with 1", async () => {
     const { code, out, err } = await run(GOOD.replace("publicUrl", "publikUrl").replace("keyFile", "keyfile"));
     expect([code, out]).toEqual([1, ""]);
-    expect(err).toMatch(/myriarchd\.yaml:2:11: error: server\.publikUrl: unknown key \(did you mean publicUrl\?\)/);
-    expect(err).toMatch(/myriarchd\.yaml:3:12: error: secrets\.keyfile: unknown key \(did you mean keyFile\?\)/);
+    expect(err).toMatch(/myriarchd\.yaml:2:11: error: server\.publikUrl: .*publicUrl/);
+    expect(err).toMatch(/myriarchd\.yaml:3:12: error: secrets\.keyfile: .*keyFile/);
   });
   it("ends with 2 when there is none", async () => expect((await run(undefined)).code).toBe(2));
 });

@@ -25,9 +25,15 @@ const setLab = () =>
 
 describe("the file", () => {
   test("is its owner's alone, and the first context is the current one", async () => {
-    expect((await setProd()).out).toBe(`context prod written to ${file}, the current one\n`);
+    expect((await setProd()).out.replace(file, "FILE")).toMatchInlineSnapshot(`
+      "context prod written to FILE, the current one
+      "
+    `);
     expect((await stat(file)).mode & 0o777).toBe(0o600);
-    expect((await setLab()).out).toBe(`context lab written to ${file}\n`);
+    expect((await setLab()).out.replace(file, "FILE")).toMatchInlineSnapshot(`
+      "context lab written to FILE
+      "
+    `);
     expect((await run("current-context")).out).toBe("prod\n");
     expect((await stat(file)).mode & 0o777).toBe(0o600);
   });
@@ -75,7 +81,7 @@ describe("the file", () => {
     const said = await myrctl(["config", "get-contexts"], { MYRIARCH_CONFIG: open });
     expect(said).toMatchObject({
       code: 2,
-      err: `myrctl: ${open} may hold tokens, and others may read it: chmod 600 ${open}\n`,
+      err: expect.stringContaining(`chmod 600 ${open}`) as string,
     });
   });
 
@@ -120,7 +126,7 @@ describe("what wins", () => {
   });
   test("a token goes to no other server than its own", async () => {
     await setProd();
-    await expect(chosen({ server: "http://evil" })).rejects.toThrow(/the token of context prod belongs to https:/);
-    await expect(chosen({}, { MYRIARCH_SERVER: "http://evil" })).rejects.toThrow(/belongs to/);
+    await expect(chosen({ server: "http://evil" })).rejects.toThrow(/prod.*https:/);
+    await expect(chosen({}, { MYRIARCH_SERVER: "http://evil" })).rejects.toThrow(/prod.*https:/);
   });
 });

@@ -178,12 +178,12 @@ test("artifacts status: the matrix shows what is not everywhere", async () => {
     { sha256: "cd".repeat(32), artifacts: ["otelcol-contrib 0.162.0 linux_arm64"], cells: "+?-" },
   ];
   await golden("matrix", matrixText({ nodes, total: 2, rows }, false));
-  expect(matrixText({ nodes, total: 1, rows: rows.slice(0, 1) }, false)).toBe(
-    "every node has every artifact on every disk (1 artifact, 3 nodes)",
+  expect(matrixText({ nodes, total: 1, rows: rows.slice(0, 1) }, false)).toMatchInlineSnapshot(
+    `"every node has every artifact on every disk (1 artifact, 3 nodes)"`,
   );
   expect(matrixText({ nodes, total: 2, rows }, true)).toContain("###");
-  expect(matrixText({ nodes: [], total: 0, rows: [] }, false)).toBe(
-    "no artifacts are wanted: nothing is to be replicated",
+  expect(matrixText({ nodes: [], total: 0, rows: [] }, false)).toMatchInlineSnapshot(
+    `"no artifacts are wanted: nothing is to be replicated"`,
   );
 });
 

@@ -155,21 +155,23 @@ test("explain agent: an archive that is not verified, revoked, and whose revisio
       phase: "health_wait",
     },
   });
-  expect(lines.map(({ step, says }) => `${step}: ${says}`)).toEqual([
-    "running: edge-7 runs otelcol-contrib 0.162.0 on linux/amd64, as its collector reports",
-    "artifact: a.tar.gz, its digest is not known yet, not verified yet",
-    "signature: no signature of it has been verified here",
-    "release: otelcol-contrib 0.162.0, from upload:; revoked: bad build",
-    "rollout: catch-up of edge, attempt 2: health_wait now",
-    `commit: ${SNAPSHOT.commit}; the revision is not kept any more`,
-  ]);
+  expect(lines.map(({ step, says }) => `${step}: ${says}`)).toMatchInlineSnapshot(`
+    [
+      "running: edge-7 runs otelcol-contrib 0.162.0 on linux/amd64, as its collector reports",
+      "artifact: a.tar.gz, its digest is not known yet, not verified yet",
+      "signature: no signature of it has been verified here",
+      "release: otelcol-contrib 0.162.0, from upload:; revoked: bad build",
+      "rollout: catch-up of edge, attempt 2: health_wait now",
+      "commit: 9fceb02d0ae598e95dc970b74767f19372d61af8; the revision is not kept any more",
+    ]
+  `);
 });
 
 test("a contested host name takes no labels of the inventory, and a secret among labels is masked", () => {
   const clone = { ...AGENT, uid: "0190a000-0000-7000-8000-000000000008" };
   const trail = trailOf(SNAPSHOT, "edge", AGENT, [clone]);
   expect(trail?.inventory).toBeNull();
-  expect(trail?.labels).toContain("rack = r1: the host has no rack");
+  expect(trail?.labels).toContainEqual(expect.stringMatching(/^rack = r1: .*rack/));
   expect(JSON.stringify(trail)).not.toContain("planted-secret");
   expect(trailOf(SNAPSHOT, "elsewhere", AGENT, [])).toBeUndefined();
 });

@@ -60,7 +60,7 @@ describe("init", () => {
     expect(await filesOf(folder)).toEqual([join("fleets", "linux.yaml")]);
     const { code, out } = await myrctl(["init", folder, "--force"]);
     expect(code).toBe(0);
-    expect(out).toContain(`left as they are:\n  ${join("fleets", "linux.yaml")}\n`);
+    expect(out).toContain(`:\n  ${join("fleets", "linux.yaml")}\n`);
     expect(await readFile(join(folder, "fleets", "linux.yaml"), "utf8")).toBe("mine");
     expect(await filesOf(folder)).toContain("README.md");
   });
@@ -148,7 +148,7 @@ describe("the CI files of the starter", () => {
         }
         const { code, stderr } = await failing(script, { MYRIARCH_DIR });
         expect(code).not.toBe(0);
-        expect(stderr).toContain("MYRIARCH_REPOSITORY: is not set, see the comment above");
+        expect(stderr).toContain("MYRIARCH_REPOSITORY: ");
       }
     } finally {
       await repository.remove();

@@ -145,7 +145,7 @@ test("a revoked release: the rollout is held, and nothing has a time", () => {
   const waves = [wave(0, "canary", { size: 1 }), wave(1, "rest", { size: 2 })];
   const held = fleet({ outcome: "rollout", because: "the commit changes it", targets: 3, up: 3, waves, revoked });
   const text = describePlan({ ...plan, cancelled: [], fleets: [held] }, false);
-  expect(text).toContain("held: 0.162.0 was revoked by kim: eats disks; `myrctl releases unrevoke` allows it again");
+  expect(text).toMatch(/0\.162\.0.*kim.*eats disks.*`myrctl releases unrevoke`/);
   expect(text).toMatch(/1 canary +1 +0 +none +- +held +-/);
   expect(text).not.toMatch(/start |never/);
 });

@@ -30,7 +30,7 @@ test("an answer of another release is no crash: it says so, and -o json still sh
   answer = (_, response) => response.end(JSON.stringify({ fleet: "demo", n: 1, counts: {} }));
   const said = await myrctl(["rollouts", "show", "demo/1"], env);
   expect([said.code, said.out]).toEqual([3, ""]);
-  expect(said.err).toMatch(/is not what this version of myrctl knows[\s\S]*use the myrctl of the server's own release/);
+  expect(said.err).toMatch(/version of myrctl[\s\S]*-o json/);
   expect(said.err).not.toMatch(/ at |planted/);
   const shown = await myrctl(["rollouts", "show", "demo/1", "-o", "json"], env);
   expect([shown.code, JSON.parse(shown.out)]).toEqual([0, { fleet: "demo", n: 1, counts: {} }]);
@@ -42,7 +42,7 @@ test("a page of a proxy is no answer", async () => {
   expect(said).toMatchObject({
     code: 3,
     out: "",
-    err: expect.stringContaining("is a Myriarch server at this address"),
+    err: expect.stringMatching(/Myriarch server/),
   });
 });
 

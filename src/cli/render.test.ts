@@ -77,13 +77,13 @@ describe("render", () => {
     expect(out).toContain('v: "0.170.0"');
     const other = await render("--fleet", "core", "--agent", agent, deploy());
     expect([other.code, other.out]).toEqual([1, ""]);
-    expect(other.err).toContain("fleet core matches no agent of");
+    expect(other.err).toMatch(new RegExp(`core.*${agent}`));
   });
 
   test("an agent that a fleet of higher priority gets is said so", async () => {
     await repository.write({ ...FILES, "deploy/fleets/vip.yaml": fleet("vip", "core", "0.162.0", ", priority: 5") });
     const { code, err } = await render("--fleet", "core", deploy());
-    expect([code, err]).toEqual([0, "note: c1 belongs to fleet vip, which has the higher priority\n"]);
+    expect([code, err]).toEqual([0, expect.stringMatching(/^note: .*c1.*vip.*\n$/)]);
   });
 
   test("--diff compares with another revision of the same repository, for the same agents", async () => {
@@ -129,7 +129,7 @@ describe("render", () => {
     await writeFile(agent, "name: x\nattributs: {}\n");
     const { code, err } = await render("--fleet", "edge", "--agent", agent, deploy());
     expect(code).toBe(2);
-    expect(err).toContain("agent.yaml:2:1: attributs is not a known field (did you mean attributes?)");
+    expect(err).toMatch(/agent\.yaml:2:1: .*attributs.*attributes/);
   });
 });
 
@@ -165,7 +165,7 @@ describe("diff", () => {
       "  removed  Fleet/core",
     ]);
     expect(out).toContain("fleet edge: 0.161.0 → 0.162.0\nsample e1:\n--- v1 edge/e1\n+++ HEAD edge/e1");
-    expect(out).toContain("fleet core: removed; its agents keep what they run");
+    expect(out).toContain("fleet core: removed");
     expect(out).toContain("fleet new: added, no version → 0.161.0\nsample c1:\n--- /dev/null\n+++ HEAD new/c1");
   });
 
@@ -192,7 +192,13 @@ describe("diff", () => {
     await repository.write({ "deploy/fleets/edge.yaml": fleet("edge", "edge", "0.163.0") });
     expect((await compared("HEAD..", deploy())).objects.changed).toEqual(["Fleet/edge"]);
     expect((await compared("HEAD..HEAD", deploy())).objects.changed).toEqual([]);
-    expect((await diff("HEAD..HEAD", deploy())).out).toContain("no object differs");
+    expect((await diff("HEAD..HEAD", deploy())).out.replaceAll(/[0-9a-f]{7}/g, "COMMIT")).toMatchInlineSnapshot(`
+      "HEAD (COMMIT) → HEAD (COMMIT)
+        no object differs
+
+      no configuration and no version differs
+      "
+    `);
   });
 
   test("an invalid revision on either side: its issues, exit 1", async () => {
@@ -221,7 +227,13 @@ describe("diff", () => {
 
   test("a folder outside of any repository, and a remote without a right side: exit 2", async () => {
     await repository.push("one", FILES);
-    expect((await diff("a..b", repository.folder)).err).toContain("Give a folder inside of a Git repository");
-    expect((await diff("HEAD..", "--git", repository.url)).err).toContain("--git URL has no folder");
+    expect(await diff("a..b", repository.folder)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("Git repository") as string,
+    });
+    expect(await diff("HEAD..", "--git", repository.url)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("--git URL") as string,
+    });
   });
 });

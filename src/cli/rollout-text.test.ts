@@ -181,7 +181,7 @@ test("rollouts show: who aborted it, and why", () => {
     { ...DETAIL, state: "aborted", ending: "abort", endedBy, finishedAt: endedBy.at },
     undefined,
   );
-  expect(shown).toContain("\nended    abort by bob at 2026-11-29 03:00:00Z: wrong release\n");
+  expect(shown).toMatch(/^ended .*abort.*bob.*2026-11-29 03:00:00Z.*wrong release$/m);
 });
 
 test.each<[string, Partial<EndCount>, string, string]>([

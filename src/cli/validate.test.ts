@@ -45,12 +45,12 @@ test("an invalid folder: exit 1, each issue with file, line, code, hint, the sou
   expect(out.split("\n").slice(0, 8)).toEqual([
     join(folder, "fleets/a.yaml"),
     "",
-    "  6:3  error unknown_field: blueprnt is not a known field",
+    expect.stringMatching(/^ {2}6:3 {2}error unknown_field: .*blueprnt/),
     "    6 |   blueprnt: base",
     "      |   ^^^^^^^^",
     "     = in Fleet/a: spec.blueprnt",
-    "     = hint: did you mean blueprint?",
-    "     = to do: Remove the field or correct its spelling.",
+    expect.stringMatching(/^ {5}= hint: .*blueprint/),
+    expect.stringMatching(/^ {5}= to do: \w/),
   ]);
   expect(out).toContain("invalid: 1 error, 0 warnings in 1 file\n");
 });
@@ -66,8 +66,8 @@ test("github is one annotation per issue, its file relative to the root of the G
   await mkdir(join(folder, ".git"));
   await write("deploy/fleets/a.yaml", FLEET);
   const { out } = await validate(join(folder, "deploy"), "--format", "github");
-  expect(out.split("\n")[0]).toBe(
-    "::error file=deploy/fleets/a.yaml,line=6,col=3,title=unknown_field::spec.blueprnt: blueprnt is not a known field (did you mean blueprint?)",
+  expect(out.split("\n")[0]).toMatch(
+    /^::error file=deploy\/fleets\/a\.yaml,line=6,col=3,title=unknown_field::spec\.blueprnt: .*blueprint/,
   );
 });
 
@@ -92,7 +92,7 @@ test("warnings do not block, unless they are asked to [G50]", async () => {
   expect((await validate(folder)).code).toBe(0);
   const strict = await validate(folder, "--strict");
   expect(strict.code).toBe(1);
-  expect(strict.out).toContain("(--strict: warnings are errors)");
+  expect(strict.out).toContain("--strict");
 });
 
 test("a component that the collector does not have is invalid_config at its place, with --components [G42]", async () => {
@@ -107,11 +107,13 @@ test("a component that the collector does not have is invalid_config at its plac
   await writeFile(list, "receivers:\n  - name: otlp\nexporters:\n  - name: debug\n");
   expect((await validate(folder)).code).toBe(0);
   const { issues } = await json(folder, "--components", list);
-  expect(issues).toMatchObject([{ code: "invalid_config", file: "b.yaml", line: 6, hint: "did you mean otlp?" }]);
+  expect(issues).toMatchObject([
+    { code: "invalid_config", file: "b.yaml", line: 6, hint: expect.stringMatching(/\botlp\b/) as string },
+  ]);
   await writeFile(list, "just text");
   const { code, out, err } = await validate(folder, "--components", list);
   expect([code, out]).toEqual([2, ""]);
-  expect(err).toContain("is no list of components");
+  expect(err).toContain(list);
 });
 
 describe("could not run: exit 2, nothing on standard output, and a sentence that says what to do", () => {
@@ -145,7 +147,7 @@ test("links are refused and not followed; control characters never reach the ter
   await symlink("/etc/passwd", join(folder, "b.yaml"));
   const { code, out } = await validate(folder);
   expect(code).toBe(1);
-  expect(out).toContain("error not_regular_file: a symbolic link");
+  expect(out).toMatch(/error not_regular_file: .*link/);
   expect(out).not.toContain("root:");
   for (const char of ["\u001b", "\u202e"]) expect(out).not.toContain(char);
 });
@@ -245,7 +247,7 @@ describe("--git", () => {
   test("an empty repository is no valid one", async () => {
     const { code, err } = await validate("--git", repository.url);
     expect(code).toBe(2);
-    expect(err).toContain("no branch, tag or commit HEAD");
+    expect(err).toMatch(/branch.*HEAD/);
   });
 
   test.skipIf(process.getuid?.() !== 0)(

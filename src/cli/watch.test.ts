@@ -265,7 +265,11 @@ test("a log has a line for each step, not for each host", () => {
   expect(out).toHaveLength(2);
   view.away({ is: false, since: LIVE.at, why: "gone" });
   view.away({ is: false, since: LIVE.at, why: "gone" });
-  expect(err).toEqual(["not live: gone; waiting for the server"]);
+  expect(err).toMatchInlineSnapshot(`
+    [
+      "not live: gone; waiting for the server",
+    ]
+  `);
 });
 
 test("a terminal is drawn over, by as many lines as there were", () => {

@@ -118,15 +118,20 @@ test("nobody listens: the request was never seen, so a change is tried again too
   const { url } = await serve(json({}));
   const [server] = servers.splice(0);
   await once((server as Server).close(), "close");
-  await expect(pause(apiOf(url))).rejects.toThrow(
-    /127\.0\.0\.1:\d+ does not answer: nothing listens there; is the server running/,
-  );
+  await expect(pause(apiOf(url))).rejects.toMatchObject({
+    name: "NoAnswer",
+    message: expect.stringContaining(url) as string,
+    cause: { cause: { code: "ECONNREFUSED" } },
+  });
   expect(pauses).toEqual([200, 400, 800]);
 });
 
 test("a late answer is not awaited, nor asked for again", async () => {
   const { seen, url } = await serve(() => undefined);
-  await expect(me(apiOf(url, 50))).rejects.toThrow(/did not answer within 0\.05 s; it may have done what was asked/);
+  await expect(me(apiOf(url, 50))).rejects.toMatchObject({
+    message: expect.stringContaining("0.05 s") as string,
+    cause: { name: "TimeoutError" },
+  });
   expect(seen).toHaveLength(1);
 });
 
@@ -152,6 +157,6 @@ test("no text of an error has the token", async () => {
     () => undefined,
     (it: Error) => it,
   );
-  expect(`${error?.stack} ${JSON.stringify(error)}`).toMatch(/does not answer/);
+  expect(error).toBeInstanceOf(NoAnswer);
   expect(`${error?.stack} ${JSON.stringify(error)}`).not.toContain("planted-token");
 });

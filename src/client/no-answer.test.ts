@@ -26,7 +26,7 @@ test.each([
 
 test.each(["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"])("%s may have been seen", (code) => {
   expect(why(failed(code, "other side closed"))).toEqual({
-    text: "https://fleet.example.com does not answer: other side closed",
+    text: expect.stringMatching(/https:\/\/fleet\.example\.com.*other side closed/) as string,
     isUnseen: false,
     isLate: false,
   });
@@ -40,5 +40,7 @@ test("of several addresses that refuse, the first counts", () => {
 test("a time limit is no refusal", () => {
   const late = why(new DOMException("late", "TimeoutError"));
   expect(late).toMatchObject({ isUnseen: false, isLate: true });
-  expect(late.text).toContain("within 30 s; it may have done what was asked");
+  expect(late.text).toMatchInlineSnapshot(
+    `"https://fleet.example.com did not answer within 30 s; it may have done what was asked"`,
+  );
 });

@@ -19,7 +19,9 @@ test("a file that opens after its time is closed again, and only then the disk i
   await disk.tryAgain();
   await expect(disk.run("open", (it) => it.open("/disk/x"))).rejects.toThrow(DiskError);
   expect(failures).toHaveLength(1);
-  await expect(disk.tryAgain()).rejects.toThrow("1 operations still hang");
+  await expect(disk.tryAgain()).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[DiskError: /disk: try again: 1 operations still hang]`,
+  );
   opening.resolve({ ...quiet, close: async () => closed.resolve("closed") } as unknown as DepotFile);
   expect(await closed.promise).toBe("closed");
   await disk.tryAgain();

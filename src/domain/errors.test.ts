@@ -23,7 +23,7 @@ describe("the catalogue", () => {
     const made = failure("control_conflict", { control: "approve", because: "no wave waits" }, new Error("planted"));
     expect(isFailure(made)).toBe(true);
     expect(made).toMatchObject({ code: "control_conflict", status: 409, handling: "halt" });
-    expect(made.message).toBe("approve is not possible: no wave waits");
+    expect(made.message).toMatch(/approve.*no wave waits/);
     expect(JSON.stringify([made.message, made.detail])).not.toContain("planted");
   });
 });

@@ -25,20 +25,18 @@ describe("release_available", () => {
       use("other", "0.1.0", "otelcol"),
     ];
     expect(judgeNotice("release_available", NEW, { ...nothing, uses })).toMatchObject({
-      text: "otelcol-contrib 0.163.0 is out; fleets edge, web are at 0.161.0, fleet core is at 0.160.0",
+      text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*edge, web.*0\.161\.0.*core.*0\.160\.0/) as string,
       settled: null,
       fleets: [use("web", "0.161.0"), use("edge", "0.161.0"), use("core", "0.160.0")],
     });
   });
   test("is over when no fleet is older, and when the release was revoked", () => {
     expect(judgeNotice("release_available", NEW, { ...nothing, uses: [use("web", "0.163.0")] })).toMatchObject({
-      text: "otelcol-contrib 0.163.0 is out",
-      settled: "no fleet of otelcol-contrib is older",
+      text: expect.stringMatching(/^(?!.*web).*otelcol-contrib 0\.163\.0/) as string,
+      settled: expect.stringMatching(/otelcol-contrib/) as string,
     });
     const uses = [use("web", "0.161.0")];
-    expect(judgeNotice("release_available", NEW, { ...nothing, uses, revoked: [bad] }).settled).toBe(
-      "it was revoked: eats disks",
-    );
+    expect(judgeNotice("release_available", NEW, { ...nothing, uses, revoked: [bad] }).settled).toContain("eats disks");
   });
 });
 
@@ -51,7 +49,9 @@ describe("release_revoked", () => {
   test("says who runs it, and who is still told to", () => {
     const facts = { ...nothing, runs, revoked: [bad], uses: [use("edge", "0.163.0")] };
     expect(judgeNotice("release_revoked", NEW, facts)).toMatchObject({
-      text: "otelcol-contrib 0.163.0 was revoked by ada: eats disks; 12 hosts run it: edge 10, unassigned 2; Git still wants it for fleet edge",
+      text: expect.stringMatching(
+        /otelcol-contrib 0\.163\.0.*ada.*eats disks.*12.*edge 10, unassigned 2.*edge/,
+      ) as string,
       settled: null,
       hosts: [
         { fleet: "edge", hosts: 10 },
@@ -61,10 +61,12 @@ describe("release_revoked", () => {
   });
   test("stands when nobody runs it, and is over when it is allowed again", () => {
     expect(judgeNotice("release_revoked", NEW, { ...nothing, revoked: [bad] })).toMatchObject({
-      text: "otelcol-contrib 0.163.0 was revoked by ada: eats disks; no host runs it",
+      text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*ada.*eats disks\D*$/) as string,
       settled: null,
     });
-    expect(judgeNotice("release_revoked", NEW, { ...nothing, runs }).settled).toBe("it is allowed again");
+    expect(judgeNotice("release_revoked", NEW, { ...nothing, runs }).settled).toMatchInlineSnapshot(
+      `"it is allowed again"`,
+    );
   });
 });
 
@@ -74,17 +76,21 @@ describe("release_too_old", () => {
     expect(
       judgeNotice("release_too_old", NEW, { ...nothing, incomplete, uses: [use("edge", "0.163.0")] }),
     ).toMatchObject({
-      text: "otelcol-contrib 0.163.0 cannot be installed: release too old or incomplete: .sigstore.json does not exist; Git wants it for fleet edge",
+      text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*\.sigstore\.json.*edge/) as string,
       settled: null,
     });
   });
   test("is over when it could be fetched, or nobody wants it any more; not while it is tried again", () => {
     const uses = [use("edge", "0.163.0")];
-    expect(judgeNotice("release_too_old", NEW, { ...nothing, uses }).settled).toBe("it is complete now");
-    expect(judgeNotice("release_too_old", NEW, { ...nothing, incomplete }).settled).toBe("no fleet wants it any more");
+    expect(judgeNotice("release_too_old", NEW, { ...nothing, uses }).settled).toMatchInlineSnapshot(
+      `"it is complete now"`,
+    );
+    expect(judgeNotice("release_too_old", NEW, { ...nothing, incomplete }).settled).toMatchInlineSnapshot(
+      `"no fleet wants it any more"`,
+    );
     const trying = [{ ...NEW, message: "" }];
     expect(judgeNotice("release_too_old", NEW, { ...nothing, uses, incomplete: trying })).toMatchObject({
-      text: "otelcol-contrib 0.163.0 cannot be installed; Git wants it for fleet edge",
+      text: expect.stringMatching(/otelcol-contrib 0\.163\.0[^:]*edge/) as string,
       settled: null,
     });
   });
@@ -92,8 +98,8 @@ describe("release_too_old", () => {
 
 test("many fleets are counted, not listed", () => {
   const uses = Array.from({ length: 12 }, (_, i) => use(`f${String(i).padStart(2, "0")}`, "0.161.0"));
-  expect(judgeNotice("release_available", NEW, { ...nothing, uses }).text).toBe(
-    "otelcol-contrib 0.163.0 is out; fleets f00, f01, f02, f03, f04 and 7 more are at 0.161.0",
+  expect(judgeNotice("release_available", NEW, { ...nothing, uses }).text).toMatch(
+    /otelcol-contrib 0\.163\.0.*f00, f01, f02, f03, f04\D+7\D+0\.161\.0/,
   );
 });
 

@@ -41,15 +41,28 @@ it("is named by kind, the worst first, the oldest of a kind first", () => {
       { name: "otelcol 0.161.0", word: "lost", since },
     ],
   });
-  expect(needs.map(({ kind, subject, says }) => `${kind} ${subject}: ${says}`)).toEqual([
-    "artifact_lost otelcol 0.161.0: no depot has it: no host can be given it",
-    "rollout_paused edge/9: paused: threshold: 25 failed",
-    "rollout_paused edge/2: paused: threshold: 25 failed",
-    "approval edge/9: waits for an approval of wave 10% (two persons)",
-    "git_error git: the revision 4be1c02 has 2 errors; 91d07aa stays in force",
-    "held dmz: held: what Git wants is not planned, because ana aborted #7",
-    "depot_silent depot-3: does not answer: timeout",
-    "artifact_degraded otelcol 0.162.0: has fewer copies than it should",
-    "depot_disk depot-1: 1 of its disks is not well",
+  expect(needs.map(({ kind, subject }) => `${kind} ${subject}`)).toEqual([
+    "artifact_lost otelcol 0.161.0",
+    "rollout_paused edge/9",
+    "rollout_paused edge/2",
+    "approval edge/9",
+    "git_error git",
+    "held dmz",
+    "depot_silent depot-3",
+    "artifact_degraded otelcol 0.162.0",
+    "depot_disk depot-1",
   ]);
+  expect(needs.map(({ says }) => says)).toMatchInlineSnapshot(`
+  [
+    "no depot has it: no host can be given it",
+    "paused: threshold: 25 failed",
+    "paused: threshold: 25 failed",
+    "waits for an approval of wave 10% (two persons)",
+    "the revision 4be1c02 has 2 errors; 91d07aa stays in force",
+    "held: what Git wants is not planned, because ana aborted #7",
+    "does not answer: timeout",
+    "has fewer copies than it should",
+    "1 of its disks is not well",
+  ]
+`);
 });

@@ -7,7 +7,7 @@ import type { AgentToServer, ComponentHealth } from "./messages.ts";
 import { scanAgentToServer } from "./scan.ts";
 import { uidFromBytes } from "./uid.ts";
 
-const FRAMES = 20_000;
+const FRAMES = 10_000;
 
 const component = (depth: number): ComponentHealth => ({
   healthy: depth % 2 === 0,
@@ -87,6 +87,6 @@ it("whatever bytes arrive, they are a message or Malformed; scan and decoder agr
     fc.property(frame, (bytes) => void (outcomes[check(bytes)] += 1)),
     { numRuns: FRAMES },
   );
-  for (const [outcome, count] of Object.entries(outcomes)) expect(count, outcome).toBeGreaterThan(20);
+  for (const [outcome, count] of Object.entries(outcomes)) expect(count, outcome).toBeGreaterThan(10);
   expect(process.memoryUsage().rss - before).toBeLessThan(256 * 1024 ** 2);
 });

@@ -47,5 +47,5 @@ it("a state of before, which does not say what runs, makes the server send the c
 it("a file that is no state of ours is an error", async () => {
   const file = join(folder, "state.json");
   await writeFile(file, "{}");
-  await expect(openMemory(file)).rejects.toThrow("no state file");
+  await expect(openMemory(file)).rejects.toThrow(file);
 });

@@ -5,9 +5,7 @@ const hosts = (count: number, transport: "websocket" | "http") => Array.from({ l
 
 it("two connections a host fit or do not, to the last one", () => {
   expect(judgeOpenFiles(hosts(50_000, "websocket"), 16, 100_080)).toBeUndefined();
-  expect(judgeOpenFiles(hosts(50_000, "websocket"), 16, 100_079)).toMatch(
-    /^50000 hosts that connect need 100080 open files, and this process may have 100079: .*ulimit -n 100080/,
-  );
+  expect(judgeOpenFiles(hosts(50_000, "websocket"), 16, 100_079)).toMatch(/50000.*100080.*100079.*ulimit -n 100080/);
 });
 
 it("who polls has one connection of its own", () => {

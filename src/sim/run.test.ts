@@ -25,9 +25,7 @@ const options = (hosts: number, connectPerSecond: number): SimOptions => ({
 });
 
 it("more hosts than open files are an error that says how many are needed, before the first one connects", async () => {
-  await expect(startSimulation({ ...options(50_000, 1), maxOpenFiles: 20_000 })).rejects.toThrow(
-    /need 100080 open files, and this process may have 20000/,
-  );
+  await expect(startSimulation({ ...options(50_000, 1), maxOpenFiles: 20_000 })).rejects.toThrow(/100080.*20000/);
 });
 
 it("the end comes also while hosts are still being started", async () => {

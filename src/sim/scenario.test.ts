@@ -26,11 +26,11 @@ describe("a scenario", () => {
     const text =
       "sed: 1\ngroups:\n  - nmae: a\n    hosts: 3\n    latency: soon\n    faults: [{kind: offline, evry: 3s}]\n";
     expect(issuesOf(text)).toEqual([
-      "s.yaml:1:1: error: sed: unknown key (did you mean seed?)",
-      "s.yaml:3:5: error: groups.0.nmae: unknown key (did you mean name?)",
-      "s.yaml:3:5: error: groups.0.name: a value is required",
-      "s.yaml:5:14: error: groups.0.latency: write a duration, {min, max} or {median, p99}",
-      "s.yaml:6:30: error: groups.0.faults.0.evry: unknown key (did you mean every?)",
+      expect.stringMatching(/^s\.yaml:1:1: error: sed: .*\bseed\b/),
+      expect.stringMatching(/^s\.yaml:3:5: error: groups\.0\.nmae: .*\bname\b/),
+      expect.stringMatching(/^s\.yaml:3:5: error: groups\.0\.name: /),
+      expect.stringMatching(/^s\.yaml:5:14: error: groups\.0\.latency: .*\{min, max\}.*\{median, p99\}/),
+      expect.stringMatching(/^s\.yaml:6:30: error: groups\.0\.faults\.0\.evry: .*\bevery\b/),
     ]);
   });
 

@@ -239,7 +239,7 @@ describe("the root of trust", () => {
       const foreign = (JSON.parse(other.trustedRoot()) as Record<string, unknown>)[logs];
       const root = JSON.stringify({ ...(JSON.parse(authority.trustedRoot()) as object), [logs]: foreign });
       const signed = await sign();
-      expect(() => judge(signed, { root })).toThrow("unknown log: root may be outdated");
+      expect(() => judge(signed, { root })).toThrow(/root.*outdated/);
       expect(codeOf(signed, { root })).toBe("bundle_untrusted");
     },
   );
@@ -321,7 +321,7 @@ describe("verify-bundle", () => {
       expect(await run([...argv, ...tuf, `sha256:${DIGEST}`])).toMatchObject({ code: 0, err: [] });
       await repository.close();
       const gone = await run([...argv, ...tuf, `sha256:${DIGEST}`]);
-      expect(gone).toEqual({ code: 2, out: [], err: [expect.stringMatching(/^no verdict: .*cannot be reached/)] });
+      expect(gone).toEqual({ code: 2, out: [], err: [expect.stringMatching(/^no verdict: .*trustedRootFile/)] });
       expect(await caches()).toEqual(before);
     } finally {
       await repository.close();

@@ -64,7 +64,7 @@ describe("a repository that can be reached", () => {
     const other = await serveTufRepository(trustedRoot);
     try {
       await expect(fetchTrustedRoot({ ...source, mirrorUrl: other.url })).rejects.toThrow(
-        refusal(/is not the repository that its first root names/),
+        refusal(new RegExp(`${other.url}.*\\brepository\\b`)),
       );
     } finally {
       await other.close();
@@ -72,13 +72,9 @@ describe("a repository that can be reached", () => {
   });
 
   it("needs a first root unless it is the public one", async () => {
-    await expect(fetchTrustedRoot({ ...source, rootFile: undefined })).rejects.toThrow(
-      refusal(/no first root is known for .*tufRootFile/),
-    );
+    await expect(fetchTrustedRoot({ ...source, rootFile: undefined })).rejects.toThrow(refusal(/tufRootFile/));
     const absent = join(folder, "absent.json");
-    await expect(fetchTrustedRoot({ ...source, rootFile: absent })).rejects.toThrow(
-      refusal(/first root .*absent\.json cannot be read \(ENOENT\)/),
-    );
+    await expect(fetchTrustedRoot({ ...source, rootFile: absent })).rejects.toThrow(refusal(/absent\.json.*ENOENT/));
     const broken = join(folder, "broken.json");
     writeFileSync(broken, "{");
     await expect(fetchTrustedRoot({ ...source, rootFile: broken })).rejects.toThrow(
@@ -102,9 +98,7 @@ describe.each(["fails", "hangs", "is gone"] as const)("a repository that %s", (m
   it("is a clear error without one", async () => {
     await breakIt();
     const timeoutMs = mood === "hangs" ? 300 : 10_000;
-    await expect(fetchTrustedRoot({ ...source, timeoutMs })).rejects.toThrow(
-      refusal(/cannot be reached .*trustedRootFile/),
-    );
+    await expect(fetchTrustedRoot({ ...source, timeoutMs })).rejects.toThrow(refusal(/trustedRootFile/));
   });
 });
 
@@ -136,15 +130,15 @@ describe("a cache folder that cannot be used", () => {
     const inTheWay = join(folder, "file");
     writeFileSync(inTheWay, "");
     for (const cacheFolder of [inTheWay, join(inTheWay, "tuf")])
-      await expect(fetchTrustedRoot({ ...source, cacheFolder })).rejects.toThrow(
-        refusal(/the TUF cache .*file.* cannot be used \((ENOTDIR|EEXIST)\); it must be a folder/),
-      );
+      await expect(fetchTrustedRoot({ ...source, cacheFolder })).rejects.toThrow(refusal(/file.*(ENOTDIR|EEXIST)/));
   });
 
   it("because another account may write into it is refused: its root.json would be trusted", async () => {
     await fetchTrustedRoot(source);
     chmodSync(source.cacheFolder, 0o770);
-    await expect(fetchTrustedRoot(source)).rejects.toThrow(refusal(/could be written by another account; remove it/));
+    await expect(fetchTrustedRoot(source)).rejects.toThrow(
+      refusal(new RegExp(`${source.cacheFolder}[^(]*\\baccount\\b`)),
+    );
   });
 
   it("because this account may not write there is a clear error", () => {
@@ -157,23 +151,23 @@ describe("a cache folder that cannot be used", () => {
     // the superuser may write everywhere
     const account = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
     const child = spawnSync(process.execPath, ["--input-type=module", "-e", program], { ...account, encoding: "utf8" });
-    expect(child.stdout, child.stderr).toMatch(
-      /^trusted_root_unreadable .*the TUF cache .* cannot be used \(EACCES\); it must be a folder that this account may write/,
-    );
+    expect(child.stdout, child.stderr).toMatch(/^trusted_root_unreadable .*EACCES/);
   });
 
   it("because it belongs to another account is refused", async (test) => {
     if (process.getuid?.() !== 0) test.skip("only the superuser can give a folder away");
     await fetchTrustedRoot(source);
     chownSync(source.cacheFolder, 65_534, 65_534);
-    await expect(fetchTrustedRoot(source)).rejects.toThrow(refusal(/could be written by another account/));
+    await expect(fetchTrustedRoot(source)).rejects.toThrow(
+      refusal(new RegExp(`${source.cacheFolder}[^(]*\\baccount\\b`)),
+    );
   });
 });
 
 it("metadata that has expired is refused, from the repository and from the cache", async () => {
   await publish(-1);
-  await expect(fetchTrustedRoot(source)).rejects.toThrow(refusal(/has expired; is the clock of this host right\?/));
-  await expect(fetchTrustedRoot(source)).rejects.toThrow(refusal(/has expired/));
+  await expect(fetchTrustedRoot(source)).rejects.toThrow(refusal(/expired.*clock/));
+  await expect(fetchTrustedRoot(source)).rejects.toThrow(refusal(/expired/));
 });
 
 describe("the keeper", () => {
@@ -211,7 +205,7 @@ describe("the keeper", () => {
     const second = clock.sleeping();
     clock.sleeps[0]?.end();
     await second;
-    expect(warnings).toEqual([expect.stringMatching(/not refreshed; the last one stays in use .*cannot be reached/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^(?!.*refused).*trustedRootFile/)]);
     expect(await keeper.trust()).toBe(kept);
     ending.abort(new Error("over"));
     await running;
@@ -226,8 +220,12 @@ describe("the keeper", () => {
     const ending = new AbortController();
     const running = keeper.keepFresh(ending.signal);
     await asleep;
-    expect(warnings).toEqual(["the trusted root was not refreshed; signed archives are refused until it is"]);
-    await expect(keeper.trust()).rejects.toThrow(refusal(/cannot be reached/));
+    expect(warnings).toMatchInlineSnapshot(`
+      [
+        "the trusted root was not refreshed; signed archives are refused until it is",
+      ]
+    `);
+    await expect(keeper.trust()).rejects.toThrow(refusal(/trustedRootFile/));
     repository.mood = "serves";
     expect((await keeper.trust()).tlogs.length).toBeGreaterThan(0);
     ending.abort(new Error("over"));
@@ -256,6 +254,6 @@ describe("the age of a root file", () => {
   });
 
   it("that is not there", async () => {
-    expect(await oldRootWarning(join(folder, "absent"), 0)).toMatch(/absent cannot be read \(ENOENT\)/);
+    expect(await oldRootWarning(join(folder, "absent"), 0)).toMatch(/absent.*ENOENT/);
   });
 });

@@ -4,7 +4,7 @@ import { agentState, commandOff, filterQuery, filterWords, nameOfAgent } from ".
 it("asks the API what the address says, and only that", () => {
   const params = new URLSearchParams("view=drifted&fleet=edge&tab=x&host=&connected=false");
   expect(filterQuery(params)).toBe("view=drifted&fleet=edge&connected=false");
-  expect(filterWords(new URLSearchParams("host=web&view=novel"))).toBe('host "web" and view novel');
+  expect(filterWords(new URLSearchParams("host=web&view=novel"))).toMatchInlineSnapshot(`"host "web" and view novel"`);
 });
 test.each([
   [{ connected: false, health: { ok: true, because: "" } }, "offline"],

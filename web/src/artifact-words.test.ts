@@ -10,21 +10,25 @@ const list = (...items: Depot[]): DepotList => ({ items, wanted: 2, minCopies: 2
 
 describe("artifacts in a sentence", () => {
   it("names the worst first, and what is replicated always", () => {
-    expect(artifactsSentence([archive("replicated")])).toBe("1 archive is replicated.");
+    expect(artifactsSentence([archive("replicated")])).toMatchInlineSnapshot(`"1 archive is replicated."`);
     expect(
       artifactsSentence([archive("degraded"), archive("none", "failed"), archive("lost"), archive("degraded")]),
-    ).toBe("1 archive is lost. 2 archives are degraded. 1 archive could not be verified. 0 archives are replicated.");
+    ).toMatchInlineSnapshot(
+      `"1 archive is lost. 2 archives are degraded. 1 archive could not be verified. 0 archives are replicated."`,
+    );
   });
   it("says of a release whether it may be offered, where it is, and who needs it", () => {
     const revoked = { revoked: { at: "t", by: "ana", reason: "CVE" } } as Release;
-    expect(releaseSentence(revoked, [], undefined)).toBe(
-      "Revoked: it is offered to nobody, and is no way back. No archive of it was asked for.",
+    expect(releaseSentence(revoked, [], undefined)).toMatchInlineSnapshot(
+      `"Revoked: it is offered to nobody, and is no way back. No archive of it was asked for."`,
     );
     const kept = { needs: [{ kind: "fleet", what: "edge" }] } as unknown as RetentionItem;
-    expect(releaseSentence(undefined, [archive("replicated")], kept)).toBe("Its archive is replicated. 1 user.");
-    expect(releaseSentence(undefined, [archive("none")], { needs: [] } as unknown as RetentionItem)).toBe(
-      "Depots do not keep it. Nobody needs it.",
+    expect(releaseSentence(undefined, [archive("replicated")], kept)).toMatchInlineSnapshot(
+      `"Its archive is replicated. 1 user."`,
     );
+    expect(
+      releaseSentence(undefined, [archive("none")], { needs: [] } as unknown as RetentionItem),
+    ).toMatchInlineSnapshot(`"Depots do not keep it. Nobody needs it."`);
   });
   it.each([
     ["rollout", "edge-us/9", "/rollouts/edge-us/9"],
@@ -35,7 +39,7 @@ describe("artifacts in a sentence", () => {
 
 describe("depots in a sentence", () => {
   it("names who is silent, then bad disks, then what is missing", () => {
-    expect(depotsSentence(list())).toBe("No depot. Hosts get no archives until one is added.");
+    expect(depotsSentence(list())).toMatchInlineSnapshot(`"No depot. Hosts get no archives until one is added."`);
     expect(
       depotsSentence(
         list(
@@ -45,8 +49,8 @@ describe("depots in a sentence", () => {
           depot("d4", { state: "removed", answering: false }),
         ),
       ),
-    ).toBe(
-      "d2 does not answer. Disks are not well on d1. 1 depot that answers lacks copies. 2 archives wanted on 3 depots, each on at least 2.",
+    ).toMatchInlineSnapshot(
+      `"d2 does not answer. Disks are not well on d1. 1 depot that answers lacks copies. 2 archives wanted on 3 depots, each on at least 2."`,
     );
   });
   it("is silent before it drains", () => {

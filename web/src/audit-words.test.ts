@@ -5,7 +5,7 @@ describe("filters", () => {
   it("asks the API what the address says, a row and older ones by its cursor", () => {
     const params = new URLSearchParams("principal=ana&outcome=refused&tab=x&action=&row=41");
     expect(auditQuery(params)).toBe("principal=ana&outcome=refused&cursor=42");
-    expect(auditWords(params)).toBe('who "ana" and outcome refused and row up to "41"');
+    expect(auditWords(params)).toMatchInlineSnapshot(`"who "ana" and outcome refused and row up to "41""`);
   });
   it("leaves to the API what is no row", () => expect(auditQuery(new URLSearchParams("row=x"))).toBe("cursor=x"));
   it("has one zone", () => {

@@ -80,7 +80,7 @@ test.each([
 ])("%d of %d are %s", (part, all, text) => expect(share(part, all)).toBe(text));
 
 test("all fleets in one sentence", () => {
-  expect(fleetsSentence([FLEET, { ...FLEET, held: HELD, rollout: ROLLOUT }])).toBe(
-    "2 fleets with 20 collectors. 1 held; 1 rollout not ended.",
+  expect(fleetsSentence([FLEET, { ...FLEET, held: HELD, rollout: ROLLOUT }])).toMatchInlineSnapshot(
+    `"2 fleets with 20 collectors. 1 held; 1 rollout not ended."`,
   );
 });

@@ -86,7 +86,9 @@ describe("the state in one sentence", () => {
 
 test("issues are counted in words, and as many as the server names are at least as many", () => {
   expect(issuesInWords([])).toBe("no issues");
-  expect(issuesInWords(Array.from({ length: 1_000 }, () => issue("error")))).toBe("1,000 issues or more");
+  expect(issuesInWords(Array.from({ length: 1_000 }, () => issue("error")))).toMatchInlineSnapshot(
+    `"1,000 issues or more"`,
+  );
 });
 
 test("an issue as text names the place first, so that editors find it", () => {

@@ -56,22 +56,28 @@ describe("what needs a person", () => {
         { code: "as_wanted_soon", hosts: 1, says: "", todo: null },
       ],
     } as unknown as Fleets["items"][number];
-    expect(remarksOf(fleet).map(({ state, what, todo }) => [state, what, todo])).toEqual([
+    expect(remarksOf(fleet).map(({ state, what, todo }) => [state, what, todo])).toMatchInlineSnapshot(`
       [
-        "error",
-        "the configuration does not render for 2 hosts; they keep what they have",
-        "mend the blueprint or the parameters in Git",
-      ],
-      ["warning", "1 host left as they are: no updater (no_updater)", "install one"],
-    ]);
+        [
+          "error",
+          "the configuration does not render for 2 hosts; they keep what they have",
+          "mend the blueprint or the parameters in Git",
+        ],
+        [
+          "warning",
+          "1 host left as they are: no updater (no_updater)",
+          "install one",
+        ],
+      ]
+    `);
   });
 });
 
 it("says the state of everything in one sentence", () => {
-  expect(overviewSentence(overview())).toBe(
-    "Nothing needs a person. 9,812 of 10,034 collectors connected and healthy. 1 rollout runs. In force: commit 91d07aa.",
+  expect(overviewSentence(overview())).toMatchInlineSnapshot(
+    `"Nothing needs a person. 9,812 of 10,034 collectors connected and healthy. 1 rollout runs. In force: commit 91d07aa."`,
   );
-  expect(overviewSentence(overview({ needsTotal: 2, activeTotal: 0 }))).toMatch(
-    /^2 things need a person\. .* No rollout runs\./,
+  expect(overviewSentence(overview({ needsTotal: 2, activeTotal: 0 }))).toMatchInlineSnapshot(
+    `"2 things need a person. 9,812 of 10,034 collectors connected and healthy. No rollout runs. In force: commit 91d07aa."`,
   );
 });

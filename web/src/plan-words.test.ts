@@ -64,9 +64,11 @@ test("a fleet is quiet when nothing becomes of it and nobody is left behind", ()
 });
 
 test("what moves is said by where it goes", () => {
-  expect(movesOf(fleet({ up: 1_200, configs: 3 }))).toBe("1,200 to a newer version, 3 to another configuration");
-  expect(movesOf(fleet({ up: 2, refused: 1 }))).toBe(
-    "2 to a newer version, of them 1 that cannot be offered anything now",
+  expect(movesOf(fleet({ up: 1_200, configs: 3 }))).toMatchInlineSnapshot(
+    `"1,200 to a newer version, 3 to another configuration"`,
+  );
+  expect(movesOf(fleet({ up: 2, refused: 1 }))).toMatchInlineSnapshot(
+    `"2 to a newer version, of them 1 that cannot be offered anything now"`,
   );
   expect(movesOf(fleet({}))).toBe("none");
 });
@@ -80,9 +82,23 @@ test("hosts that stay as they are stand together by code", () => {
       code,
       hosts.map(({ hostName }) => hostName).join(),
     ]),
-  ).toEqual([
-    ["cannot be offered", "updater_missing", "a,c"],
-    ["cannot be offered", "unsupported", "b"],
-    ["left as they are", "held", "d"],
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      [
+        "cannot be offered",
+        "updater_missing",
+        "a,c",
+      ],
+      [
+        "cannot be offered",
+        "unsupported",
+        "b",
+      ],
+      [
+        "left as they are",
+        "held",
+        "d",
+      ],
+    ]
+  `);
 });

@@ -88,12 +88,12 @@ describe("filtering targets by what the address says", () => {
     ["cause=preflight", []],
   ])("%s", (query, hosts) => expect(shown(query)).toEqual(hosts));
   it("says in words what is filtered, also what it does not know", () => {
-    expect(filterInWords(filter("phase=failed&wave=2&class=health&failure=true&host=us"))).toBe(
-      'phase failed and wave 3 and class health and counted as a failure and host "us"',
+    expect(filterInWords(filter("phase=failed&wave=2&class=health&failure=true&host=us"))).toMatchInlineSnapshot(
+      `"phase failed and wave 3 and class health and counted as a failure and host "us""`,
     );
     expect(filterInWords(filter("group=k1"), new Map([["k1", "preflight: x"]]))).toBe("cause preflight: x");
     expect(filterInWords(filter("group=k1"))).toBe("cause k1");
-    expect(filterInWords(filter("phase=novel&wave=x"))).toBe("phase novel and wave x");
+    expect(filterInWords(filter("phase=novel&wave=x"))).toMatchInlineSnapshot(`"phase novel and wave x"`);
     expect(isFiltered(filter("other=1"))).toBe(false);
     expect(isFiltered(filter("phase=novel"))).toBe(true);
   });

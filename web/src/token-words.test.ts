@@ -28,7 +28,7 @@ describe("labels", () => {
     expect([labelsInWords({ site: "fra", tier: "a" }), labelsInWords({})]).toEqual(["site=fra, tier=a", "none"]);
   });
   it("that are none are said before anything is sent", () =>
-    expect(() => readLabels("site")).toThrow('"site" is no label: write key=value'));
+    expect(() => readLabels("site")).toThrow(/"site".*key=value/));
 });
 
 it("puts a token where the server's own files have their place for it", () => {

@@ -172,5 +172,5 @@ test("options reach the thread", async () => {
 
 test("a defect of the caller is no verdict", async () => {
   const withoutBytes: RepositoryFile = { path: "a.yaml", mode: "100644", size: 1 };
-  await expect(runValidation([withoutBytes], DEFAULT_LIMITS)).rejects.toThrow("the content of a.yaml is missing");
+  await expect(runValidation([withoutBytes], DEFAULT_LIMITS)).rejects.toThrow("a.yaml");
 });

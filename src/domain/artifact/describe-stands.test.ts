@@ -84,5 +84,6 @@ test.each<[string, Partial<ArtifactStand>, object]>([
 
 test("of several the worst one speaks", () => {
   const note = of({ have: ["d1"] }, { name: "b", have: [], lack: ["d1"] }, { have: ["d1"], lack: ["d2"] });
-  expect(note).toMatchObject({ says: "no depot that answers has b: d1 lacks it; and 2 more", lost: true });
+  expect(note?.lost).toBe(true);
+  expect(note?.says).toMatchInlineSnapshot(`"no depot that answers has b: d1 lacks it; and 2 more"`);
 });

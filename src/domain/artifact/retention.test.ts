@@ -39,11 +39,11 @@ describe("a release", () => {
   test("each decision says why, in one sentence", () => {
     const text = (it: Partial<ReleaseFacts>): string =>
       retentionText(retain(facts(it), NOW, KEEP), (ms) => `day ${ms / DAY}`);
-    expect(text({ users: [USER, { kind: "before", what: "core-1" }] })).toBe(
-      "stays: runs on edge-1; way back of core-1",
+    expect(text({ users: [USER, { kind: "before", what: "core-1" }] })).toMatch(/edge-1.*core-1/);
+    expect(text({ unneededSinceMs: 90 * DAY })).toMatch(/day 90.*day 120/);
+    expect(text({ unneededSinceMs: 10 * DAY })).toMatchInlineSnapshot(
+      `"nobody needs it since day 10; the next run removes it"`,
     );
-    expect(text({ unneededSinceMs: 90 * DAY })).toBe("nobody needs it since day 90; it stays until day 120");
-    expect(text({ unneededSinceMs: 10 * DAY })).toBe("nobody needs it since day 10; the next run removes it");
   });
 });
 

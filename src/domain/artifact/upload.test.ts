@@ -69,17 +69,15 @@ describe("room", () => {
     judgeRoom({ stagingBytes: 0, stagingFreeBytes: 1e12, depotBytes: 100 * MIB, depots: [], minCopies: 3, ...change });
   const depot = (nodeId: string, ...free: number[]) => ({ nodeId, freeBytes: free.map((it) => it * MIB) });
   test("of staging is what the upload lacks, and a reserve", () => {
-    expect(ask({ stagingBytes: 100 * MIB, stagingFreeBytes: 163 * MIB })).toMatch(
-      /163\.0 MiB free, the upload needs 100\.0 MiB/,
-    );
+    expect(ask({ stagingBytes: 100 * MIB, stagingFreeBytes: 163 * MIB })).toMatch(/163\.0 MiB.*100\.0 MiB/);
     expect(ask({ stagingBytes: 100 * MIB, stagingFreeBytes: 164 * MIB })).toBeUndefined();
     expect(ask({ stagingBytes: 0, stagingFreeBytes: 0 })).toBeUndefined();
   });
   test("of depots: as many as copies are asked for have it on one of their disks", () => {
     const depots = [depot("a", 99), depot("b", 1, 100), depot("c", 200), depot("d", 100)];
     expect(ask({ depots })).toBeUndefined();
-    expect(ask({ depots: depots.slice(0, 3) })).toMatch(
-      /^3 depots need 100\.0 MiB each, and these have not: a \(99\.0 MiB free\)$/,
+    expect(ask({ depots: depots.slice(0, 3) })).toMatchInlineSnapshot(
+      `"3 depots need 100.0 MiB each, and these have not: a (99.0 MiB free)"`,
     );
     expect(ask({ depots: depots.slice(0, 3), minCopies: 2 })).toBeUndefined();
     expect(ask({ depots: depots.slice(0, 3), depotBytes: 0 })).toBeUndefined();

@@ -67,9 +67,13 @@ test.each<[string, NodeFacts, RegExp, RegExp, RegExp]>([
 
 test("who was never asked, and who lacks nothing", () => {
   const time = (): string => "";
-  expect(explainNode(facts({ answering: false, answeredAtMs: null }), time).says).toBe("depot-1 was not asked yet");
-  expect(explainNode(facts({ lacks: 0, missing: [] }), time)).toEqual({
-    says: "depot-1 answers and lacks nothing",
-    copies: [],
-  });
+  expect(explainNode(facts({ answering: false, answeredAtMs: null }), time).says).toMatchInlineSnapshot(
+    `"depot-1 was not asked yet"`,
+  );
+  expect(explainNode(facts({ lacks: 0, missing: [] }), time)).toMatchInlineSnapshot(`
+    {
+      "copies": [],
+      "says": "depot-1 answers and lacks nothing",
+    }
+  `);
 });

@@ -63,7 +63,7 @@ describe("assigning", () => {
     const only = snapshot(git("Fleet", "edge", "{selector: {matchLabels: {site: edge}}, blueprint: b}"));
     expect(assignAgents(only, [agent("a")]).get("a")).toMatchObject({
       fleet: null,
-      reason: "no fleet's selector matches",
+      reason: expect.stringMatching(/selector/) as string,
     });
   });
 
@@ -92,7 +92,7 @@ describe("assigning", () => {
     const [a, b] = [agent("a", { hostName: "web" }), agent("b", { hostName: "WEB" })];
     const both = identifier(objects, [a, b]);
     expect([both(a).labels["is"], both(b).labels["is"]]).toEqual([undefined, undefined]);
-    expect(both(a).conflict).toContain("claims the host name");
+    expect(both(a).conflict).toMatchInlineSnapshot(`"b claims the host name web too"`);
     expect(identifier(objects, [a, { ...b, live: false }])(a).labels["is"]).toBe("x");
   });
 });

@@ -172,7 +172,13 @@ providers:
   test("that are not in the list are reported once, where the blueprint defines them, with what was meant", () => {
     const issues = judged("\n  extends: base\n  config:\n    receivers:\n      hostmetric/eu: {}");
     expect(issues).toMatchObject([
-      { code: "invalid_config", name: "x", line: 8, column: 7, hint: "did you mean hostmetrics?" },
+      {
+        code: "invalid_config",
+        name: "x",
+        line: 8,
+        column: 7,
+        hint: expect.stringMatching(/\bhostmetrics\b/) as string,
+      },
     ]);
   });
 

@@ -343,9 +343,9 @@ test("every issue of a revision is reported at once, sorted by file and line [G3
 
 test("a hint says what was probably meant [G24]", () => {
   const { issues } = validate(fleet("{selector: {}, blueprnt: base}"));
-  expect(issues.find(({ code }) => code === "unknown_field")?.hint).toBe("did you mean blueprint?");
+  expect(issues.find(({ code }) => code === "unknown_field")?.hint).toMatch(/\bblueprint\b/);
   const misspelt = validate(fleet("{selector: {}, blueprint: bse}")).issues;
-  expect(misspelt.find(({ code }) => code === "unknown_reference")?.hint).toBe("did you mean base?");
+  expect(misspelt.find(({ code }) => code === "unknown_reference")?.hint).toMatch(/\bbase\b/);
 });
 
 describe("what YAML allows", () => {

@@ -20,7 +20,7 @@ describe("who may call what", () => {
     expect(permissionsOf("viewer")["POST /rollouts/{fleet}/{n}/{control}"]).toEqual({
       allowed: false,
       need: "operator",
-      reason: "your role is viewer; this needs operator, which an admin can give you",
+      reason: expect.stringMatching(/viewer.*operator/) as string,
     });
     expect(permissionsOf("operator")["POST /rollouts/{fleet}/{n}/{control}"]).toMatchObject({
       allowed: true,

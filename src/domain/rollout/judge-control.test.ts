@@ -148,6 +148,6 @@ test("buttons say why they are disabled and what they would do", () => {
   expect(buttons.find(({ name }) => name === "approve")).toMatchObject({
     allowed: false,
     code: "control_conflict",
-    reason: "no wave waits for an approval",
+    reason: expect.stringMatching(/approval/) as string,
   });
 });

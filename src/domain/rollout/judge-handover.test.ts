@@ -120,7 +120,7 @@ test("a job that failed ends it at once, with the class of executors", () => {
   expect(judgeAttempt(at)).toMatchObject({
     phase: "failed",
     failureClass: "executor",
-    error: "executor: job 42 of awx ended failed",
+    error: expect.stringMatching(/^executor: (?=.*42)(?=.*awx).*failed/) as string,
     close: "failed",
   });
 });
@@ -158,7 +158,7 @@ describe("deadlines", () => {
     const over = evidence({ handover: taken, nowMs: NOW + 50_000 });
     expect(judgeAttempt(over)).toMatchObject({
       failureClass: "timeout",
-      error: "timeout: awx took the request, and the collector still reports 0.161.0",
+      error: expect.stringMatching(/^timeout: .*awx.*0\.161\.0/) as string,
     });
   });
 });

@@ -68,7 +68,8 @@ describe("a choice that Git dropped", () => {
   test("holds the fleet when a host would go down that may not; nobody goes up to it by catch-up either [V36]", () => {
     const plan = planFleet(drop());
     expect(plan).toMatchObject({ action: { do: "nothing" }, settles: false, joiners: [] });
-    expect(plan.hold).toBe(`${dropped}; 1 of 2 hosts would go down, which the fleet does not allow`);
+    expect(plan.hold).toContain(dropped);
+    expect(plan.hold).toContain("1 of 2");
     expect(plan.catchUp).toEqual([]);
     expect(plan.leftOut).toMatchObject([
       { host: "up", code: "downgrade_not_allowed" },

@@ -20,7 +20,7 @@ test("each threshold that is given is checked", () => {
   const threshold = { wave: shareOf("50%"), rollout: shareOf(1) };
   const verdict = judgeThreshold(threshold, { wave: { size: 10, failures: 2 }, rollout: { size: 100, failures: 2 } });
   expect(verdict).toEqual({ broken: true, of: "rollout", failures: 2, allowed: 1 });
-  if (verdict.broken) expect(describeThreshold(verdict)).toBe("2 failed in this rollout, 1 is allowed");
+  if (verdict.broken) expect(describeThreshold(verdict)).toMatch(/\b2\b.*rollout.*\b1\b/);
 });
 
 test("without any threshold nothing stops it", () => {

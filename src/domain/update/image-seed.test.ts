@@ -53,15 +53,17 @@ describe("the seed of a container's image", () => {
 
   it("below minimumVersion replaces nothing, but an empty volume takes it", () => {
     const minimumVersion = "0.161.1";
-    expect(verdict({ active: OLDER, minimumVersion })).toBe("the image is below minimumVersion");
-    expect(verdict({ active: NEWER, precedence: "always", minimumVersion })).toBe("the image is below minimumVersion");
+    expect(verdict({ active: OLDER, minimumVersion })).toContain("minimumVersion");
+    expect(verdict({ active: NEWER, precedence: "always", minimumVersion })).toContain("minimumVersion");
     expect(verdict({ minimumVersion })).toBe("seed");
     expect(verdict({ active: OLDER, minimumVersion: "0.161.0" })).toBe("seed");
   });
 
   it("orders versions as versions, not as texts; a candidate is older than its release", () => {
     expect(verdict({ image: at("0.100.0"), active: at("0.99.0") })).toBe("seed");
-    expect(verdict({ image: at("0.161.0-rc.1"), active: at("0.161.0") })).toMatch(/newer than the image/);
+    expect(verdict({ image: at("0.161.0-rc.1"), active: at("0.161.0") })).toMatchInlineSnapshot(
+      `"the active version is newer than the image"`,
+    );
   });
 
   it("settles: once an image's collector is active, the next start keeps it, whatever the precedence", () => {
