@@ -87,4 +87,6 @@ test("a moment that comes next is a time as everywhere", () =>
   }));
 
 test("a target without an attempt is a fault that is named", () =>
-  expect(() => currentOf(row())).toThrow("has no attempt"));
+  expect(() => currentOf(row())).toThrowErrorMatchingInlineSnapshot(
+    `[Error: target 0190a000-0000-7000-8000-000000000007 has no attempt]`,
+  ));

@@ -31,7 +31,7 @@ describe("what is missing is in the reason", () => {
     expect(classifyAgent(name, capabilities).reason).toMatch(reason);
   });
   it("nothing is missing", () => {
-    expect(classifyAgent("otelcol", 0x7807n).reason).toBe("it accepts remote configuration");
+    expect(classifyAgent("otelcol", 0x7807n).reason).toMatchInlineSnapshot(`"it accepts remote configuration"`);
   });
 });
 

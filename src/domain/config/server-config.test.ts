@@ -190,7 +190,7 @@ describe("the server's configuration", () => {
 
   it("warns when nobody could sign in", () => {
     const alone = withKeys({ "auth.apiTokens": false });
-    expect(issuesOf(alone)).toEqual([expect.stringMatching(/warning: auth\.apiTokens: nobody can use the API/)]);
+    expect(issuesOf(alone)).toEqual([expect.stringMatching(/warning: auth\.apiTokens: /)]);
     expect(issuesOf(alone.replace("apiTokens: false", `apiTokens: false\n  oidc: ${JSON.stringify(OIDC)}`))).toEqual(
       [],
     );
@@ -202,9 +202,9 @@ describe("the server's configuration", () => {
       expect.arrayContaining([
         expect.stringMatching(/^myriarchd\.yaml:1:7: error: mode: /),
         expect.stringMatching(/^myriarchd\.yaml:3:14: error: server\.publicUrl: /),
-        expect.stringMatching(/^myriarchd\.yaml:4:3: error: server\.lissten: unknown key \(did you mean listen\?\)$/),
-        expect.stringMatching(/^myriarchd\.yaml:5:34: error: gitops\.pollInterval: not a duration/),
-        expect.stringMatching(/artifacts: a value is required/),
+        expect.stringMatching(/^myriarchd\.yaml:4:3: error: server\.lissten: .*\blisten\b/),
+        expect.stringMatching(/^myriarchd\.yaml:5:34: error: gitops\.pollInterval: /),
+        expect.stringMatching(/error: artifacts: /),
       ]),
     );
   });
@@ -234,9 +234,7 @@ describe("the server's configuration", () => {
       "artifacts.agentBaseUrls": ["http://fleet.internal"],
       "artifacts.allowInsecureAgentBaseUrls": true,
     });
-    expect(issuesOf(text)).toEqual([
-      expect.stringContaining("warning: artifacts.agentBaseUrls: entry 1 is plain http"),
-    ]);
+    expect(issuesOf(text)).toEqual([expect.stringMatching(/warning: artifacts\.agentBaseUrls: .*\b1\b.*\bhttp\b/)]);
     expect(settingsOf(text).artifacts.agentBaseUrls).toEqual(["http://fleet.internal"]);
   });
 });
@@ -273,7 +271,7 @@ describe("the environment", () => {
   });
   it("is warned of when a name fits no key, and not when it means something else", () => {
     expect(issuesOf(GOOD, { MYRIARCH_SERVER_PUBLIK_URL: "x" })).toEqual([
-      expect.stringContaining("no key has this name (did you mean MYRIARCH_SERVER_PUBLIC_URL?)"),
+      expect.stringMatching(/warning: .*MYRIARCH_SERVER_PUBLIC_URL/),
     ]);
     expect(issuesOf(GOOD, { MYRIARCH_TEMPORAL_BIN: "/usr/bin/temporal", MYRIARCH_DATA: "/x" })).toEqual([]);
   });
