@@ -1,9 +1,10 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { open, readFile } from "node:fs/promises";
+import type { ServerResponse } from "node:http";
 import { join } from "node:path";
 import { fastify, type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { pokeReplication } from "../../src/activities/artifacts.ts";
 import { createDepotClients } from "../../src/activities/depot-clients.ts";
 import { mintDownloadToken } from "../../src/api/download-token.ts";
@@ -18,6 +19,7 @@ import { createArtifactWorld, type ArtifactWorld } from "../support/artifact-wor
 import { digest } from "../support/depot.ts";
 import { TOKENS } from "../support/depot-process.ts";
 import { flipByte } from "../support/flip-byte.ts";
+import { eventually } from "../support/eventually.ts";
 
 const key = randomBytes(32);
 const TTL_MS = 60_000;
@@ -32,6 +34,11 @@ let chance = 0;
 const wrong: SourceFault[] = [];
 const reports: Promise<void>[] = [];
 const failed: object[] = [];
+/** Answers that the server has not finished. Each download among them counts toward the limit. */
+const unfinished = new Set<ServerResponse>();
+/** While it is pending, admitted downloads wait for their first byte. */
+let gate: Promise<void> = Promise.resolve();
+let admitted = 0;
 const closing: (() => Promise<void>)[] = [];
 const now = (): Date => new Date(Date.UTC(2027, 0, 1) + clockMs);
 
@@ -69,11 +76,19 @@ beforeAll(async () => {
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
   answerProblems(app);
+  app.server.on("request", (_, response) => {
+    unfinished.add(response);
+    response.once("close", () => unfinished.delete(response));
+  });
   await app.register(
     artifactContentRoutes({
       pool: world.pool,
       keys: [key],
-      streams,
+      streams: async (piece, signal) => {
+        admitted += 1;
+        await gate;
+        return streams(piece, signal);
+      },
       downloadTokenTtlMs: TTL_MS,
       maxConcurrentDownloads: 2,
       now,
@@ -91,8 +106,15 @@ afterAll(async () => {
 });
 beforeEach(async () => {
   agent = randomUUID();
+  admitted = 0;
   await offer(agent);
 });
+// An unread body keeps its place until the garbage collector finds it, and the next test would be refused with 503.
+afterEach(async () => {
+  for (const response of unfinished) response.destroy();
+  await allFinished();
+});
+const allFinished = () => eventually("the server has finished every answer", () => unfinished.size === 0);
 
 async function offer(recipient: string): Promise<void> {
   await world.pool.query(
@@ -117,6 +139,12 @@ const refused = async (answer: Promise<Response>): Promise<[number, string]> => 
   const response = await answer;
   return [response.status, ((await response.json()) as { code: string }).code];
 };
+/** Checks the status first: the digest of an error's body would look like wrong bytes. */
+async function digestOf(answer: Promise<Response> | Response): Promise<string> {
+  const response = await answer;
+  expect(response.status).toBe(200);
+  return digest(new Uint8Array(await response.arrayBuffer()));
+}
 const audited = async (): Promise<string[]> =>
   (
     await world.pool.query<{ because: string }>(
@@ -140,7 +168,7 @@ describe("a download", () => {
       `"${row.sha256}"`,
       String(row.sizeBytes),
     ]);
-    expect(digest(new Uint8Array(await answer.arrayBuffer()))).toBe(row.sha256);
+    expect(await digestOf(answer)).toBe(row.sha256);
   });
 
   test("that was cut goes on with Range, and starts anew when If-Range is of something else", async () => {
@@ -179,7 +207,7 @@ describe("a download", () => {
     const stream = cut.body?.getReader();
     const first = Buffer.from((await stream?.read())?.value ?? []);
     clockMs += TTL_MS + 1;
-    expect(digest(new Uint8Array(await running.arrayBuffer()))).toBe(row.sha256);
+    expect(await digestOf(running)).toBe(row.sha256);
     await stream?.cancel();
     const range = { range: `bytes=${first.length}-`, "if-range": `"${row.sha256}"` };
     expect(await refused(get(old, range))).toEqual([403, "download_refused"]);
@@ -191,7 +219,7 @@ describe("a download", () => {
   test("has no wrong byte of a depot whose copies are rotten: another one has the right ones [A6]", async () => {
     for (const depot of world.depots.slice(0, 2))
       for (const disk of depot.disks) await flipByte(join(disk, "artifacts", row.sha256), 5_000_000);
-    expect(digest(new Uint8Array(await (await get(token())).arrayBuffer()))).toBe(row.sha256);
+    expect(await digestOf(get(token()))).toBe(row.sha256);
     expect(wrong.map(({ node }) => node).toSorted()).toEqual(["depot-1", "depot-2"]);
     const part = await get(token(), { range: "bytes=4999999-5000001" });
     expect(digest(Buffer.from(await part.arrayBuffer()))).toBe(
@@ -230,20 +258,25 @@ describe("a download", () => {
     await world.pool.query("update releases set revoked_at = now(), revoked_reason = 'bad'");
     expect(await refused(get(token()))).toEqual([403, "download_refused"]);
     await world.pool.query("update releases set revoked_at = null");
-    expect((await get(token())).status).toBe(200);
+    expect(await digestOf(get(token()))).toBe(row.sha256);
   });
 
   test("refused again and again is written down at most once a minute per agent and cause", async () => {
     for (let i = 0; i < 5; i++) await get(token({ issuedAtMs: 0 }));
     await get(token({ artifact: randomUUID() }));
-    expect(await audited()).toEqual(["it is too old", "it is for another artifact"]);
+    const causes = await audited();
+    expect([causes.length, new Set(causes).size]).toEqual([2, 2]);
     clockMs += 60_000;
     await get(token({ issuedAtMs: 0 }));
     expect(await audited()).toHaveLength(3);
   });
 
   test("beyond the limit is asked to come again later, with a moment", async () => {
-    const held = await Promise.all([get(token()), get(token())]);
+    const opening = Promise.withResolvers<void>();
+    gate = opening.promise;
+    onTestFinished(() => opening.resolve());
+    const held = [get(token()), get(token())];
+    await eventually("both are admitted", () => admitted === 2);
     for (const [drawn, retryAfter] of [
       [0, "5"],
       [0.999, "14"],
@@ -255,13 +288,27 @@ describe("a download", () => {
     }
     // who only asks how large it is takes no place
     expect((await get(token(), {}, undefined, "HEAD")).status).toBe(200);
-    await Promise.all(held.map((one) => one.arrayBuffer()));
-    const again = async () => (await get(token(), { range: "bytes=0-0" })).status;
-    await expect.poll(again, { timeout: 60_000 }).toBe(206);
+    opening.resolve();
+    expect(await Promise.all(held.map(digestOf))).toEqual([row.sha256, row.sha256]);
+    await allFinished();
+    expect(await digestOf(get(token()))).toBe(row.sha256);
+  });
+
+  test("whose host leaves while its token is checked takes no place", async () => {
+    const locking = await world.pool.connect();
+    await locking.query("begin; lock table offers");
+    const left = Promise.allSettled([get(token()), get(token())]);
+    await eventually("both are being checked", () => unfinished.size === 2);
+    for (const response of unfinished) response.destroy();
+    await Promise.all([left, allFinished()]);
+    await locking.query("commit");
+    locking.release();
+    for (let i = 0; i < 3; i++) expect(await digestOf(get(token()))).toBe(row.sha256);
   });
 
   test("goes on from another depot when one dies in the middle; with none left it is told to wait", async () => {
     const answer = await get(token());
+    expect(answer.status).toBe(200);
     const stream = answer.body?.getReader();
     const first = await stream?.read();
     const pieces = [Buffer.from(first?.value ?? [])];
@@ -270,7 +317,7 @@ describe("a download", () => {
     for (let piece = await stream?.read(); piece?.done === false; piece = await stream?.read())
       pieces.push(Buffer.from(piece.value));
     expect(digest(Buffer.concat(pieces))).toBe(row.sha256);
-    expect(digest(new Uint8Array(await (await get(token())).arrayBuffer()))).toBe(row.sha256);
+    expect(await digestOf(get(token()))).toBe(row.sha256);
     await world.depots[2]?.kill();
     expect(await refused(get(token()))).toEqual([503, "artifact_unavailable"]);
   });

@@ -54,6 +54,8 @@ export const artifactContentRoutes =
           throw failure("downloads_busy", {
             retryAfterS: BUSY_RETRY_S.least + Math.floor(deps.chance() * BUSY_RETRY_S.spread),
           });
+        // The host left while its token was checked. "close" is not repeated, so its place would never be freed.
+        if (reply.raw.closed) return reply.hijack();
         downloads++;
         const gone = new AbortController();
         reply.raw.once("close", () => {

@@ -61,6 +61,8 @@ async function startStream(
   since: ReturnType<typeof parsePosition>,
 ): Promise<void> {
   const { raw } = reply.hijack();
+  // The client left while its credential was checked. "close" is not repeated, so the stream would never end.
+  if (raw.closed) return;
   raw.writeHead(200, {
     // those of every answer
     ...(reply.getHeaders() as OutgoingHttpHeaders),
