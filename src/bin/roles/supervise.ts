@@ -99,8 +99,9 @@ export type Ending = {
 /**
  * How a role ends: SIGTERM, SIGINT and the death of the parent all close what was opened so far, once. Call it before
  * anything is awaited: a parent that dies while we start must not leave us behind. A second signal ends at once.
+ * Without a parent the role has `orphanMs` to end, since nobody else would kill a shutdown that hangs.
  */
-export function endsGracefully(log: Logger): Ending {
+export function endsGracefully(log: Logger, orphanMs = STOP_MS): Ending {
   const ending = new AbortController();
   const closers: ((cause: EndCause) => unknown)[] = [];
   const closeAll = async (cause: EndCause): Promise<void> => {
@@ -122,10 +123,15 @@ export function endsGracefully(log: Logger): Ending {
     );
   };
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => end(signal));
+  const orphaned = (): void => {
+    // Not `exit`: that waits for threads, and Temporal's worker may hang in one.
+    setTimeout(() => process.kill(process.pid, "SIGKILL"), orphanMs);
+    end("parent gone");
+  };
   if (process.send !== undefined) {
-    process.on("disconnect", () => end("parent gone"));
+    process.on("disconnect", orphaned);
     // The parent may have died while this role's code was loading.
-    if (!process.connected) end("parent gone");
+    if (!process.connected) orphaned();
   }
   return { onEnd: (close) => void closers.push(close), signal: ending.signal };
 }

@@ -1,0 +1,31 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { expect, onTestFinished, test } from "vitest";
+
+const SUPERVISE = new URL("./supervise.ts", import.meta.url).href;
+
+/** Starts a role that runs `code` after it said "loaded", closes its channel as a dead parent does, and tells how it ended. */
+async function orphan(code: string): Promise<unknown[]> {
+  const program = `
+    import { endsGracefully } from "${SUPERVISE}";
+    const log = { info() {}, error() {} };
+    setInterval(() => {}, 1_000);
+    console.log("loaded");
+    ${code}`;
+  const role = spawn(process.execPath, ["--input-type=module", "--eval", program], {
+    stdio: ["ignore", "pipe", "inherit", "ipc"],
+  });
+  onTestFinished(() => void role.kill("SIGKILL"));
+  const exit = once(role, "exit");
+  if (role.stdout !== null) await once(role.stdout, "data");
+  role.disconnect();
+  return exit;
+}
+
+test("a role whose parent has died ends although its shutdown hangs", async () => {
+  expect(await orphan("endsGracefully(log, 100).onEnd(() => new Promise(() => {}));")).toEqual([null, "SIGKILL"]);
+});
+
+test("a role whose parent died before it listened for that ends", async () => {
+  expect(await orphan('process.once("disconnect", () => setImmediate(() => endsGracefully(log)));')).toEqual([0, null]);
+});
