@@ -27,7 +27,7 @@ export default defineConfig({
           include: ["test/workflow/**/*.test.ts"],
           testTimeout: 60_000,
           hookTimeout: 120_000,
-          fileParallelism: false,
+          maxWorkers: 2, // each file has a time-skipping server of its own
         },
       },
       {
@@ -94,7 +94,7 @@ export default defineConfig({
         test: {
           name: "browser",
           include: ["test/browser/**/*.test.ts"],
-          globalSetup: ["test/support/built-pages.ts"],
+          globalSetup: ["test/support/services.ts", "test/support/built-pages.ts"],
           maxWorkers: 2, // each waits for pages more than it computes; the tour waits for hosts
           testTimeout: 120_000,
           hookTimeout: 120_000,

@@ -4,10 +4,6 @@
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { createHmac } from "node:crypto";
-import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { WorkflowNotFoundError } from "@temporalio/client";
@@ -21,8 +17,10 @@ import { createAwxServer, type AwxServer, type StandInJob } from "../support/awx
 import type { ExecutorWorkerInput } from "../support/executor-worker.ts";
 import { ownServices } from "../support/own-services.ts";
 import { createWebReceiver, type WebReceiver } from "../support/receivers.ts";
-import { applySnapshot, createRolloutWorld, objectsFor, workflowBundle, type World } from "../support/rollout-world.ts";
+import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/rollout-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
+import { bundleOf } from "../support/bundles.ts";
+import { killWorker } from "../support/kill-worker.ts";
 
 const PROGRAM = fileURLToPath(new URL("../support/executor-worker.ts", import.meta.url));
 const HOOK_SECRET = "marked-hook-secret";
@@ -33,8 +31,6 @@ vi.setConfig({ testTimeout: 500_000 });
 let world: World;
 let awx: AwxServer;
 let hook: WebReceiver;
-let folder: string;
-let codePath: string;
 /** The one that runs: one at a time, kept from test to test where the test does not need another kind of it. */
 let worker: ChildProcess | undefined;
 /** It holds nothing and may use every secret. */
@@ -45,9 +41,6 @@ let commits = 0;
 beforeAll(async () => {
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
-  folder = await mkdtemp(join(tmpdir(), "myriarch-executors-"));
-  codePath = join(folder, "workflows.js");
-  await writeFile(codePath, (await workflowBundle()).code);
   [awx, hook] = await Promise.all([createAwxServer(), createWebReceiver()]);
 });
 beforeEach(async () => {
@@ -58,10 +51,9 @@ beforeEach(async () => {
 });
 afterEach(endJobs);
 afterAll(async () => {
-  await killWorker();
+  await endWorker();
   await Promise.all([awx.close(), hook.close()]);
   await world.close();
-  await rm(folder, { recursive: true });
 });
 
 /** Rows of this test are no work for the next one's worker, and what works on them has let them go. */
@@ -89,24 +81,22 @@ async function ensureWorker(): Promise<void> {
   if (worker === undefined || !isPlain) await startWorker();
 }
 
-async function killWorker(): Promise<void> {
+async function endWorker(): Promise<void> {
   const ended = worker;
   worker = undefined;
-  if (ended === undefined) return;
-  ended.kill("SIGKILL");
-  if (ended.exitCode === null && ended.signalCode === null) await once(ended, "exit");
+  if (ended !== undefined) await killWorker(world.client, ended);
 }
 
 /** Another in the place of the one that runs, which is killed. */
 async function startWorker(hold?: Hold, rules?: ExecutorWorkerInput["rules"]): Promise<ChildProcess> {
-  await killWorker();
+  await endWorker();
   isPlain = hold === undefined && rules === undefined;
   const { temporalAddress: address } = ownServices();
   const input: ExecutorWorkerInput = {
     databaseUrl: world.database.url,
     address,
     namespace: world.client.options.namespace,
-    codePath,
+    codePath: (await bundleOf()).codePath,
     rules: rules ?? rulesOf(),
     graceMs: 3_000,
     hold,
@@ -296,7 +286,7 @@ describe("AWX", () => {
     const held = untilLine(first, "held");
     await commit("0.161.0", awxSpec());
     await held;
-    await killWorker();
+    await endWorker();
     expect(awx.launches()).toBe(1);
     await startWorker();
     await world.until(

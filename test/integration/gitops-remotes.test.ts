@@ -8,7 +8,6 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { createGitRemote, type GitRemoteSettings } from "../../src/activities/git-remote.ts";
@@ -27,6 +26,7 @@ import {
   type HttpsGitServer,
   type SshGitServer,
 } from "../support/git-servers.ts";
+import { eventually } from "../support/eventually.ts";
 
 const FETCHER = new URL("../support/git-fetcher.ts", import.meta.url).pathname;
 const missing = (tool: string): boolean => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0;
@@ -141,13 +141,6 @@ const processesWith = (text: string): string[] =>
         return []; // it ended meanwhile
       }
     });
-async function until(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + 15_000;
-  while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`not in time: ${what}`);
-    await delay(20);
-  }
-}
 
 describe("repositories on this machine", () => {
   test.each(["file URL", "absolute path"])("a %s is read", async (kind) => {
@@ -371,7 +364,7 @@ describe("the clone", () => {
         expect(await running).toBe("failed");
         expect((await state()).errorMessage).toContain("SIGKILL");
       }
-      await until("no git is left", () => processesWith(String(server.port)).length === 0);
+      await eventually("no git is left", () => processesWith(String(server.port)).length === 0);
       server.behave({ kind: "serve" });
       expect(await sync()).toBe("applied");
       expect(clones().map((name) => name.replace(/.*\./, ""))).toEqual(["git"]);

@@ -1,6 +1,7 @@
 /** What a scrape tells of rows as the other processes write them, and that alerts and dashboard ask for what exists. */
 import { readFileSync } from "node:fs";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import pg from "pg";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { createMetrics, serveMetrics, type Metrics } from "../../src/api/metrics.ts";
 import { nodeMetrics } from "../../src/depot/metrics.ts";
 import { openPool } from "../../src/store/database.ts";
@@ -131,10 +132,14 @@ test("alerts and dashboard name metrics that API, worker and depot have", async 
   expect([...asked].filter((name) => !names.has(name))).toEqual([]);
 });
 
-test("a scrape of ten thousand agents in a rollout takes less than a second", async () => {
-  const began = performance.now();
+test("the database does the counting: a scrape of ten thousand agents reads few rows in few queries", async () => {
+  const query = vi.spyOn(pg.Client.prototype, "query");
+  const parsed = vi.spyOn(pg.Query.prototype as unknown as { handleDataRow(): void }, "handleDataRow");
+  onTestFinished(() => void vi.restoreAllMocks());
   await metrics.read();
-  expect(performance.now() - began).toBeLessThan(1_000);
+  expect(query.mock.calls.length).toBeLessThan(40);
+  expect(parsed.mock.calls.length).toBeGreaterThan(0);
+  expect(parsed.mock.calls.length).toBeLessThan(TARGETS / 100);
 });
 
 test("with the database away the process tells of itself, and that it is away", async () => {

@@ -8,22 +8,22 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { Client, type Connection } from "@temporalio/client";
-import { bundleWorkflowCode, DefaultLogger } from "@temporalio/worker";
 import { afterEach, beforeAll, afterAll, beforeEach, describe, expect, test } from "vitest";
 import type { NotifyTarget } from "../../src/domain/config/notifications.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";
 import { EVENT_KINDS, type NotificationKind } from "../../src/domain/notify/kinds.ts";
 import { retryDelayMs } from "../../src/domain/notify/retry.ts";
-import { registerSearchAttributes } from "../../src/embedded/temporal-namespace.ts";
 import { readDelivery, readDeliveries } from "../../src/store/deliveries.ts";
 import { listNotifications, noteNotification, noteTest } from "../../src/store/notifications.ts";
 import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { SAMPLES } from "../support/notification-samples.ts";
 import type { NotifyWorkerInput } from "../support/notify-worker.ts";
-import { openNamespace } from "../support/own-namespace.ts";
+import { openNamespace, registerWhenReady } from "../support/own-namespace.ts";
 import { createMailReceiver, createWebReceiver, type MailReceiver, type WebReceiver } from "../support/receivers.ts";
 import { ownServices } from "../support/own-services.ts";
+import { bundleOf } from "../support/bundles.ts";
+import { killWorker } from "../support/kill-worker.ts";
 
 const PROGRAM = fileURLToPath(new URL("../support/notify-worker.ts", import.meta.url));
 const PUBLIC_URL = "https://fleet.example.com";
@@ -31,7 +31,6 @@ const SECRET = "the secret that receivers know";
 const AT = new Date("2026-11-29T02:14:07.123Z");
 
 let folder: string;
-let codePath: string;
 let connection: Connection;
 let namespace: string;
 let client: Client;
@@ -42,10 +41,6 @@ let workers: ChildProcess[];
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "myriarch-notify-"));
-  codePath = join(folder, "workflows.js");
-  const workflowsPath = fileURLToPath(new URL("../../src/workflows/notify.ts", import.meta.url));
-  const { code } = await bundleWorkflowCode({ workflowsPath, logger: new DefaultLogger("ERROR") });
-  await writeFile(codePath, code);
   await writeFile(join(folder, "secret"), `${SECRET}\n`);
 });
 beforeEach(async () => {
@@ -53,17 +48,7 @@ beforeEach(async () => {
   ({ connection, namespace } = await openNamespace(ownServices().temporalAddress));
   client = new Client({ connection, namespace });
   workers = [];
-  // a new namespace is known to every part of the server within seconds
-  await expect
-    .poll(
-      () =>
-        registerSearchAttributes(connection, namespace).then(
-          () => true,
-          () => false,
-        ),
-      { timeout: 60_000 },
-    )
-    .toBe(true);
+  await registerWhenReady(connection, namespace);
 });
 afterEach(async () => {
   for (const worker of workers) worker.kill("SIGKILL");
@@ -104,7 +89,7 @@ async function startWorker(targets: NotifyTarget[], hold?: NotifyWorkerInput["ho
     databaseUrl: database.url,
     address,
     namespace,
-    codePath,
+    codePath: (await bundleOf()).codePath,
     publicUrl: PUBLIC_URL,
     targets,
     hold,
@@ -116,10 +101,6 @@ async function startWorker(targets: NotifyTarget[], hold?: NotifyWorkerInput["ho
     once(worker, "exit").then(() => Promise.reject(new Error("the worker ended"))),
   ]);
   return worker;
-}
-async function kill(worker: ChildProcess): Promise<void> {
-  worker.kill("SIGKILL");
-  if (worker.exitCode === null && worker.signalCode === null) await once(worker, "exit");
 }
 
 /** One of each kind. */
@@ -164,7 +145,7 @@ describe("a worker that is killed", () => {
     const first = await startWorker(targets, "sent");
     const ids = await noteAll();
     await Promise.all([web.count(2 * EVENT_KINDS.length), mail.count(EVENT_KINDS.length)]);
-    await kill(first);
+    await killWorker(client, first);
     expect(Array.from(timesSeen().values())).toEqual(Array.from({ length: 3 * EVENT_KINDS.length }, () => 1));
     await startWorker(targets);
     await Promise.all(ids.map(finished));
@@ -193,7 +174,7 @@ describe("a worker that is killed", () => {
     });
     const ids = await noteAll();
     await all;
-    await kill(first);
+    await killWorker(client, first);
     await startWorker(targets);
     await Promise.all(ids.map(finished));
     expect(Array.from(timesSeen().values())).toEqual(Array.from({ length: 3 * EVENT_KINDS.length }, () => 1));

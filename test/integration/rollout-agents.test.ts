@@ -278,6 +278,14 @@ describe("why a host is as it is", () => {
     await world.state(1, "waiting_approval");
     expect(Object.fromEntries(await phases(1))).toMatchObject({ "good-0001": "succeeded", "fails-0001": "failed" });
 
+    // The planner notes why it leaves a host alone in a later round than the one that starts the rollout.
+    await world.until("the downgrade is refused", async () => {
+      const { rowCount } = await world.pool.query(
+        "select from wanted where fleet = $1 and left_code = 'downgrade_not_allowed'",
+        [world.fleet],
+      );
+      return rowCount === 1;
+    });
     expect(await myrctl("explain agent good-0001")).toMatch(/^good-0001 runs 0\.161\.0, as Git wants\n/);
     const failed = await myrctl("explain agent fails-0001");
     expect(failed).toMatch(/^fails-0001 runs 0\.160\.0, Git wants 0\.161\.0: .* it failed, .*verification: /);

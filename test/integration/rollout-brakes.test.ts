@@ -7,6 +7,7 @@ import { transaction } from "../../src/store/database.ts";
 import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { killWorker } from "../support/kill-worker.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -34,7 +35,7 @@ test("D8: the cap holds while workers are killed and others come [V6][F4]", asyn
   await world.until("some are done and some are in flight", () =>
     isPast("from attempts where fleet = $1 and n = 1 and phase = 'succeeded' having count(*) >= 2"),
   );
-  first.kill("SIGKILL");
+  await killWorker(world.client, first);
   const second = await world.spawnWorker();
   const third = await world.spawnWorker();
   await world.until(
@@ -42,12 +43,11 @@ test("D8: the cap holds while workers are killed and others come [V6][F4]", asyn
     () => isPast("from attempts where fleet = $1 and n = 1 and phase = 'succeeded' having count(*) >= 4"),
     100_000,
   );
-  second.kill("SIGKILL");
+  await killWorker(world.client, second);
   await world.until("it has succeeded", async () => (await world.rollout(1)).state === "succeeded", 120_000);
-  third.kill("SIGKILL");
+  await killWorker(world.client, third);
   expect(await number(MOST_IN_FLIGHT)).toBe(2);
   expect((await world.targets(1)).map((target) => target.attempts.length)).toEqual(Array.from({ length: 8 }, () => 1));
-  // An activity that was killed with its worker is given up after its time.
 }, 300_000);
 
 test("the health wait goes on unbroken over a kill of the server, compared with before the update; a restart of a collector meanwhile starts it again [V9]", async () => {
@@ -68,12 +68,12 @@ test("the health wait goes on unbroken over a kill of the server, compared with 
     const rows = await waits();
     return rows.length === 2 && rows;
   });
-  first.kill("SIGKILL");
+  await killWorker(world.client, first);
   const restartedAt = new Date();
   await world.hosts.set("restless", { healthy_since: restartedAt });
   const second = await world.spawnWorker();
   await world.until("it has succeeded", async () => (await world.rollout(1)).state === "succeeded", 120_000);
-  second.kill("SIGKILL");
+  await killWorker(world.client, second);
   const [calm, restless] = await waits();
   expect(calm?.from).toEqual(before[0]?.from);
   const begins = { calm: calm?.from ?? null, restless: restartedAt };
@@ -99,22 +99,16 @@ describe("with one worker", () => {
     await world.until("three are stuck", () =>
       isPast("from attempts where fleet = $1 and n = 1 and phase = 'installing' having count(*) = 3"),
     );
-    const pulledMs = Date.now();
     await world.commit("0.160.0", policy, back);
     await world.until("no forward offer can follow", async () => (await world.rollout(1)).ending === "supersede");
-    const stoppedMs = Date.now();
     const sent = world.hosts.sent.filter(({ version }) => version === "0.162.0").length;
     for (const host of world.hosts.list) host.script = "ok";
     await Promise.all(world.hosts.list.map(({ name }) => world.hosts.kick(name)));
     await world.state(1, "superseded");
     await world.state(2, "succeeded");
-    const homeMs = Date.now();
     expect(world.hosts.sent.filter(({ version }) => version === "0.162.0")).toHaveLength(sent);
     expect(sent).toBeLessThan(12);
     expect(await world.hosts.versions()).toEqual({ "0.160.0": 12 });
-    console.log(
-      `revert with ${sent} of 12 offered: ${stoppedMs - pulledMs} ms until the last forward offer, ${homeMs - pulledMs} ms until all were back`,
-    );
   });
 
   test("an abort that was written while Temporal was away ends a rollout that waits, without anybody asking again [V11]", async () => {

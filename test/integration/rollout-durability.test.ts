@@ -7,6 +7,7 @@ import { readSnapshot } from "../../src/store/gitops.ts";
 import { openRollouts, type OpenRollout } from "../../src/store/open-rollouts.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/rollout-world.ts";
+import { killWorker } from "../support/kill-worker.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -44,6 +45,7 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
     );
     return rows[0]?.n === 3;
   });
+  // Not `killWorker`: this test waits for the timeouts of production.
   worker.kill("SIGKILL");
 
   const paused = await world.control("pause", { reason: "the worker is away" });
@@ -100,7 +102,7 @@ test("E7: an aborted change stays aborted over a killed worker and five polls; r
   await world.state(1, "waiting_approval");
   await world.control("abort", { reason: "not today" });
   await world.state(1, "aborted");
-  worker.kill("SIGKILL");
+  await killWorker(world.client, worker);
   await world.spawnWorker();
   const { pool, listener, client } = world;
   const deps = { pool, listener, client, now: () => new Date(), log: silent };

@@ -9,7 +9,8 @@ import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { recordHistory } from "../../src/embedded/tour/record.ts";
 import { controlSignals, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, workflowBundle, type World } from "../support/rollout-world.ts";
+import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { bundleOf } from "../support/bundles.ts";
 
 const folder = process.env["RECORD_HISTORIES"];
 let world: World;
@@ -59,7 +60,7 @@ async function keep(name: string, workflowId: string, status: "RUNNING" | "COMPL
   const handle = world.client.workflow.getHandle(workflowId);
   const history = await handle.fetchHistory();
   expect((await handle.describe()).status.name).toBe(status);
-  await Worker.runReplayHistory({ workflowBundle: await workflowBundle() }, history, workflowId);
+  await Worker.runReplayHistory({ workflowBundle: await bundleOf() }, history, workflowId);
   if (folder !== undefined) await recordHistory(folder, name, history);
   return history.events?.length ?? 0;
 }

@@ -1,16 +1,15 @@
 /** An upgrade in the middle of a rollout, and the way one release back (docs/adr/0012). */
-import { bundleWorkflowCode, DefaultLogger, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { startSingletons } from "../../src/bin/roles/singletons.ts";
 import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { bundleOf, type Bundle } from "../support/bundles.ts";
 
 let world: World;
-let next: WorkflowBundleWithSourceMap;
+let next: Bundle;
 beforeAll(async () => {
-  const workflowsPath = new URL("../support/next-release.workflow.ts", import.meta.url).pathname;
-  next = await bundleWorkflowCode({ workflowsPath, logger: new DefaultLogger("ERROR") });
+  next = await bundleOf("test/support/next-release.workflow.ts");
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
 });

@@ -25,6 +25,8 @@ import { startDepots, TOKENS, type DepotProcess } from "../support/depot-process
 import { myrctl } from "../support/myrctl.ts";
 import { openNamespace } from "../support/own-namespace.ts";
 import { ownServices } from "../support/own-services.ts";
+import { findProcesses } from "../../src/embedded/processes.ts";
+import { eventually } from "../support/eventually.ts";
 
 /** Each starts a server, some twice; a busy machine takes its time for that. */
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
@@ -83,6 +85,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await server.end();
+  await until("no process of the server is left", async () => server.processes() === 0);
   await group.remove();
   await listener.close();
   await database.drop();
@@ -95,15 +98,10 @@ const upload = () =>
 const copies = async (): Promise<number> =>
   (await database.pool.query("select from copies where disks > 0")).rowCount ?? 0;
 
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const end = performance.now() + 300_000;
-  for (;;) {
-    const woken = listener.next(CHANNELS.artifacts, 500);
-    if (await holds()) return;
-    if (performance.now() > end) throw new Error(`not in time: ${what}\n${server.log()}`);
-    await woken;
-  }
-}
+const until = (what: string, holds: () => Promise<boolean>): Promise<unknown> =>
+  eventually(what, holds, 300_000, { explain: () => server.log() });
+
+const isDraining = (log: string): boolean => /"archives":\d+,"until":/.test(log);
 
 type Server = {
   url: string;
@@ -114,6 +112,8 @@ type Server = {
   /** Its exit code, once it has ended. */
   ended(): Promise<number | null>;
   isAlive(): boolean;
+  /** How many run, the roles of a killed parent included. */
+  processes(): number;
   log(): string;
   end(): Promise<void>;
 };
@@ -157,6 +157,7 @@ async function prepareServer(): Promise<Server> {
         stdio: ["ignore", "pipe", "inherit"],
       });
       exit = once(child, "exit") as Promise<[number | null]>;
+      log = "";
       const waiting = new Set(["ready", "worker ready"]);
       await new Promise<void>((resolve, reject) => {
         createInterface({ input: child?.stdout ?? process.stdin }).on("line", (line) => {
@@ -172,12 +173,13 @@ async function prepareServer(): Promise<Server> {
     signal: (name) => void child?.kill(name),
     ended: async () => (await exit)?.[0] ?? null,
     isAlive: () => child?.exitCode === null && child.signalCode === null,
+    processes: () => findProcesses((args) => args.includes(config)).length,
     log: () => log,
     end: async () => {
       if (!made.isAlive()) return;
       made.signal("SIGTERM");
       // two of a kind that nobody has taken yet are one: the second waits until the first is answered
-      const answered = async () => !made.isAlive() || log.includes("waiting until what is staged here is replicated");
+      const answered = async () => !made.isAlive() || isDraining(log);
       await until("it waits or has ended", answered);
       made.signal("SIGTERM");
       await exit;
@@ -191,17 +193,16 @@ test("told to end it takes nothing new, says so, stays until a depot has everyth
   const ready = async () => (await (await fetch(`${server.url}/readyz`)).json()) as { draining: number };
   await until("it says that it waits", async () => (await ready()).draining === 1);
   expect(await upload()).toMatchObject({ code: 3, err: expect.stringContaining("no_staging_here") as string });
-  expect(server.log()).toContain("waiting until what is staged here is replicated");
+  expect(isDraining(server.log())).toBe(true);
   expect(server.isAlive()).toBe(true);
   await depot.start();
   expect(await server.ended(), server.log()).toBe(0);
   expect((await depot.files())[0]).toHaveLength(1);
-  expect(server.log()).toContain("everything staged here is replicated");
+  expect(server.log()).toContain('"waitedMs":');
 });
 
 test("a depot that does not come back in time keeps nobody: it ends, says what stays, and keeps it", async () => {
-  const said: string[] = [];
-  const log = (_: unknown, words?: string): void => void said.push(words ?? "");
+  const warnings: unknown[] = [];
   const { rows } = await database.pool.query<{ holder: string }>("select holder from staging");
   const { connection, namespace } = await openNamespace(ownServices().temporalAddress);
   const startedAt = performance.now();
@@ -211,19 +212,17 @@ test("a depot that does not come back in time keeps nobody: it ends, says what s
     client: new Client({ connection, namespace }),
     holder: rows[0]?.holder ?? "",
     settings: { minCopies: 1, drainTimeoutMs: 300, stagingDir: server.stagingDir },
-    log: { info: log, warn: log },
+    log: { info: () => undefined, warn: (fields: unknown) => void warnings.push(fields) },
   });
   await connection.close();
   expect(performance.now() - startedAt).toBeGreaterThanOrEqual(290);
-  expect(said.at(-1)).toBe(
-    "ending with archives that are staged only here: keep the folder and start the worker again",
-  );
+  expect(warnings).toEqual([{ archives: 1, stagingDir: server.stagingDir }]);
   expect(await staged()).toHaveLength(1);
 });
 
 test("a second signal ends it at once; what is staged stays, and the next start replicates it", async () => {
   server.signal("SIGTERM");
-  await until("it waits", async () => server.log().includes("waiting until what is staged here is replicated"));
+  await until("it waits", async () => isDraining(server.log()));
   server.signal("SIGTERM");
   await server.ended();
   expect(await staged()).toHaveLength(1);

@@ -8,14 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Client } from "@temporalio/client";
-import {
-  bundleWorkflowCode,
-  DefaultLogger,
-  NativeConnection,
-  Runtime,
-  Worker,
-  type WorkflowBundleWithSourceMap,
-} from "@temporalio/worker";
+import { NativeConnection, Worker } from "@temporalio/worker";
 import { createArtifactSource } from "../../src/activities/artifact-source.ts";
 import { createStaging } from "../../src/activities/artifact-staging.ts";
 import { createArtifactActivities } from "../../src/activities/artifacts.ts";
@@ -31,11 +24,13 @@ import { registerDepot } from "../../src/store/depots.ts";
 import { createListener, type Listener } from "../../src/store/listen.ts";
 import type { Pool } from "../../src/store/database.ts";
 import { QUEUES, stagingQueue, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { registerWhenReady, workflowBundle as everyWorkflow } from "./rollout-world.ts";
 import { createTestDatabase } from "./database.ts";
-import { openNamespace } from "./own-namespace.ts";
+import { openNamespace, registerWhenReady } from "./own-namespace.ts";
 import { startDepots, TOKENS, type DepotProcess } from "./depot-process.ts";
 import { ownServices } from "./own-services.ts";
+import { bundleOf } from "./bundles.ts";
+import { eventually } from "./eventually.ts";
+import { quietRuntime } from "./quiet-runtime.ts";
 
 export type ArtifactWorld = {
   url: string;
@@ -58,11 +53,6 @@ export type ArtifactWorld = {
   close(): Promise<void>;
 };
 
-// refusals are what these tests are about; what is unexpected fails them
-Runtime.install({ logger: new DefaultLogger("ERROR") });
-let bundle: Promise<WorkflowBundleWithSourceMap> | undefined;
-const workflowsPath = new URL("./artifact-workflows.ts", import.meta.url).pathname;
-
 export async function createArtifactWorld(
   options: {
     depots?: number;
@@ -72,6 +62,7 @@ export async function createArtifactWorld(
     rollouts?: boolean;
   } = {},
 ): Promise<ArtifactWorld> {
+  quietRuntime();
   const database = await createTestDatabase();
   const { pool } = database;
   const root = await mkdtemp(join(tmpdir(), "myriarch-artifacts-"));
@@ -116,7 +107,7 @@ export async function createArtifactWorld(
     const engine = { pool, listener, client, now: () => new Date(), log, minCopies: options.minCopies ?? 3 };
     Object.assign(activities, createRolloutActivities(engine));
     await registerWhenReady(connection, namespace);
-  } else bundle ??= bundleWorkflowCode({ workflowsPath });
+  }
   const stops: (() => Promise<void>)[] = [];
   const world: ArtifactWorld = {
     url: database.url,
@@ -147,9 +138,9 @@ export async function createArtifactWorld(
         maxHeartbeatThrottleInterval: "1s",
         shutdownGraceTime: 1,
       } as const;
-      const workflowBundle = await (options.rollouts === true
-        ? everyWorkflow()
-        : (bundle as Promise<WorkflowBundleWithSourceMap>));
+      const workflowBundle = await bundleOf(
+        options.rollouts === true ? undefined : "test/support/artifact-workflows.ts",
+      );
       const queues = [QUEUES.io, QUEUES.observe, stagingQueue(holder)];
       const workers = [
         await Worker.create({ ...shared, taskQueue: QUEUES.control, workflowBundle }),
@@ -167,16 +158,8 @@ export async function createArtifactWorld(
       for (const { nodeId, controlUrl, readUrl } of depots)
         await registerDepot(pool, { nodeId, zone: "", controlUrl, readUrl });
     },
-    until: async (what, holds, deadlineMs = 60_000) => {
-      const end = performance.now() + deadlineMs;
-      for (;;) {
-        const woken = listener.next(CHANNELS.artifacts, 250);
-        const seen = await holds();
-        if (seen !== false && seen !== undefined) return seen;
-        if (performance.now() > end) throw new Error(`not within ${deadlineMs} ms: ${what}`);
-        await woken;
-      }
-    },
+    until: (what, holds, timeoutMs) =>
+      eventually(what, holds, timeoutMs, { pause: () => listener.next(CHANNELS.artifacts, 100) }),
     close: async () => {
       for (const stop of stops) await stop();
       await group.remove();

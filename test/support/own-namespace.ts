@@ -2,6 +2,8 @@
 import { randomBytes } from "node:crypto";
 import { Connection } from "@temporalio/client";
 import { msNumberToTs } from "@temporalio/common/lib/time.js";
+import { registerSearchAttributes } from "../../src/embedded/temporal-namespace.ts";
+import { eventually } from "./eventually.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -12,4 +14,15 @@ export async function openNamespace(address: string): Promise<{ namespace: strin
   const workflowExecutionRetentionPeriod = msNumberToTs(DAY_MS);
   await connection.workflowService.registerNamespace({ namespace, workflowExecutionRetentionPeriod });
   return { namespace, connection };
+}
+
+/** A new namespace is known to every part of the server within seconds. */
+export async function registerWhenReady(connection: Connection, namespace: string): Promise<void> {
+  let refusal: unknown;
+  const register = (): Promise<boolean> =>
+    registerSearchAttributes(connection, namespace).then(
+      () => true,
+      (error: unknown) => ((refusal = error), false),
+    );
+  await eventually("the namespace can be used", register, undefined, { explain: () => String(refusal) });
 }

@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "@temporalio/client";
-import { bundleWorkflowCode, NativeConnection, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { NativeConnection, Worker } from "@temporalio/worker";
 import { createStaging, type Staging } from "../../src/activities/artifact-staging.ts";
 import { createDepotClients, type DepotClients } from "../../src/activities/depot-clients.ts";
 import { createReplicationActivities, type ReplicationActivities } from "../../src/activities/replication.ts";
@@ -20,6 +20,7 @@ import { QUEUES, stagingQueue } from "../../src/workflows/messages.ts";
 import type { ExecutionResult } from "../../src/workflows/artifact-replication.ts";
 import { openNamespace } from "./own-namespace.ts";
 import { TOKENS } from "./depot-process.ts";
+import { bundleOf } from "./bundles.ts";
 
 export type Executed = ExecutionResult & {
   /** Of the row: what it did. */
@@ -55,8 +56,6 @@ export type Given = {
 };
 
 export const sha256Of = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
-const workflowsPath = new URL("./artifact-workflows.ts", import.meta.url).pathname;
-let bundle: Promise<WorkflowBundleWithSourceMap> | undefined;
 const quiet = (): undefined => undefined;
 const log = { info: quiet, warn: quiet, error: quiet };
 
@@ -80,9 +79,9 @@ export async function createReplicationWorld(given: Given): Promise<ReplicationW
   await staging.prepare();
   const activities = createReplicationActivities({ pool, listener, client, depots, staging, minCopies, log });
   const shared = { connection: native, namespace, activities, shutdownGraceTime: 1 } as const;
-  bundle ??= bundleWorkflowCode({ workflowsPath });
+  const workflowBundle = await bundleOf("test/support/artifact-workflows.ts");
   const workers = [
-    await Worker.create({ ...shared, taskQueue: QUEUES.control, workflowBundle: await bundle }),
+    await Worker.create({ ...shared, taskQueue: QUEUES.control, workflowBundle }),
     ...(await Promise.all(
       [QUEUES.observe, stagingQueue(holder)].map((taskQueue) => Worker.create({ ...shared, taskQueue })),
     )),

@@ -5,33 +5,25 @@
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
-import { rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { Client, type Connection } from "@temporalio/client";
-import {
-  bundleWorkflowCode,
-  DefaultLogger,
-  NativeConnection,
-  Runtime,
-  Worker,
-  type WorkflowBundleWithSourceMap,
-} from "@temporalio/worker";
+import { Client } from "@temporalio/client";
+import { NativeConnection, Worker } from "@temporalio/worker";
 import { createRolloutActivities } from "../../src/activities/rollouts.ts";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
 import { createRolloutControls, type RolloutControls } from "../../src/api/rollout-controls.ts";
 import { FAILS_WORKFLOW } from "../../src/bin/roles/failing-workflows.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { SPECS, type GitObject } from "../../src/domain/gitops/kinds.ts";
-import { registerSearchAttributes } from "../../src/embedded/temporal-namespace.ts";
 import type { Pool } from "../../src/store/database.ts";
 import { createListener, type Listener } from "../../src/store/listen.ts";
 import { getRollout, listTargets, type RolloutDetail, type TargetView } from "../../src/store/rollouts.ts";
 import { QUEUES, type Control } from "../../src/workflows/messages.ts";
-import { openNamespace } from "./own-namespace.ts";
+import { openNamespace, registerWhenReady } from "./own-namespace.ts";
 import { createTestDatabase, type TestDatabase } from "./database.ts";
 import { createRowHosts, type RowHosts } from "./row-hosts.ts";
 import { ownServices } from "./own-services.ts";
+import { bundleOf, type Bundle } from "./bundles.ts";
+import { eventually } from "./eventually.ts";
+import { quietRuntime } from "./quiet-runtime.ts";
 
 export type World = {
   /** The fleet of this test. */
@@ -45,7 +37,7 @@ export type World = {
   controls: RolloutControls;
   hosts: RowHosts;
   /** Starts a worker in this process, with today's workflows unless others are given. */
-  startWorker(workflows?: WorkflowBundleWithSourceMap): Promise<{ stop(): Promise<void> }>;
+  startWorker(workflows?: Bundle): Promise<{ stop(): Promise<void> }>;
   /** A worker as a process of its own, to be killed. */
   spawnWorker(): Promise<ChildProcess>;
   /** A commit that is valid and applied: the fleet `demo` wants this version with this policy. */
@@ -69,23 +61,11 @@ export type World = {
   close(): Promise<void>;
 };
 
-let bundle: Promise<WorkflowBundleWithSourceMap> | undefined;
-/** Today's workflows, bundled once per process. */
-export const workflowBundle = (): Promise<WorkflowBundleWithSourceMap> =>
-  (bundle ??= bundleWorkflowCode({ workflowsPath, logger: new DefaultLogger("ERROR") }));
 const workerProgram = new URL("./rollout-worker.ts", import.meta.url).pathname;
-const workflowsPath = new URL("../../src/workflows/index.ts", import.meta.url).pathname;
-
-/** Once per process: the worker's own lines are noise here. */
-let isQuiet = false;
-function quiet(): void {
-  if (!isQuiet) Runtime.install({ logger: new DefaultLogger((process.env["WORKER_LOG"] ?? "ERROR") as "ERROR") });
-  isQuiet = true;
-}
 
 /** `services`: where PostgreSQL and Temporal are, when the project's global set-up starts none. */
 export async function createRolloutWorld(services?: { databaseUrl: string; temporalAddress: string }): Promise<World> {
-  quiet();
+  quietRuntime();
   const database = await createTestDatabase(services?.databaseUrl);
   const { pool } = database;
   const address = services?.temporalAddress ?? ownServices().temporalAddress;
@@ -103,7 +83,6 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
   const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
   const native = await NativeConnection.connect({ address });
   const running = new Set<Worker>();
-  void workflowBundle();
 
   const startWorker: World["startWorker"] = async (workflows) => {
     const activities = createRolloutActivities({ pool, listener, client, now, log: silent });
@@ -112,7 +91,7 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       await Worker.create({
         ...options,
         taskQueue: QUEUES.control,
-        workflowBundle: workflows ?? (await workflowBundle()),
+        workflowBundle: workflows ?? (await bundleOf()),
         workflowFailureErrorTypes: FAILS_WORKFLOW,
       }),
       await Worker.create({ ...options, taskQueue: QUEUES.observe }),
@@ -131,7 +110,6 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
   };
   const stops: { stop(): Promise<void> }[] = [];
   const children: ChildProcess[] = [];
-  const codePath = join(tmpdir(), `myriarch-test-${process.pid}-${namespace}.js`);
   let tests = 0;
   const world: World = {
     fleet: "",
@@ -152,8 +130,7 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       return worker;
     },
     spawnWorker: async () => {
-      const { code } = await workflowBundle();
-      await writeFile(codePath, code);
+      const { codePath } = await bundleOf();
       const child = spawn(process.execPath, [workerProgram, database.url, address, namespace, codePath], {
         stdio: ["ignore", "pipe", "inherit"],
       });
@@ -180,16 +157,11 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       return found;
     },
     targets: (n) => listTargets(pool, world.fleet, n),
-    until: async (what, holds, deadlineMs = 90_000) => {
-      const end = Date.now() + deadlineMs;
-      for (;;) {
-        const seen = await holds();
-        if (seen !== false && seen !== undefined) return seen;
-        if (Date.now() > end)
-          throw new Error(`not within ${deadlineMs} ms: ${what}${await lastSeen(pool, world.fleet)}`);
-        await listener.next(CHANNELS.rollouts, 200);
-      }
-    },
+    until: (what, holds, timeoutMs) =>
+      eventually(what, holds, timeoutMs, {
+        pause: () => listener.next(CHANNELS.rollouts, 200),
+        explain: () => lastSeen(pool, world.fleet),
+      }),
     state: (n, ...states) =>
       world.until(`rollout ${n} is ${states.join(" or ")}`, async () => {
         const found = await getRollout(pool, world.fleet, n);
@@ -203,24 +175,9 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       await native.close();
       await connection.close();
       await database.drop();
-      await rm(codePath, { force: true });
     },
   };
   return world;
-}
-
-/** A new namespace is known to every part of the server within seconds. */
-export async function registerWhenReady(connection: Connection, namespace: string): Promise<void> {
-  const end = Date.now() + 90_000;
-  for (;;) {
-    try {
-      await registerSearchAttributes(connection, namespace);
-      return;
-    } catch (error) {
-      if (Date.now() > end) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
-  }
 }
 
 async function lastSeen(pool: Pool, fleet: string): Promise<string> {

@@ -2,14 +2,16 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { temporal } from "@temporalio/proto";
 import { TestWorkflowEnvironment } from "@temporalio/testing";
-import { bundleWorkflowCode, DefaultLogger, Runtime, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { guardProcess } from "../../src/embedded/child.ts";
 import { findProcesses } from "../../src/embedded/processes.ts";
 import { registerSearchAttributes } from "../../src/embedded/temporal-namespace.ts";
 import { ensureTemporalTestServer } from "../../src/embedded/temporal-program.ts";
+import { bundleOf, type Bundle } from "./bundles.ts";
+import { quietRuntime } from "./quiet-runtime.ts";
 
 /** Starts a server of its own, with our search attributes; `teardown()` ends it, and so does the end of this process. */
 export async function createTimeSkippingEnvironment(): Promise<TestWorkflowEnvironment> {
+  quietRuntime();
   const path = await ensureTemporalTestServer((line) => console.error(line));
   const environment = await TestWorkflowEnvironment.createTimeSkipping({
     server: { executable: { type: "existing-path", path } },
@@ -62,14 +64,10 @@ async function allAtRest({ client, namespace = "default" }: TestWorkflowEnvironm
   throw new Error("a workflow did not come to rest, and the clock was not put forward");
 }
 
-/** Such a server and today's workflows, with a runtime that logs errors only: before any worker of the process. */
+/** Such a server and today's workflows. */
 export async function openTimeSkipping(): Promise<{
   env: TestWorkflowEnvironment;
-  workflowBundle: WorkflowBundleWithSourceMap;
+  workflowBundle: Bundle;
 }> {
-  const logger = new DefaultLogger("ERROR");
-  Runtime.install({ logger });
-  const env = await createTimeSkippingEnvironment();
-  const workflowsPath = new URL("../../src/workflows/index.ts", import.meta.url).pathname;
-  return { env, workflowBundle: await bundleWorkflowCode({ workflowsPath, logger }) };
+  return { env: await createTimeSkippingEnvironment(), workflowBundle: await bundleOf() };
 }

@@ -2,12 +2,13 @@
 import { Context } from "@temporalio/activity";
 import { temporal } from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { Worker } from "@temporalio/worker";
 import { QUEUES } from "../../src/workflows/messages.ts";
+import { type Bundle } from "./bundles.ts";
 
 type Crew = {
   env: TestWorkflowEnvironment;
-  workflowBundle: WorkflowBundleWithSourceMap;
+  workflowBundle: Bundle;
   activities: object;
   /** Where else activities run than beside the workflows. */
   queue: string;

@@ -1,22 +1,21 @@
 import { ApplicationFailure } from "@temporalio/common";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { bundleWorkflowCode, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
-import { fileURLToPath } from "node:url";
+import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { ArtifactActivities } from "../../src/activities/artifacts.ts";
 import type { ReplicationActivities } from "../../src/activities/replication.ts";
 import { QUEUES } from "../../src/workflows/messages.ts";
 import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
+import { bundleOf, type Bundle } from "../support/bundles.ts";
 
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
 let environment: TestWorkflowEnvironment;
-let bundle: WorkflowBundleWithSourceMap;
+let bundle: Bundle;
 let stop: () => Promise<void>;
 let workflow = 0;
 beforeAll(async () => {
   environment = await createTimeSkippingEnvironment();
-  const workflowsPath = fileURLToPath(new URL("../support/artifact-workflows.ts", import.meta.url));
-  bundle = await bundleWorkflowCode({ workflowsPath });
+  bundle = await bundleOf("test/support/artifact-workflows.ts");
 });
 afterAll(() => environment.teardown());
 afterEach(() => stop());

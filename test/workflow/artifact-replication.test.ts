@@ -1,20 +1,19 @@
 import { Context } from "@temporalio/activity";
 import { temporal } from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { bundleWorkflowCode, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
-import { fileURLToPath } from "node:url";
+import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { Probe, Reason, ReplicationActivities } from "../../src/activities/replication.ts";
 import { poke, QUEUES, stagingQueue } from "../../src/workflows/messages.ts";
 import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
+import { bundleOf, type Bundle } from "../support/bundles.ts";
 
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
 let environment: TestWorkflowEnvironment;
-let bundle: WorkflowBundleWithSourceMap;
+let bundle: Bundle;
 beforeAll(async () => {
   environment = await createTimeSkippingEnvironment();
-  const workflowsPath = fileURLToPath(new URL("../support/artifact-workflows.ts", import.meta.url));
-  bundle = await bundleWorkflowCode({ workflowsPath });
+  bundle = await bundleOf("test/support/artifact-workflows.ts");
 });
 afterAll(() => environment.teardown());
 

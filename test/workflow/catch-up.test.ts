@@ -1,19 +1,19 @@
 /** The history of a standing catch-up: a thousand hosts that return at once, also one after the other, keep every run small. */
 import { randomUUID } from "node:crypto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import type { WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { QUEUES, refresh } from "../../src/workflows/messages.ts";
 import { createMemoryRollout, type MemoryRollout } from "../support/memory-rollout.ts";
 import { openTimeSkipping } from "../support/time-skipping.ts";
 import { historySize, noteRuns, withWorkers } from "../support/workflow-run.ts";
+import { type Bundle } from "../support/bundles.ts";
 
 const HOSTS = 1_000;
 const MOST_EVENTS = 2_000;
 const MOST_BYTES = 4 * 1024 ** 2;
 
 let env: TestWorkflowEnvironment;
-let workflowBundle: WorkflowBundleWithSourceMap;
+let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()));
 afterAll(() => env.teardown());
 

@@ -1,8 +1,7 @@
 /** Deliveries over time: when they are tried again, what one receiver does to another, and when it is over. */
 import { ApplicationFailure } from "@temporalio/common";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { bundleWorkflowCode, Worker } from "@temporalio/worker";
-import { fileURLToPath } from "node:url";
+import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { NoticeActivities } from "../../src/activities/notice-watch.ts";
 import type { NotifyActivities } from "../../src/activities/notify.ts";
@@ -10,6 +9,7 @@ import { MOST_TRIES, retryDelayMs } from "../../src/domain/notify/retry.ts";
 import { poke, QUEUES } from "../../src/workflows/messages.ts";
 import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
 import { historySize, withWorkers } from "../support/workflow-run.ts";
+import { bundleOf } from "../support/bundles.ts";
 
 let environment: TestWorkflowEnvironment;
 beforeAll(async () => {
@@ -17,12 +17,9 @@ beforeAll(async () => {
 });
 afterAll(() => environment.teardown());
 
-const bundle = (file: string) =>
-  bundleWorkflowCode({ workflowsPath: fileURLToPath(new URL(`../../src/workflows/${file}`, import.meta.url)) });
-
 /** The deliveries of one notification, to their end. */
 async function runNotify(id: string, activities: NotifyActivities): Promise<void> {
-  const workflowBundle = await bundle("notify.ts");
+  const workflowBundle = await bundleOf();
   const input = { workflowId: `notify/${id}`, taskQueue: QUEUES.control, args: [{ id }] };
   await withWorkers({ env: environment, workflowBundle, activities, queue: QUEUES.notify }, () =>
     environment.client.workflow.execute("notify", input),
@@ -77,7 +74,7 @@ test("the watch looks every six hours, and at once when it is poked, over a new 
     connection: environment.nativeConnection,
     taskQueue: QUEUES.control,
     activities,
-    workflowBundle: await bundle("notice-watch.ts"),
+    workflowBundle: await bundleOf(),
   });
   await worker.runUntil(async () => {
     const options = { workflowId: "notice-watch", taskQueue: QUEUES.control, args: [{ looksPerRun: 2 }] };
@@ -131,7 +128,7 @@ test("the watch begins a new run before its history is long, whatever pokes it [
     connection: environment.nativeConnection,
     taskQueue: QUEUES.control,
     activities,
-    workflowBundle: await bundle("notice-watch.ts"),
+    workflowBundle: await bundleOf(),
   });
   await worker.runUntil(async () => {
     const options = { workflowId: "notice-watch-long", taskQueue: QUEUES.control, args: [{}] };

@@ -1,10 +1,10 @@
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { bundleWorkflowCode, Worker } from "@temporalio/worker";
-import { fileURLToPath } from "node:url";
+import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Discovered, DiscoveryActivities } from "../../src/activities/release-discovery.ts";
 import { poke, QUEUES } from "../../src/workflows/messages.ts";
 import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
+import { bundleOf } from "../support/bundles.ts";
 
 const HOUR_MS = 3_600_000;
 const looked: Discovered = { state: "looked", releases: 3, told: [], againMs: 6 * HOUR_MS };
@@ -15,8 +15,7 @@ let everyLook = Promise.withResolvers<void>();
 let stop: () => Promise<void>;
 beforeAll(async () => {
   environment = await createTimeSkippingEnvironment();
-  const workflowsPath = fileURLToPath(new URL("../../src/workflows/release-discovery.ts", import.meta.url));
-  const workflowBundle = await bundleWorkflowCode({ workflowsPath });
+  const workflowBundle = await bundleOf();
   const activities: DiscoveryActivities = {
     discoverReleases: async () => {
       lookedAt.push(await environment.currentTimeMs());

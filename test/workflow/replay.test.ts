@@ -6,23 +6,18 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { historyFromJSON } from "@temporalio/common/lib/proto-utils.js";
-import {
-  bundleWorkflowCode,
-  DefaultLogger,
-  Runtime,
-  Worker,
-  type WorkflowBundleWithSourceMap,
-} from "@temporalio/worker";
+import { bundleWorkflowCode, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { beforeAll, describe, expect, test } from "vitest";
 import { BUNDLED } from "../../src/bin/roles/workflow-bundle.ts";
 import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
+import { quietRuntime } from "../support/quiet-runtime.ts";
 
 const root = fileURLToPath(new URL("../histories/", import.meta.url));
 const releases = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 let workflowBundle: WorkflowBundleWithSourceMap;
 
 beforeAll(async () => {
-  Runtime.install({ logger: new DefaultLogger("ERROR") });
+  quietRuntime();
   workflowBundle = await bundleWorkflowCode(BUNDLED);
 });
 

@@ -1,13 +1,14 @@
 /** What stays small however long a rollout takes and however many hosts it has: no history of it nears its limits. */
 import { randomUUID } from "node:crypto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import type { WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { controlUpdates, QUEUES } from "../../src/workflows/messages.ts";
 import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts";
 import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/memory-rollout.ts";
 import { openTimeSkipping } from "../support/time-skipping.ts";
 import { historySize, noteRuns, withWorkers } from "../support/workflow-run.ts";
+import { eventually } from "../support/eventually.ts";
+import { type Bundle } from "../support/bundles.ts";
 
 const HOURS = 60 * 24;
 const ROLLOUT_EVENTS = 500;
@@ -15,7 +16,7 @@ const WAVE_EVENTS = 2_000;
 const BYTES = 4 * 1024 ** 2;
 
 let env: TestWorkflowEnvironment;
-let workflowBundle: WorkflowBundleWithSourceMap;
+let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()));
 afterAll(() => env.teardown());
 
@@ -63,13 +64,6 @@ async function largest(runs: ReadonlyMap<string, string>): Promise<Record<"rollo
 }
 type Size = { runs: number; events: number; bytes: number };
 
-const until = async (what: string, holds: () => boolean): Promise<void> => {
-  const end = Date.now() + 150_000;
-  while (!holds()) {
-    if (Date.now() > end) throw new Error(`not in time: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-};
 const memoryOf = (waves: MemoryWave[]): MemoryRollout =>
   createMemoryRollout({ waves, now: () => env.currentTimeMs(), approvalTimeoutMs: 86_400_000 });
 
@@ -86,9 +80,9 @@ test("60 days of pause in the middle of a wave: every run below 2,000 events, an
     return memory.activities.observeWave(input);
   };
   const runs = await run(memory, { observeWave }, async ({ control, result }) => {
-    await until("the wave runs", () => memory.waves()[0] === "running");
+    await eventually("the wave runs", () => memory.waves()[0] === "running");
     await control("pause");
-    await until("60 days are over", () => hours === HOURS);
+    await eventually("60 days are over", () => hours === HOURS);
     memory.gate.open = true;
     await control("resume");
     expect(await result()).toEqual({ state: "succeeded" });
@@ -102,7 +96,7 @@ test("60 days of pause in the middle of a wave: every run below 2,000 events, an
 test("60 days of pause while it waits for an approval cost no event, and the approval does not run out meanwhile", async () => {
   const memory = memoryOf([{ name: "canary" }, { name: "rest", approval: "required" }]);
   const runs = await run(memory, {}, async ({ control, result }) => {
-    await until("it waits", () => memory.state() === "waiting_approval");
+    await eventually("it waits", () => memory.state() === "waiting_approval");
     await control("pause");
     const before = await env.currentTimeMs();
     await env.sleep("60 days");

@@ -5,7 +5,7 @@
  */
 import type { WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { controlSignals, controlUpdates, QUEUES, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import type { rollout } from "../../src/workflows/rollout.ts";
@@ -14,16 +14,14 @@ import { CONTROLS, expected, isFinal, seenOf, type Control, type Expected } from
 import { seededChance } from "../support/seeded-chance.ts";
 import { openTimeSkipping } from "../support/time-skipping.ts";
 import { createWorkflowEngine, type WorkflowEngine } from "../support/workflow-engine.ts";
+import { type Bundle } from "../support/bundles.ts";
 
-/** New sequences begin within this time; a loaded machine does fewer. */
-const BUDGET_MS = 30_000;
-const LEAST = 5;
+const SEQUENCES = 6;
 const STEPS = 20;
-const FIRST_SEED = 1;
 const APPROVALS = ["none", "none", "required"] as const;
 
 let env: TestWorkflowEnvironment;
-let workflowBundle: WorkflowBundleWithSourceMap;
+let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()), 120_000);
 afterAll(() => env.teardown());
 
@@ -154,11 +152,6 @@ function reportOne(run: Run, host: string | undefined, outcome: "succeeded" | "f
 
 test("random sequences of controls, reports and restarts go through the real workflows as the model says [V19]", async () => {
   const reached = new Set<string>();
-  const endMs = performance.now() + BUDGET_MS;
-  let done = 0;
-  while (done < LEAST || performance.now() < endMs) {
-    await runSequence(FIRST_SEED + done, reached);
-    done += 1;
-  }
-  console.log(`${done} sequences of ${STEPS} steps reached ${[...reached].toSorted().join(", ")}`);
+  for (let seed = 1; seed <= SEQUENCES; seed += 1) await runSequence(seed, reached);
+  expect([...reached].toSorted()).toEqual([]);
 }, 600_000);

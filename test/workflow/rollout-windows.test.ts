@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import type { WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Window } from "../../src/domain/rollout/policy.ts";
 import type { WindowRules } from "../../src/domain/rollout/window-gate.ts";
@@ -12,9 +12,11 @@ import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts
 import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/memory-rollout.ts";
 import { openTimeSkipping } from "../support/time-skipping.ts";
 import { withWorkers } from "../support/workflow-run.ts";
+import { eventually } from "../support/eventually.ts";
+import { type Bundle } from "../support/bundles.ts";
 
 let env: TestWorkflowEnvironment;
-let workflowBundle: WorkflowBundleWithSourceMap;
+let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()));
 afterAll(() => env.teardown());
 
@@ -58,13 +60,6 @@ async function run(
   });
 }
 
-async function until(what: string, holds: () => boolean): Promise<void> {
-  const end = Date.now() + 20_000;
-  while (!holds()) {
-    if (Date.now() > end) throw new Error(`not in time: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 const control = (handle: Handle, name: Control, reason = "a look first"): Promise<unknown> =>
   handle.executeUpdate(controlUpdates[name], { args: [{ by: "ada", reason }] });
 const eventsOf = async (handle: Handle): Promise<number> => (await handle.fetchHistory()).events?.length ?? 0;
@@ -78,7 +73,7 @@ test.each(["UTC", "Australia/Lord_Howe", "America/Santiago", "Asia/Kolkata"])(
   async (zone) => {
     const rules = await windowIn(10 * 60, zone);
     await run([{ name: "rest" }], rules, async ({ memory, handle }) => {
-      await until("it waits", () => memory.state() === "waiting_window");
+      await eventually("it waits", () => memory.state() === "waiting_window");
       const opensMs = opensAfter(rules, await env.currentTimeMs());
       const before = await eventsOf(handle);
       expect(await handle.result()).toEqual({ state: "succeeded" });
@@ -96,7 +91,7 @@ test("a worker whose clock is behind is asked again, a second later each time, u
     [{ name: "rest" }],
     rules,
     async ({ memory, handle }) => {
-      await until("it waits", () => memory.state() === "waiting_window");
+      await eventually("it waits", () => memory.state() === "waiting_window");
       const before = await eventsOf(handle);
       expect(await handle.result()).toEqual({ state: "succeeded" });
       expect((await eventsOf(handle)) - before).toBeLessThan(250);
@@ -108,7 +103,7 @@ test("a worker whose clock is behind is asked again, a second later each time, u
 test("an approval that comes while the window is closed is kept, and the wave begins with the next opening", async () => {
   const rules = await windowIn(-30);
   await run([{ name: "canary" }, { name: "rest", approval: "required" }], rules, async ({ memory, handle }) => {
-    await until("it waits for a person", () => memory.state() === "waiting_approval");
+    await eventually("it waits for a person", () => memory.state() === "waiting_approval");
     await env.sleep("3h");
     const askedMs = await env.currentTimeMs();
     await control(handle, "approve");
@@ -124,7 +119,7 @@ test("an approval that comes while the window is closed is kept, and the wave be
 describe("while it waits", () => {
   test("a newer change ends it at once, and nothing was begun", async () => {
     await run([{ name: "rest" }], await windowIn(10 * 60), async ({ memory, handle }) => {
-      await until("it waits", () => memory.state() === "waiting_window");
+      await eventually("it waits", () => memory.state() === "waiting_window");
       memory.supersede();
       await handle.signal(refresh, { cause: "a newer change" });
       expect(await handle.result()).toEqual({ state: "superseded" });
@@ -134,7 +129,7 @@ describe("while it waits", () => {
 
   test("abort ends it at once", async () => {
     await run([{ name: "rest" }], await windowIn(10 * 60), async ({ memory, handle }) => {
-      await until("it waits", () => memory.state() === "waiting_window");
+      await eventually("it waits", () => memory.state() === "waiting_window");
       await control(handle, "abort");
       expect(await handle.result()).toEqual({ state: "aborted" });
       expect(memory.started).toEqual([]);
@@ -144,7 +139,7 @@ describe("while it waits", () => {
   test("a pause outlasts the opening; resume outside a window waits for the next one", async () => {
     const rules = await windowIn(60);
     await run([{ name: "rest" }], rules, async ({ memory, handle }) => {
-      await until("it waits", () => memory.state() === "waiting_window");
+      await eventually("it waits", () => memory.state() === "waiting_window");
       await control(handle, "pause");
       await env.sleep("4h");
       expect(memory.state()).toBe("paused");

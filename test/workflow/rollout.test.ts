@@ -1,23 +1,24 @@
 import { randomUUID } from "node:crypto";
 import { WorkflowNotFoundError, type WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { controlSignals, controlUpdates, progress, QUEUES, type Control } from "../../src/workflows/messages.ts";
 import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts";
 import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/memory-rollout.ts";
 import { createTimeSkippingEnvironment, openTimeSkipping } from "../support/time-skipping.ts";
 import { withWorkers } from "../support/workflow-run.ts";
+import { eventually } from "../support/eventually.ts";
+import { type Bundle } from "../support/bundles.ts";
 
 let env: TestWorkflowEnvironment;
-let workflowBundle: WorkflowBundleWithSourceMap;
+let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()));
 afterAll(() => env.teardown());
 
 type Running = {
   memory: MemoryRollout;
   handle: WorkflowHandle<(input: RolloutInput) => Promise<RolloutResult>>;
-  until: typeof until;
 };
 
 async function run(
@@ -36,16 +37,8 @@ async function run(
       taskQueue: QUEUES.control,
       args: [{ fleet: "demo", n: 1, ...(continueAfter === undefined ? {} : { continueAfter }) }],
     });
-    await work({ memory, handle, until });
+    await work({ memory, handle });
   });
-}
-
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const end = Date.now() + 20_000;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`not in time: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 const CANARY_REST: MemoryWave[] = [{ name: "canary" }, { name: "rest", approval: "required" }];
@@ -61,20 +54,20 @@ const send: Record<
 
 describe.each(["update", "signal"] as const)("controls by %s", (by) => {
   test("approve starts the waiting wave", () =>
-    run(CANARY_REST, async ({ memory, handle, until }) => {
-      await until("it waits", () => memory.state() === "waiting_approval");
+    run(CANARY_REST, async ({ memory, handle }) => {
+      await eventually("it waits", () => memory.state() === "waiting_approval");
       await send[by](handle, "approve", { wave: "rest" });
       expect(await handle.result()).toEqual({ state: "succeeded" });
       expect(memory.updated()).toBe(2);
     }));
 
   test("pause stops the next wave, resume goes on, approvals given while paused are kept", () =>
-    run(CANARY_REST, async ({ memory, handle, until }) => {
-      await until("it waits", () => memory.state() === "waiting_approval");
+    run(CANARY_REST, async ({ memory, handle }) => {
+      await eventually("it waits", () => memory.state() === "waiting_approval");
       await send[by](handle, "pause");
-      await until("it is paused", () => memory.state() === "paused");
+      await eventually("it is paused", () => memory.state() === "paused");
       await send[by](handle, "approve");
-      await until("it is approved", () => memory.calls.length === 2);
+      await eventually("it is approved", () => memory.calls.length === 2);
       expect(memory.waves()).toEqual(["ended", "waiting_approval"]);
       await send[by](handle, "resume");
       expect(await handle.result()).toEqual({ state: "succeeded" });
@@ -83,8 +76,8 @@ describe.each(["update", "signal"] as const)("controls by %s", (by) => {
   test("abort while a wave runs ends the workflow", () =>
     run(
       CANARY_REST,
-      async ({ memory, handle, until }) => {
-        await until("the canary runs", () => memory.waves()[0] === "running");
+      async ({ memory, handle }) => {
+        await eventually("the canary runs", () => memory.waves()[0] === "running");
         await send[by](handle, "abort", { reason: "x" });
         expect(await handle.result()).toEqual({ state: "aborted" });
         expect(memory.updated()).toBe(0);
@@ -93,8 +86,8 @@ describe.each(["update", "signal"] as const)("controls by %s", (by) => {
     ));
 
   test("rollback returns what was updated", () =>
-    run(CANARY_REST, async ({ memory, handle, until }) => {
-      await until("it waits", () => memory.state() === "waiting_approval");
+    run(CANARY_REST, async ({ memory, handle }) => {
+      await eventually("it waits", () => memory.state() === "waiting_approval");
       await send[by](handle, "rollback", { reason: "x" });
       expect(await handle.result()).toEqual({ state: "rolled_back" });
       expect(memory.updated()).toBe(0);
@@ -102,28 +95,28 @@ describe.each(["update", "signal"] as const)("controls by %s", (by) => {
 });
 
 test("an update that does not fit is refused with its code, a signal is ignored", () =>
-  run(CANARY_REST, async ({ memory, handle, until }) => {
-    await until("it waits", () => memory.state() === "waiting_approval");
+  run(CANARY_REST, async ({ memory, handle }) => {
+    await eventually("it waits", () => memory.state() === "waiting_approval");
     const refused = await send.update(handle, "approve", { wave: "nowhere" }).catch((error: unknown) => error);
     expect((refused as { cause: { type: string } }).cause.type).toBe("control_conflict");
     expect(memory.calls).toEqual([]);
     await send.signal(handle, "approve", { wave: "nowhere" });
-    await until("it is judged", () => memory.calls.length === 1);
+    await eventually("it is judged", () => memory.calls.length === 1);
     expect(memory.state()).toBe("waiting_approval");
     await send.update(handle, "approve");
     expect(await handle.result()).toEqual({ state: "succeeded" });
   }));
 
 test("two persons are asked over the API: an update that names no row of it, and a signal, approve nothing", () =>
-  run([{ name: "canary" }, { name: "rest", approval: "two_person" }], async ({ memory, handle, until }) => {
-    await until("it waits", () => memory.state() === "waiting_approval");
+  run([{ name: "canary" }, { name: "rest", approval: "two_person" }], async ({ memory, handle }) => {
+    await eventually("it waits", () => memory.state() === "waiting_approval");
     const raw = await send.update(handle, "approve").catch((error: unknown) => error);
     expect((raw as { cause: { type: string; message: string } }).cause).toMatchObject({
       type: "control_conflict",
       message: expect.stringContaining("two persons") as string,
     });
     await send.signal(handle, "approve");
-    await until("both are judged", () => memory.calls.length === 2);
+    await eventually("both are judged", () => memory.calls.length === 2);
     expect(memory.calls.map(({ principal, claimed, via }) => [principal, claimed, via])).toEqual([
       ["temporal-update", "ada", "update"],
       ["temporal-signal", "ops", "signal"],
@@ -134,12 +127,12 @@ test("two persons are asked over the API: an update that names no row of it, and
   }));
 
 test("a message with anything in it is refused and audited, and the next one is obeyed [V33]", () =>
-  run(CANARY_REST, async ({ memory, handle, until }) => {
-    await until("it waits", () => memory.state() === "waiting_approval");
+  run(CANARY_REST, async ({ memory, handle }) => {
+    await eventually("it waits", () => memory.state() === "waiting_approval");
     const signal = handle as unknown as { signal(name: string, ...args: unknown[]): Promise<void> };
     await signal.signal("approve", { wave: 2 });
     await signal.signal("approve", "rest");
-    await until("both are judged", () => memory.calls.length === 2);
+    await eventually("both are judged", () => memory.calls.length === 2);
     expect(memory.calls.map(({ unreadable }) => unreadable)).toEqual([
       "wave must be a text of at most 63 characters",
       "it must be an object of short texts",
@@ -158,8 +151,8 @@ describe("cancelled in Temporal", () => {
   });
   const wave = () => env.client.workflow.getHandle("rollout/demo/1/wave/0");
   /** Its row says so a moment before its workflow is there. */
-  const untilWave = (isRunning: boolean): Promise<void> =>
-    until(isRunning ? "the canary runs" : "the canary's workflow is closed", async () => {
+  const untilWave = (isRunning: boolean): Promise<unknown> =>
+    eventually(isRunning ? "the canary runs" : "the canary's workflow is closed", async () => {
       const seen = await wave()
         .describe()
         .catch((error: unknown) => {
@@ -169,8 +162,8 @@ describe("cancelled in Temporal", () => {
     });
 
   test("a rollout that is cancelled while it waits is aborted in its rows, and its workflow is closed as cancelled", () =>
-    run(CANARY_REST, async ({ memory, handle, until }) => {
-      await until("it waits", () => memory.state() === "waiting_approval");
+    run(CANARY_REST, async ({ memory, handle }) => {
+      await eventually("it waits", () => memory.state() === "waiting_approval");
       await handle.cancel();
       await expect(handle.result()).rejects.toThrow(/cancel/i);
       expect(memory.state()).toBe("aborted");
@@ -195,14 +188,14 @@ describe("cancelled in Temporal", () => {
   test("a wave that is cancelled pauses its rollout, and goes on after resume [V34]", () =>
     run(
       CANARY_REST,
-      async ({ memory, handle, until }) => {
+      async ({ memory, handle }) => {
         await untilWave(true);
         await wave().cancel();
-        await until("it is paused", () => memory.state() === "paused");
+        await eventually("it is paused", () => memory.state() === "paused");
         expect(memory.calls).toMatchObject([{ control: "pause", principal: "temporal-cancel" }]);
         memory.gate.open = true;
         await send.update(handle, "resume");
-        await until("it waits", () => memory.state() === "waiting_approval");
+        await eventually("it waits", () => memory.state() === "waiting_approval");
         await send.update(handle, "approve");
         expect(await handle.result()).toEqual({ state: "succeeded" });
       },
@@ -213,10 +206,10 @@ describe("cancelled in Temporal", () => {
 test("an approval that does not come pauses after its timeout and never goes on by itself", () =>
   run(
     CANARY_REST,
-    async ({ memory, handle, until }) => {
-      await until("it waits", () => memory.state() === "waiting_approval");
+    async ({ memory, handle }) => {
+      await eventually("it waits", () => memory.state() === "waiting_approval");
       await env.sleep("25h");
-      await until("it is paused", () => memory.state() === "paused");
+      await eventually("it is paused", () => memory.state() === "paused");
       await send.update(handle, "abort", { reason: "nobody cares" });
       expect(await handle.result()).toEqual({ state: "aborted" });
     },
@@ -226,8 +219,8 @@ test("an approval that does not come pauses after its timeout and never goes on 
 test("every signal takes effect exactly once, in order, across continue-as-new [V21]", () =>
   run(
     CANARY_REST,
-    async ({ memory, handle, until }) => {
-      await until("it waits", () => memory.state() === "waiting_approval");
+    async ({ memory, handle }) => {
+      await eventually("it waits", () => memory.state() === "waiting_approval");
       const { runId: firstRun } = await env.client.workflow.getHandle(handle.workflowId).describe();
       const sent: Control[] = [];
       for (let i = 0; i < 12; i += 1) {
@@ -235,10 +228,10 @@ test("every signal takes effect exactly once, in order, across continue-as-new [
         sent.push(control);
         await handle.signal(controlSignals[control], { reason: String(i) });
       }
-      await until("all are judged", () => memory.calls.length === sent.length);
+      await eventually("all are judged", () => memory.calls.length === sent.length);
       expect(memory.calls.map(({ reason }) => Number(reason))).toEqual(sent.map((_, i) => i));
       const latest: Running["handle"] = env.client.workflow.getHandle(handle.workflowId);
-      await until("it has continued as new", async () => (await latest.describe()).runId !== firstRun);
+      await eventually("it has continued as new", async () => (await latest.describe()).runId !== firstRun);
       await send.update(latest, "approve");
       expect(await handle.result()).toEqual({ state: "succeeded" });
     },
@@ -255,10 +248,10 @@ test("an empty wave is skipped and asks for no approval", () =>
   ));
 
 test("the query and the list show the rollout, and its history replays", () =>
-  run(CANARY_REST, async ({ handle, until }) => {
+  run(CANARY_REST, async ({ handle }) => {
     // the rows say so a moment before the workflow does
     let shown: { state: string } | null = null;
-    await until("it says that it waits", async () => {
+    await eventually("it says that it waits", async () => {
       shown = (await handle.query(progress)) as { state: string } | null;
       return shown?.state === "waiting_approval";
     });

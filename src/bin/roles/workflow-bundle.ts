@@ -37,7 +37,8 @@ export async function workflowBundle(log: Log): Promise<{ codePath: string } | W
   return bundle;
 }
 
-async function sourcesHash(): Promise<string> {
+/** Changes with every source file that a workflow may load, and with the SDK. */
+export async function sourcesHash(): Promise<string> {
   const hash = createHash("sha256");
   const require = createRequire(import.meta.url);
   hash.update((require("@temporalio/worker/package.json") as { version: string }).version);
