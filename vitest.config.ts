@@ -6,6 +6,12 @@ import { LongestFirst } from "./test/support/longest-first.ts";
 // own version and by the content of each file; every process that a test starts inherits this.
 process.env["NODE_COMPILE_CACHE"] ??= fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url));
 
+/**
+ * Loading the code under test cost more than most files' tests. So a worker keeps its modules from file to file, and Node.js
+ * loads them as it does in production. A file must undo what it changes in its process, and `vi.mock` is not available.
+ */
+const SHARED_MODULES = { isolate: false, experimental: { viteModuleRunner: false, nodeLoader: false } };
+
 /** One project per row of the test table (README, "Tests"): named by what must be running. */
 export default defineConfig({
   test: {
@@ -15,6 +21,7 @@ export default defineConfig({
       {
         test: {
           name: "unit",
+          ...SHARED_MODULES,
           include: ["src/**/*.test.ts", "web/src/**/*.test.ts", "scripts/**/*.test.ts", "chaos/**/*.test.ts"],
           setupFiles: ["test/support/chance.ts"],
           testTimeout: 20_000,
@@ -24,7 +31,9 @@ export default defineConfig({
       {
         test: {
           name: "workflow",
+          ...SHARED_MODULES,
           include: ["test/workflow/**/*.test.ts"],
+          globalSetup: ["test/support/workflow-setup.ts"],
           testTimeout: 60_000,
           hookTimeout: 120_000,
           maxWorkers: 2, // each file has a time-skipping server of its own
@@ -33,13 +42,13 @@ export default defineConfig({
       {
         test: {
           name: "integration",
+          ...SHARED_MODULES,
           include: ["test/integration/**/*.test.ts"],
           globalSetup: ["test/support/services.ts", "test/support/built-pages.ts"],
           testTimeout: 240_000,
           hookTimeout: 300_000,
-          maxWorkers: 2, // each has servers of its own; other suites run beside this one
-          // concurrent tests wait for Temporal to miss a dead worker's heartbeats, they do not compute
-          maxConcurrency: 8,
+          maxWorkers: 3, // each has servers of its own, and waits for them about half of the time
+          maxConcurrency: 3,
         },
       },
       {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import type { TestProject } from "vitest/node";
 import { processStart } from "../../src/embedded/lock-file.mjs";
 import { startServices } from "../../src/embedded/services.ts";
+import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
 
 declare module "vitest" {
   interface ProvidedContext {
@@ -22,7 +23,10 @@ const PREFIX = "myriarch-test-";
 
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   await removeLeftovers();
-  const started = await Promise.all(Array.from({ length: project.config.maxWorkers }, startOne));
+  await ensureTemporal((line) => console.error(line)); // one download, not one for each worker
+  const { config, state } = project.vitest;
+  const workers = Math.min(project.config.maxWorkers, (!config.watch && state.getPaths().length) || Infinity);
+  const started = await Promise.all(Array.from({ length: workers }, startOne));
   project.provide(
     "services",
     started.map(({ addresses }) => addresses),
