@@ -73,9 +73,13 @@ test("in CI a skipped test fails the tier unless it is listed", { timeout: 120_0
 });
 
 test("CI runs every tier once, and every file named as a system test exists", () => {
-  const all = Object.keys(TIERS).filter((name) => name !== "integration");
+  const all = Object.keys(TIERS).filter((name) => !(name in SYSTEM_FILES));
   expect([...GROUPS.default, ...GROUPS.rest].toSorted()).toEqual(all.toSorted());
-  expect(SYSTEM_FILES.filter((file) => !existsSync(join(ROOT, file)))).toEqual([]);
+  expect(
+    Object.values(SYSTEM_FILES)
+      .flat()
+      .filter((file) => !existsSync(join(ROOT, file))),
+  ).toEqual([]);
 });
 
 test("the next tier is the first that fits, and any tier runs alone", () => {

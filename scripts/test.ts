@@ -48,8 +48,8 @@ const files = all.flatMap((result) => result.files).toSorted((a, b) => b.seconds
 for (const { file, seconds } of files.slice(0, 10)) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`);
 console.log();
 for (const [{ name }, { counts, seconds }] of results)
-  console.log(`${name.padEnd(14)} ${countLine(counts)} (${seconds.toFixed(0)} s)`);
-console.log(`${"total".padEnd(14)} ${secondsSince(started).toFixed(0)} s\n${countLine(sum)}`);
+  console.log(`${name.padEnd(18)} ${countLine(counts)} (${seconds.toFixed(0)} s)`);
+console.log(`${"total".padEnd(18)} ${secondsSince(started).toFixed(0)} s\n${countLine(sum)}`);
 process.exitCode = sum.failed > 0 || interrupted.signal.aborted ? 1 : 0;
 
 async function run(tier: Named): Promise<void> {

@@ -10,42 +10,70 @@ export type Tier = {
 /** A little more than the two cores that the times are measured on, since every tier also waits. */
 export const CAPACITY = 2.5;
 
-/** Integration files that kill processes, restart servers or run a whole installation. `npm test` leaves them out. */
-export const SYSTEM_FILES: readonly string[] = [
-  "compose",
-  "depots-chaos",
-  "depots-idle",
-  "embedded-lifecycle",
-  "executors",
-  "gitops-crash",
-  "lifecycle",
-  "notifications",
-  "opamp-replicas",
-  "reverse-proxy",
-  "rollout-after-temporal",
-  "rollout-durability",
-  "staging-drain",
-].map((name) => `test/integration/${name}.test.ts`);
+/**
+ * Files of the first three projects that kill processes, restart servers, package, or work at full scale. `npm test` leaves
+ * them to `npm run test:system`.
+ */
+export const SYSTEM_FILES = {
+  unit: [
+    "scripts/launch.test.ts",
+    "src/cli/init.test.ts",
+    "src/cli/interrupt.test.ts",
+    "src/depot/limits.test.ts",
+    "src/depot/node-schedules.test.ts",
+    "src/embedded/demo/demo.test.ts",
+    "src/updater/container/seed.test.ts",
+    "src/updater/disk-full.test.ts",
+    "src/updater/files.test.ts",
+    "src/updater/layout.test.ts",
+    "src/updater/recover.test.ts",
+    "src/updater/state-files.test.ts",
+  ],
+  workflow: ["test/workflow/catch-up.test.ts", "test/workflow/rollout-long.test.ts"],
+  integration: [
+    "compose",
+    "depots-chaos",
+    "depots-idle",
+    "depots-life",
+    "depots-process",
+    "embedded-lifecycle",
+    "embedded-program",
+    "executors",
+    "gitops-crash",
+    "gitops-webhook",
+    "lifecycle",
+    "notifications",
+    "opamp-replicas",
+    "reverse-proxy",
+    "rollout-after-temporal",
+    "rollout-artifacts",
+    "rollout-durability",
+    "staging-drain",
+  ].map((name) => `test/integration/${name}.test.ts`),
+} as const satisfies Record<string, readonly string[]>;
 
 const project = (name: string, load: number, ...args: string[]): Tier => ({
   run: { vitest: ["--project", name, ...args] },
   load,
 });
+/** The whole project, so that a file can be named without knowing its tier, and its two parts. */
+const split = (name: keyof typeof SYSTEM_FILES, load: number): Record<string, Tier> => ({
+  [name]: project(name, load),
+  [`${name}-core`]: project(name, load, ...SYSTEM_FILES[name].map((file) => `--exclude=${file}`)),
+  [`${name}-system`]: project(name, load, ...SYSTEM_FILES[name]),
+});
 const chaos = (args: string): Tier => ({ run: { program: ["chaos/main.ts", ...args.split(" ")] }, load: 1 });
 
 export const TIERS: Readonly<Record<string, Tier>> = {
-  unit: project("unit", 1.5),
-  workflow: project("workflow", 1),
-  services: project("integration", 1.5, ...SYSTEM_FILES.map((file) => `--exclude=${file}`)),
-  processes: project("integration", 1, ...SYSTEM_FILES),
-  /** `services` and `processes` as one run, so that a file can be named without knowing its tier. */
-  integration: project("integration", 2),
+  ...split("unit", 1.25),
+  ...split("workflow", 1),
+  ...split("integration", 1.25),
   e2e: project("e2e", 0.75),
   compat: project("compat", 1),
   contract: project("contract", 1),
   browser: project("browser", 1.25),
   interop: project("interop", 0.5),
-  host: project("host", 0.5),
+  host: project("host", 1.75),
   "chaos-updater": chaos("updater --seed 1 --seconds 60"),
   "chaos-depot": chaos("depot --seed 1 --seconds 40 --nodes 4 --artifacts 12"),
   "chaos-system": chaos("system --seed 7 --rounds 1 --hosts 40 --cap 8"),
@@ -53,17 +81,19 @@ export const TIERS: Readonly<Record<string, Tier>> = {
 
 /** Tiers start in this order, so the long ones come first. */
 export const GROUPS = {
-  default: ["services", "workflow", "unit"],
-  system: ["processes", "e2e"],
+  default: ["integration-core", "unit-core", "workflow-core"],
+  system: ["integration-system", "e2e", "workflow-system", "unit-system"],
   /** Everything that `default` leaves out. */
   rest: [
     "host",
     "interop",
     "e2e",
-    "processes",
+    "integration-system",
     "browser",
     "contract",
     "chaos-system",
+    "workflow-system",
+    "unit-system",
     "compat",
     "chaos-updater",
     "chaos-depot",

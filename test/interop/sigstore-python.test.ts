@@ -1,19 +1,25 @@
 /**
  * A second opinion on the local signing authority: sigstore-python accepts what it signs and refuses each defect that it
- * knows of. Runs where `MYRIARCH_SIGSTORE_PYTHON` names a Python that has the package `sigstore`.
+ * knows of. It is installed for the test, unless `MYRIARCH_SIGSTORE_PYTHON` names a Python that has the package `sigstore`.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CONTRACT_DEFAULTS } from "../../src/domain/brand.ts";
 import { openSigningAuthority, type SigningAuthority } from "../../src/signing/authority.ts";
 import { RELEASE_REPOSITORY, type SignOptions } from "../../src/signing/sign-bundle.ts";
 
-const python = process.env["MYRIARCH_SIGSTORE_PYTHON"];
-if (python === undefined) console.warn("skipped: MYRIARCH_SIGSTORE_PYTHON names no Python with sigstore");
+const python = process.env["MYRIARCH_SIGSTORE_PYTHON"] ?? (await installedPython());
+
+async function installedPython(): Promise<string | undefined> {
+  const tool = await findPythonTool("sigstore", "MYRIARCH_SIGSTORE_PYTHON");
+  if (tool.path !== undefined) return join(dirname(tool.path), "python");
+  console.warn(`skipped: sigstore-python: ${tool.why}`);
+  return undefined;
+}
 
 const TAG = "v0.162.0";
 /** Prints one line: `accepted`, or `refused` and why. */
@@ -30,6 +36,7 @@ try:
 except Exception as error:
     print("refused", type(error).__name__, error)
 `;
+import { findPythonTool } from "../support/python-tool.ts";
 
 describe.skipIf(python === undefined)("sigstore-python", () => {
   let folder: string;
