@@ -1,21 +1,41 @@
-/** The job that Myriarch exists for, on a booted host. */
+/** The job that Myriarch exists for: the starter's blueprint, the timing that enrollment writes, and real data. */
+import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
+import { parseDocument } from "yaml";
 import { enrolledHost } from "./support/enrolled-host.ts";
-import { collectorConfig } from "./support/fleet.ts";
-import { SECOND } from "./support/releases.ts";
+import { FIRST, SECOND } from "./support/releases.ts";
+import { running } from "./support/running.ts";
+import { until } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 
-describe.skipIf(cannotBoot).concurrent("a commit that changes version and configuration", () => {
-  it("reaches the host, whose data then arrives at the backend", async (test) => {
-    const { expect } = test;
-    const { host, fleet } = await enrolledHost(test, "main-job");
-    const resource = { attributes: [{ key: "changed.by", value: "the-second-commit", action: "upsert" }] };
+const STARTER = new URL("../../examples/starter/blueprints/base.yaml", import.meta.url);
+const TOKEN = "token-of-the-backend";
 
-    const { rollout } = await fleet.rollOut({ version: SECOND, config: collectorConfig({ resource }) });
+describe.skipIf(cannotBoot).concurrent("a commit that changes version and configuration", () => {
+  it("reaches the host, whose data arrives at the backend, and nothing has drifted", async (test) => {
+    const { expect } = test;
+    const starter = parseDocument(readFileSync(STARTER, "utf8"));
+    const blueprint = (): object => (starter.toJS() as { spec: object }).spec;
+    const { host, fleet } = await enrolledHost(test, "main-job", {
+      blueprint: blueprint(),
+      defaultWaits: true,
+      prepare: ({ run }) => run(`echo OTLP_TOKEN=${TOKEN} >>/etc/opampsupervisor/opampsupervisor.conf`),
+    });
+    expect(await running(host)).toMatchObject({ version: FIRST });
+    await until("host metrics arrive", () => host.exports.some(({ body }) => body.includes("system.memory.usage")));
+
+    const logs = { receivers: ["otlp"], processors: ["resource", "batch"], exporters: ["otlphttp"] };
+    starter.setIn(["spec", "config", "receivers", "otlp", "protocols", "http"], { endpoint: "127.0.0.1:4318" });
+    starter.setIn(["spec", "config", "service", "pipelines", "logs"], logs);
+    const { rollout } = await fleet.rollOut({ version: SECOND, blueprint: blueprint() });
 
     expect(rollout.state).toBe("succeeded");
-    expect((await host.deliverLog()).body.includes("the-second-commit")).toBe(true);
-    await host.reboot();
-    await host.collector(({ connected, version }) => connected && version === SECOND);
+    expect(await running(host)).toMatchObject({ version: SECOND });
+    const delivered = await host.deliverLog();
+    expect(delivered).toMatchObject({ path: "/v1/logs", authorization: `Bearer ${TOKEN}` });
+    expect(delivered.body.includes(fleet.name)).toBe(true);
+    const { remoteConfig } = await host.collector((agent) => agent.remoteConfig.drift !== null);
+    expect(remoteConfig.drift).toEqual([]);
+    expect(await host.explain()).toMatchObject({ verdict: "in_sync" });
   });
 });

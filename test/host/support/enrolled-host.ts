@@ -1,10 +1,14 @@
 /** A managed host in its own fleet: where most scenarios begin. */
+import { mkdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
 import type { TestContext } from "vitest";
 import { parseDocument } from "yaml";
+import { stepOf } from "../../support/page-steps.ts";
 import { openFleet, type Desired, type Fleet } from "./fleet.ts";
-import { bootHost, DOWNLOADS, type Host, type HostOptions } from "./host.ts";
+import { bootHost, type Host, type HostOptions } from "./host.ts";
 import { FIRST } from "./releases.ts";
 import { operator } from "./server.ts";
+import { site } from "./site.ts";
 
 const UPDATER_CONFIG = "/etc/myriarch/updater.yaml";
 const SUPERVISOR_CONFIG = "/etc/opampsupervisor/config.yaml";
@@ -14,7 +18,7 @@ export type Settings = Readonly<Record<string, unknown>>;
 
 /** For scenarios that are not about these waits. */
 const SHORT_WAITS = {
-  updater: { "update.healthInterval": "1s" },
+  updater: { "update.healthInterval": "1s", "update.healthSuccesses": 3 },
   supervisor: { "agent.config_apply_timeout": "3s" },
 };
 
@@ -25,7 +29,7 @@ export type EnrolledOptions = HostOptions &
     supervisorSettings?: Settings;
     /** Keeps the timing that enrollment writes. */
     defaultWaits?: boolean;
-    /** Runs after enrollment, before both services restart and the fleet is committed. */
+    /** Runs after enrollment, before the host gets its first collector. */
     prepare?: (host: Host) => Promise<unknown>;
   };
 
@@ -43,17 +47,16 @@ export async function enrolledHost(
   return { host, fleet };
 }
 
-/** A host that runs its base configuration and belongs to no fleet yet. */
+/** An enrolled host that belongs to no fleet, and so has no collector yet. */
 export async function connectedHost(test: TestContext, name: string, options: EnrolledOptions = {}): Promise<Host> {
-  const { version = FIRST, updaterSettings, supervisorSettings, defaultWaits = false } = options;
+  const { updaterSettings, supervisorSettings, defaultWaits = false } = options;
   const host = await bootHost(test, name, options);
-  await enroll(host, version);
+  await enroll(host);
   const waits = defaultWaits ? undefined : SHORT_WAITS;
   await editSettings(host, UPDATER_CONFIG, { ...waits?.updater, ...updaterSettings });
   await editSettings(host, SUPERVISOR_CONFIG, { ...waits?.supervisor, ...supervisorSettings });
   await options.prepare?.(host);
-  await host.run("systemctl daemon-reload; systemctl restart opampsupervisor myriarch-updater");
-  await host.collector(({ link }) => link.state === "linked");
+  await host.run("systemctl daemon-reload; systemctl restart myriarch-updater");
   return host;
 }
 
@@ -75,14 +78,13 @@ export async function editSettings(host: Host, file: string, settings: Settings)
   await host.write(file, document.toString());
 }
 
-async function enroll(host: Host, version: string): Promise<void> {
-  await host.write("/root/enrol.sh", await operator(`npx myrctl tokens create enrollment ${host.name} --snippet`));
-  await host.run(`apt-get install ./opampsupervisor_*.deb ./myriarch-updater_*.deb
-install -m 0644 trusted_root.json /etc/myriarch/trusted_root.json
-sh enrol.sh
-install -D ${DOWNLOADS}/otelcol-${version} /opt/otelcol/versions/${version}/otelcol-contrib
-ln -s versions/${version} /opt/otelcol/current
-systemctl enable myriarch-updater
-if dpkg -s opampsupervisor | grep 'Version: 0.164'; then sed -i '/reports_remote_config: true/d' ${SUPERVISOR_CONFIG}; fi`);
-  await editSettings(host, UPDATER_CONFIG, { "server.tls.caFile": `${DOWNLOADS}/ca.crt` });
+/** By the commands of the docs. Our releases are signed by a test authority, so its root is put in place first. */
+async function enroll(host: Host): Promise<void> {
+  const createToken = stepOf("docs/first-fleet.md", "Enroll real hosts").replace(" web ", ` ${host.name} `);
+  const home = join(site().folder, `operator-${host.name}`);
+  await mkdir(home);
+  await operator(createToken, home);
+  await host.write("/root/token", await readFile(join(home, "token"), "utf8"));
+  await host.run("install -D -m 0644 trusted_root.json /etc/myriarch/trusted_root.json");
+  await host.run(stepOf("docs/install.md", "A host"));
 }

@@ -9,6 +9,7 @@ import { api, commitFiles, until } from "./server.ts";
 
 export type Rollout = z.output<typeof rolloutDetail>;
 export type Target = z.output<typeof targetPage>["items"][number];
+export type Outcome = { rollout: Rollout; target: Target | undefined };
 
 /** What a commit leaves out stays as the previous one had it. */
 export type Desired = {
@@ -29,9 +30,11 @@ export type Fleet = {
   /** Commits, and resolves with the number of the rollout that this starts. */
   startRollout(desired: Desired): Promise<number>;
   /** Waits until the rollout has ended or paused. */
-  outcome(n: number): Promise<{ rollout: Rollout; target: Target | undefined }>;
+  outcome(n: number): Promise<Outcome>;
   /** `startRollout`, then `outcome`. */
-  rollOut(desired: Desired): Promise<{ rollout: Rollout; target: Target | undefined }>;
+  rollOut(desired: Desired): Promise<Outcome>;
+  /** Retries or rolls back a rollout that has ended or paused, and waits for its next outcome. */
+  control(rollout: Rollout, action: "retry" | "rollback"): Promise<Outcome>;
 };
 
 /** OTLP over HTTP on port 4318, through these processors, to the test backend. `more` replaces whole sections. */
@@ -89,5 +92,19 @@ export function openFleet(name: string): Fleet {
     const { items } = await api<z.output<typeof targetPage>>(`/rollouts/${name}/${n}/targets`);
     return { rollout, target: items[0] };
   };
-  return { name, commit, startRollout, outcome, rollOut: async (change) => outcome(await startRollout(change)) };
+  const control: Fleet["control"] = async ({ n, since, state }, action) => {
+    const path = `/rollouts/${name}/${n}`;
+    await api(`${path}/${action}`, "POST", { reason: "host test" });
+    if (action === "retry" && state === "paused") await api(`${path}/resume`, "POST", { reason: "host test" });
+    await until(`${action} of ${name}/${n} starts`, async () => (await api<Rollout>(path)).since !== since);
+    return await outcome(n);
+  };
+  return {
+    name,
+    commit,
+    startRollout,
+    outcome,
+    control,
+    rollOut: async (change) => outcome(await startRollout(change)),
+  };
 }

@@ -139,7 +139,6 @@ async function explanationOf(name: string): Promise<Explanation | undefined> {
 async function diagnose(host: Host): Promise<string> {
   const { stdout } = await host.exec(`set +e
 journalctl --no-pager -o short-precise -n 80 -u myriarch-updater -u opampsupervisor -u otelcol-contrib | cut -c -500
-tail -v -n 10 /var/lib/opampsupervisor/agent.log | cut -c -500
 myriarch-updater status`);
   const explanation = JSON.stringify(await explanationOf(host.name));
   return `=== ${host.name} ===\n${stdout}\nexplain: ${explanation}`;
