@@ -3,6 +3,7 @@ import { configState, type ConfigState } from "../domain/agents/config-state.ts"
 import { judgeHealth, type HealthVerdict } from "../domain/agents/judge-health.ts";
 import { namesText } from "../domain/rollout/explain-host.ts";
 import type { AgentDetailView, AgentView } from "../store/agent-list.ts";
+import { firstInstallOf } from "./show-first-install.ts";
 
 export type Because = { what: string; why: string };
 
@@ -39,7 +40,7 @@ export function explainAgent(agent: AgentDetailView, now: Date): Because[] {
   const lines: Because[] = [{ what: `it is ${article(agent.kind)}`, why: agent.kindReason }];
   if (agent.kind !== "collector") {
     if (agent.kind === "updater") lines.push({ what: `its link: ${agent.link}`, why: agent.linkReason });
-    return lines;
+    return [...lines, ...firstInstallLines(agent)];
   }
   lines.push({
     what: agent.fleet === null ? "it belongs to no fleet and keeps what it has" : `it belongs to fleet ${agent.fleet}`,
@@ -70,6 +71,17 @@ export function explainAgent(agent: AgentDetailView, now: Date): Because[] {
   return lines;
 }
 
+function firstInstallLines(agent: AgentView): Because[] {
+  const install = firstInstallOf(agent);
+  if (install === null) return [];
+  const { state, message, failure } = install;
+  const lines: Because[] = [{ what: `its first install: ${state}`, why: message }];
+  if (agent.fleet !== null) lines.push({ what: `its host belongs to fleet ${agent.fleet}`, why: agent.fleetReason });
+  if (failure !== null)
+    lines.push({ what: `failed tries of ${failure.version}: ${failure.count}`, why: failure.error });
+  return agent.offer === null ? lines : [...lines, offerLine(agent.offer)];
+}
+
 const article = (kind: AgentDetailView["kind"]): string =>
   kind === "collector" ? "a collector" : `an ${kind}${kind === "unknown" ? " agent" : ""}`;
 
@@ -97,6 +109,8 @@ const offerLine = (offer: NonNullable<AgentDetailView["offer"]>): Because => ({
 /** One sentence for a list: the most important thing that keeps this agent from being as wanted, or that all is well. */
 export function whyNow(agent: AgentView, now: Date): string {
   if (!agent.connected) return `not heard since ${agent.lastSeenAt.toISOString()}; values are from then`;
+  const install = firstInstallOf(agent);
+  if (install !== null) return install.message;
   if (!agent.healthy) return agent.lastError || agent.healthStatus || "it reports itself unhealthy, without a cause";
   if (agent.link === "mismatch") return `updater refused: ${agent.linkReason}`;
   if (agent.renderError !== null) return `keeps its configuration: ${agent.renderError}`;

@@ -1,6 +1,7 @@
 /** Reads what the explanation of one agent is made from. All sentences come from the domain. */
 import type { z } from "zod";
 import { carrierOf } from "../domain/executor/executors.ts";
+import { explainFirstInstall } from "../domain/first-install/explain.ts";
 import type { explanation } from "../domain/rest/agent.ts";
 import { explainHost, type HostFacts, type HostTarget } from "../domain/rollout/explain-host.ts";
 import { trailOf } from "../domain/rollout/explain-trail.ts";
@@ -21,10 +22,12 @@ import { readChosen } from "../store/choices-read.ts";
 import { readChoices } from "../store/choices.ts";
 import type { Pool } from "../store/database.ts";
 import { readExecutor } from "../store/executor-jobs.ts";
+import { readFirstInstalled } from "../store/first-installs.ts";
 import { readHostAttempts, readNamesakes } from "../store/host-attempts.ts";
 import { getRollout, listTargets, readFleet, readRollout } from "../store/rollouts.ts";
 import { readSnapshotOf } from "../store/wanted.ts";
 import { explainAgent, healthOf, stateOf } from "./explain-agent.ts";
+import { firstInstallOf } from "./show-first-install.ts";
 import { currentOf, explainedRollout, explainRow, showNext } from "./show-target.ts";
 
 /** The whole answer: the sentence first, then both walks, then each reason by itself. */
@@ -41,7 +44,9 @@ export async function explainWhole(
   const chosenBy = chosen?.version === agent.wantedVersion ? (chosen?.by ?? null) : null;
   const facts = hostFacts(agent, target, fleet?.held ?? null, now);
   const carrier = agent.fleet === null ? "updater" : carrierOf(await readExecutor(pool, agent.fleet, 0)).kind;
-  const { verdict, says, next, waitsFor, todo } = explainHost({ ...facts, chosenBy, carrier });
+  const install = firstInstallOf(agent);
+  const { verdict, says, next, waitsFor, todo } =
+    install !== null ? explainFirstInstall(install, facts) : explainHost({ ...facts, chosenBy, carrier });
   return {
     uid: agent.uid,
     hostName: agent.hostName,
@@ -104,6 +109,7 @@ async function readWalks(pool: Pool, agent: AgentDetailView, attempts: readonly 
     configHash,
     artifact: (await artifactFor(pool, serviceName, version, os, arch)) ?? null,
     broughtVersion,
+    firstInstalled: broughtVersion === null ? await readFirstInstalled(pool, agent.uid, version) : null,
     broughtConfig: broughtConfig ?? null,
   };
   return { version: walkVersion(facts), configuration: walkConfig(facts) };

@@ -1,5 +1,5 @@
 import { Option, type Command } from "commander";
-import { answered, everyPage, given, type Api, type Schemas } from "../client/client.ts";
+import { answered, ApiProblem, everyPage, given, type Api, type Schemas } from "../client/client.ts";
 import { limitOf, type Context } from "./command.ts";
 import { explainAgent } from "./explain.ts";
 import { addOneAgent, configWord, stateWord } from "./one-agent.ts";
@@ -12,6 +12,7 @@ type ListOptions = {
   host?: string;
   connected?: boolean;
   unassigned?: boolean;
+  withoutCollector?: boolean;
   limit: string;
 };
 
@@ -29,6 +30,9 @@ export function addAgents(program: Command, context: Context): void {
     .option("--host <text>", "whose host name contains this")
     .option("--connected", "that are connected")
     .option("--unassigned", "that belong to no fleet")
+    .addOption(
+      new Option("--without-collector", "list only the hosts that have no collector yet").conflicts(["kind", "runs"]),
+    )
     .option("--limit <n>", "at most so many", "10000")
     .action(async (options: ListOptions) => list(context, options));
   agents
@@ -39,7 +43,14 @@ export function addAgents(program: Command, context: Context): void {
   addOneAgent(agents, context);
 }
 
-type AgentFilter = { fleet?: string; host?: string; version?: string; connected?: "true"; unassigned?: "true" };
+type AgentFilter = {
+  fleet?: string;
+  host?: string;
+  version?: string;
+  connected?: "true";
+  unassigned?: "true";
+  view?: "no_collector";
+};
 
 /** Agents of a kind, by host name; at most `max`. */
 export function readAgents(api: Api, kind: Schemas["Agent"]["kind"], filter: AgentFilter, max: number) {
@@ -64,6 +75,14 @@ export const AGENT_COLUMNS: Column<Schemas["Agent"]>[] = [
   ["UPDATER", (it) => it.link.state],
   ["LAST SEEN", (it) => shortTime(it.lastSeenAt)],
 ];
+const NEW_HOST_COLUMNS: Column<Schemas["Agent"]>[] = [
+  ["HOST", (it) => it.hostName],
+  ["UPDATER UID", (it) => it.uid],
+  ["FLEET", (it) => it.fleet],
+  ["VERSION", (it) => it.firstInstall?.version],
+  ["STATE", (it) => (it.connected ? it.firstInstall?.state : "offline")],
+  ["WHY", (it) => it.why],
+];
 export const NO_AGENTS = "no agent matches";
 
 async function list(context: Context, options: ListOptions): Promise<void> {
@@ -74,6 +93,26 @@ async function list(context: Context, options: ListOptions): Promise<void> {
     ...(options.connected === true && { connected: "true" }),
     ...(options.unassigned === true && { unassigned: "true" }),
   };
-  const rows = await readAgents(await context.api(), kind, filter, max);
-  context.show(rows, (fit) => table(rows, AGENT_COLUMNS, NO_AGENTS, fit));
+  const api = await context.api();
+  const readNewHosts = () => readAgents(api, "updater", { ...filter, view: "no_collector" }, max);
+  if (options.withoutCollector === true) {
+    const hosts = await readNewHosts();
+    context.show(hosts, (fit) => table(hosts, NEW_HOST_COLUMNS, NO_AGENTS, fit));
+    return;
+  }
+  const rows = await readAgents(api, kind, filter, max);
+  // Programs get the kind that they asked for. People also see the hosts that a list of collectors would hide.
+  const hosts = kind === "collector" && version === undefined ? await readNewHosts().catch(noneIfRefused) : [];
+  context.show(rows, (fit) => {
+    const listed = table(rows, AGENT_COLUMNS, NO_AGENTS, fit);
+    if (hosts.length === 0) return listed;
+    const waiting = `Hosts without a collector:\n${table(hosts, NEW_HOST_COLUMNS, "", fit)}`;
+    return rows.length === 0 ? waiting : `${listed}\n\n${waiting}`;
+  });
+}
+
+/** A server of 0.1.0 does not know the view. */
+function noneIfRefused(error: unknown): never[] {
+  if (error instanceof ApiProblem && error.problem.code === "invalid_request") return [];
+  throw error;
 }

@@ -43,7 +43,11 @@ export async function uidOf(api: Api, host: string): Promise<string> {
   );
   const named = rows.filter(({ hostName }) => hostName.toLowerCase() === host.toLowerCase());
   const collectors = named.filter(({ kind }) => kind === "collector");
-  const [found, ...others] = collectors.length > 0 ? collectors : named;
+  // A first install that was undone leaves an offline collector behind. The updater knows what happened.
+  const installing = collectors.some(({ connected }) => connected)
+    ? []
+    : named.filter((it) => it.connected && it.firstInstall);
+  const [found, ...others] = [installing, collectors].find((some) => some.length > 0) ?? named;
   if (found === undefined)
     throw new UsageError(`no agent has the host name ${host}: myrctl agents list --host ${host}`);
   if (others.length > 0)

@@ -110,6 +110,7 @@ export function agentText(it: Detail): string {
     ["attempt", it.phase === null ? "-" : `${it.phase} since ${shortTime(it.phaseSince)}`],
     ["updater", `${it.link.state}: ${it.link.reason}${it.link.uid === null ? "" : ` (${it.link.uid})`}`],
   ];
+  if (it.firstInstall) lines.push(["first install", `${it.firstInstall.state}: ${it.firstInstall.message}`]);
   if (updater !== null)
     lines.push(
       ["installed by", orDash(updater.installMethod)],

@@ -1,4 +1,5 @@
 /** Agents as pages and myrctl read them: what they report, what they should have, what is offered to them, and why. */
+import type { FirstInstall } from "../domain/first-install/explain.ts";
 import type { AgentGroup } from "../domain/rest/agent.ts";
 import type { Db } from "./database.ts";
 
@@ -57,6 +58,10 @@ export type AgentView = {
   link: "none" | "linked" | "mismatch";
   linkReason: string;
   linkUid: string | null;
+  /** An updater whose host has no collector yet. */
+  lacksCollector: boolean;
+  /** Null: none has been decided. */
+  firstInstall: FirstInstall | null;
 };
 export type AgentDetailView = AgentView & {
   attributes: Record<string, unknown>;
@@ -81,6 +86,12 @@ export type AgentFilter = {
   limit: number;
 };
 
+/** `w`: what a collector should have. `i`: the first install of an updater's host. */
+const PLANNED = "agents a left join wanted w on w.host = a.uid left join first_installs i on i.updater = a.uid";
+const FLEET = "coalesce(w.fleet, i.fleet)";
+const LACKS_COLLECTOR = `(a.kind = 'updater' and (i.updater is not null
+  or (a.link = 'none' and not exists (select from agents m where m.uid = a.collector_uid))))`;
+
 const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "hostName", a.service_name as "serviceName",
   a.version, a.os, a.arch, a.connected, a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.healthy,
   a.healthy_since as "healthySince", a.health_status as "healthStatus", a.last_error as "lastError",
@@ -92,7 +103,11 @@ const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "host
     a.components_hash) as missing, a.pipelines,
   (select x.pipelines from configs x where x.hash = a.remote_config_hash) as "expectedPipelines",
   case a.kind when 'collector' then u.attributes when 'updater' then a.attributes end as "updaterAttributes",
-  case a.kind when 'collector' then u.package_status when 'updater' then a.package_status end as package, w.fleet, coalesce(w.fleet_reason, 'not planned yet') as "fleetReason",
+  case a.kind when 'collector' then u.package_status when 'updater' then a.package_status end as package,
+  ${FLEET} as fleet, coalesce(w.fleet_reason, i.fleet_reason, 'not planned yet') as "fleetReason",
+  ${LACKS_COLLECTOR} as "lacksCollector",
+  case when i.updater is not null then jsonb_build_object('state', i.state, 'message', i.message, 'version', i.version,
+    'sinceMs', floor(extract(epoch from i.since) * 1000), 'failure', i.failure) end as "firstInstall",
   w.host is not null as "isPlanned",
   w.version as "wantedVersion", encode(w.config_hash, 'hex') as "wantedConfig", w.render_error as "renderError",
   w.left_code as "leftCode", coalesce(w.left_note, '') as "leftNote",
@@ -103,8 +118,7 @@ const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "host
   case when a.kind = 'collector' then coalesce(u.link_reason, 'no updater names this collector') else a.link_reason end
     as "linkReason",
   case when a.kind = 'collector' then u.uid else a.collector_uid end as "linkUid"`;
-const FROM = `agents a
-  left join wanted w on w.host = a.uid
+const FROM = `${PLANNED}
   left join offers o on o.host = a.uid and o.closed_at is null
   left join (select distinct on (host) host, phase, since from attempts where finished_at is null
     order by host, since desc) p on p.host = a.uid
@@ -119,13 +133,15 @@ const GROUPS: Record<AgentGroup, string> = {
     where m.collector_uid = a.uid and m.kind = 'updater' and m.link = 'linked'))`,
   not_as_wanted: NOT_AS_WANTED,
   held: `${NOT_AS_WANTED} and exists (select from fleets f where f.name = w.fleet and f.held is not null)`,
+  no_collector: LACKS_COLLECTOR,
+  hosts: `a.kind = 'collector' or ${LACKS_COLLECTOR}`,
   drifted: "cardinality(a.drift) > 0",
 };
 
 const fitting = (
   view: AgentGroup | undefined,
-): string => `($1::text is null or a.kind = $1) and ($2::text is null or w.fleet = $2)
-  and ($3::boolean is null or $3 = (w.fleet is null)) and ($4::boolean is null or a.connected = $4)
+): string => `($1::text is null or a.kind = $1) and ($2::text is null or ${FLEET} = $2)
+  and ($3::boolean is null or $3 = (${FLEET} is null)) and ($4::boolean is null or a.connected = $4)
   and ($5::boolean is null or a.healthy = $5) and ($6::text is null or a.version = $6)
   and ($7::text is null or position(lower($7) in lower(a.host_name)) > 0) ${view === undefined ? "" : `and (${GROUPS[view]})`}`;
 const valuesOf = ({
@@ -160,7 +176,7 @@ export async function listAgents(db: Db, filter: AgentFilter): Promise<AgentView
 /** How many fit, on whichever page they stand. */
 export async function countMatching(db: Db, filter: Omit<AgentFilter, "limit">): Promise<number> {
   const { rows } = await db.query<{ count: number }>(
-    `select count(*)::int as count from agents a left join wanted w on w.host = a.uid where ${fitting(filter.view)}`,
+    `select count(*)::int as count from ${PLANNED} where ${fitting(filter.view)}`,
     valuesOf(filter),
   );
   return rows[0]?.count ?? 0;
@@ -178,8 +194,8 @@ export async function countFacets(
   const part = (facet: AgentFacet, value: string): string =>
     `(select '${facet}' as facet, ${value} as value, count(*)::int as count from x group by 2 order by 3 desc, 2 limit ${MOST_VALUES})`;
   const { rows } = await db.query<FacetCount & { facet: AgentFacet }>(
-    `with x as materialized (select a.kind, w.fleet, a.version, a.connected, a.healthy
-         from agents a left join wanted w on w.host = a.uid where ${fitting(filter.view)})
+    `with x as materialized (select a.kind, ${FLEET} as fleet, a.version, a.connected, a.healthy
+         from ${PLANNED} where ${fitting(filter.view)})
      ${part("kind", "kind")} union all ${part("fleet", "fleet")} union all ${part("version", "version")}
      union all ${part("connected", "connected::text")} union all ${part("healthy", "healthy::text")}`,
     valuesOf(filter),

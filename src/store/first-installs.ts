@@ -150,3 +150,18 @@ export async function writeFirstInstalls(tx: Db, changes: FirstInstallChanges, n
   );
   await notify(tx, CHANNELS.agents);
 }
+
+/** The first install that put this version on the collector's host; null: none did. */
+export async function readFirstInstalled(
+  db: Db,
+  collector: string,
+  version: string,
+): Promise<{ fleet: string; atMs: number } | null> {
+  const { rows } = await db.query<{ fleet: string; atMs: number }>(
+    `select o.fleet, ${msOf("o.closed_at")} as "atMs" from agents u join offers o on o.host = u.uid and o.n is null
+      where u.collector_uid = $1 and u.link = 'linked' and o.version = $2 and o.close_reason = 'installed'
+      order by o.closed_at desc limit 1`,
+    [collector, version],
+  );
+  return rows[0] ?? null;
+}

@@ -1,13 +1,19 @@
 /** A host that has only an updater gets its first collector, through the real OpAMP endpoint, planner and database. */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { createFirstInstalls, MAX_INSTALLING } from "../../src/activities/first-installs.ts";
+import type { Schemas } from "../../src/client/client.ts";
 import { BRAND, UPDATER_CAPABILITIES } from "../../src/domain/brand.ts";
 import { AGENT_CAPABILITY, PACKAGE_STATUS, type PackagesAvailable } from "../../src/protocol/messages.ts";
 import { readDownloadable } from "../../src/store/downloads.ts";
 import { lockOpenOffer } from "../../src/store/offers-delivery.ts";
 import { usersOf } from "../../src/store/release-users.ts";
 import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
+import { createTestApi, type TestApi } from "../support/api.ts";
 import { eventually } from "../support/eventually.ts";
+import { myrctl } from "../support/myrctl.ts";
 import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
@@ -15,12 +21,19 @@ import { putArtifact } from "../support/row-hosts.ts";
 
 let world: World;
 let opamp: OpampSetup;
+let api: TestApi;
+let server: string;
+let folder: string;
 let token: string;
 const agents: TestAgent[] = [];
 
 beforeAll(async () => {
   world = await createRolloutWorld();
   opamp = await startOpamp(world.database);
+  api = await createTestApi({ world, now: () => new Date() });
+  server = await api.app.listen({ host: "127.0.0.1", port: 0 });
+  folder = await mkdtemp(join(tmpdir(), "first-install-"));
+  await writeFile(join(folder, "token"), api.tokens.viewer, { mode: 0o600 });
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
   await world.startWorker();
 });
@@ -32,8 +45,10 @@ afterEach(async () => {
   await Promise.all(agents.splice(0).map((agent) => agent.stop()));
 });
 afterAll(async () => {
+  await api?.close();
   await opamp?.stop();
   await world?.close();
+  await rm(folder, { recursive: true });
 });
 
 const PLATFORM = { "host.name": "new-1", "os.type": "linux", "host.arch": "amd64" };
@@ -79,6 +94,18 @@ const count = async (from: string): Promise<number> =>
 const advanceAt = (aheadMs: number): Promise<void> =>
   createFirstInstalls({ ...world, log: silentLog, now: () => new Date(Date.now() + aheadMs) }).advance();
 
+async function ask(...argv: string[]): Promise<string> {
+  const { code, out, err } = await myrctl(argv, {
+    MYRIARCH_SERVER: server,
+    MYRIARCH_TOKEN_FILE: join(folder, "token"),
+  });
+  expect({ code, err }).toEqual({ code: 0, err: "" });
+  return out;
+}
+const askJson = async <T>(...argv: string[]): Promise<T> => JSON.parse(await ask(...argv, "-o", "json")) as T;
+const newHosts = (): Promise<Schemas["Agent"][]> => askJson("agents", "list", "--without-collector");
+const explain = (): Promise<Schemas["Explanation"]> => askJson("explain", "agent", "new-1");
+
 test("the first host of a new fleet gets the desired version, and then its configuration", async () => {
   await world.commit("0.161.0");
   const released = startUpdater({ "host.name": "released" });
@@ -86,6 +113,13 @@ test("the first host of a new fleet gets the desired version, and then its confi
   const offer = await offerTo(updater);
   expect(versionOf(offer)).toBe("v0.161.0");
   expect(await inState(updater, "installing")).toMatchObject({ fleet: world.fleet, version: "0.161.0" });
+  expect(await newHosts()).toMatchObject([
+    { hostName: "new-1", fleet: world.fleet, firstInstall: { state: "installing", version: "0.161.0" } },
+    { hostName: "released", fleet: null, offered: null, firstInstall: { state: "unsupported", version: null } },
+  ]);
+  expect(await ask("agents", "list", "--fleet", world.fleet)).toMatch(/^new-1 .* 0\.161\.0 +installing /m);
+  expect(await askJson("agents", "list")).toEqual([]);
+  expect(await explain()).toMatchObject({ verdict: "in_progress" });
   const artifact = /artifacts\/([^/]+)\//.exec(offer.packages.get("")?.file?.downloadUrl ?? "")?.[1] ?? "";
   const mayDownload = async () => (await readDownloadable(world.pool, artifact, updater.client.instanceUid))?.offered;
   expect(await mayDownload()).toBe(true);
@@ -107,7 +141,10 @@ test("the first host of a new fleet gets the desired version, and then its confi
   expect(await mayDownload()).toBe(false);
   expect(offersTo(updater)).toHaveLength(1);
   expect(offersTo(released)).toEqual([]);
-  expect(await rowOf(released)).toBeUndefined();
+  expect(await newHosts()).toMatchObject([{ hostName: "released" }]);
+  const { uid: explained, version } = await explain();
+  expect(explained).toBe(uid);
+  expect(version.find(({ step }) => step === "rollout")?.says).toContain(world.fleet);
 });
 
 test("a paused rollout stops its own version, and a later one leaves the last known good version", async () => {
@@ -145,6 +182,9 @@ test("a failed install is offered again after its delay, and not before", async 
   const updater = startUpdater();
   answer(updater, await offerTo(updater), PACKAGE_STATUS.installFailed, "health: the collector exited");
   expect(await inState(updater, "failed")).toMatchObject({ failure: { count: 1 } });
+  const [listed] = await newHosts();
+  expect(listed?.firstInstall).toMatchObject({ failures: 1, lastError: "health: the collector exited" });
+  expect(await explain()).toMatchObject({ verdict: "failed", next: { at: listed?.firstInstall?.retryAt } });
   await advanceAt(0);
   expect(await count("offers where fleet = $1")).toBe(1);
   await eventually("the second offer", async () => {

@@ -9,6 +9,7 @@ export const VIEWS = {
   not_as_wanted: "not as wanted",
   held: "held",
   drifted: "drifted",
+  no_collector: "no collector yet",
 } as const;
 
 /** Parameters that the address and the API share. */
@@ -43,8 +44,10 @@ export const filterWords = (params: URLSearchParams): string =>
 
 export const nameOfAgent = ({ hostName, uid }: Pick<Agent, "hostName" | "uid">): string =>
   hostName === "" ? uid : hostName;
-export const agentState = ({ connected, health }: Pick<Agent, "connected" | "health">): string =>
-  !connected ? "offline" : health.ok ? "healthy" : "unhealthy";
+/** A healthy updater does not make a host without a collector healthy: its first install is the state. */
+export const agentState = (it: Pick<Agent, "connected" | "health"> & Partial<Pick<Agent, "firstInstall">>): string =>
+  !it.connected ? "offline" : (it.firstInstall?.state ?? (it.health.ok ? "healthy" : "unhealthy"));
+export const NO_COLLECTOR = "no collector";
 export const agentLink = (uid: string): string => `/agents/${encodeURIComponent(uid)}`;
 
 /** Shape and colour of each verdict, by a state that has them. */

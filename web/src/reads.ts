@@ -28,7 +28,7 @@ export const readAgents = (host: string, filter: string) =>
     queryKey: ["agents", host, filter],
     placeholderData: keepPreviousData,
     queryFn: ({ signal }) => {
-      const query = new URLSearchParams({ kind: "collector", limit: String(SHOWN_AGENTS) });
+      const query = new URLSearchParams({ view: "hosts", limit: String(SHOWN_AGENTS) });
       if (host !== "") query.set("host", host);
       return get<AgentPage>(`/agents?${query}${filter === "" ? "" : `&${filter}`}`, signal);
     },

@@ -2,7 +2,7 @@
  * Status is shape + word + colour, never colour alone. One total table: a state that the API learns does not compile here
  * until it has its shape; one that an older page does not know is shown as `?` with its raw name.
  */
-import type { Phase, ReplicationWord, RolloutState, WaveState } from "./api-types.ts";
+import type { Agent, Phase, ReplicationWord, RolloutState, WaveState } from "./api-types.ts";
 
 export type Shape = "check" | "play" | "clock" | "bang" | "square" | "cross" | "undo" | "ring" | "dash" | "unknown";
 export type Tone = "ok" | "run" | "wait" | "act" | "fail" | "undo" | "idle";
@@ -14,7 +14,8 @@ type Link = "none" | "linked" | "mismatch" | "unset" | "applied" | "sent" | "ret
 /** Copies, depots, releases, notices, tokens. */
 type Kept = ReplicationWord | "silent" | "draining" | "answering" | "revoked" | "verified" | "fetching" | "removed";
 type Seen = "open" | "acknowledged" | "settled" | "accepted" | "refused" | "live" | "expired" | "expires" | "in force";
-type Known = RolloutState | WaveState | Phase | StepStatus | Other | Link | Kept | Seen;
+type FirstInstall = NonNullable<Agent["firstInstall"]>["state"];
+type Known = FirstInstall | RolloutState | WaveState | Phase | StepStatus | Other | Link | Kept | Seen;
 
 const OK: Status = { shape: "check", tone: "ok" };
 const RUN: Status = { shape: "play", tone: "run" };
@@ -91,6 +92,16 @@ const STATUS: Record<Known, Status> = {
   expired: OVER,
   expires: WAIT,
   "in force": OK,
+  no_fleet: ACT,
+  ambiguous: ACT,
+  no_version: ACT,
+  unsupported: ACT,
+  blocked: ACT,
+  waiting_for_archive: WAIT,
+  archive_failed: FAIL,
+  waiting_for_window: WAIT,
+  queued: WAIT,
+  waiting_for_collector: WAIT,
 };
 
 /** Shape and colour of a state; an unknown one gets a question mark. */

@@ -26,6 +26,7 @@ import { chooseBaseUrl } from "../base-url.ts";
 import { readCursor, writeCursor } from "../cursor.ts";
 import { healthOf, stateOf, whyNow } from "../explain-agent.ts";
 import { explainWhole } from "../explain-host.ts";
+import { showFirstInstall } from "../show-first-install.ts";
 
 type AgentDeps = {
   pool: Pool;
@@ -187,6 +188,7 @@ const showAgent = (it: AgentView, deps: AgentDeps): z.output<typeof rest.agent> 
   phase: it.phase,
   phaseSince: it.phaseSince?.toISOString() ?? null,
   link: { state: it.link, reason: it.linkReason, uid: it.linkUid },
+  firstInstall: showFirstInstall(it),
   why: whyNow(it, deps.now()),
 });
 

@@ -1,5 +1,6 @@
 /** Agents as the API shows them. */
 import { z } from "zod";
+import { FIRST_INSTALL_STATES } from "../first-install/state.ts";
 import { VERDICTS } from "../rollout/explain-host.ts";
 import { WALK_STEPS } from "../rollout/explain-walk.ts";
 import { PHASES, ROLLOUT_STATES } from "../rollout/phases.ts";
@@ -68,6 +69,18 @@ export const agent = z.object({
   phase: z.string().nullable().describe("of its open attempt"),
   phaseSince: timeOrNull,
   link: z.object({ state: z.enum(["none", "linked", "mismatch"]), reason: z.string(), uid: uid.nullable() }),
+  firstInstall: z
+    .object({
+      state: z.enum(FIRST_INSTALL_STATES),
+      message: z.string().describe("one sentence that names the cause of the state"),
+      version: z.string().nullable().describe("the collector version to install; null: none can be chosen"),
+      since: time,
+      failures: z.int().describe("failed tries in a row"),
+      lastError: z.string().describe("of the last failed try"),
+      retryAt: timeOrNull.describe("when a failed install is offered again"),
+    })
+    .nullable()
+    .describe("set on the updater of a host that has no collector yet"),
   why: z.string().describe("one sentence: what keeps it from being as wanted, or that all is well"),
 });
 const facet = z.array(z.object({ value: z.string().nullable(), count: z.int() }));
@@ -88,7 +101,15 @@ export const agentDetail = agent.extend({
   connections: z.array(z.object({ at: time, event: z.string(), detail: z.string() })),
 });
 
-export const AGENT_GROUPS = ["unassigned", "unmanageable", "not_as_wanted", "held", "drifted"] as const;
+export const AGENT_GROUPS = [
+  "unassigned",
+  "unmanageable",
+  "not_as_wanted",
+  "held",
+  "drifted",
+  "no_collector",
+  "hosts",
+] as const;
 export type AgentGroup = (typeof AGENT_GROUPS)[number];
 
 const walkLine = z.object({ step: z.enum(WALK_STEPS), says: z.string() });
@@ -146,7 +167,7 @@ export const agentQuery = pageQuery.extend({
     .enum(AGENT_GROUPS)
     .optional()
     .describe(
-      "unmanageable: no updater is linked, or its kind is not known; held: not as wanted in a fleet that is held",
+      "unmanageable: no updater is linked, or its kind is not known; held: not as wanted in a fleet that is held; no_collector: updaters of hosts that have no collector yet; hosts: those and all collectors",
     ),
   facets: flag.optional().describe("true: the answer counts values too"),
 });

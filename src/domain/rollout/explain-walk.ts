@@ -65,6 +65,8 @@ export type WalkFacts = {
   configHash: string | null;
   artifact: WalkArtifact | null;
   broughtVersion: Brought | null;
+  /** The first install that put this version on the host, if one did. */
+  firstInstalled?: { fleet: string; atMs: number } | null;
   broughtConfig: Brought | null;
 };
 
@@ -98,12 +100,12 @@ export function walkVersion(it: WalkFacts): WalkLine[] {
     "running",
     `${hostName} runs ${distribution} ${version} on ${platform}, as its collector reports`,
   );
-  return [
-    running,
-    ...artifactLines(it, artifact),
-    ...originLines(it, broughtVersion),
-    ...versionObject(broughtVersion),
-  ];
+  const { firstInstalled: first = null } = it;
+  const origin =
+    first === null
+      ? [...originLines(it, broughtVersion), ...versionObject(broughtVersion)]
+      : [line("rollout", `first install for fleet ${first.fleet}, at ${instantText(first.atMs)}`)];
+  return [running, ...artifactLines(it, artifact), ...origin];
 }
 
 function artifactLines({ distribution, version, platform }: WalkFacts, artifact: WalkArtifact | null): WalkLine[] {

@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link, useParams } from "react-router";
 import { problemOf } from "../api.ts";
-import { agentState, nameOfAgent, VERDICT_STATE } from "../agent-words.ts";
+import { agentState, nameOfAgent, NO_COLLECTOR, VERDICT_STATE } from "../agent-words.ts";
 import { AgentActions } from "../parts/agent-actions.tsx";
 import { AgentAttempts, AgentConnections, AgentHealth } from "../parts/agent-tabs.tsx";
 import { AgentConfiguration } from "../parts/agent-config.tsx";
@@ -87,6 +87,9 @@ const WAITS: Record<Explanation["waitsFor"], string> = {
   nobody: "nobody",
 };
 
+const runsText = ({ firstInstall, version }: AgentDetail): string =>
+  firstInstall ? `${NO_COLLECTOR} (updater ${version})` : version || "an unknown version";
+
 function State({ agent, why }: { agent: AgentDetail; why: Explanation }) {
   const state = VERDICT_STATE[why.verdict];
   return (
@@ -109,7 +112,7 @@ function State({ agent, why }: { agent: AgentDetail; why: Explanation }) {
       </Fact>
       {why.todo !== null && <Fact term="What to do">{why.todo}</Fact>}
       <Fact term="Wanted">
-        {agent.wants.version ?? "no version"}
+        {agent.firstInstall?.version ?? agent.wants.version ?? "no version"}
         {agent.fleet === null ? (
           `; unassigned: ${agent.fleetReason}`
         ) : (
@@ -130,7 +133,7 @@ function State({ agent, why }: { agent: AgentDetail; why: Explanation }) {
         )}
       </Fact>
       <Fact term="Runs">
-        {agent.version === "" ? "an unknown version" : agent.version}; <Badge state={agentState(agent)} />
+        {runsText(agent)}; <Badge state={agentState(agent)} />
         {!agent.connected && (
           <>
             {" "}

@@ -5,7 +5,7 @@
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useRef, useState, type KeyboardEvent } from "react";
 import { Link, useNavigate } from "react-router";
-import { agentLink, agentState, nameOfAgent } from "../agent-words.ts";
+import { agentLink, agentState, nameOfAgent, NO_COLLECTOR } from "../agent-words.ts";
 import type { Agent } from "../api-types.ts";
 import { useNow, useZone } from "../clock.ts";
 import { cutMiddle } from "../targets.ts";
@@ -106,7 +106,7 @@ function useRowKeys(rows: readonly Agent[], box: { current: HTMLDivElement | nul
 }
 
 const sinceOf = (it: Agent): string =>
-  !it.connected ? it.lastSeenAt : (it.phaseSince ?? it.healthySince ?? it.lastSeenAt);
+  !it.connected ? it.lastSeenAt : (it.firstInstall?.since ?? it.phaseSince ?? it.healthySince ?? it.lastSeenAt);
 
 type RowProps = { row: Agent; index: number; isActive: boolean; narrow: boolean };
 
@@ -139,8 +139,8 @@ function Row({ row, index, isActive, narrow }: RowProps) {
           {absolute(Date.parse(since), now, zone)}
         </time>
       </td>
-      <td className={css.wide}>{row.wants.version ?? "–"}</td>
-      <td className={css.runs}>{row.version === "" ? "unknown" : row.version}</td>
+      <td className={css.wide}>{row.firstInstall?.version ?? row.wants.version ?? "–"}</td>
+      <td className={css.runs}>{row.firstInstall ? NO_COLLECTOR : row.version === "" ? "unknown" : row.version}</td>
       <td className={css.why} title={row.why}>
         {row.why}
       </td>

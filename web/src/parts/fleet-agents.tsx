@@ -69,6 +69,7 @@ function Numbers({ fleet }: { fleet: Fleet }) {
   const numbers: [string, number | null, Record<string, string> | null][] = [
     ["collectors", fleet.agents, of],
     ["those not as wanted", null, { ...of, view: "not_as_wanted" }],
+    ["hosts without a collector", null, { fleet: fleet.name, view: "no_collector" }],
     ["offline", fleet.offline, { ...of, connected: "false" }],
     ["drift", fleet.drift, { ...of, view: "drifted" }],
     ["configuration pending", fleet.configPending, null],

@@ -1,8 +1,8 @@
-/** Collectors with what Git wants, what is offered, what runs, and one sentence that says why. */
+/** Collectors, and hosts that wait for one, with what Git wants, what is offered, what runs, and one sentence that says why. */
 import { useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useState } from "react";
 import { Link } from "react-router";
-import { agentLink, nameOfAgent } from "../agent-words.ts";
+import { agentLink, nameOfAgent, NO_COLLECTOR } from "../agent-words.ts";
 import type { Agent } from "../api-types.ts";
 import { plural } from "../counts.ts";
 import { readAgents, SHOWN_AGENTS } from "../reads.ts";
@@ -13,9 +13,10 @@ import { Badge } from "./status.tsx";
 import { Since } from "./time.tsx";
 import css from "./hosts.module.css";
 
-const stateOf = ({ connected, healthy }: Agent): string => (!connected ? "offline" : healthy ? "healthy" : "unhealthy");
+const stateOf = ({ connected, healthy, firstInstall }: Agent): string =>
+  !connected ? "offline" : (firstInstall?.state ?? (healthy ? "healthy" : "unhealthy"));
 const sinceOf = (it: Agent): string =>
-  !it.connected ? it.lastSeenAt : (it.phaseSince ?? it.healthySince ?? it.lastSeenAt);
+  !it.connected ? it.lastSeenAt : (it.firstInstall?.since ?? it.phaseSince ?? it.healthySince ?? it.lastSeenAt);
 
 const COLUMNS: readonly Column<Agent>[] = [
   {
@@ -32,7 +33,7 @@ const COLUMNS: readonly Column<Agent>[] = [
   { title: "Since", cell: (it) => <Since at={sinceOf(it)} /> },
   { title: "Git wants", cell: (it) => it.wants.version },
   { title: "Offered", cell: (it) => it.offered && (it.offered.version ?? it.offered.kind) },
-  { title: "Runs", cell: (it) => it.version },
+  { title: "Runs", cell: (it) => (it.firstInstall ? NO_COLLECTOR : it.version) },
   { title: "Configuration", cell: (it) => <Badge state={it.remoteConfig.status} /> },
   { title: "Updater", cell: (it) => <Badge state={it.link.state} /> },
   { title: "Why", cell: (it) => <span className="break">{it.why}</span> },
@@ -58,7 +59,7 @@ export function Hosts() {
         <label>
           Show
           <select value={filter} onChange={({ target }) => setFilter(target.value)}>
-            <option value="">all collectors</option>
+            <option value="">all hosts</option>
             <option value="connected=false">offline</option>
             <option value="healthy=false">not healthy</option>
             <option value="unassigned=true">unassigned</option>
