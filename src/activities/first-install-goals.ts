@@ -10,7 +10,6 @@ import { fleets, policyOf, type Snapshot } from "../domain/gitops/snapshot.ts";
 import { NOTHING_MEASURED } from "../domain/rollout/estimate-host.ts";
 import { freezePolicy } from "../domain/rollout/policy.ts";
 import { judgeWindow, type WindowGate } from "../domain/rollout/window-gate.ts";
-import { AGENT_CAPABILITY, hasBit } from "../protocol/messages.ts";
 import { artifactById, artifactReadiness } from "../store/artifacts.ts";
 import { readChoices } from "../store/choices.ts";
 import type { Db } from "../store/database.ts";
@@ -36,8 +35,7 @@ export async function readGoals(db: Db, hosts: readonly NewHost[], context: Cont
   for (const [at, host] of hosts.entries()) {
     const match = matches[at] ?? NO_REVISION;
     const fleet = fleetGoals?.get(match.fleet ?? "");
-    const acceptsPackages = hasBit(host.capabilities, AGENT_CAPABILITY.acceptsPackages);
-    const platform = { distribution: distributionOf(host), os: host.os, arch: host.arch, acceptsPackages };
+    const platform = { ...host, distribution: distributionOf(host) };
     const goal = goalOf(platform, match, fleet?.chosen);
     if (fleet === undefined || goal.release === null || goal.stop !== undefined) {
       goals.push({ host, match, goal });

@@ -19,7 +19,7 @@ export type FirstInstallRow = Status & {
 };
 export type NewHost = UpdaterAgent &
   Omit<HostFacts, "offer"> & {
-    capabilities: bigint;
+    acceptsPackages: boolean;
     offer: (NonNullable<HostFacts["offer"]> & { fleet: string; distribution: string }) | null;
     /** What was written of it last. */
     row: FirstInstallRow | null;
@@ -34,6 +34,8 @@ export async function tryLockFirstInstalls(tx: Db): Promise<boolean> {
   return rows[0]?.locked === true;
 }
 
+/** Of OpAMP's AgentCapabilities. */
+const ACCEPTS_PACKAGES = 0x8;
 const INSTALLED = `u.attributes->>'${BRAND.attributes.collectorInstalled}'`;
 const msOf = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::float8`;
 const agentColumns = (a: string): string =>
@@ -53,7 +55,8 @@ export async function readNewHosts(db: Db): Promise<NewHost[]> {
         where u.kind = 'updater' and (u.link <> 'linked' or ${INSTALLED} = 'false')
           and (c.uid is null and ${INSTALLED} in ('true', 'false')
             or ${INSTALLED} = 'false' and not c.connected and c.last_seen_at < u.last_seen_at - interval '5 minutes'))
-     select ${agentColumns("u")}, u.capabilities, u.connected, ${msOf("u.last_seen_at")} as "lastSeenMs",
+     select ${agentColumns("u")}, u.connected, ${msOf("u.last_seen_at")} as "lastSeenMs",
+         u.capabilities & ${ACCEPTS_PACKAGES} <> 0 as "acceptsPackages",
          case when u.link <> 'mismatch' then u.collector_uid end as "collectorUid",
          ${INSTALLED} is distinct from 'false' as "isInstalled", u.package_status as report, f.failure,
          case when c.connected then 'connected' when c.uid is not null then 'offline' else 'none' end as collector,
