@@ -1,0 +1,69 @@
+# yaml-language-server: $schema=../.schema/blueprint.schema.json
+# Gateways: take OTLP from the edge, keep the interesting traces, count spans, and send all of it on.
+apiVersion: myriarch.dev/v1alpha1
+kind: Blueprint
+metadata:
+  name: gateway
+  description: Receives from edge sites, samples traces, forwards to the backend
+spec:
+  extends: base
+  parameters:
+    samplePercent:
+      type: number
+      default: 10
+      minimum: 0
+      maximum: 100
+      description: Share of ordinary traces that is kept; failed and slow ones are always kept
+  config:
+    receivers:
+      otlp:
+        protocols:
+          grpc:
+            endpoint: 0.0.0.0:4317
+            tls:
+              cert_file: /etc/otelcol/tls/server.crt
+              key_file: /etc/otelcol/tls/server.key
+          http:
+            endpoint: 0.0.0.0:4318
+    connectors:
+      # joins two pipelines: spans are counted before they are sampled
+      forward/sampling: {}
+      spanmetrics:
+        histogram: {explicit: {buckets: [10ms, 100ms, 1s, 10s]}}
+    processors:
+      memory_limiter:
+        check_interval: 1s
+        limit_percentage: 80
+        spike_limit_percentage: 20
+      tail_sampling:
+        decision_wait: 10s
+        policies:
+          - {name: errors, type: status_code, status_code: {status_codes: [ERROR]}}
+          - {name: slow, type: latency, latency: {threshold_ms: 2000}}
+          - name: some
+            type: probabilistic
+            # stays a number, because the scalar is exactly one {{ … }}
+            probabilistic: {sampling_percentage: "{{ parameters.samplePercent }}"}
+    exporters:
+      debug: null
+      otlphttp/backend:
+        endpoint: "${env:BACKEND_URL}"
+        headers: {authorization: "${env:BACKEND_AUTHORIZATION}"}
+    service:
+      pipelines:
+        traces/in:
+          receivers: [otlp]
+          processors: [memory_limiter]
+          exporters: [spanmetrics, forward/sampling]
+        traces/sampled:
+          receivers: [forward/sampling]
+          processors: [tail_sampling, batch]
+          exporters: [otlphttp/backend]
+        metrics:
+          receivers: [otlp, spanmetrics]
+          processors: [memory_limiter, batch]
+          exporters: [otlphttp/backend]
+        logs:
+          receivers: [otlp]
+          processors: [memory_limiter, batch]
+          exporters: [otlphttp/backend]

@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../.schema/rollout-policy.schema.json
+apiVersion: myriarch.dev/v1alpha1
+kind: RolloutPolicy
+metadata:
+  name: gateway
+  description: One gateway after the other, and an end at the first failure
+spec:
+  waves:
+    - name: first
+      upTo: 1
+      approval: required
+      bake: 30m
+  maxConcurrent: 1
+  healthWait: 10m
+  failureThreshold: {rollout: 0}
+  onThreshold: abort
+  # every gateway counts: wait for one that is away, and pause after a day
+  offline: {action: wait, after: 24h}
+  spacing: 5m

@@ -1,0 +1,89 @@
+/** The recorded quickstart, started by this checkout. One host still runs the recorded updater. */
+import { mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Client, Connection } from "@temporalio/client";
+import { variableOf } from "../../../src/domain/config/server-config.ts";
+import { startProgram } from "../../../src/embedded/program.ts";
+import { openStage, startHosts, type Stage } from "../../../src/embedded/stage/stage.ts";
+import { eventually } from "../../support/eventually.ts";
+import { unpackDataFolder } from "./data-folder.ts";
+import { restoreDatabase } from "./database.ts";
+import { readFixture } from "./releases.ts";
+
+export const SIMULATED_HOSTS = 6;
+/** In fleet `demo`. Its updater is upgraded with the server, and finds the recorded state. */
+export const UPGRADED_HOST = "real-1";
+/** The only host of fleet `blocked`. It keeps the recorded updater and the recorded configuration. */
+export const OLD_HOST = "real-2";
+
+export type Get = <T>(path: string) => Promise<T>;
+export type Installation = { path: string; stage: Stage; temporal: Client; get: Get };
+export type OnEnd = (close: () => Promise<unknown>) => void;
+export type Agent = { uid: string; kind: string; hostName: string; version: string; connected: boolean };
+
+/** Resolves when every host is connected and Git was fetched. `onEnd` gets what to close, in reverse order. */
+export async function startInstallation(release: string, onEnd: OnEnd): Promise<Installation> {
+  const folder = await unpackDataFolder(release);
+  onEnd(() => folder.remove());
+  const { path } = folder;
+  await (await restoreDatabase(release, path)).stop();
+  // The recording ages. Without this, its hosts would be forgotten before they reconnect.
+  process.env[variableOf("agents.forgetAfter")] = "3650d";
+  // Never the servers of whoever runs the tests.
+  for (const name of ["DATABASE_URL", "TEMPORAL_ADDRESS"]) delete process.env[name];
+  const startedAt = new Date().toISOString();
+  const stage = await openStage({ dataDir: path, log: () => undefined, simulated: SIMULATED_HOSTS });
+  onEnd(() => stage.stop());
+  await startHosts(stage, { realHosts: [UPGRADED_HOST] });
+  const updater = await startProgram({
+    name: `host-${OLD_HOST}`,
+    script: await unpackUpdater(release, join(path, "old-updater")),
+    args: ["run", "--config", join(path, "hosts", OLD_HOST, "updater.yaml")],
+    dataDir: path,
+    env: await hostEnvironment(path),
+  });
+  onEnd(() => updater.stop());
+  const connection = await Connection.connect({ address: stage.services.temporalAddress });
+  onEnd(() => connection.close());
+  const get = getFrom(stage);
+  await untilConnected(get);
+  await eventually("a fetch", async () => (await get<{ checkedAt: string }>("/gitops/status")).checkedAt > startedAt);
+  return { path, stage, temporal: new Client({ connection }), get };
+}
+
+/** What the supervisor's recorded configuration reads from the environment. */
+export const hostEnvironment = async (dataDir: string): Promise<Record<string, string>> => ({
+  MYRIARCH_ENROLLMENT_TOKEN: (await readFile(join(dataDir, "enrollment-token"), "utf8")).trim(),
+});
+
+/** The state files that the host's updater could not read and moved aside. */
+export const quarantinedOn = async (dataDir: string, host: string): Promise<string[]> =>
+  (await readdir(join(dataDir, "hosts", host, "updater"))).filter((name) => name.includes(".broken"));
+
+/** Plain HTTP: the generated client would follow a renamed route. */
+export const getFrom =
+  ({ server, credentials }: Stage): Get =>
+  async <T>(path: string) => {
+    const headers = { authorization: `Bearer ${credentials.adminToken}` };
+    const response = await fetch(`${server.url}/api/v1${path}`, { headers });
+    if (!response.ok) throw new Error(`GET ${path} answered ${response.status}: ${await response.text()}`);
+    return (await response.json()) as T;
+  };
+
+export async function untilConnected(get: Get): Promise<void> {
+  await eventually("every collector and updater to connect", async () => {
+    const { items } = await get<{ items: Agent[] }>("/agents");
+    return items.filter(({ connected }) => connected).length === 2 * (SIMULATED_HOSTS + 2);
+  });
+}
+
+/** The bundle has our code only. It finds its version and its packages as the source did. */
+async function unpackUpdater(release: string, root: string): Promise<string> {
+  await mkdir(join(root, "src", "bin"), { recursive: true });
+  await writeFile(join(root, "package.json"), JSON.stringify({ version: release }));
+  await symlink(fileURLToPath(new URL("../../../node_modules", import.meta.url)), join(root, "node_modules"));
+  const script = join(root, "src", "bin", "myriarch-updater.mjs");
+  await writeFile(script, readFixture(release, "updater.mjs.gz"));
+  return script;
+}

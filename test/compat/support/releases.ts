@@ -1,0 +1,18 @@
+/** The recorded releases, and the files that each of them has (README.md of this folder). */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { gunzipSync } from "node:zlib";
+
+export const RELEASES_FOLDER = fileURLToPath(new URL("../releases/", import.meta.url));
+
+export const recordedReleases = (): string[] => readdirSync(RELEASES_FOLDER);
+
+export const fixturePath = (release: string, name: string): string => join(RELEASES_FOLDER, release, name);
+
+export function readFixture(release: string, name: string): string {
+  const bytes = readFileSync(fixturePath(release, name));
+  return (name.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString("utf8");
+}
+
+export const readJsonFixture = (release: string, name: string): unknown => JSON.parse(readFixture(release, name));

@@ -1,0 +1,126 @@
+/**
+ * An upgrade as a user does it: this checkout starts on the data folder of a release, in the middle of its rollouts
+ * (record/scenario.ts). The tests share one installation and run in order.
+ */
+import { readFile, readlink, rm } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { editYaml } from "../../src/embedded/stage/repository.ts";
+import { eventually } from "../support/eventually.ts";
+import { myrctl } from "../support/myrctl.ts";
+import { answerTo, comparable, type Answers } from "./support/answers.ts";
+import {
+  OLD_HOST,
+  quarantinedOn,
+  startInstallation,
+  UPGRADED_HOST,
+  type Agent,
+  type Installation,
+} from "./support/installation.ts";
+import { readJsonFixture, recordedReleases } from "./support/releases.ts";
+
+type Rollout = { fleet: string; n: number; kind: string; state: string };
+type Target = { hostName: string; phase: string; attempts: unknown[] };
+type Run = { workflowId: string; runId: string; type: string };
+
+describe.each(recordedReleases())("an upgrade from %s", (release) => {
+  const closers: (() => Promise<unknown>)[] = [];
+  let it: Installation;
+  /** The workflow runs that were open when the release stopped. */
+  const openRuns: Run[] = [];
+
+  beforeAll(async () => {
+    const startedAt = new Date();
+    it = await startInstallation(release, (close) => closers.push(close));
+    for await (const { workflowId, runId, type, startTime, closeTime } of it.temporal.workflow.list())
+      if (startTime < startedAt && (closeTime ?? startedAt) >= startedAt) openRuns.push({ workflowId, runId, type });
+  });
+  afterAll(async () => {
+    for (const close of closers.toReversed()) await close();
+  });
+
+  const list = async <T>(path: string): Promise<T[]> => (await it.get<{ items: T[] }>(path)).items;
+  const states = async (): Promise<Record<string, string>> => {
+    const changes = (await list<Rollout>("/rollouts")).filter(({ kind }) => kind === "change");
+    return Object.fromEntries(changes.map(({ fleet, n, state }) => [`${fleet}/${n}`, state]));
+  };
+  const untilSucceeded = (rollout: string): Promise<boolean> =>
+    eventually(`${rollout} to succeed`, async () => (await states())[rollout] === "succeeded", 180_000, {
+      pause: () => delay(250),
+      explain: async () => JSON.stringify(await list(`/rollouts/${rollout}/targets`)),
+    });
+  const installedOn = async (host: string): Promise<string> =>
+    basename(await readlink(join(it.path, "hosts", host, "install", "current")));
+  async function expectFinishedInSameRun(rollout: string): Promise<void> {
+    await untilSucceeded(rollout);
+    const { workflowId = "", runId } = openRuns.find((run) => run.workflowId === `rollout/${rollout}`) ?? {};
+    expect(await it.temporal.workflow.getHandle(workflowId, runId, { followRuns: false }).result()).toMatchObject({
+      state: "succeeded",
+    });
+    const targets = await list<Target>(`/rollouts/${rollout}/targets`);
+    expect(new Set(targets.map(({ phase, attempts }) => `${phase} ${attempts.length}`))).toEqual(
+      new Set(["succeeded 1"]),
+    );
+  }
+
+  test("finds the rollouts, the blocked fleet and the hosts as they were, and starts nothing", async () => {
+    expect(await states()).toEqual({
+      "demo/1": "succeeded",
+      "demo/2": "waiting_approval",
+      "paused/1": "succeeded",
+      "paused/2": "paused",
+      "blocked/1": "succeeded",
+      "blocked/2": "aborted",
+    });
+    expect(await it.get("/fleets/blocked")).toMatchObject({ held: { n: 2 } });
+    expect(await quarantinedOn(it.path, UPGRADED_HOST)).toEqual([]);
+    // An agent that lost its identity would be listed a second time.
+    expect((await list<Agent>("/agents")).filter(({ connected }) => !connected)).toEqual([]);
+    expect([await installedOn(UPGRADED_HOST), await installedOn(OLD_HOST)]).toEqual(["0.161.0", "0.161.0"]);
+  });
+
+  test("replays every workflow that was open", async () => {
+    expect(openRuns.map(({ type }) => type)).toEqual(
+      expect.arrayContaining(["rollout", "wave", "gitSync", "reconcile"]),
+    );
+    for (const { workflowId, runId } of openRuns) {
+      const handle = it.temporal.workflow.getHandle(workflowId, runId);
+      await handle.query("__stack_trace"); // only a worker that has replayed the history can answer
+      expect((await handle.describe()).status.name, workflowId).not.toBe("FAILED");
+    }
+  });
+
+  const { online } = readJsonFixture(release, "answers.json.gz") as Answers;
+  test.each(online.map((answer) => [answer.command, answer] as const))("answers %s", async (command, recorded) => {
+    const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path));
+    expect(actual).toEqual(expected);
+  });
+
+  test.concurrent("finishes the paused rollout after a signal", async () => {
+    await it.temporal.workflow.getHandle("rollout/paused/2").signal("resume", { by: "a script" });
+    await expectFinishedInSameRun("paused/2");
+  });
+
+  test.concurrent("finishes the waiting rollout after an approval, on a host with the release's updater state", async () => {
+    expect(await myrctl(["approve", "demo/2", "--wave", "rest"], { MYRIARCH_DATA: it.path })).toMatchObject({
+      code: 0,
+    });
+    await expectFinishedInSameRun("demo/2");
+    expect(await installedOn(UPGRADED_HOST)).toBe("0.162.0");
+  });
+
+  test.concurrent("unblocks the fleet with a new version and configuration, on a host that still runs the release's updater", async () => {
+    await it.stage.repository.commit("Skip the bad version", async (work) => {
+      await rm(join(work, "fleets/invalid.yaml"));
+      await editYaml(join(work, "fleets/blocked.yaml"), ["spec", "version", "target"], "0.162.0");
+      await editYaml(join(work, "fleets/blocked.yaml"), ["spec", "parameters"], { verbosity: "detailed" });
+    });
+    await untilSucceeded("blocked/3");
+    expect(await it.get("/fleets/blocked")).toMatchObject({ held: null });
+    expect(await installedOn(OLD_HOST)).toBe("0.162.0");
+    expect(await readFile(join(it.path, "hosts", OLD_HOST, "supervisor", "effective.yaml"), "utf8")).toContain(
+      "verbosity: detailed",
+    );
+  });
+});
