@@ -1,6 +1,6 @@
 /** The time-skipping Temporal server for workflow tests: one global clock, so tests of one environment run in turn. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { temporal } from "@temporalio/proto";
+import proto from "@temporalio/proto";
 import { TestWorkflowEnvironment } from "@temporalio/testing";
 import { guardProcess } from "../../src/embedded/child.ts";
 import { findProcesses } from "../../src/embedded/processes.ts";
@@ -35,7 +35,7 @@ export async function createTimeSkippingEnvironment(): Promise<TestWorkflowEnvir
   return environment;
 }
 
-const { EventType } = temporal.api.enums.v1;
+const { EventType } = proto.temporal.api.enums.v1;
 const TASK_STEPS: Readonly<Record<number, 1 | -1>> = {
   [EventType.EVENT_TYPE_WORKFLOW_TASK_SCHEDULED]: 1,
   [EventType.EVENT_TYPE_WORKFLOW_TASK_COMPLETED]: -1,

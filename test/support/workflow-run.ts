@@ -1,6 +1,6 @@
 /** Workflows on a test server: the workers that carry them out, the runs that they had, and how much each has left. */
 import { Context } from "@temporalio/activity";
-import { temporal } from "@temporalio/proto";
+import proto from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { QUEUES } from "../../src/workflows/messages.ts";
@@ -54,6 +54,6 @@ export async function historySize(
   runId?: string,
 ): Promise<{ events: number; bytes: number }> {
   const history = await env.client.workflow.getHandle(workflowId, runId).fetchHistory();
-  const bytes = temporal.api.history.v1.History.encode(history).finish().byteLength;
+  const bytes = proto.temporal.api.history.v1.History.encode(history).finish().byteLength;
   return { events: history.events?.length ?? 0, bytes };
 }

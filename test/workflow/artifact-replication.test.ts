@@ -1,5 +1,5 @@
 import { Context } from "@temporalio/activity";
-import { temporal } from "@temporalio/proto";
+import proto from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
@@ -150,7 +150,7 @@ async function executionOf(): Promise<Size> {
     inOneTask = event.activityTaskScheduledEventAttributes ? inOneTask + 1 : 0;
     mostAtOnce = Math.max(mostAtOnce, inOneTask);
   }
-  const bytes = temporal.api.history.v1.History.encode(history).finish().length;
+  const bytes = proto.temporal.api.history.v1.History.encode(history).finish().length;
   return { events: events.length, bytes, largest: Math.max(...messages), mostAtOnce };
 }
 const closed = (expected: string[]) =>
