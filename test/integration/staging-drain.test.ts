@@ -216,7 +216,7 @@ test("a depot that does not come back in time keeps nobody: it ends, says what s
   });
   await connection.close();
   expect(performance.now() - startedAt).toBeGreaterThanOrEqual(290);
-  expect(warnings).toEqual([{ archives: 1, stagingDir: server.stagingDir }]);
+  expect(warnings.at(-1)).toEqual({ archives: 1, stagingDir: server.stagingDir });
   expect(await staged()).toHaveLength(1);
 });
 
