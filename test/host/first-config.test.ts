@@ -1,4 +1,4 @@
-/** Configurations that the collector refuses, under the real supervisors. */
+/** Changes that the server reverts, under the real supervisors. */
 import { describe, it, type TestContext } from "vitest";
 import type { z } from "zod";
 import { BASE_CONFIG } from "../../src/domain/agents/base-config.ts";
@@ -6,7 +6,8 @@ import type { targetDetail } from "../../src/domain/rest/rollout.ts";
 import { connectedHost, settled } from "./support/enrolled-host.ts";
 import { collectorConfig, openFleet, type Fleet } from "./support/fleet.ts";
 import type { Host } from "./support/host.ts";
-import { FIRST } from "./support/releases.ts";
+import { EXITS_AFTER_20_S, FIRST } from "./support/releases.ts";
+import { running } from "./support/running.ts";
 import { api } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 
@@ -44,8 +45,20 @@ async function failFirstThenFix({ expect }: TestContext, host: Host): Promise<Fl
 }
 
 describe.skipIf(cannotBoot).concurrent("a first configuration that fails", () => {
-  it("returns a host with the old supervisor to its base configuration", async (test) => {
-    await failFirstThenFix(test, await connectedHost(test, "first-config-old", { supervisor: "old" }));
+  it("returns a host with the old supervisor to its base configuration; a later pair that keeps exiting is reverted", async (test) => {
+    const { expect } = test;
+    const host = await connectedHost(test, "first-config-old", { supervisor: "old" });
+    const fleet = await failFirstThenFix(test, host);
+    const good = (await host.collector()).remoteConfig.hash;
+
+    // The updater's check is over before the first exit, so only the server's health wait can see them.
+    const change = { version: EXITS_AFTER_20_S, config: collectorConfig({ batch: {} }), policy: { healthWait: "2m" } };
+    const { rollout, target } = await fleet.rollOut(change);
+
+    expect(target?.attempts).toMatchObject([{ phase: "rolled_back", failureClass: "health" }]);
+    expect(await offersOf(host, rollout.n)).toEqual(["forward", "forward", "take_back", "take_back"]);
+    expect(await host.collector()).toMatchObject({ version: FIRST, remoteConfig: { hash: good, status: "applied" } });
+    expect(await running(host)).toMatchObject({ version: FIRST, processors: [] });
   });
 
   it("does so with the current one, whose automatic rollback of a later one is no success", async (test) => {
