@@ -5,6 +5,8 @@
  */
 import { BASE_CONFIG } from "./base-config.ts";
 
+import { SEE_HOST_LOG } from "./agent-error.ts";
+
 export type ConfigFacts = {
   /** Hexadecimal, or null. */
   receivedHash: string | null;
@@ -27,6 +29,7 @@ export type ConfigState =
   | { state: "sent" | "applying" | "applied" | "failed" | "unanswered"; text: string }
   | { state: "returned"; text: string; by: "agent" | "server" };
 
+const NO_REASON = `the supervisor gave no reason; ${SEE_HOST_LOG}`;
 const STATUS = { unset: 0, applied: 1, applying: 2, failed: 3 } as const;
 /** A supervisor answers at once, or after its `config_apply_timeout`, 5 s unless somebody changed it. */
 export const UNANSWERED_MS = 30_000;
@@ -37,7 +40,7 @@ export function configState(it: ConfigFacts, nowMs: number): ConfigState {
   if (it.missing !== null && it.missing.length > 0)
     return { state: "incompatible", missing: it.missing, text: incompatibleText(it.missing) };
   if (it.receivedHash === null) return { state: "none", text: "no configuration of ours" };
-  if (it.status === STATUS.failed) return { state: "failed", text: it.error || "it could not apply it; see its log" };
+  if (it.status === STATUS.failed) return { state: "failed", text: it.error || NO_REASON };
   if (it.status === STATUS.applying) return { state: "applying", text: "it restarts its collector" };
   if (it.status !== STATUS.applied) return { state: "sent", text: "received; its status is not known" };
   return returnedState(it) ?? { state: "applied", text: "applied" };
@@ -63,7 +66,7 @@ function returnedState({
   sentBy,
 }: ConfigFacts): ConfigState | undefined {
   if (failedHash === null || failedHash === receivedHash) return undefined;
-  const why = failedError || "it could not apply it; see its log";
+  const why = failedError || NO_REASON;
   if (sentHash === failedHash)
     return { state: "returned", by: "agent", text: `it returned to the configuration before by itself: ${why}` };
   if (receivedHash === BASE_CONFIG.hash)

@@ -1,0 +1,80 @@
+/**
+ * An agent's error as the server stores and shows it. A supervisor can append the tail of the collector's log, which may
+ * hold telemetry and expanded `${env:X}` values. Only the cause is taken from it, redacted; the tail is never stored.
+ */
+import { boundedText } from "../update/step-error.ts";
+import { isMap } from "./config-compare.ts";
+import { redactLogText } from "./redact-log.ts";
+import { maskInText } from "./redact-config.ts";
+
+export const SEE_HOST_LOG =
+  "for the cause, run `journalctl -u opampsupervisor` on the host, or read the container's log";
+
+const TAIL_MARK = "\nCollector log tail:\n";
+/** What a supervisor says when it knows only that the collector did not start. */
+const WITHOUT_CAUSE = /^(?:Agent (?:process (?:PID=\d+ )?)?exited unexpectedly|Config apply timeout exceeded)/;
+const MAX_TEXT_CHARS = 2_000;
+const MAX_HEADLINE_CHARS = 200;
+const MAX_CAUSE_CHARS = 600;
+/** A supervisor sends up to 1 MiB. The cause is at the end. */
+const MAX_READ_CHARS = 64 * 1024;
+
+export function agentErrorText(error: string): string {
+  const at = error.indexOf(TAIL_MARK);
+  if (at < 0) {
+    const text = maskInText(error.slice(0, MAX_TEXT_CHARS));
+    return WITHOUT_CAUSE.test(text) ? `${headlineOf(text)}; ${SEE_HOST_LOG}` : text;
+  }
+  const headline = headlineOf(maskInText(error.slice(0, Math.min(at, MAX_HEADLINE_CHARS))));
+  const cause = causeIn(
+    error
+      .slice(at + TAIL_MARK.length)
+      .slice(-MAX_READ_CHARS)
+      .split(/\r?\n/),
+  );
+  if (cause === undefined) return `${headline}; ${SEE_HOST_LOG}`;
+  return `${headline}: ${shortened(redactLogText(wholeWords(cause)).replace(/\s+/g, " ").trim())}`;
+}
+
+/** Redaction gets a bounded text. A word that the bound splits is dropped: half a secret is not recognized as one. */
+const wholeWords = (text: string): string =>
+  text.length <= MAX_TEXT_CHARS ? text : `${text.slice(0, text.lastIndexOf(" ", MAX_TEXT_CHARS) + 1)}…`;
+
+const headlineOf = (text: string): string => text.replace(/\. Will restart in a bit\.\.\.$/, "");
+
+/** Go wraps errors from the outside in, so the end of a long one says the most. */
+const shortened = (text: string): string =>
+  text.length <= MAX_CAUSE_CHARS
+    ? text
+    : `${boundedText(text, MAX_CAUSE_CHARS / 2)} ${text.slice(1 - MAX_CAUSE_CHARS / 2).toWellFormed()}`;
+
+const DATED = /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d /;
+const LOG_RECORD = /^(?:\{|\d{4}-\d\d-\d\dT)/;
+const NOISE = /(?:'' )?decoding failed due to the following error\(s\):| \(valid values: \[[\w ]*\]\)/g;
+
+/** A collector prints its fatal error twice, after `Error: ` and after a date. Either can span several lines. */
+function causeIn(lines: readonly string[]): string | undefined {
+  const crash = lines.findLast((line) => /^(?:panic|fatal error): /.test(line));
+  if (crash !== undefined) return crash;
+  const marked = lines.findLastIndex((line) => line.startsWith("Error: "));
+  const start = marked >= 0 ? marked : lines.findLastIndex((line) => DATED.test(line));
+  if (start < 0) return lines.map(errorOfRecord).findLast((text) => text !== undefined);
+  const end = lines.findIndex((line, i) => i > start && (DATED.test(line) || LOG_RECORD.test(line)));
+  const text = lines.slice(start, end < 0 ? undefined : end).join("\n");
+  return text
+    .replace(/^Error: /, "")
+    .replace(DATED, "")
+    .replace(NOISE, "");
+}
+
+/** The message and error of a JSON log record at level error or above. Its other fields can hold telemetry. */
+function errorOfRecord(line: string): string | undefined {
+  if (!/^\{"level":"(?:error|dpanic|panic|fatal)"/.test(line)) return undefined;
+  try {
+    const record: unknown = JSON.parse(line);
+    const parts = isMap(record) ? [record["msg"], record["error"]].filter((part) => typeof part === "string") : [];
+    return parts.length === 0 ? undefined : parts.join(": ");
+  } catch {
+    return undefined; // the collector died in the middle of the line
+  }
+}
