@@ -2,6 +2,7 @@
  * Rows of agents: what each one reports of itself. Written in batches by the process that holds the connections, one
  * statement per table. The caller bounds texts; here only what PostgreSQL cannot hold (NUL) is replaced.
  */
+import type { BuildIdentity } from "../domain/agents/build-identity.ts";
 import type { AgentKind } from "../domain/agents/classify.ts";
 import type { HistoryRow } from "../domain/agents/connection-history.ts";
 import { judgeLink, type Link } from "../domain/update/link.ts";
@@ -21,6 +22,8 @@ export type AgentRecord = {
   serviceName: string;
   /** As semver, without `v`, whenever it is semver. */
   version: string;
+  /** What its supervisor read from the binary at its start; null if that report was missed. */
+  startupIdentity: BuildIdentity | null;
   os: string;
   arch: string;
   attributes: Record<string, unknown>;
@@ -65,7 +68,7 @@ const COLUMNS = `uid, kind, kind_reason as "kindReason", credential, credential_
   remote_config_status as "remoteConfigStatus", remote_config_error as "remoteConfigError",
   applied_config_hash as "appliedConfigHash", failed_config_hash as "failedConfigHash",
   failed_config_error as "failedConfigError", failed_config_at as "failedConfigAt", components_hash as "componentsHash",
-  pipelines,
+  pipelines, startup_identity as "startupIdentity",
   collector_uid as "collectorUid", update_attempt as "updateAttempt", package_status as "packageStatus", replica`;
 
 /** The rows of these agents that exist. */
@@ -102,6 +105,7 @@ const WRITTEN: readonly Column[] = [
   ["host_name", "text", ({ record }) => text(record.hostName)],
   ["service_name", "text", ({ record }) => text(record.serviceName)],
   ["version", "text", ({ record }) => text(record.version)],
+  ["startup_identity", "jsonb", ({ record }) => json(record.startupIdentity)],
   ["os", "text", ({ record }) => text(record.os)],
   ["arch", "text", ({ record }) => text(record.arch)],
   ["attributes", "jsonb", ({ record }) => json(record.attributes)],

@@ -3,6 +3,7 @@ import { parse } from "yaml";
 import { needsOf } from "../domain/agents/config-needs.ts";
 import type { FleetAgent } from "../domain/fleet/agent.ts";
 import type { Snapshot } from "../domain/gitops/snapshot.ts";
+import { ACTUAL_ATTRIBUTES } from "./collector-identity.ts";
 import type { Db } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
 
@@ -21,7 +22,7 @@ export type PlanAgent = FleetAgent & {
 export async function readPlanAgents(db: Db, hostName?: string): Promise<PlanAgent[]> {
   const { rows } = await db.query<PlanAgent & { credentialName: string | null }>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
-        e.name as "credentialName", a.credential_labels as "credentialLabels", a.attributes, a.connected as live,
+        e.name as "credentialName", a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
         a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
         case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
        from agents a left join configs c on c.hash = a.remote_config_hash

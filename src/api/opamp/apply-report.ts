@@ -1,8 +1,9 @@
 /** What a message changes in our picture of an agent. Texts are bounded here: a hostile agent says what it likes. */
+import { agentErrorText } from "../../domain/agents/agent-error.ts";
+import { identityOf } from "../../domain/agents/build-identity.ts";
 import { classifyAgent } from "../../domain/agents/classify.ts";
 import { healthAfter, unhealthyComponents } from "../../domain/agents/health-since.ts";
 import { pipelinesOf } from "../../domain/agents/judge-health.ts";
-import { maskInText } from "../../domain/agents/redact-config.ts";
 import { platformOf } from "../../domain/artifact/asset.ts";
 import { BRAND, CONTRACT_DEFAULTS } from "../../domain/brand.ts";
 import { readUpdateComponent } from "../../domain/update/health-report.ts";
@@ -42,6 +43,7 @@ export const blankRecord = (
   hostName: "",
   serviceName: "",
   version: "",
+  startupIdentity: null,
   os: "",
   arch: "",
   attributes: {},
@@ -81,10 +83,13 @@ export type Changes = {
 export function applyReport(record: AgentRecord, message: AgentToServer, now: Date): Changes {
   const { agentDescription, health, remoteConfigStatus, packageStatuses, availableComponents } = message;
   const otherCapabilities = record.capabilities !== message.capabilities;
+  // Sequence numbers start over with each supervisor process, which may run another binary.
+  if (message.sequenceNum <= record.sequenceNum) record.startupIdentity = null;
   record.lastSeenAt = now;
   record.sequenceNum = message.sequenceNum;
   record.capabilities = message.capabilities;
   if (agentDescription !== undefined) describe(record, agentDescription);
+  if (isStartupReport(message)) record.startupIdentity = identityOf(record.serviceName, record.version);
   if (agentDescription !== undefined || otherCapabilities) {
     const { kind, reason } = classifyAgent(record.serviceName, record.capabilities);
     Object.assign(record, { kind, kindReason: reason });
@@ -103,13 +108,23 @@ export function applyReport(record: AgentRecord, message: AgentToServer, now: Da
   };
 }
 
+/** A supervisor's first report, sent before it has started the collector with any configuration. */
+const isStartupReport = ({ sequenceNum, agentDescription, health }: AgentToServer): boolean =>
+  sequenceNum <= 1n &&
+  agentDescription !== undefined &&
+  health?.healthy === false &&
+  health.status === "" &&
+  health.lastError === "" &&
+  health.componentHealthMap.size === 0;
+
 function describe(record: AgentRecord, { identifyingAttributes, nonIdentifyingAttributes }: AgentDescription): void {
   const all = new Map([...nonIdentifyingAttributes, ...identifyingAttributes]);
   const named = (key: string): string => (textAttribute(all, key) ?? "").slice(0, MAX_NAME_CHARS);
   const version = textAttribute(identifyingAttributes, "service.version") ?? named("service.version");
   const platform = platformOf(named("os.type"), named("host.arch"));
-  record.serviceName = named("service.name");
-  record.version = (normalizeVersion(version) ?? version.replace(/^v/, "")).slice(0, MAX_NAME_CHARS);
+  const identity = identityOf(named("service.name"), version);
+  record.serviceName = identity["service.name"];
+  record.version = identity["service.version"];
   record.hostName = named("host.name");
   record.os = platform?.os ?? named("os.type");
   record.arch = platform?.arch ?? named("host.arch");
@@ -144,15 +159,12 @@ function jsonOf(value: AnyValue): unknown {
 const bounded = (hash: Uint8Array): Buffer | null =>
   hash.length === 0 ? null : Buffer.from(hash.subarray(0, MAX_HASH_BYTES));
 
-/** Errors of collectors quote what they were given: addresses with a password in them, headers. */
-const saidBy = (error: string): string => maskInText(error.slice(0, MAX_TEXT_CHARS));
-
 /** What failed is remembered also when the agent says in the same breath that it runs another one. */
 function applyConfigStatus(record: AgentRecord, said: RemoteConfigStatus, now: Date): void {
   const hash = bounded(said.lastRemoteConfigHash);
   record.remoteConfigHash = hash;
   record.remoteConfigStatus = said.status;
-  record.remoteConfigError = saidBy(said.errorMessage);
+  record.remoteConfigError = agentErrorText(said.errorMessage);
   if (hash === null) return;
   if (said.status === REMOTE_CONFIG_STATUS.failed) {
     const isNew = record.failedConfigHash?.equals(hash) !== true;
@@ -191,8 +203,8 @@ function applyHealth(record: AgentRecord, health: ComponentHealth, now: Date): v
       ? pipelinesOf(health.componentHealthMap.keys()).map((name) => name.slice(0, MAX_NAME_CHARS))
       : null;
   record.healthStatus = health.status.slice(0, MAX_NAME_CHARS);
-  record.lastError = saidBy(health.lastError);
-  const raw = encodeHealth(health);
+  record.lastError = agentErrorText(health.lastError);
+  const raw = encodeHealth({ ...health, lastError: record.lastError });
   record.health = raw.length > MAX_HEALTH_BYTES ? null : Buffer.from(raw);
   const update = health.componentHealthMap.get(BRAND.updateComponent);
   if (record.kind === "updater")

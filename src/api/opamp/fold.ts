@@ -14,6 +14,7 @@ import {
   writeAgents,
 } from "../../store/agents.ts";
 import type { Beat, ConnectionEvent, LinkChange } from "../../store/agents.ts";
+import { correctIdentities, readIdentities } from "../../store/collector-identity.ts";
 import { notify, transaction, type Pool } from "../../store/database.ts";
 import { createConnectionLog, type ConnectionLog } from "./connection-log.ts";
 import type { Agent, Registry } from "./registry.ts";
@@ -240,9 +241,12 @@ async function writeBatch(
     if (agent.record === undefined || deleted.has(agent)) return [];
     return [{ record: agent.record, effectiveConfig: effectiveConfig ?? null }];
   });
+  const identities = await readIdentities(tx, renamed);
   for (let at = 0; at < writes.length; at += MAX_ROWS)
     await writeAgents(tx, writes.slice(at, at + MAX_ROWS), replica, now);
   const links = renamed.length === 0 ? [] : await relink(tx, renamed);
+  const collectors = writes.map(({ record }) => record.collectorUid ?? record.uid);
+  await correctIdentities(tx, collectors, identities);
   await addConnectionEvents(tx, events);
   if (writes.length > 0) await notify(tx, CHANNELS.agents);
   return links;

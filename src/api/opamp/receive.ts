@@ -160,7 +160,8 @@ function fold(
 
 /** The bytes as they came: the next report with the same bytes need not be decoded. */
 function keepRawHealth({ record }: Agent, message: AgentToServer, data: Buffer): void {
-  if (record?.health == null || message.health === undefined) return;
+  // An error that was redacted is not stored as it came.
+  if (record?.health == null || message.health?.lastError !== record.lastError) return;
   const scan = scanAgentToServer(data);
   if (scan !== undefined && scan.healthAt >= 0 && scan.healthEnd - scan.healthAt === record.health.length)
     record.health = Buffer.from(data.subarray(scan.healthAt, scan.healthEnd));

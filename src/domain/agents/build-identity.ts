@@ -1,0 +1,77 @@
+/**
+ * The distribution and version of a collector's binary. A collector reports them as `service.name` and `service.version`,
+ * but `service.telemetry.resource` in its configuration overrides both. The supervisor then keeps reporting the override
+ * until it restarts, even after the setting is removed.
+ */
+import { parse } from "yaml";
+import { normalizeVersion } from "../update/version.ts";
+import { hasExpression, isMap, resourceAttributes } from "./config-compare.ts";
+
+const KEYS = ["service.name", "service.version"] as const;
+type Key = (typeof KEYS)[number];
+export type BuildIdentity = Record<Key, string>;
+/** The attributes whose reported value comes from a configuration. */
+export type ConfiguredIdentity = Partial<Record<Key, { reported: string; actual: string }>>;
+
+const MAX_CHARS = 255;
+
+/** A version is kept as semver without `v` whenever it is semver. */
+export const identityOf = (name: string, version: string): BuildIdentity => ({
+  "service.name": name.slice(0, MAX_CHARS),
+  "service.version": (normalizeVersion(version) ?? version.replace(/^v/, "")).slice(0, MAX_CHARS),
+});
+
+/** `service.telemetry` in a rendered configuration. Parsing only this block keeps a mass reconnect cheap. */
+const TELEMETRY_BLOCK = /^service:\n(?: .*\n)*?( {2}telemetry:.*\n(?: {3}.*\n|\n)*)/m;
+
+/** What a rendered configuration sets; an empty text for what it does not set. */
+export function identitySetBy(config: string): BuildIdentity {
+  const block: unknown = parse(TELEMETRY_BLOCK.exec(config)?.[1] ?? "", { logLevel: "silent" });
+  const resource = isMap(block) && isMap(block["telemetry"]) ? block["telemetry"]["resource"] : undefined;
+  const attributes = isMap(resource) ? resourceAttributes(resource) : {};
+  const text = (value: unknown): string =>
+    typeof value === "string" ? value : typeof value === "number" || typeof value === "boolean" ? String(value) : "";
+  return identityOf(text(attributes["service.name"]), text(attributes["service.version"]));
+}
+
+export type IdentityFacts = {
+  reported: BuildIdentity;
+  /** What the server held to be true before this report. */
+  previous: BuildIdentity;
+  configured: ConfiguredIdentity;
+  /** What the configurations that the collector may be running set. */
+  settings: readonly BuildIdentity[];
+  /** What its supervisor read from the binary before any configuration applied; null if the server missed that report. */
+  startup: BuildIdentity | null;
+  /** The linked updater. Updaters of 0.1.0 name no distribution, and a version only once they had an offer. */
+  updater: { distribution: string | null; version: string | null } | null;
+  fleetDistribution: string | null;
+};
+
+export function resolveIdentity(facts: IdentityFacts): { actual: BuildIdentity; configured: ConfiguredIdentity } {
+  const actual = { ...facts.reported };
+  const configured: ConfiguredIdentity = {};
+  for (const key of KEYS) {
+    if (!isConfigured(key, facts)) continue;
+    actual[key] = facts.startup?.[key] ?? bestKnown(key, facts);
+    configured[key] = { reported: facts.reported[key], actual: actual[key] };
+  }
+  return { actual, configured };
+}
+
+function isConfigured(key: Key, { reported, previous, configured, settings, startup }: IdentityFacts): boolean {
+  const value = reported[key];
+  if (value === "" || value === startup?.[key]) return false;
+  if (value === configured[key]?.reported) return true;
+  // Only the host knows what `${env:X}` expands to, so any change counts.
+  const hasChanged = value !== (startup ?? previous)[key];
+  return settings.some(({ [key]: set }) => (hasExpression(set) ? hasChanged : set === value));
+}
+
+function bestKnown(key: Key, { reported, previous, configured, updater, fleetDistribution }: IdentityFacts): string {
+  const before = configured[key]?.actual ?? previous[key];
+  if (key === "service.version") return updater?.version ?? before;
+  if (updater === null) return before;
+  // The true name was never seen. Assuming the fleet's is safe: an updater refuses an archive that lacks its binary.
+  return updater.distribution ?? (before === reported[key] ? (fleetDistribution ?? before) : before);
+}
