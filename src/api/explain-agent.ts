@@ -1,7 +1,10 @@
 /** Why an agent is what it is, as sentences: kind, fleet, wanted and running version, offer, attempt, updater. */
+import { SEE_HOST_LOG } from "../domain/agents/agent-error.ts";
+import { readRestarts, type CollectorRestarts } from "../domain/agents/collector-restarts.ts";
 import { configState, type ConfigState } from "../domain/agents/config-state.ts";
 import { judgeHealth, type HealthVerdict } from "../domain/agents/judge-health.ts";
 import { namesText } from "../domain/rollout/explain-host.ts";
+import { decodeHealth } from "../protocol/codec.ts";
 import type { AgentDetailView, AgentView } from "../store/agent-list.ts";
 import { firstInstallOf } from "./show-first-install.ts";
 
@@ -26,14 +29,26 @@ export const stateOf = (agent: AgentView, now: Date): ConfigState =>
   );
 
 /** Its health as the engine judges it. */
-export const healthOf = (agent: AgentView): HealthVerdict =>
-  judgeHealth({
+export function healthOf(agent: AgentView): HealthVerdict {
+  const verdict = judgeHealth({
     healthy: agent.healthy,
     pipelines: agent.kind === "collector" ? agent.pipelines : null,
     expected: agent.expectedPipelines,
     version: agent.version,
     wantedVersion: null,
   });
+  if (verdict.ok || agent.healthy || agent.lastError === "") return verdict;
+  return { ok: false, because: `${verdict.because}: ${agent.lastError}` };
+}
+
+export const restartsOf = ({ updaterHealth }: AgentView, now: Date): CollectorRestarts | null =>
+  updaterHealth === null ? null : readRestarts(decodeHealth(updaterHealth), now);
+
+function restartsText(agent: AgentView, now: Date): string | undefined {
+  const count = restartsOf(agent, now)?.count ?? 0;
+  if (count === 0) return undefined;
+  return `the collector restarted unexpectedly ${count === 1 ? "once" : `${count} times`} in the last hour`;
+}
 
 /** Pure: everything it says comes from the row. */
 export function explainAgent(agent: AgentDetailView, now: Date): Because[] {
@@ -53,6 +68,8 @@ export function explainAgent(agent: AgentDetailView, now: Date): Because[] {
     lines.push({ what: "it runs something else than it was sent", why: `different: ${namesText(agent.drift)}` });
   const health = healthOf(agent);
   if (agent.healthy && !health.ok) lines.push({ what: "it says healthy and is not", why: health.because });
+  const restarts = restartsText(agent, now);
+  if (restarts !== undefined) lines.push({ what: restarts, why: SEE_HOST_LOG });
   if (agent.wantedVersion !== null) lines.push(versionLine(agent, agent.wantedVersion));
   else if (agent.leftCode !== null)
     lines.push({ what: "it is left as it is", why: `${agent.leftNote} (${agent.leftCode})` });
@@ -124,6 +141,6 @@ export function whyNow(agent: AgentView, now: Date): string {
     return `Git wants ${agent.wantedVersion}; ${leftText(agent) || "nothing is offered now"}`;
   if (agent.drift !== null && agent.drift.length > 0)
     return `runs something else than it was sent: ${namesText(agent.drift)}`;
-  return agent.fleet === null ? `unassigned: ${agent.fleetReason}` : "as wanted";
+  return restartsText(agent, now) ?? (agent.fleet === null ? `unassigned: ${agent.fleetReason}` : "as wanted");
 }
 const CONFIG_TROUBLE: readonly ConfigState["state"][] = ["failed", "returned", "unanswered", "incompatible"];

@@ -101,6 +101,7 @@ export function agentText(it: Detail): string {
     ["fleet", `${orDash(it.fleet)}: ${it.fleetReason}`],
     ["state", `${stateWord(it)}${it.health.because === "" ? "" : `: ${it.health.because}`}`],
     ["unhealthy", orDash(it.unhealthyComponents.join(", "))],
+    ["restarts", restartsText(it.collectorRestarts)],
     ["last seen", shortTime(it.lastSeenAt)],
     ["config", `${configWord(it)}: ${config.text}`],
     ["config hash", `${orDash(config.hash)}, sent ${orDash(config.sentHash)} at ${shortTime(config.sentAt)}`],
@@ -138,6 +139,12 @@ export function agentText(it: Detail): string {
     "no connection events",
   );
   return `${head.trim()}\n\n${events}`;
+}
+
+function restartsText(restarts: Detail["collectorRestarts"] | undefined): string {
+  // A server of 0.1.0 does not send the field.
+  if (restarts === null || restarts === undefined) return "not reported";
+  return `${restarts.count} in the last hour${restarts.lastAt === null ? "" : `, last at ${shortTime(restarts.lastAt)}`}`;
 }
 
 type Package = NonNullable<Detail["updater"]>["package"];

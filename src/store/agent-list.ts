@@ -36,6 +36,8 @@ export type AgentView = {
   expectedPipelines: string[] | null;
   /** Of the updater: the agent itself, or the one that names this collector. */
   updaterAttributes: Record<string, unknown> | null;
+  /** The encoded health report of that updater, if it is linked. */
+  updaterHealth: Buffer | null;
   package: { status: string; version: string; offeredVersion: string; error: string } | null;
   fleet: string | null;
   fleetReason: string;
@@ -103,6 +105,7 @@ const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "host
     a.components_hash) as missing, a.pipelines,
   (select x.pipelines from configs x where x.hash = a.remote_config_hash) as "expectedPipelines",
   case a.kind when 'collector' then u.attributes when 'updater' then a.attributes end as "updaterAttributes",
+  case when u.link = 'linked' then u.health when a.kind = 'updater' then a.health end as "updaterHealth",
   case a.kind when 'collector' then u.package_status when 'updater' then a.package_status end as package,
   ${FLEET} as fleet, coalesce(w.fleet_reason, i.fleet_reason, 'not planned yet') as "fleetReason",
   ${LACKS_COLLECTOR} as "lacksCollector",
@@ -122,7 +125,7 @@ const FROM = `${PLANNED}
   left join offers o on o.host = a.uid and o.closed_at is null
   left join (select distinct on (host) host, phase, since from attempts where finished_at is null
     order by host, since desc) p on p.host = a.uid
-  left join lateral (select c.uid, c.link, c.link_reason, c.attributes, c.package_status from agents c where c.collector_uid = a.uid and c.kind = 'updater'
+  left join lateral (select c.uid, c.link, c.link_reason, c.attributes, c.health, c.package_status from agents c where c.collector_uid = a.uid and c.kind = 'updater'
     order by c.link = 'linked' desc, c.last_seen_at desc limit 1) u on a.kind = 'collector'`;
 
 const NOT_AS_WANTED = `a.kind = 'collector' and w.fleet is not null and (w.render_error is not null or a.version is distinct from coalesce(w.version, a.version)

@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { agentConfigRoutes } from "../../src/api/routes/agent-config.ts";
+import { BRAND } from "../../src/domain/brand.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { createSeal } from "../../src/api/opamp/seal.ts";
 import type { AgentState } from "../../src/protocol/agent-client.ts";
@@ -243,6 +244,102 @@ describe("drift", () => {
     const config = await configOf(agent);
     expect(config).toMatchObject({ state: "applied", hash: first.toString("hex"), sentHash: same.toString("hex") });
     expect(config["text"]).toMatch(/never said so/);
+  });
+});
+
+describe("a crash log in status and health", () => {
+  it("is shown as its cause, and no column keeps a secret of it", async () => {
+    const agent = start();
+    await described(agent);
+    const hash = await offer(agent, "receivers: {otlp: {crash: 1}}\n");
+    await received(agent, 1);
+    const info = `{"level":"info","msg":"planted"}\n`.repeat(120);
+    const said = `Agent exited unexpectedly\nCollector log tail:\n${info}Error: dial "planted": bind: permission denied`;
+    agent.report({ health: health(false, { lastError: said }) });
+    say(agent, hash, 3, said);
+    await until(agent, "failed", ({ state }) => state === "failed");
+    const cause: unknown = expect.stringContaining("bind: permission denied");
+    expect(await get(agent)).toMatchObject({
+      lastError: cause,
+      health: { because: cause },
+      remoteConfig: { error: cause, text: cause },
+    });
+    expect((await get(agent, "/explain"))["because"]).toContainEqual(expect.objectContaining({ why: cause }));
+    const { rows } = await api.database.pool.query(
+      "select a::text || encode(a.health, 'escape') as all from agents a where uid = $1",
+      [agent.client.instanceUid],
+    );
+    expect(rows).toEqual([{ all: expect.not.stringContaining("planted") }]);
+  });
+});
+
+describe("a host with an updater", () => {
+  const place = { "host.name": "configs", "os.type": "linux", "host.arch": "amd64" };
+  const as = (name: string, version: string): Pick<AgentState, "agentDescription"> => ({
+    agentDescription: description({ "service.name": name, "service.version": version }, place),
+  });
+  const startUpdater = (collector: TestAgent, state: Partial<AgentState> = {}): TestAgent =>
+    start({
+      agentDescription: description(
+        { "service.name": BRAND.updaterServiceName },
+        { ...place, [BRAND.attributes.collectorUid]: collector.client.instanceUid },
+      ),
+      ...state,
+    });
+  const shows = (agent: TestAgent, expected: object) =>
+    expect.poll(() => get(agent), { timeout: 60_000 }).toMatchObject(expected);
+
+  it("shows the collector restarts that the updater counts", async () => {
+    const collector = start();
+    await described(collector);
+    expect(await get(collector)).toMatchObject({ collectorRestarts: null });
+    const lastAt = new Date();
+    const restarts = health(true, { status: "3", statusTimeUnixNano: BigInt(lastAt.getTime()) * 1_000_000n });
+    const component = health(true, { componentHealthMap: new Map([[BRAND.restartsChild, restarts]]) });
+    startUpdater(collector, {
+      health: health(true, { componentHealthMap: new Map([[BRAND.collectorComponent, component]]) }),
+    });
+    await shows(collector, {
+      collectorRestarts: { count: 3, lastAt: lastAt.toISOString() },
+      why: expect.stringContaining(" 3 "),
+    });
+  });
+
+  it("keeps the binary's name and version when its configuration sets others", async () => {
+    const collector = start();
+    const uid = collector.client.instanceUid;
+    await described(collector);
+    const text = "service:\n  telemetry:\n    resource:\n      service.name: mine\n      service.version: 9.9.9\n";
+    const hash = await offer(collector, text);
+    await received(collector, 1);
+    say(collector, hash, 1);
+    collector.report(as("mine", "9.9.9"));
+    const attributes = { "service.name": "mine", "service.version": "9.9.9" };
+    await shows(collector, { attributes, serviceName: "otelcol-contrib", version: "0.161.0" });
+    const planned = (await readPlanAgents(api.database.pool)).find((it) => it.uid === uid);
+    expect(planned?.attributes).toMatchObject({ "service.name": "otelcol-contrib", "service.version": "0.161.0" });
+
+    // The supervisor goes on reporting both after the setting is removed.
+    const plain = await offer(collector, "service: {}\n");
+    await received(collector, 2);
+    say(collector, plain, 1);
+    const remoteConfig = { hash: plain.toString("hex") };
+    await shows(collector, { remoteConfig, attributes, serviceName: "otelcol-contrib", version: "0.161.0" });
+
+    // An update whose startup report the server misses: the updater knows the version.
+    const installed = { name: "", agentHasVersion: "v0.162.0", serverOfferedVersion: "", status: 0, errorMessage: "" };
+    const none = Buffer.alloc(0);
+    const packages = new Map([["", { ...installed, agentHasHash: none, serverOfferedHash: none }]]);
+    startUpdater(collector, { packageStatuses: { packages, serverProvidedAllPackagesHash: none, errorMessage: "" } });
+    await shows(collector, { serviceName: "otelcol-contrib", version: "0.162.0" });
+
+    // A supervisor's startup report tells the truth, here of another distribution.
+    await collector.stop();
+    const again = start({ ...as("otelcol", "0.163.0"), health: health(false, { status: "" }) }, uid);
+    await shows(again, { serviceName: "otelcol", version: "0.163.0" });
+    say(again, hash, 1);
+    again.report(as("mine", "9.9.9"));
+    await shows(again, { attributes, serviceName: "otelcol", version: "0.163.0" });
   });
 });
 

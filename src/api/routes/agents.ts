@@ -24,7 +24,7 @@ import { readHostAttempts } from "../../store/host-attempts.ts";
 import { principalOf, type Principal } from "../auth.ts";
 import { chooseBaseUrl } from "../base-url.ts";
 import { readCursor, writeCursor } from "../cursor.ts";
-import { healthOf, stateOf, whyNow } from "../explain-agent.ts";
+import { healthOf, restartsOf, stateOf, whyNow } from "../explain-agent.ts";
 import { explainWhole } from "../explain-host.ts";
 import { showFirstInstall } from "../show-first-install.ts";
 
@@ -176,6 +176,7 @@ const showAgent = (it: AgentView, deps: AgentDeps): z.output<typeof rest.agent> 
   lastError: it.lastError,
   remoteConfig: showConfig(it, deps.now()),
   health: showHealth(it),
+  collectorRestarts: showRestarts(it, deps.now()),
   updater: showUpdater(it, deps),
   fleet: it.fleet,
   fleetReason: it.fleetReason,
@@ -210,6 +211,11 @@ function showConfig(it: AgentView, now: Date): z.output<typeof rest.agent>["remo
 function showHealth(it: AgentView): z.output<typeof rest.agent>["health"] {
   const verdict = healthOf(it);
   return { ok: verdict.ok, because: verdict.ok ? "" : verdict.because };
+}
+
+function showRestarts(it: AgentView, now: Date): z.output<typeof rest.agent>["collectorRestarts"] {
+  const restarts = restartsOf(it, now);
+  return restarts && { count: restarts.count, lastAt: restarts.lastAt?.toISOString() ?? null };
 }
 
 function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof rest.agent>["updater"] {

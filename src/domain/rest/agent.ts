@@ -38,6 +38,10 @@ export const agent = z.object({
   health: z
     .object({ ok: z.boolean(), because: z.string() })
     .describe("judged: a collector whose pipelines do not run is not well, whatever it says"),
+  collectorRestarts: z
+    .object({ count: z.int(), lastAt: timeOrNull })
+    .nullable()
+    .describe("unexpected restarts of the host's collector in the last hour; null: no updater reports them"),
   updater: z
     .object({
       installMethod: z.string().nullable(),

@@ -5,7 +5,7 @@ import { Link, useParams } from "react-router";
 import { problemOf } from "../api.ts";
 import { agentState, nameOfAgent, NO_COLLECTOR, VERDICT_STATE } from "../agent-words.ts";
 import { AgentActions } from "../parts/agent-actions.tsx";
-import { AgentAttempts, AgentConnections, AgentHealth } from "../parts/agent-tabs.tsx";
+import { AgentAttempts, AgentConnections, AgentHealth, CollectorRestarts } from "../parts/agent-tabs.tsx";
 import { AgentConfiguration } from "../parts/agent-config.tsx";
 import { Copy } from "../parts/copy.tsx";
 import { DataTable, type Column } from "../parts/data-table.tsx";
@@ -141,6 +141,7 @@ function State({ agent, why }: { agent: AgentDetail; why: Explanation }) {
           </>
         )}
       </Fact>
+      {(agent.collectorRestarts?.count ?? 0) > 0 && <CollectorRestarts restarts={agent.collectorRestarts} />}
     </StatePanel>
   );
 }

@@ -49,6 +49,17 @@ export function AgentAttempts({ uid, name }: { uid: string; name: string }) {
   );
 }
 
+export const CollectorRestarts = ({ restarts }: { restarts: AgentDetail["collectorRestarts"] }) => (
+  <Fact term="Restarts">
+    {restarts === null ? "not reported" : `${number(restarts.count)} unexpected in the last hour`}
+    {restarts !== null && restarts.lastAt !== null && (
+      <>
+        , last <Since at={restarts.lastAt} />
+      </>
+    )}
+  </Fact>
+);
+
 export function AgentHealth({ agent }: { agent: AgentDetail }) {
   const { health, updater, link } = agent;
   return (
@@ -71,6 +82,7 @@ export function AgentHealth({ agent }: { agent: AgentDetail }) {
               {agent.lastError} <Copy what="error" text={agent.lastError} />
             </Fact>
           )}
+          <CollectorRestarts restarts={agent.collectorRestarts} />
           <Fact term="Unhealthy parts">{agent.unhealthyComponents.join(", ") || "none reported"}</Fact>
           <Fact term="Is">
             {agent.kind} ({agent.kindReason}), {agent.serviceName}, {agent.os}/{agent.arch}
