@@ -110,13 +110,12 @@ async function holdChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: 
   await noteHeld(tx, row.fleet, held);
 }
 
-/** Proven is what the newest rollout that succeeded, and was not rolled back since, has brought. */
+/** Proven is what the newest rollout that succeeded, and was not rolled back since, has brought; nothing if there is none. */
 async function proveNewest(tx: Db, fleet: string): Promise<void> {
   await tx.query(
-    `update fleets f set proven_version = p.version, proven_commit = p.commit
-       from (select version, commit from rollouts where fleet = $1 and kind = 'change' and state = 'succeeded'
-         order by n desc limit 1) p
-      where f.name = $1`,
+    `update fleets set (proven_version, proven_commit) = (select version, commit from rollouts
+         where fleet = $1 and kind = 'change' and state = 'succeeded' order by n desc limit 1)
+      where name = $1`,
     [fleet],
   );
 }

@@ -2,7 +2,7 @@
  * What no commit caused (design "Catch-up"): hosts that join, return, move in, drift or change their attributes, each brought
  * to the proven state by the standing catch-up of its fleet, within the cap that it shares with a rollout.
  */
-import { temporal } from "@temporalio/proto";
+import proto from "@temporalio/proto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
@@ -303,7 +303,7 @@ async function historyOf(workflowId: string): Promise<{ runs: number; events: nu
     const history = await world.client.workflow.getHandle(workflowId, runId).fetchHistory();
     most.runs += 1;
     most.events = Math.max(most.events, history.events?.length ?? 0);
-    most.bytes = Math.max(most.bytes, temporal.api.history.v1.History.encode(history).finish().byteLength);
+    most.bytes = Math.max(most.bytes, proto.temporal.api.history.v1.History.encode(history).finish().byteLength);
   }
   if (most.runs === 0) throw new Error(`${workflowId} never ran`);
   return most;
@@ -316,3 +316,17 @@ function inThreeDays(): Record<string, unknown> {
   const days = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
   return { days: [days[(new Date().getUTCDay() + 3) % 7]], start: "10:00", end: "11:00", timezone: "UTC" };
 }
+
+test("a fleet's only successful rollout is not last known good once it is rolled back", async () => {
+  await proven(1);
+  await world.control("rollback", { reason: "bad release" });
+  await world.state(1, "rolled_back");
+  await lookNow();
+  const outcome = await world.until("the planner has placed the host", async () => {
+    const left = await one<string | null>("select left_code from wanted where fleet = $1");
+    const isMovedAgain = (await caught("h0")).slice(1).some(({ to }) => to === "0.161.0");
+    return left ?? (isMovedAgain && "moved forward again");
+  });
+  expect(outcome).toBe("held");
+  expect(await one<string | null>("select proven_version from fleets where name = $1")).toBeNull();
+});
