@@ -155,7 +155,7 @@ describe("the page for operators", () => {
       expect([(await socket?.nextState())?.text, (await socket?.nextState())?.text]).toEqual(
         socket === undefined ? [undefined, undefined] : ["READY=1", "WATCHDOG=1"],
       );
-      expect(runBlock(status)).toMatch(/updater: +runs \(process \d+\)\nactive: +none\n/);
+      expect(runBlock(status)).toMatch(/updater: +runs \(process \d+\)\nserver: .*\nactive: +none\n/);
       await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
       host.offer(good);
       await host.attemptEnds("succeeded", "0.161.0");

@@ -1,8 +1,11 @@
 /** The command `prepare-supervisor`, which the supervisor's unit runs as root before each start. */
 import { existsSync } from "node:fs";
 import { readFile, realpath, stat } from "node:fs/promises";
+import { basename, dirname } from "node:path";
 import { configFileOf } from "../../domain/update/collector-launch.ts";
 import { adaptSupervisorConfig, settingIn } from "../../domain/update/supervisor-config.ts";
+import { collectorProblem } from "../../domain/update/supervisor-support.ts";
+import { normalizeVersion } from "../../domain/update/version.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { systemFiles } from "../files.ts";
 import { CannotStart } from "../host-folder.ts";
@@ -32,6 +35,10 @@ export async function prepareSupervisor(
       return "no_collector";
     }
     const build = await readSupervisorBuild(command[0] ?? "");
+    // The supervisor's own error, "never connected", does not point to the cause.
+    const version = normalizeVersion(basename(dirname(await realpath(collector))));
+    const problem = version === undefined ? undefined : collectorProblem(build?.version, version);
+    if (problem !== undefined) say(`${problem}. Install the previous supervisor, and update the collector first.`);
     const adapted = build === undefined ? text : adaptSupervisorConfig(text, build);
     if (adapted === text) return "ready";
     const before = await stat(file);

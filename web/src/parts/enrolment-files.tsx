@@ -18,6 +18,11 @@ export function EnrolmentFiles({ made }: { made: MadeToken | undefined }) {
   const token = made?.kind === "enrollment token" ? made.token : undefined;
   return (
     <Section id="enrol" title="Enrol a host with systemd" aside={<AsOf query={query} />}>
+      <p className={hosts.more}>
+        Install the packages <code>opampsupervisor</code> and <code>myriarch-updater</code>, then run{" "}
+        <code>myriarch-updater enroll --server URL --token-file FILE</code> as root. It writes the files below and
+        starts both services.
+      </p>
       <div className={hosts.filters}>
         <label>
           The supervisor connects by

@@ -1,0 +1,70 @@
+/** The supervisor files of deploy/container, with both real supervisor generations run as the updater's child. */
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { editYaml } from "../../src/domain/update/supervisor-config.ts";
+import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
+import { systemClock } from "../../src/updater/clock.ts";
+import { createProcessManager } from "../../src/updater/host/process.ts";
+import { eventually } from "../support/eventually.ts";
+import { buildCollector, buildSupervisor } from "../support/go-peers.ts";
+import { lowPort } from "../support/low-port.ts";
+import { silentLog } from "../support/opamp.ts";
+import { replaceEach } from "../support/page-steps.ts";
+import { skipPeers } from "../support/peers.ts";
+import { RecordingOpamp } from "../support/updater-process.ts";
+
+describe.skipIf(skipPeers() !== undefined)("the container's supervisor.yaml", () => {
+  it.each([
+    ["old", "0.149.0"],
+    ["current", "0.164.1"],
+  ] as const)(
+    "works unchanged with the %s supervisor, which logs why a configuration fails",
+    async (generation, version) => {
+      const folder = await mkdtemp(join(tmpdir(), "myriarch-container-files-"));
+      onTestFinished(() => rm(folder, { recursive: true }));
+      const server = await RecordingOpamp.start();
+      onTestFinished(() => server.close());
+      const installDir = join(folder, "install");
+      await mkdir(join(installDir, "current"), { recursive: true });
+      await symlink(await buildCollector({ version, generation }), join(installDir, "current/otelcol-contrib"));
+      const places = {
+        "wss://fleet.example.com": `ws://127.0.0.1:${server.port}`,
+        "/var/lib/myriarch": folder,
+        "/etc/myriarch": folder,
+        "13133": String(await lowPort()),
+      };
+      const placed = async (name: string) =>
+        replaceEach(await readFile(new URL(`../../deploy/container/${name}`, import.meta.url), "utf8"), places);
+      await writeFile(join(folder, "base.yaml"), await placed("base.yaml"));
+      // Other tests may hold the port of the collector's own metrics.
+      const mounted = editYaml(await placed("supervisor.yaml"), (config) =>
+        config.setIn(["agent", "args"], ["--set=service.telemetry.metrics.level=none"]),
+      );
+      const [file, logFile] = [join(folder, "supervisor.yaml"), join(folder, "supervisor.log")];
+      await writeFile(file, mounted);
+      const command = [await buildSupervisor(generation), "--config", file];
+      const options = { command, installDir, binary: "otelcol-contrib", logFile, stopTimeoutMs: 30_000 };
+      const manager = createProcessManager({ ...options, clock: systemClock, log: silentLog });
+      onTestFinished(() => manager.close());
+
+      await manager.start();
+      await server.until("a healthy collector", () => server.stateOf(false).health?.healthy === true);
+      const body = Buffer.from("receivers: {nop: {mistyped_key: 1}}\nexporters: {nop: {}}\n");
+      const remoteConfig = {
+        config: new Map([["", { body, contentType: "text/yaml" }]]),
+        configHash: Buffer.from("1"),
+      };
+      server.send(server.stateOf(false).instanceUid ?? "", { remoteConfig });
+
+      await server.until("FAILED", () =>
+        server.messages.some(({ remoteConfigStatus }) => remoteConfigStatus?.status === REMOTE_CONFIG_STATUS.failed),
+      );
+      await eventually("the cause is logged", async () => (await readFile(logFile, "utf8")).includes("mistyped_key"));
+      const told = server.messages.map(({ remoteConfigStatus }) => remoteConfigStatus?.errorMessage).join();
+      if (generation === "current") expect(told).toContain("mistyped_key");
+      expect(await readFile(file, "utf8")).toBe(mounted);
+    },
+  );
+});
