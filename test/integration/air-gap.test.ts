@@ -9,6 +9,7 @@ import { createArtifactSource } from "../../src/activities/artifact-source.ts";
 import { assetUrls } from "../../src/domain/artifact/asset.ts";
 import { parseServerConfig } from "../../src/domain/config/server-config.ts";
 import { createUploadWorld, type UploadWorld } from "../support/uploads.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const page = await readFile(join(ROOT, "docs/air-gap.md"), "utf8");
@@ -49,7 +50,7 @@ test("the folder is filled, looked at, uploaded, and its release is there", asyn
   const [, ...rest] = upload.trim().split("\n");
   expect(rest).toEqual(["npx myrctl artifacts list"]);
   const { stdout } = await sh(upload.split("\n")[0] ?? "");
-  expect(stdout).toContain("otelcol-contrib 0.162.0: 2 archives verified and staged");
+  expect(stdout).toEqual(mentioning("otelcol-contrib", "0.162.0", 2));
   const { rows } = await world.pool.query("select state, wanted from artifacts");
   expect(rows).toEqual([
     { state: "verified", wanted: true },

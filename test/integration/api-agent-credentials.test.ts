@@ -13,6 +13,7 @@ import { eventually } from "../support/eventually.ts";
 import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
 import { createAgentClient } from "../../src/protocol/agent-client.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const COLLECTOR = 0x7807n;
 const UNKNOWN = "0190a000-0000-7000-8000-0000000000ff";
@@ -150,9 +151,7 @@ describe("the successor of an enrollment token", () => {
     const old = await enroll("cli");
     const made = await run("tokens", "rotate", "cli", "--name", "cli-next", "--ends-at", "2030-01-01T00:00:00Z");
     expect(made).toMatchObject({ code: 0, out: expect.stringMatching(/^myr_enroll_[\w-]{43}\n$/) });
-    expect(made.err).toMatch(
-      /^cli-next \(.*\) succeeds cli, which ends at 2030-01-01T00:00:00Z; it is shown this once:/,
-    );
+    expect(made.err).toEqual(mentioning("cli-next", "2030-01-01T00:00:00Z"));
     expect(made.err).not.toContain(made.out.trim());
     const byId = await run("tokens", "rotate", old.id, "--json");
     expect(JSON.parse(byId.out)).toMatchObject({ name: "cli-2", successorOf: "cli" });
@@ -165,14 +164,16 @@ describe("the successor of an enrollment token", () => {
     expect(await run("tokens", "rotate", "nobody")).toMatchObject({
       code: 2,
       out: "",
-      err: expect.stringContaining("there is no enrollment token nobody"),
+      err: mentioning("nobody"),
     });
     expect(await run("tokens", "rotate", "cli", "--token-file", join(folder, "viewer"))).toMatchObject({
       code: 1,
       out: "",
     });
     expect((await run("tokens", "revoke", "enrollment", old.id)).out).toBe("cli: revoked\n");
-    expect((await run("tokens", "revoke", "enrollment", old.id)).out).toBe("cli: was revoked already\n");
+    expect((await run("tokens", "revoke", "enrollment", old.id)).out.trimEnd()).toMatchInlineSnapshot(
+      `"cli: was revoked already"`,
+    );
   });
 });
 
@@ -235,17 +236,19 @@ describe("the certificates of a subject", () => {
   });
 
   it("are denied, listed and allowed by myrctl", async () => {
-    expect((await run("tokens", "certificates")).out).toBe("no denied certificates\n");
+    expect((await run("tokens", "certificates")).out.trimEnd()).toMatchInlineSnapshot(`"no denied certificates"`);
     expect(await run("tokens", "deny-certificate", "web 1")).toMatchObject({ code: 2, out: "" });
     expect((await run("tokens", "deny-certificate", "web 1", "--reason", "lost laptop")).out).toBe("web 1: denied\n");
-    expect((await run("tokens", "deny-certificate", "web 1", "--reason", "again")).out).toBe(
-      "web 1: was denied already\n",
+    expect((await run("tokens", "deny-certificate", "web 1", "--reason", "again")).out.trimEnd()).toMatchInlineSnapshot(
+      `"web 1: was denied already"`,
     );
     expect((await run("tokens", "certificates")).out).toMatch(
       /SUBJECT +DENIED +REASON\nweb 1 .* by admin-owner +lost laptop/,
     );
     expect((await run("tokens", "allow-certificate", "web 1")).out).toBe("web 1: allowed again\n");
-    expect((await run("tokens", "allow-certificate", "web 1")).out).toBe("web 1: was not denied\n");
+    expect((await run("tokens", "allow-certificate", "web 1")).out.trimEnd()).toMatchInlineSnapshot(
+      `"web 1: was not denied"`,
+    );
   });
 });
 

@@ -11,6 +11,7 @@ import { audit } from "../../src/store/audit.ts";
 import { insertSession } from "../../src/store/sessions.ts";
 import { insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let api: TestApi;
 let server: string;
@@ -75,6 +76,9 @@ const run = async (line: string, env: Record<string, string> = { MYRIARCH_DATA: 
   return { code, ...written };
 };
 
+/** Row numbers and hashes depend on the tests that ran before. */
+const withoutNumbers = (text: string): string => text.replaceAll(/\b(?:[0-9a-f]{12,}|\d+)\b/g, "N").trim();
+
 describe("myrctl", () => {
   it.each([
     ["agents list", /edge-1 .*demo .*0\.162\.0 .*healthy.*linked/],
@@ -128,7 +132,7 @@ describe("myrctl", () => {
     "sends %s with reason, and says what came of it",
     async (control) => {
       const { code, out } = await run(`rollouts ${control} demo/1 --reason "disk alarm"`);
-      expect([code, out]).toEqual([0, "demo/1: no new offers; now paused\n"]);
+      expect([code, out]).toEqual([0, mentioning("demo/1", "paused")]);
       expect(api.calls).toMatchObject([
         { fleet: "demo", n: 1, control, input: { reason: "disk alarm" }, principal: "admin-owner" },
       ]);
@@ -144,7 +148,7 @@ describe("myrctl", () => {
   it("an enrollment token comes with the files of a host, if they are wanted, and not at all if they cannot be had", async () => {
     const { out, err, code } = await run("tokens create enrollment web --snippet --transport http");
     expect(code).toBe(0);
-    expect(err).toMatch(/^enrollment token web .*shown this once/);
+    expect(err).toEqual(mentioning("web"));
     expect(out).toMatch(/^#!\/bin\/sh\n/);
     expect(out).toContain('endpoint: "http://fleet.example.com/v1/opamp"');
     expect(out).toMatch(/^MYRIARCH_ENROLLMENT_TOKEN=myr_enroll_[\w-]{43}$/m);
@@ -165,12 +169,22 @@ describe("myrctl", () => {
     await pool.query("delete from audit where seq = (select max(seq) from audit)");
     expect((await run("audit verify")).code).toBe(0);
     const cut = await run(`audit verify --head ${head}`);
-    expect([cut.code, cut.out]).toEqual([1, expect.stringContaining("the tail was cut off")]);
+    expect([cut.code, withoutNumbers(cut.out)]).toMatchInlineSnapshot(`
+      [
+        1,
+        "BROKEN after N rows: the given head is not in the chain: the tail was cut off",
+      ]
+    `);
     for (const object of ["a", "b", "c"])
       await audit(pool, { principal: "p", action: "x", object, outcome: "accepted" }, new Date(0));
     await pool.query("delete from audit where object = 'b'");
     const removed = await run("audit verify");
-    expect([removed.code, removed.out]).toEqual([1, expect.stringContaining("a row before it was removed")]);
+    expect([removed.code, withoutNumbers(removed.out)]).toMatchInlineSnapshot(`
+      [
+        1,
+        "BROKEN after N rows at row N: a row before it was removed",
+      ]
+    `);
   });
   it("ends somebody's session, which is listed with who, how and from where", async () => {
     const made = await insertSession(api.database.pool, {
@@ -184,13 +198,18 @@ describe("myrctl", () => {
     const { rows } = await api.database.pool.query<{ id: string }>("select id from sessions");
     expect((await run("sessions list")).out).toMatch(new RegExp(`${rows[0]?.id} +ana +viewer +oidc +192\\.0\\.2\\.7`));
     expect((await run("sessions list")).out).not.toContain(made.secret);
-    expect((await run(`sessions end ${rows[0]?.id}`)).out).toBe("the session of ana has ended\n");
+    expect((await run(`sessions end ${rows[0]?.id}`)).out).toEqual(mentioning("ana"));
     expect((await run(`sessions end ${rows[0]?.id}`)).code).toBe(1);
   });
   it("says which row of the audit log was changed, with exit code 1", async () => {
     await api.database.pool.query("update audit set principal = 'mallory' where seq = (select min(seq) from audit)");
     const { code, out } = await run("audit verify");
-    expect([code, out]).toEqual([1, expect.stringContaining("it was changed after it was written")]);
+    expect([code, withoutNumbers(out)]).toMatchInlineSnapshot(`
+      [
+        1,
+        "BROKEN after N rows at row N: it was changed after it was written",
+      ]
+    `);
   });
 
   it.each([

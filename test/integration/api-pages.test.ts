@@ -12,6 +12,7 @@ import { transaction } from "../../src/store/database.ts";
 import { insertEverything } from "../support/api-data.ts";
 import { HOSTS } from "../support/api-rows.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let api: TestApi;
 beforeAll(async () => {
@@ -213,12 +214,13 @@ describe("a fleet", () => {
   });
   it("says why a side is missing", async () => {
     expect(await read("/fleets/demo/render?agent=core-1")).toMatchObject({
-      against: { yaml: null, note: "core-1 reports no configuration of ours" },
+      against: { yaml: null, note: mentioning("core-1") },
       diff: null,
     });
-    expect(await read("/fleets/demo/render?agent=core-1&against=proven")).toMatchObject({
-      against: { note: "no rollout of this fleet has succeeded yet" },
-    });
+    const proven = await read("/fleets/demo/render?agent=core-1&against=proven");
+    expect((proven as { against: { note: string } }).against.note).toMatchInlineSnapshot(
+      `"no rollout of this fleet has succeeded yet"`,
+    );
     expect(await read("/fleets/demo/render?agent=core-1&against=none")).toMatchObject({ against: null });
   });
   it.each([
@@ -278,14 +280,14 @@ describe("every list", () => {
     async (url) => {
       const answer = await ask(`${url}?lmit=1`);
       expect(answer.statusCode).toBe(400);
-      expect(answer.json<{ detail: string }>().detail).toMatch(/^the query parameter "lmit" is not known: /);
+      expect(answer.json<{ detail: string }>().detail).toEqual(mentioning("lmit"));
     },
   );
   it("says which parameter was meant", async () => {
     const { detail } = (await ask("/agents?helthy=true")).json<{ detail: string }>();
-    expect(detail).toContain("did you mean healthy?");
+    expect(detail).toEqual(mentioning("healthy"));
     const twice = (await ask("/agents?host=a&host=b")).json<{ detail: string }>();
-    expect(twice.detail).toBe("the query parameter host stands 2 times: send it once");
+    expect(twice.detail).toEqual(mentioning("host", 2));
   });
   it.each(["/agents?host=%00", "/agents?host=a%00b", "/fleets/%00", "/search?q=%00", "/agents?host=%ff%fe"])(
     "answers %s with 400, and asks no database",

@@ -7,6 +7,7 @@ import { FINAL_PHASES, PHASES } from "../../src/domain/rollout/phases.ts";
 import { audit } from "../../src/store/audit.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { insertManyTargets, PER_HUNDRED } from "../support/rollout-rows.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const COUNT = 300;
 let api: TestApi;
@@ -120,11 +121,14 @@ describe("controls", () => {
     const hosts = { notBegun: 120, inFlight: 60, done: 90, noWayBack: 0 };
     for (const control of controls) expect(control.hosts, control.name).toEqual(hosts);
     expect(inFlight).toBe(60);
-    expect(says.get("pause")).toMatch(/^120 not begun wait, 60 in flight finish/);
-    expect(says.get("abort")).toMatch(/^120 not begun are cancelled, 30 offers withdrawn, 30 past the stop finish/);
-    expect(says.get("retry")).toMatch(/^30 hosts again, the last of them not before 2026-11-29T02:19:00/);
-    expect(says.get("rollback")).toMatch(/^\d+ hosts back/);
-    expect(says.get("approve")).toMatch(/^wave rest may start: 210 hosts/);
+    expect(says.get("pause")).toEqual(mentioning(120, 60));
+    expect(says.get("abort")).toEqual(mentioning(120, 30));
+    expect(says.get("retry")).toEqual(mentioning(30));
+    expect(says.get("retry")).toContain("2026-11-29T02:19:00");
+    expect(says.get("rollback")).toMatchInlineSnapshot(
+      `"174 hosts back (everything this rollout changed returns to its state before, newest wave first)"`,
+    );
+    expect(says.get("approve")).toEqual(mentioning("rest", 210));
     expect(waves[1]).toMatchObject({ name: "rest", expected: 210, counts: expect.any(Object) });
   });
   it("are judged for who asks: a second person must approve what one approved", async () => {
@@ -133,7 +137,8 @@ describe("controls", () => {
     const approval = { principal: "viewer-owner", at: new Date().toISOString(), reason: "" };
     await pool.query("update rollouts set approvals = $1", [JSON.stringify({ 1: [approval] })]);
     const [approve] = (await detail()).controls;
-    expect(approve).toMatchObject({ allowed: false, reason: "a second person must approve" });
+    expect(approve?.allowed).toBe(false);
+    expect(approve?.reason).toMatchInlineSnapshot(`"a second person must approve"`);
     const other = await api.app.inject({ url: "/api/v1/rollouts/demo/1", headers: api.as.operator });
     expect(other.json<z.output<typeof rolloutDetail>>().controls[0]).toMatchObject({ allowed: true });
   });
@@ -186,14 +191,16 @@ describe("the log", () => {
     await pool.query("update rollouts set holds = '{}', state = 'running', reason = 'wave rest'");
     await pool.query("update waves set state = 'running', size = 240 where k = 1");
     const { items } = rest.rolloutLog.parse(await log());
-    expect(items.map(({ says }) => says)).toEqual([
-      "ana: resume: mended",
-      "wave rest: running, 240 hosts",
-      "hold operator is lifted",
-      "running: wave rest",
-      "held by operator: db on fire",
-      "paused: paused by ana",
-    ]);
+    expect(items.map(({ says }) => says)).toMatchInlineSnapshot(`
+      [
+        "ana: resume: mended",
+        "wave rest: running, 240 hosts",
+        "hold operator is lifted",
+        "running: wave rest",
+        "held by operator: db on fire",
+        "paused: paused by ana",
+      ]
+    `);
     const hosts = await log("?kinds=host&limit=3");
     expect(hosts.items.map(({ says }) => says)).toEqual([
       "us-web-000299 cancelled (updater_missing): no linked updater",

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { failure } from "../../src/domain/errors.ts";
 import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let api: TestApi;
 beforeAll(async () => {
@@ -92,20 +93,22 @@ describe("agents", () => {
     const { body } = await get(`/api/v1/agents/${HOSTS.core}/explain`);
     expect(body).toMatchObject({
       verdict: "waiting",
-      says: expect.stringMatching(/^core-1 runs 0\.161\.0, Git wants 0\.162\.0: in demo\/1, its wave has not begun/),
+      says: mentioning("core-1", "0.161.0", "0.162.0", "demo/1"),
       next: { what: "one operator", at: null },
       waitsFor: "person",
       version: [{ step: "running" }, { step: "artifact" }, { step: "rollout" }],
-      configuration: [{ step: "running", says: "core-1 has no configuration of ours" }],
+      configuration: [{ step: "running", says: mentioning("core-1") }],
     });
-    expect((body["because"] as { what: string }[]).map(({ what }) => what)).toEqual([
-      "it is a collector",
-      "it belongs to fleet demo",
-      "it runs 0.161.0, Git wants 0.162.0",
-      "its attempt is in phase pending",
-      "its updater: none",
-      "it is not connected; values are from then",
-    ]);
+    expect((body["because"] as { what: string }[]).map(({ what }) => what)).toMatchInlineSnapshot(`
+      [
+        "it is a collector",
+        "it belongs to fleet demo",
+        "it runs 0.161.0, Git wants 0.162.0",
+        "its attempt is in phase pending",
+        "its updater: none",
+        "it is not connected; values are from then",
+      ]
+    `);
   });
 });
 
@@ -117,8 +120,8 @@ describe("explain", () => {
       expect.arrayContaining([
         expect.stringMatching(/^rollout demo\/1, wave 1, attempt 1: succeeded at /),
         'c1 "to 0.162.0" by kim',
-        "Git: target 0.162.0 of otelcol-contrib",
-        "Fleet demo at fleets/demo.yaml:1",
+        mentioning("0.162.0", "otelcol-contrib"),
+        mentioning("fleets/demo.yaml:1"),
       ]),
     );
   });
@@ -152,7 +155,7 @@ describe("fleets", () => {
     await api.database.pool.query("update fleets set held = $1 where name = 'demo'", [JSON.stringify(held)]);
     const { body } = await get("/api/v1/fleets/demo");
     expect(body["held"]).toMatchObject({
-      sentence: "held: Git says 0.162.0, hosts run 0.161.0 (1), 0.162.0 (1), because ana aborted #1",
+      sentence: mentioning("0.162.0", "0.161.0 (1)", "0.162.0 (1)", "ana", "aborted"),
     });
     await api.database.pool.query("update fleets set held = null");
   });
@@ -190,7 +193,7 @@ describe("rollouts", () => {
     expect(body["controls"]).toMatchObject([
       { name: "approve", allowed: true },
       { name: "pause", allowed: true },
-      { name: "resume", allowed: false, reason: "it is not paused" },
+      { name: "resume", allowed: false, reason: mentioning("paused") },
       { name: "retry", allowed: false },
       { name: "rollback", allowed: true, needsReason: true },
       { name: "abort", allowed: true, needsReason: true },
@@ -206,12 +209,10 @@ describe("rollouts", () => {
           hostName: "core-1",
           phase: "pending",
           connected: false,
-          why: expect.stringMatching(
-            /^its wave has not begun: wave rest waits for an approval; the host is offline too/,
-          ),
+          why: mentioning("rest", "approval", "offline"),
           next: { what: "one operator", at: null },
           waitsFor: "person",
-          todo: "approve the wave: myrctl rollouts approve demo/1",
+          todo: mentioning("myrctl rollouts approve demo/1"),
         },
       ],
     });

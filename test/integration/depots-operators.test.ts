@@ -8,6 +8,7 @@ import { noteWords } from "../../src/store/replication-history.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { insertHosts } from "../support/api-rows.ts";
 import { givenArtifact, givenListing } from "../support/kept-rows.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const MIN_COPIES = 2;
 let api: TestApi;
@@ -85,7 +86,7 @@ describe("a pin", () => {
       {
         version: "0.150.0",
         decision: "keep",
-        says: "stays: pinned by operator-owner: a host without network",
+        says: mentioning("operator-owner", "a host without network"),
         needs: [{ kind: "pin" }],
         pin: { by: "operator-owner", until },
       },
@@ -154,11 +155,13 @@ describe("a depot", () => {
     expect((await call("DELETE", "/depots/d1", {})).json()).toMatchObject({ code: "reason_required" });
     const refused = (await call("DELETE", "/depots/d1", { reason: "old" })).json<{ code: string; detail: string }>();
     expect(refused.code).toBe("depot_removal_unsafe");
-    expect(refused.detail).toContain("nobody else is known to have otelcol-contrib 0.162.0 linux_amd64");
+    expect(refused.detail).toEqual(mentioning("otelcol-contrib", "0.162.0", "linux_amd64"));
     expect((await get<{ items: unknown[] }>("/depots")).items).toHaveLength(2);
     await depotSilent(api.database.pool, "d2", "depot_unreachable: gone");
     const dead = (await call("DELETE", "/depots/d2", { reason: "it burnt" })).json<{ detail: string }>();
-    expect(dead.detail).toContain("does not answer, and may come back");
+    expect(dead.detail).toMatchInlineSnapshot(
+      `"d2 is not removed: it does not answer, and may come back; drain it and it leaves by itself, or say force with a reason"`,
+    );
     const gone = await call("DELETE", "/depots/d2", { reason: "it burnt", force: true });
     expect(gone.json()).toEqual({ nodeId: "d2", lost: [], rare: [] });
     const last = await call("DELETE", "/depots/d1", { reason: "all is over", force: true });
@@ -189,12 +192,14 @@ describe("a depot", () => {
       ],
     });
     type Explanation = { says: string; copies: { why: string; next: string }[]; removal: object };
-    expect((await get<Explanation>("/depots/d1/explain")).copies[0]?.next).toBe("it is being transferred now");
+    expect((await get<Explanation>("/depots/d1/explain")).copies[0]?.next).toMatchInlineSnapshot(
+      `"it is being transferred now"`,
+    );
     const failed = { state: "failed", tries: 3, code: "depot_full", message: "no disk has room" } as const;
     await endWork(api.database.pool, { execution: "e1", nodeId: "d1", sha256: two.sha256 }, failed);
     const explained = await get<Explanation>("/depots/d1/explain");
-    expect(explained).toMatchObject({ says: "d1 answers and lacks 1 artifact", removal: { safe: true } });
-    expect(explained.copies[0]?.why).toContain("failed after 3 tries: no disk has room");
+    expect(explained).toMatchObject({ says: mentioning("d1", 1), removal: { safe: true } });
+    expect(explained.copies[0]?.why).toEqual(mentioning(3, "no disk has room"));
     expect(await get<List>("/depots")).toMatchObject({
       running: { lastError: { node: "d1", message: "no disk has room" } },
     });

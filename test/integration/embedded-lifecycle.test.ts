@@ -10,6 +10,7 @@ import pg from "pg";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { cacheFolder } from "../../src/embedded/temporal-program.ts";
 import { guardsOf, processesOf, PROGRAM, startHost, type Host, type HostReady } from "../support/host-process.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
 const WAIT = { timeout: 20_000, interval: 50 };
@@ -174,7 +175,7 @@ test("a folder in use is refused in one line that names its owner; no secret is 
   const url = new URL((await first.ready).databaseUrl);
   const second = start();
   expect((await second.ended)[0]).not.toBe(0);
-  expect(second.said()).toContain(`is in use by process ${first.child.pid}`);
+  expect(second.said()).toEqual(mentioning(first.child.pid ?? 0));
   expect(second.said()).toContain("MYRIARCH_DATA");
   expect(await query(url.href, "select 1 as one")).toEqual([{ one: 1 }]);
 

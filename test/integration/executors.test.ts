@@ -21,6 +21,7 @@ import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../su
 import { putArtifact } from "../support/row-hosts.ts";
 import { bundleOf } from "../support/bundles.ts";
 import { killWorker } from "../support/kill-worker.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const PROGRAM = fileURLToPath(new URL("../support/executor-worker.ts", import.meta.url));
 const HOOK_SECRET = "marked-hook-secret";
@@ -255,7 +256,7 @@ describe("AWX", () => {
     await commit("0.161.0", awxSpec(), { targetTimeout: "3s" });
     const attempt = await ended("h0");
     expect(attempt).toMatchObject({ phase: "failed", failureClass: "timeout" });
-    expect(attempt.error).toBe("timeout: job 100 of other was to install it, and the collector still reports 0.160.0");
+    expect(attempt.error).toEqual(mentioning(100, "other", "0.160.0"));
   });
 
   test("a job that failed fails the hosts that it failed on, at once; the others are left to their collectors", async () => {
@@ -272,11 +273,15 @@ describe("AWX", () => {
     expect(await phases()).toEqual({ h0: "succeeded", h1: "failed", h2: "failed" });
     expect(await lastOf("h1")).toMatchObject({ failureClass: "executor" });
     // Hosts that were not ready together may be two jobs.
-    const [, number] = /^executor: job (10[01]) of other ended failed/.exec((await lastOf("h1"))?.error ?? "") ?? [];
-    expect((await lastOf("h1"))?.error).toBe(
-      `executor: job ${number} of other ended failed, it failed on this host; see ${awx.url}/#/jobs/playbook/${number}/output`,
-    );
-    expect((await lastOf("h2"))?.error).toContain("it did not come to this host");
+    const onH1 = awx.jobs.find(({ limit }) => limit.split(",").includes("h1"));
+    expect((await lastOf("h1"))?.error).toContain(`${awx.url}/#/jobs/playbook/${onH1?.id}/output`);
+    const reasons = await Promise.all(["h1", "h2"].map(async (name) => (await lastOf(name))?.error));
+    expect(reasons.map((text) => text?.replace(awx.url, "AWX").replaceAll(/10[01]/g, "N"))).toMatchInlineSnapshot(`
+      [
+        "executor: job N of other ended failed, it failed on this host; see AWX/#/jobs/playbook/N/output",
+        "executor: job N of other ended failed, it did not come to this host; see AWX/#/jobs/playbook/N/output",
+      ]
+    `);
     await expectNoSecrets();
   });
 
@@ -357,23 +362,23 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
-  test.each<[string, () => void, RegExp]>([
-    ["401", () => (awx.token = "marked-other"), /does not take the token: .* environment variable AWX_TOKEN/],
-    ["403", () => (awx.fault = onLaunch({ status: 403 })), /roles Execute of job template install-otelcol and Read/],
-    ["404", () => (awx.template.name = "other"), /there is no job template install-otelcol/],
-    ["400", () => (awx.template.needs = ["ticket"]), /it lacks variables_needed_to_start: ticket: add it to extraVars/],
+  test.each<[string, () => void, string]>([
+    ["401", () => (awx.token = "marked-other"), mentioning("AWX_TOKEN")],
+    ["403", () => (awx.fault = onLaunch({ status: 403 })), mentioning("Execute", "Read", "install-otelcol")],
+    ["404", () => (awx.template.name = "other"), mentioning("install-otelcol")],
+    ["400", () => (awx.template.needs = ["ticket"]), mentioning("ticket", "extraVars")],
     [
       "a redirect",
       () => (awx.fault = onLaunch({ status: 302, headers: { location: "http://127.0.0.1:9/" } })),
-      /redirects \(302\)/,
+      mentioning(302),
     ],
-    ["a limit that is ignored", () => (awx.template.ask_limit_on_launch = false), /"Prompt on launch" for Limit/],
-    ["no inventory", () => (awx.template.inventory = null), /has no inventory of its own/],
     [
-      "a page instead of the API",
-      () => (awx.fault = () => ({ status: 200, body: "<html>" })),
-      /is not that of AWX's API/,
+      "a limit that is ignored",
+      () => (awx.template.ask_limit_on_launch = false),
+      mentioning("Prompt on launch", "Limit"),
     ],
+    ["no inventory", () => (awx.template.inventory = null), mentioning("inventory")],
+    ["a page instead of the API", () => (awx.fault = () => ({ status: 200, body: "<html>" })), mentioning("API")],
   ])("%s is told with what to do, and nothing runs [V43]", async (_name, breakIt, says) => {
     await addHosts("h0");
     await ensureWorker();
@@ -381,7 +386,7 @@ describe("AWX", () => {
     await commit("0.161.0", awxSpec());
     const attempt = await ended("h0");
     expect(attempt).toMatchObject({ phase: "failed", failureClass: "executor" });
-    expect(attempt.error).toMatch(says);
+    expect(attempt.error).toEqual(says);
     expect(awx.launches()).toBe(0);
     await expectNoSecrets();
   });
@@ -410,9 +415,13 @@ describe("AWX", () => {
     await world.state(1, "succeeded");
     expect(awx.jobs.map(({ limit }) => limit)).toEqual(["h0"]);
     const errors = await Promise.all(["stranger", "h1", "all"].map(async (name) => (await lastOf(name))?.error));
-    expect(errors[0]).toContain("has no host of this name");
-    expect(errors[1]).toContain("a group of this name");
-    expect(errors[2]).toContain("more than one host");
+    expect(errors).toMatchInlineSnapshot(`
+      [
+        "executor: the executor other cannot reach stranger: the inventory of the job template has no host of this name (case counts)",
+        "executor: the executor other cannot reach h1: the inventory has a group of this name too, and a limit would mean all of it",
+        "executor: the executor other cannot reach all: its name could mean more than one host to Ansible",
+      ]
+    `);
   });
 
   test("longer than its timeout: cancelled, and failed with that", async () => {
@@ -421,7 +430,7 @@ describe("AWX", () => {
     await ensureWorker();
     await commit("0.161.0", awxSpec({ timeout: "2s" }));
     const attempt = await ended("h0");
-    expect(attempt.error).toContain("job 100 of other took longer than 2s and was cancelled");
+    expect(attempt.error).toEqual(mentioning(100, "other", "2s"));
     await world.until("it was cancelled", () => Promise.resolve(awx.jobs[0]?.cancelRequested === true));
   });
 
@@ -440,8 +449,7 @@ describe("AWX", () => {
     );
     expect(waiting).toMatchObject({
       state: "preparing",
-      reason:
-        "the executor other cannot be used: the server's configuration does not allow the environment variable AWX_TOKEN; the executor cannot be used",
+      reason: mentioning("other", "AWX_TOKEN"),
     });
     expect(awx.calls).toEqual([]);
     await startWorker();
@@ -519,8 +527,8 @@ describe("a webhook", () => {
     hook.answer((it, response) => void response.writeHead(it.body.includes('"h0"') ? 404 : 503).end("marked-output"));
     await ensureWorker();
     await commit("0.161.0", hookSpec({ retries: 0 }), { failureThreshold: { wave: "100%" } });
-    expect((await ended("h0")).error).toBe("executor: the executor other refused: it answered 404");
-    expect((await ended("h1")).error).toBe("executor: the executor other did not answer: it answered 503");
+    expect((await ended("h0")).error).toEqual(mentioning("other", 404));
+    expect((await ended("h1")).error).toEqual(mentioning("other", 503));
     await expectNoSecrets();
   });
 

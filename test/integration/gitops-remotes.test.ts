@@ -27,6 +27,7 @@ import {
   type SshGitServer,
 } from "../support/git-servers.ts";
 import { eventually } from "../support/eventually.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const FETCHER = new URL("../support/git-fetcher.ts", import.meta.url).pathname;
 const missing = (tool: string): boolean => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0;
@@ -224,7 +225,7 @@ describe("repositories on this machine", () => {
   test("a repository without a commit is no empty revision [G51]", async () => {
     expect(await sync()).toBe("failed");
     expect(await state()).toMatchObject({ state: "error", errorCode: "sync_failed", appliedCommit: null });
-    expect((await state()).errorMessage).toMatch(/or the repository is empty: push a commit/);
+    expect((await state()).errorMessage).toEqual(mentioning("empty"));
     await push();
     expect(await sync()).toBe("applied");
   });

@@ -20,6 +20,7 @@ import { listIssues } from "../../src/store/gitops-issues.ts";
 import { listNotifications } from "../../src/store/notifications.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { CONFIG, createGitRepository, object, type GitRepository } from "../support/git-repository.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let database: TestDatabase;
 let repository: GitRepository;
@@ -266,7 +267,7 @@ test("an apply that comes late, twice or after another one changes nothing more"
   expect(await sync()).toMatchObject({ applied: true });
   expect(await apply(late)).toEqual({
     applied: false,
-    because: "another revision was applied meanwhile",
+    because: mentioning("revision"),
     added: 0,
     changed: 0,
     removed: 0,

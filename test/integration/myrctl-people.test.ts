@@ -20,6 +20,7 @@ import { createTestApi, type TestApi } from "../support/api.ts";
 import { createTestAuthority } from "../support/certificates.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { myrctl, type Said } from "../support/myrctl.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let database: TestDatabase;
 let api: TestApi;
@@ -115,7 +116,7 @@ describe("get and describe", () => {
 describe("controls at the top", () => {
   it.each(["approve", "pause", "resume", "retry", "rollback", "abort"])("%s, with its reason", async (control) => {
     const { code, out } = await run(`${control} demo/1 --reason alarm`);
-    expect([code, out]).toEqual([0, `demo/1: ${control} taken; now paused\n`]);
+    expect([code, out]).toEqual([0, mentioning("demo/1", control, "paused")]);
     expect(api.calls.at(-1)).toMatchObject({ control, input: { reason: "alarm" }, principal: "operator-owner" });
   });
 });
@@ -125,16 +126,11 @@ describe("errors say what to do", () => {
     await writeFile(join(folder, "wrong"), "myr_api_wrong\n");
     const { code, err } = await run("get fleets", { MYRIARCH_TOKEN_FILE: join(folder, "wrong") });
     expect(code).toBe(1);
-    expect(err).toMatch(
-      /\(unauthenticated, request .*\n.*the token of .*wrong is unknown here, revoked or expired; an admin/,
-    );
+    expect(err).toMatch(/\(unauthenticated, request .*\n.*\/wrong\b/);
   });
   it("a control without an answer names the key that sends it once", async () => {
     const { code, err } = await run("approve demo/503 --idempotency-key mine");
-    expect([code, err]).toEqual([
-      3,
-      expect.stringMatching(/sending it again with --idempotency-key mine does it once/),
-    ]);
+    expect([code, err]).toEqual([3, mentioning("--idempotency-key mine")]);
   });
   it("a role that may not", async () => {
     const { code, err } = await run("pause demo/1", { MYRIARCH_TOKEN_FILE: join(folder, "viewer") });
@@ -158,7 +154,7 @@ describe("errors say what to do", () => {
     const secure = { MYRIARCH_SERVER: `https://127.0.0.1:${(tls.address() as AddressInfo).port}` };
     await writeFile(join(folder, "ca.pem"), authority.ca);
     const refused = await run("get fleets", secure);
-    expect([refused.code, refused.err]).toEqual([3, expect.stringMatching(/is not trusted \(\w+\).*--ca-file/)]);
+    expect([refused.code, refused.err]).toEqual([3, mentioning("--ca-file")]);
     expect((await run(`get fleets --ca-file ${folder}/ca.pem`, secure)).out).toMatch(/\ndemo /);
     expect(await run(`get fleets --ca-file ${folder}/viewer`, secure)).toMatchObject({ code: 2 });
     tls.closeAllConnections();

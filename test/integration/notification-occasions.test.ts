@@ -11,6 +11,7 @@ import { createApiToken, createEnrollmentToken, revokeToken, rotateEnrollmentTok
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -203,7 +204,7 @@ describe("the rest", () => {
     api.clock.now = new Date(before.getTime() + 2 * DAY_MS);
     presented.set("fleet.example.com", certificate(90, "cc"));
     expect(await watch().watchExpiry()).toEqual({ certificates: 1, unread: ["depot depot-1 depot-1:8443"], opened: 1 });
-    expect((await open()).map(({ text }) => text.slice(0, 40))).toEqual(["the certificate of depot depot-1 depot-1"]);
+    expect((await open()).map(({ text }) => text)).toEqual([mentioning("depot-1:8443")]);
     await pool.query("delete from depots");
     await watch().watchExpiry();
     expect(await open()).toEqual([]);

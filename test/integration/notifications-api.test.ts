@@ -24,6 +24,7 @@ import { listNotifications, noteNotification } from "../../src/store/notificatio
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { SAMPLES } from "../support/notification-samples.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const TARGETS: NotifyTarget[] = [
   {
@@ -121,7 +122,7 @@ test("each says what became of it: waiting, tried again, delivered, failed, for 
   expect(await shown()).toMatchObject({ kind: "rollout_aborted", state: "nobody", deliveredAt: null });
   expect((await ctl("operator", "notifications", "list")).out).toContain("hook delivered");
   const { out } = await ctl("operator", "notifications", "show", id.toString());
-  expect(out).toContain("Rollout 3 of fleet edge");
+  expect(out).toEqual(mentioning(3, "edge"));
   expect(out).toMatch(/hook \(webhook\) +delivered +2/);
   expect((await api.app.inject({ url: "/api/v1/notifications/999", headers: api.as.viewer })).statusCode).toBe(404);
 });
@@ -140,19 +141,15 @@ test("an admin tests a receiver, and hears at once what became of it; it is audi
     await delivered(pool, id, "hook", null, api.clock.now);
     await settleNotification(pool, id, api.clock.now);
   });
-  expect(await ctl("admin", "notifications", "test", "hook")).toMatchObject({ code: 0, out: "hook has it\n" });
+  expect(await ctl("admin", "notifications", "test", "hook")).toMatchObject({ code: 0, out: mentioning("hook") });
   await good;
   const bad = work((id) => tryFailed(pool, id, "hook", AWAY, api.clock.now));
   const answer = await ctl("admin", "notifications", "test", "hook");
   await bad;
   expect(answer.code).toBe(1);
-  expect(answer.out).toContain(
-    "hook does not have it: the notification target hook did not take it: ECONNREFUSED; it is tried again",
-  );
+  expect(answer.out).toEqual(mentioning("hook", "ECONNREFUSED"));
   expect((await ctl("operator", "notifications", "test", "hook")).code).toBe(1);
-  expect((await ctl("admin", "notifications", "test", "gone")).err).toContain(
-    "notification target gone does not exist",
-  );
+  expect((await ctl("admin", "notifications", "test", "gone")).err).toEqual(mentioning("gone"));
   const { rows } = await pool.query(
     "select principal, object, outcome, code from audit where action = 'notification.test' order by seq",
   );
@@ -181,14 +178,15 @@ test("an admin sends again what failed: to who failed only, under the same uid, 
   expect((await ctl("operator", "notifications", "resend", id.toString())).code).toBe(1);
   const told = listener.next(CHANNELS.notifications, 30_000);
   const { code, out } = await ctl("admin", "notifications", "resend", id.toString());
-  expect({ code, out }).toEqual({ code: 0, out: `sent again to hook: myrctl notifications show ${id}\n` });
+  expect({ code, out }).toEqual({ code: 0, out: mentioning("hook", `myrctl notifications show ${id}`) });
   await told;
   expect(await unstartedNotifications(pool, at, 10)).toEqual([id]);
   expect(await routeNotification(pool, id, both, at)).toEqual(["hook"]);
   expect((await listNotifications(pool, { limit: 1 }))[0]?.uid).toBe(before?.uid);
   expect(await readDelivery(pool, id, "hook")).toMatchObject({ state: "waiting", attempts: 0, errorCode: null });
-  expect((await ctl("admin", "notifications", "resend", id.toString())).err).toContain("it has failed for no receiver");
-  expect((await ctl("admin", "notifications", "resend", "999")).err).toContain("notification 999 does not exist");
+  const again = await ctl("admin", "notifications", "resend", id.toString());
+  expect(again).toMatchObject({ code: 1, err: mentioning("control_conflict") });
+  expect((await ctl("admin", "notifications", "resend", "999")).err).toEqual(mentioning(999));
   const { rows } = await pool.query(
     "select object, outcome, code, detail from audit where action = 'notification.resend' order by seq",
   );

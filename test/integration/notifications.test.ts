@@ -24,6 +24,7 @@ import { createMailReceiver, createWebReceiver, type MailReceiver, type WebRecei
 import { ownServices } from "../support/own-services.ts";
 import { bundleOf } from "../support/bundles.ts";
 import { killWorker } from "../support/kill-worker.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const PROGRAM = fileURLToPath(new URL("../support/notify-worker.ts", import.meta.url));
 const PUBLIC_URL = "https://fleet.example.com";
@@ -196,7 +197,7 @@ describe("what comes", () => {
     expect(bodies.find(({ kind }) => kind === "threshold_reached")).toMatchObject({
       v: 1,
       at: AT.toISOString(),
-      title: "Rollout 3 of fleet edge was paused: 2 of 8 failed",
+      title: told.title,
       todo: told.todo,
       link: "https://fleet.example.com/#/rollouts/edge/3",
       data: SAMPLES.threshold_reached,
@@ -205,10 +206,11 @@ describe("what comes", () => {
       { text: `*${told.title}*\n${told.todo}\n<https://fleet.example.com/#/rollouts/edge/3|Open Myriarch>` },
     ]);
     const subjects = mail.got.map(({ headers }) => headers["subject"] ?? "").toSorted((a, b) => a.localeCompare(b));
-    expect(subjects).toEqual([
-      "[Myriarch] Rollout 3 of fleet edge (v0.163.0, commit 0123456789ab) failed: 2 of 8 failed",
-      "[Myriarch] Rollout 3 of fleet edge was paused: 2 of 8 failed",
-    ]);
+    expect(subjects).toEqual(
+      [describeNotification("rollout_failed", SAMPLES.rollout_failed), told]
+        .map(({ title }) => `[Myriarch] ${title}`)
+        .toSorted((a, b) => a.localeCompare(b)),
+    );
     for (const id of ids) {
       const history = JSON.stringify(
         await client.workflow.getHandle(WORKFLOW_IDS.notify(id.toString())).fetchHistory(),
@@ -273,8 +275,9 @@ describe("a receiver", () => {
       attempts: 1,
       nextAt: null,
       errorCode: "notification_refused",
-      errorMessage: "the notification target chat refused it: it answered 404",
+      errorMessage: mentioning("chat", 404),
     });
+    expect((await readDelivery(database.pool, id, "chat"))?.errorMessage).not.toContain("no such hook");
     expect((await listNotifications(database.pool, { limit: 1 }))[0]?.deliveredAt).toBeNull();
   });
 

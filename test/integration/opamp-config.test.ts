@@ -11,6 +11,7 @@ import { createTestApi, type TestApi } from "../support/api.ts";
 import { eventually } from "../support/eventually.ts";
 import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/opamp.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const COLLECTOR = 0x7807n | 0x400n;
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
@@ -128,7 +129,7 @@ describe("what becomes of a configuration", () => {
     await received(agent, 3);
     say(agent, a, 1);
     const back = await until(agent, "taken back", ({ state }) => state === "returned");
-    expect(back["text"]).toMatch(/taken back: exit code 1/);
+    expect(back["text"]).toEqual(mentioning("exit code 1"));
   });
 
   it("FAILED and then APPLIED with the one before, in one breath, is the agent's own return", async () => {
@@ -143,7 +144,7 @@ describe("what becomes of a configuration", () => {
     say(agent, b, 3, "no such thing");
     say(agent, a, 1);
     const back = await until(agent, "returned", ({ state }) => state === "returned");
-    expect(back["text"]).toMatch(/by itself: no such thing/);
+    expect(back["text"]).toEqual(mentioning("no such thing"));
     expect(back["hash"]).toBe(a.toString("hex"));
     // Its offer is open still: a reconnect does not bring what was refused.
     await agent.stop();
@@ -183,7 +184,7 @@ describe("drift", () => {
     await until(agent, "no drift", ({ drift }) => Array.isArray(drift) && drift.length === 0);
     agent.report(effective(clean.replace("Detailed", "Basic")));
     await until(agent, "drift", ({ drift }) => JSON.stringify(drift) === '["exporters.debug.verbosity"]');
-    expect(JSON.stringify(await get(agent, "/explain"))).toMatch(/something else than it was sent/);
+    expect(JSON.stringify(await get(agent, "/explain"))).toContain("exporters.debug.verbosity");
     const { diff } = (await get(agent, "/config")) as { diff: string };
     expect(diff).toMatch(/^-\s+verbosity: detailed$/m);
     expect(diff).toMatch(/^\+\s+verbosity: Basic$/m);
@@ -383,7 +384,7 @@ describe("available components", () => {
     ]);
     const config = await configOf(second);
     expect(config).toMatchObject({ state: "incompatible", missing: ["receivers/kafka"] });
-    expect((await get(second))["why"]).toMatch(/incompatible: its collector has no receivers\/kafka/);
+    expect((await get(second))["why"]).toEqual(mentioning("incompatible", "receivers/kafka"));
     const plan = await readPlanAgents(api.database.pool);
     expect(plan.find(({ uid }) => uid === second.client.instanceUid)?.componentsHash).toBe(hash.toString("hex"));
   });

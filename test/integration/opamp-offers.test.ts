@@ -324,7 +324,15 @@ describe("holds", () => {
         [offer],
       );
     await eventually("the offer is taken back", async () => (await rows()).rowCount === 1);
-    expect((await rows()).rows).toEqual([{ closed: "held before it arrived", phase: "pending", deadline: null }]);
+    expect((await rows()).rows).toMatchInlineSnapshot(`
+      [
+        {
+          "closed": "held before it arrived",
+          "deadline": null,
+          "phase": "pending",
+        },
+      ]
+    `);
     expect(offersIn(second)).toEqual([]);
   }
 

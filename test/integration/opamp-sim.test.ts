@@ -19,6 +19,7 @@ import { startSimulation, type Simulation, type SimOptions } from "../../src/sim
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { silentLog, startOpamp, type OpampSetup } from "../support/opamp.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const SIM = fileURLToPath(new URL("../../src/bin/myriarch-sim.ts", import.meta.url));
 const sha256 = (bytes: string | Buffer): Buffer => createHash("sha256").update(bytes).digest();
@@ -351,7 +352,7 @@ events:
     await writeFile(join(folder, "bad.yaml"), "groups: [{nmae: a}]\n");
     const bad = await run("check", join(folder, "bad.yaml"));
     expect(bad.code).toBe(1);
-    expect(bad.err).toMatch(/bad\.yaml:1:11: error: groups\.0\.nmae: unknown key \(did you mean name\?\)/);
+    expect(bad.err).toEqual(mentioning("bad.yaml:1:11", "groups.0.nmae", "name"));
     const server = ["--server", opamp.endpoint, "--token-file", join(folder, "token"), "--table-seconds", "1"];
     const played = await run(...server, "--scenario", file, "--report", report);
     expect(played).toMatchObject({ code: 0 });

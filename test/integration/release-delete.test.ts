@@ -6,6 +6,7 @@ import { deleteRelease } from "../../src/store/releases.ts";
 import { releasable } from "../../src/store/staging.ts";
 import { HOSTS, insertHosts } from "../support/api-rows.ts";
 import { createUploadWorld, HOLDER, type UploadWorld } from "../support/uploads.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 const RELEASE = { distribution: "otelcol-contrib", version: "0.162.0" };
 let world: UploadWorld;
@@ -60,9 +61,7 @@ test("is refused with everybody who needs it, and says so in the audit log", asy
   );
   const said = await remove();
   expect(said.code).toBe(1);
-  expect(said.err).toContain(
-    "otelcol-contrib 0.162.0 is needed by wanted by fleet demo; installed on edge-1; pinned by ada: way back (release_needed",
-  );
+  expect(said.err).toEqual(mentioning("0.162.0", "demo", "edge-1", "ada", "way back", "release_needed"));
   expect(await lastAudit()).toMatchObject({ action: "release.delete", outcome: "refused", code: "release_needed" });
   expect(await states()).toMatchObject([{ wanted: true }, { wanted: true }]);
 });

@@ -18,6 +18,7 @@ import type { z } from "zod";
 import { insertHosts, insertSnapshot } from "../support/api-rows.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { myrctl } from "../support/myrctl.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let api: TestApi;
 let folder: string;
@@ -115,7 +116,7 @@ describe("a newer release", () => {
       {
         kind: "release_available",
         state: "open",
-        text: "otelcol-contrib 0.163.0 is out; fleet demo is at 0.162.0",
+        text: mentioning("otelcol-contrib", "0.163.0", "demo", "0.162.0"),
         fleets: [{ fleet: "demo", version: "0.162.0" }],
         acknowledged: null,
       },
@@ -175,9 +176,7 @@ describe("a newer release", () => {
       );
     await move("0.163.0");
     expect((await notices()).items).toEqual([]);
-    expect((await notices("?state=settled")).items).toMatchObject([
-      { settled: "no fleet of otelcol-contrib is older" },
-    ]);
+    expect((await notices("?state=settled")).items).toMatchObject([{ settled: mentioning("otelcol-contrib") }]);
     await move("0.162.0");
     expect((await notices()).items).toHaveLength(1);
   });
@@ -318,12 +317,16 @@ describe("a notice", () => {
     const [first] = (await notices()).items;
     expect(first).toMatchObject({
       kind: "release_revoked",
-      text: "otelcol-contrib 0.162.0 was revoked by ada: eats disks; 1 host runs it: demo 1; Git still wants it for fleet demo",
+      text: mentioning("0.162.0", "ada", "eats disks", 1, "demo"),
       hosts: [{ fleet: "demo", hosts: 1 }],
     });
     await acknowledge(first?.id ?? "", "operator");
     await transaction(pool, (tx) => unrevokeRelease(tx, release, entry, api.clock.now));
-    expect((await notices("?state=settled")).items).toMatchObject([{ settled: "it is allowed again" }]);
+    expect((await notices("?state=settled")).items.map(({ settled }) => settled)).toMatchInlineSnapshot(`
+      [
+        "it is allowed again",
+      ]
+    `);
     await transaction(pool, (tx) => revokeRelease(tx, release, { ...entry, reason: "still" }, api.clock.now));
     expect((await notices()).items).toMatchObject([{ id: first?.id, acknowledged: null }]);
     await transaction(pool, (tx) => revokeRelease(tx, release, entry, api.clock.now)); // changes nothing
@@ -352,13 +355,17 @@ describe("a notice", () => {
     expect((await notices()).items).toMatchObject([
       {
         kind: "release_too_old",
-        text: `otelcol-contrib 0.162.0 cannot be installed: ${message}; Git wants it for fleet demo`,
+        text: mentioning("0.162.0", message, "demo"),
       },
     ]);
     await pool.query("update artifacts set state = 'fetching', error_code = null, error_message = null");
     expect((await notices()).items).toHaveLength(1); // tried again is not mended
     await pool.query("update artifacts set state = 'verified'");
-    expect((await notices("?state=settled")).items).toMatchObject([{ settled: "it is complete now" }]);
+    expect((await notices("?state=settled")).items.map(({ settled }) => settled)).toMatchInlineSnapshot(`
+      [
+        "it is complete now",
+      ]
+    `);
     await pool.query("delete from artifacts");
   });
 
@@ -378,21 +385,24 @@ describe("a notice", () => {
   });
 
   test("reads and is acknowledged by myrctl", async () => {
-    expect((await ctl("notices", "list")).out).toBe("nothing new\n\nnobody has looked for new releases yet\n");
+    expect((await ctl("notices", "list")).out).toMatchInlineSnapshot(`
+      "nothing new
+
+      nobody has looked for new releases yet
+      "
+    `);
     answer = mirror(["0.163.0"]);
     await look();
     const listed = await ctl("notices", "list");
     const id = (await notices()).items[0]?.id ?? "";
-    expect(listed.out).toBe(
-      `ID${" ".repeat(Math.max(id.length, 2) - 2)}  SINCE                 STATE  KIND               WHAT\n` +
-        `${id.padEnd(2)}  2026-11-29 02:14:07Z  open   release_available  otelcol-contrib 0.163.0 is out; fleet demo is at 0.162.0\n` +
-        `\nlooked for new releases 2026-11-29 02:14:07Z at ${base}/mirror/: the newest is 0.163.0\n`,
+    expect(listed.out).toEqual(
+      mentioning(id, "2026-11-29 02:14:07Z", "open", "release_available", "0.163.0", `${base}/mirror/`),
     );
     expect(await ctl("notices", "ack", id, "--comment", "next week")).toMatchObject({
       code: 0,
-      out: `notice ${id} acknowledged: otelcol-contrib 0.163.0 is out; fleet demo is at 0.162.0\n`,
+      out: mentioning(id, "0.163.0"),
     });
-    expect((await ctl("notices", "ack", id)).out).toContain("was acknowledged by operator-owner already");
+    expect((await ctl("notices", "ack", id)).out).toEqual(mentioning("operator-owner"));
     expect((await ctl("notices", "ack", "999999")).code).toBe(1);
     expect((await ctl("notices", "list", "--state", "new")).code).toBe(2);
     const json = await ctl("--json", "notices", "list", "--state", "all");

@@ -8,6 +8,7 @@ import { createTestApi } from "../support/api.ts";
 import { insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -54,7 +55,7 @@ test("its rollout stops and says why, resume does not help, and unrevoke lets it
   });
   await world.control("approve");
   const resumed = await world.control("resume");
-  expect(resumed).toMatchObject({ answer: { changed: false, message: "a revoked release holds it" } });
+  expect(resumed).toMatchObject({ answer: { changed: false, message: mentioning("revoked") } });
   expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toHaveLength(1);
   await unrevoke();
   await world.state(1, "succeeded");

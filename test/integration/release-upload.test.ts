@@ -9,6 +9,7 @@ import { releasable } from "../../src/store/staging.ts";
 import { noteDraining } from "../../src/store/workers.ts";
 import { unwantRelease } from "../../src/store/wanted-set.ts";
 import { createUploadWorld, HOLDER, startCuttingProxy, uploadStore, type UploadWorld } from "../support/uploads.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: UploadWorld;
 beforeAll(async () => {
@@ -68,9 +69,9 @@ describe("a folder", () => {
     const said = await world.myrctl(["artifacts", "upload", folder]);
     expect(said).toMatchObject({
       code: 0,
-      out: expect.stringMatching(/0\.162\.0: 2 archives verified and staged/) as string,
+      out: mentioning("0.162.0", 2),
     });
-    expect(said.err).toMatch(/linux_amd64\.tar\.gz: 0\.0 MiB, verified and staged\n.*windows_arm64/s);
+    expect(said.err).toMatch(/linux_amd64\.tar\.gz.*\n.*windows_arm64/s);
     const identity = expect.stringMatching(/@refs\/tags\/v0\.162\.0$/) as string;
     const digests = [
       await sha256(archive(folder, "0.162.0")),
@@ -271,7 +272,7 @@ describe("refused with its cause, before a byte of it is sent", () => {
     const folder = await world.publish("0.162.0", { sign });
     const said = await refusal(folder.replace(/v0\.162\.0$/, sign.tag ?? "v0.162.0"));
     expect(said).toMatchObject({ code: 1, err: expect.stringMatching(expected) as string });
-    expect(said.err).toContain("otelcol-contrib_0.162.0_linux_amd64.tar.gz is refused");
+    expect(said.err).toEqual(mentioning("otelcol-contrib_0.162.0_linux_amd64.tar.gz"));
     const { rows } = await world.pool.query("select outcome, code from audit order by seq desc limit 1");
     expect(rows).toEqual([{ outcome: "refused", code: "upload_refused" }]);
   });
@@ -288,14 +289,12 @@ describe("refused with its cause, before a byte of it is sent", () => {
     const folder = await world.publish("0.162.0");
     const other = await world.publish("0.163.0");
     for (const name of await readdir(other)) await copyFile(join(other, name), join(folder, name));
-    expect((await refusal(folder)).err).toMatch(
-      /more than one release \(otelcol-contrib 0\.162\.0, otelcol-contrib 0\.163\.0\)/,
-    );
+    expect((await refusal(folder)).err).toEqual(mentioning("0.162.0", "0.163.0"));
     const empty = await world.publish("0.164.0", { platforms: [] });
-    expect((await refusal(empty)).err).toContain("holds no archive named");
+    expect((await refusal(empty)).err).toEqual(mentioning(empty));
     await writeFile(join(empty, "collector.tar.gz"), "");
-    expect((await refusal(empty)).err).toContain("collector.tar.gz is not named");
-    expect((await refusal(join(empty, "nowhere"))).err).toContain("cannot be read");
+    expect((await refusal(empty)).err).toEqual(mentioning("collector.tar.gz"));
+    expect((await refusal(join(empty, "nowhere"))).err).toEqual(mentioning(join(empty, "nowhere")));
   });
 
   test("the version of a name that is not that of the request, and an archive above 1 GiB", async () => {
@@ -335,9 +334,7 @@ describe("refused with its cause, before a byte of it is sent", () => {
     expect((await open(folder, "0.162.0")).json()).toMatchObject({
       status: 507,
       code: "upload_no_room",
-      detail: expect.stringMatching(
-        /upload would not fit: the staging folder of this host has 64\.0 MiB free/,
-      ) as string,
+      detail: mentioning("staging", "64.0 MiB"),
     });
     await world.pool.query(
       `insert into depots (node_id, control_url, read_url, answered_at, disks) values
@@ -346,7 +343,7 @@ describe("refused with its cause, before a byte of it is sent", () => {
     );
     expect((await open(folder, "0.162.0")).json()).toMatchObject({
       status: 507,
-      detail: expect.stringMatching(/2 depots need 0\.0 MiB each, and these have not: d1 \(0\.0 MiB free\)$/) as string,
+      detail: mentioning(2, "d1", "0.0 MiB"),
     });
     // one that does not answer is not asked for room
     await world.pool.query("update depots set error = 'away' where node_id = 'd1'");

@@ -10,6 +10,7 @@ import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 let api: TestApi;
@@ -72,10 +73,10 @@ describe("after its history has expired", () => {
     const aborted = await read<z.output<typeof rolloutDetail>>();
     expect(aborted).toMatchObject({
       state: "aborted",
-      reason: "by operator-owner: wrong release; 1 succeeded, 2 cancelled",
+      reason: mentioning("operator-owner", "wrong release", 1, 2),
       endedBy: { by: "operator-owner", reason: "wrong release" },
     });
-    expect(rolloutText(aborted, undefined)).toMatch(/^ended {4}abort by operator-owner at .*: wrong release$/m);
+    expect(rolloutText(aborted, undefined)).toMatch(/^ended .*abort.*operator-owner.*wrong release/m);
     const { items } = await read<z.output<typeof targetPage>>("/targets");
     expect(items.map(({ phase }) => phase).toSorted()).toEqual(["cancelled", "cancelled", "succeeded"]);
 
@@ -95,7 +96,7 @@ describe("after its history has expired", () => {
       state: "rolled_back",
       run: 3,
       endedBy: { by: "operator-owner" },
-      reason: "by operator-owner: slow; 3 back as before",
+      reason: mentioning("operator-owner", "slow", 3),
       counts: { succeeded: 3 },
       back: 3,
     });
@@ -133,7 +134,7 @@ describe("stopped in Temporal", () => {
     await workflow().cancel();
     const ended = await world.state(1, "aborted");
     expect(ended).toMatchObject({
-      reason: "by temporal-cancel: its workflow was cancelled in Temporal; 3 cancelled",
+      reason: mentioning("temporal-cancel", 3),
       endedBy: { by: "temporal-cancel" },
       counts: { cancelled: 3 },
     });

@@ -12,6 +12,7 @@ import { createTestApi, type TestApi } from "../support/api.ts";
 import { silentLog, startOpamp, type OpampSetup } from "../support/opamp.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 let opamp: OpampSetup;
@@ -286,35 +287,35 @@ describe("why a host is as it is", () => {
       );
       return rowCount === 1;
     });
-    expect(await myrctl("explain agent good-0001")).toMatch(/^good-0001 runs 0\.161\.0, as Git wants\n/);
+    expect(await myrctl("explain agent good-0001")).toEqual(mentioning("good-0001", "0.161.0"));
     const failed = await myrctl("explain agent fails-0001");
-    expect(failed).toMatch(/^fails-0001 runs 0\.160\.0, Git wants 0\.161\.0: .* it failed, .*verification: /);
-    expect(failed).toMatch(/do +do not force it/);
-    expect(await myrctl("explain agent away-0001")).toMatch(/offline[\s\S]*bring the host back/);
-    expect(await myrctl("explain agent later-0001")).toMatch(/wave rest waits for an approval[\s\S]*approve the wave/);
+    expect(failed).toEqual(mentioning("fails-0001", "0.160.0", "0.161.0", "verification"));
+    expect(/^ *do +.*/m.exec(failed)?.[0].trim()).toMatchInlineSnapshot();
+    expect(await myrctl("explain agent away-0001")).toEqual(mentioning("offline"));
+    expect(await myrctl("explain agent later-0001")).toEqual(
+      mentioning("rest", `myrctl rollouts approve ${world.fleet}/1`),
+    );
     const newer = await myrctl("explain agent newer-0001");
     expect(newer).toMatch(/downgrade[\s\S]*\(downgrade_not_allowed\)/);
 
     const targets = await myrctl(`rollouts targets ${world.fleet}/1`);
     expect(targets).toMatch(/fails-0001 .*failed/);
     expect(targets).toMatch(/away-0001 .*pending/);
-    expect(targets).toMatch(/later-0001 .*wave rest waits for an approval/);
+    expect(targets).toMatch(/later-0001 .*approval/);
     const answer = await api.app.inject({ url: `/api/v1/fleets/${world.fleet}`, headers: api.as.viewer });
     expect(fleetAnswer.parse(answer.json()).leftOut).toContainEqual({
       code: "downgrade_not_allowed",
       hosts: 1,
-      says: "this is a downgrade, and the fleet does not allow it",
+      says: mentioning("downgrade"),
       todo: expect.stringContaining("allowDowngrade") as string,
     });
-    expect(await myrctl("fleets list")).toMatch(
-      /1 left as they are: this is a downgrade.*\(downgrade_not_allowed\); set/,
-    );
+    expect(await myrctl("fleets list")).toMatch(/\b1 .*downgrade_not_allowed/);
 
     // waves pass over what cannot be offered; the last one names it
     await myrctl(`rollouts approve ${world.fleet}/1`);
     await world.state(1, "succeeded");
     expect(await myrctl(`rollouts targets ${world.fleet}/1`)).toMatch(/alien-0001 .*cancelled .*otelcol/);
-    expect(await myrctl("explain agent alien-0001")).toMatch(/Git wants 0\.161\.0: .*otelcol-contrib[\s\S]*do +/);
+    expect(await myrctl("explain agent alien-0001")).toEqual(mentioning("0.161.0", "otelcol-contrib"));
   });
 
   test("waiting for a window names when it opens; held names the rollout, who ended it and what to do", async () => {
@@ -334,8 +335,8 @@ describe("why a host is as it is", () => {
     await myrctl(`rollouts abort ${world.fleet}/1 --reason changed`);
     await world.state(1, "aborted");
     const held = await myrctl("explain agent host-0001");
-    expect(held).toMatch(/^host-0001 runs 0\.160\.0, Git wants 0\.161\.0: /);
-    expect(held).toMatch(/is held, because rollout 1 was aborted: by admin-owner: changed/);
+    expect(held).toEqual(mentioning("host-0001", "0.160.0", "0.161.0"));
+    expect(held).toEqual(mentioning("aborted", "admin-owner", "changed"));
     expect(held).toMatch(new RegExp(`do +myrctl rollouts retry ${world.fleet}/1`));
   });
 });

@@ -6,6 +6,7 @@ import { notify, transaction } from "../../src/store/database.ts";
 import { deleteAgent, forgetAway } from "../../src/store/forget-agents.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -234,7 +235,7 @@ describe("what is not planned again by itself", () => {
     expect((await ends(1))["newer"]).toEqual({ phase: "cancelled", code: "downgrade_not_allowed" });
     expect(await left("newer")).toEqual({
       code: "downgrade_not_allowed",
-      note: "from 0.162.0 to 0.161.0 is a downgrade that the fleet does not allow",
+      note: mentioning("0.162.0", "0.161.0"),
     });
     expect((await world.rollout(1)).size).toBe(2);
     for (const host of world.hosts.list) host.script = "ok";

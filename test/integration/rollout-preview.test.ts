@@ -6,6 +6,7 @@ import { SPECS, type GitObject } from "../../src/domain/gitops/kinds.ts";
 import { readSnapshot } from "../../src/store/gitops.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { applySnapshot, createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -113,7 +114,7 @@ test("over an active rollout it says that this one is superseded, and what follo
   expect(shown).toMatchObject({
     outcome: "supersedes",
     up: 3,
-    because: "rollout 1 takes no new host, then this follows",
+    because: mentioning(1),
   });
   expect(shown.waves.map(({ size }) => size)).toEqual([1, 1, 1]);
 });

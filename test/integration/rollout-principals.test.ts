@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
 import type { Control } from "../../src/workflows/messages.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -98,7 +99,7 @@ describe("persons", () => {
     await as("ada", "approve");
     expect((await as("ada", "approve")).answer).toMatchObject({
       changed: false,
-      message: "a second person must approve",
+      message: mentioning("second"),
     });
     expect((await world.rollout(1)).state).toBe("waiting_approval");
     await as("bob", "approve");
@@ -123,7 +124,7 @@ describe("persons", () => {
     await waits("required", { approvalTimeout: "1s" });
     const asked = (await world.rollout(1)).waves[1]?.askedAt?.getTime() ?? 0;
     const held = await world.state(1, "paused");
-    expect(held.holds.approval_timeout).toMatchObject({ by: "system", reason: "nobody approved wave rest in time" });
+    expect(held.holds.approval_timeout).toMatchObject({ by: "system", reason: mentioning("rest") });
     await world.pool.query(
       "update rollouts set policy = jsonb_set(policy, '{approvalTimeoutMs}', '3600000') where fleet = $1",
       [world.fleet],

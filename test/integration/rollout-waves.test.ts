@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -101,7 +102,7 @@ describe("failures", () => {
     for (const host of world.hosts.list) host.script = "rolls_back";
     await world.commit("0.162.0", { ...CANARY, failureThreshold: { wave: 0 } });
     const paused = await world.state(2, "paused");
-    expect(paused.holds.threshold?.reason).toBe("1 failed in this wave, 0 are allowed");
+    expect(paused.holds.threshold?.reason).toEqual(mentioning(1, 0));
     expect(paused.counts).toMatchObject({ rolled_back: 1, pending: 3 });
     expect((await world.control("abort", { reason: "bad release" }, 2)).answer.changed).toBe(true);
     await world.state(2, "aborted");

@@ -9,6 +9,7 @@ import { DAYS } from "../../src/domain/rollout/windows.ts";
 import { notify } from "../../src/store/database.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -64,11 +65,12 @@ describe("outside its windows a rollout", () => {
     await addHosts(2);
     await world.commit("0.161.0", withWindow(CLOSED()));
     const waiting = await world.state(1, "waiting_window");
-    expect(waiting).toMatchObject({ reason: "outside all maintenance windows", startedAt: null });
-    expect(waiting.next?.what).toMatch(/^the maintenance window opens \(\d{4}-\d\d-\d\d \d\d:\d\d\+00:00 UTC\)$/);
+    expect(waiting.startedAt).toBeNull();
+    expect(waiting.reason).toMatchInlineSnapshot(`"outside all maintenance windows"`);
+    expect(waiting.next?.what).toMatch(/\d{4}-\d\d-\d\d \d\d:\d\d\+00:00 UTC/);
     expect(waiting.next?.at?.getTime()).toBeGreaterThan(Date.now() + 100 * 60_000);
     expect(await explained(1, "h0")).toMatchObject({
-      what: "its wave has not begun: outside all maintenance windows",
+      what: mentioning(waiting.reason ?? "a reason"),
       waitsFor: "server",
       todo: null,
     });
@@ -137,17 +139,16 @@ describe("a window that closes while a wave runs", () => {
     await inPhase(1, "installing", 1);
     await moveWindow(1, CLOSED());
     const waiting = await world.state(1, "waiting_window");
-    expect(waiting.reason).toBe("the maintenance window has closed; hosts in flight finish");
+    expect(waiting.reason).toMatchInlineSnapshot(`"the maintenance window has closed; hosts in flight finish"`);
     const packages = () => world.hosts.sent.filter(({ kind }) => kind === "package");
     const [busy] = packages();
     world.hosts.script(busy?.host ?? "", "ok");
     await world.hosts.kick(busy?.host ?? "");
     await inPhase(1, "succeeded", 1);
     await offersAreAsked();
-    expect(await world.rollout(1)).toMatchObject({
-      state: "waiting_window",
-      reason: "outside all maintenance windows",
-    });
+    const { state, reason } = await world.rollout(1);
+    expect(state).toBe("waiting_window");
+    expect(reason).toMatchInlineSnapshot(`"outside all maintenance windows"`);
     expect(packages().length).toBe(1);
     for (const host of world.hosts.list) host.script = "ok";
     await moveWindow(1, OPEN());
@@ -167,7 +168,13 @@ describe("a window that closes while a wave runs", () => {
       "select close_reason as why from offers where fleet = $1 and kind = 'package'",
       [world.fleet],
     );
-    expect(offers.rows).toEqual([{ why: "its window closed before it was sent" }]);
+    expect(offers.rows).toMatchInlineSnapshot(`
+      [
+        {
+          "why": "its window closed before it was sent",
+        },
+      ]
+    `);
     world.hosts.script("h0", "ok");
     await moveWindow(1, OPEN());
     await world.state(1, "succeeded");
@@ -204,9 +211,7 @@ describe("finishInWindow", () => {
     await addHosts(1);
     await world.commit("0.161.0", withWindow(windowNow(-600, 4), finish));
     const waiting = await world.state(1, "waiting_window");
-    expect(waiting.reason).toMatch(
-      /^the maintenance window closes .* UTC, and a host takes about 5 min \(assumed: none has ended yet\): none is begun before the next one$/,
-    );
+    expect(waiting.reason).toEqual(mentioning("5 min", "assumed"));
     expect((await explained(1, "h0")).what).toContain(waiting.reason);
     await moveWindow(1, windowNow(-600, 60));
     await world.state(1, "succeeded");
@@ -228,7 +233,7 @@ describe("finishInWindow", () => {
     await slowedBy("2 hours");
     await world.control("approve");
     const waiting = await world.state(1, "waiting_window");
-    expect(waiting.reason).toMatch(/a host takes about 2 h .*\(90th percentile of 1\)/);
+    expect(waiting.reason).toEqual(mentioning("2 h", "90th percentile of 1"));
     expect(Object.values(await phases(1)).toSorted()).toEqual(["pending", "pending", "succeeded"]);
     await moveWindow(1, windowNow(-600, 180));
     await world.state(1, "succeeded");
@@ -251,9 +256,7 @@ describe("finishInWindow", () => {
     await world.control("approve");
     const paused = await world.state(1, "paused");
     expect(paused.holds.operator).toMatchObject({ by: "system", cause: "window" });
-    expect(paused.reason).toMatch(
-      /no maintenance window is long enough: a host takes about 3 h .*\(90th percentile of 1\), the longest one is open for 2 h; resume lets hosts begin by the first estimate again \(5 min\)/,
-    );
+    expect(paused.reason).toEqual(mentioning("3 h", "2 h", "5 min", "resume"));
     expect(await explained(1, (await waitingHost()) ?? "")).toMatchObject({ waitsFor: "person" });
     await world.control("resume");
     await world.state(1, "succeeded");

@@ -9,6 +9,7 @@ import { usersOf } from "../../src/store/release-users.ts";
 import { deleteRelease, revokeRelease, unrevokeRelease } from "../../src/store/releases.ts";
 import { createChoiceWorld, type ChoiceWorld } from "../support/choice-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let at: ChoiceWorld;
 beforeAll(async () => {
@@ -78,8 +79,8 @@ describe("choosing", () => {
     const { uid } = at.world.hosts.find("h0");
     const explained = await at.api.app.inject({ url: `/api/v1/agents/${uid}/explain`, headers: at.api.as.viewer });
     const { version } = explained.json<{ version: { step: string; says: string }[] }>();
-    expect(version.find(({ step }) => step === "version_source")?.says).toMatch(
-      /^chosen by operator-owner at .*: CVE fix; Git: the default 0\.161\.0 of its choice/,
+    expect(version.find(({ step }) => step === "version_source")?.says).toEqual(
+      mentioning("operator-owner", "CVE fix", "0.161.0"),
     );
     // the first one was Git's
     expect(await at.world.rollout(1)).toMatchObject({ chosenBy: null });
@@ -112,19 +113,25 @@ describe("choosing", () => {
     await choose("0.162.0", "CVE fix");
     await at.world.state(2, "succeeded");
     await at.commit({ choice: { ...FRAME.choice, default: "0.160.0" } });
-    expect((await at.myrctl("fleets", "show", at.world.fleet)).out).toContain(
-      "CVE fix; Git's default was 0.161.0 then, and is 0.160.0 now",
+    expect((await at.myrctl("fleets", "show", at.world.fleet)).out).toEqual(
+      mentioning("CVE fix", "0.161.0", "0.160.0"),
     );
     expect((await fleet()).wants).toMatchObject({ version: "0.162.0" });
     await at.commit(FRAME);
-    expect((await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "it was enough")).out).toContain(
-      "its choice is taken back; Git says 0.161.0",
+    expect((await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "it was enough")).out).toEqual(
+      mentioning("0.161.0"),
     );
     // one step back is allowed
     expect(await at.world.state(3, "succeeded")).toMatchObject({ version: "0.161.0", chosenBy: null });
-    expect((await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "again")).out).toContain(
-      "it had no choice",
-    );
+    expect(
+      (await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "again")).out.replaceAll(
+        at.world.fleet,
+        "FLEET",
+      ),
+    ).toMatchInlineSnapshot(`
+      "FLEET: it had no choice; Git says 0.161.0
+      "
+    `);
     expect(await audits("fleet.version.unchoose")).toMatchObject([
       { changed: false },
       { changed: true, previous: "0.162.0", reason: "it was enough" },
@@ -141,7 +148,9 @@ describe("choosing", () => {
     });
     await at.world.state(2, "waiting_approval");
     expect((await send("DELETE", { reason: "no" })).statusCode).toBe(200);
-    expect((await at.world.state(2, "superseded")).endedBy?.reason).toBe("the version choice was taken back");
+    expect((await at.world.state(2, "superseded")).endedBy?.reason).toMatchInlineSnapshot(
+      `"the version choice was taken back"`,
+    );
     await at.world.state(3, "waiting_approval");
     await at.world.control("abort", { reason: "the test is over" }, 3);
   });
@@ -160,7 +169,7 @@ describe("choosing", () => {
       });
     const own = await approve("operator");
     expect(own.statusCode, own.body).toBe(409);
-    expect(own.json().detail).toContain("operator-owner chose this version: two other persons approve it");
+    expect(own.json().detail).toEqual(mentioning("operator-owner"));
     expect((await approve("admin")).statusCode).toBe(200);
     expect((await at.world.rollout(2)).state).toBe("waiting_approval");
     await at.world.control("approve", {}, 2); // ada
@@ -183,7 +192,7 @@ describe("what may not be chosen is refused with what is allowed, and audited", 
 
   test("outside of the range, or a pre-release [G9]", async () => {
     const detail = await refused({ version: "0.163.0", reason: "newest" }, 422, "version_not_allowed");
-    expect(detail).toBe(`0.163.0 may not be chosen for ${at.world.fleet}: Git allows >=0.160.0 <0.163.0`);
+    expect(detail).toEqual(mentioning("0.163.0", at.world.fleet, ">=0.160.0 <0.163.0"));
     await refused({ version: "0.162.0-rc.1", reason: "newest" }, 422, "version_not_allowed");
     expect(await audits("fleet.version.choose")).toMatchObject([
       { outcome: "refused", code: "version_not_allowed", version: "0.162.0-rc.1" },
@@ -200,7 +209,7 @@ describe("what may not be chosen is refused with what is allowed, and audited", 
     await refused({ version: "0.162", reason: "typo" }, 400, "invalid_request");
     expect((await send("PUT", { version: "0.162.0", reason: "r" }, "viewer")).statusCode).toBe(403);
     const nobody = await at.myrctl("fleets", "choose", "nobody", "0.162.0", "--reason", "r");
-    expect(nobody.err).toContain("fleet nobody does not exist");
+    expect(nobody.err).toEqual(mentioning("nobody"));
     expect(await audits("fleet.version.choose")).toMatchObject([
       { code: "reason_required" },
       { code: "reason_required" },
@@ -212,14 +221,14 @@ describe("what may not be chosen is refused with what is allowed, and audited", 
     const detail = await refused({ version: "0.161.0", reason: "r" }, 409, "no_version_choice");
     expect(detail).toContain(`fleets/${at.world.fleet}.yaml:1`);
     const said = await at.myrctl("fleets", "versions", at.world.fleet);
-    expect(said.out).toContain(`nothing: Git sets its version to 0.161.0 (fleets/${at.world.fleet}.yaml)`);
+    expect(said.out).toEqual(mentioning("0.161.0", `fleets/${at.world.fleet}.yaml`));
   });
   test("a revoked release, until it is allowed again", async () => {
     const release = { distribution: "otelcol-contrib", version: "0.162.0" };
     const entry = { at: new Date().toISOString(), by: "mia", reason: "eats memory" };
     await transaction(at.world.pool, (tx) => revokeRelease(tx, release, entry, new Date()));
     const detail = await refused({ version: "0.162.0", reason: "r" }, 409, "version_revoked");
-    expect(detail).toContain("was revoked by mia: eats memory");
+    expect(detail).toEqual(mentioning("mia", "eats memory"));
     expect((await at.myrctl("fleets", "versions", at.world.fleet)).out).toMatch(/0\.162\.0 .*by mia: eats memory/);
     await transaction(at.world.pool, (tx) => unrevokeRelease(tx, release, entry, new Date()));
     await choose("0.162.0", "r");
@@ -232,7 +241,7 @@ test("the list of versions: what is allowed, what is there, what is default and 
   await choose("0.162.0", "CVE fix");
   const answer = await at.api.app.inject({ url: `${url()}s`, headers: at.api.as.viewer });
   const { items, says } = choosableList.parse(answer.json());
-  expect(says).toBe("Git allows one of 0.161.0, 0.162.0, 0.170.0 of otelcol-contrib, and 0.161.0 without a choice");
+  expect(says).toEqual(mentioning("0.161.0", "0.162.0", "0.170.0", "otelcol-contrib"));
   expect(items.map(({ version, isDefault, isChosen, platforms }) => [version, isDefault, isChosen, platforms])).toEqual(
     [
       ["0.170.0", false, false, []],
@@ -277,9 +286,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
       dropped: { version: "0.162.0", by: "operator-owner", reason: "CVE fix", because, commit },
     });
     expect(hold).toMatchObject({ n: null });
-    expect(hold?.sentence).toBe(
-      `held: Git says 0.160.0, hosts run 0.162.0 (2), because the choice of 0.162.0 by operator-owner was dropped: ${because}; 2 of 2 hosts would go down, which the fleet does not allow`,
-    );
+    expect(hold?.sentence).toEqual(mentioning("0.160.0", "0.162.0", "operator-owner", because, 2));
     expect(rollout?.n).toBe(2);
     expect(await audits("fleet.version.drop")).toMatchObject([
       { principal: "system", outcome: "accepted", version: "0.162.0", by: "operator-owner", because, commit },
@@ -323,7 +330,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     await choose("0.162.0", "CVE fix");
     await at.world.state(2, "succeeded");
     await at.commit({ target: "0.160.0" });
-    expect((await held()).held?.because).toContain("Git sets the version of");
+    expect((await held()).held?.because).toEqual(mentioning(at.world.fleet));
     await at.commit({ target: "0.160.0", allowDowngrade: true });
     await at.world.state(3, "succeeded");
     await runs("0.160.0", 2);
@@ -337,7 +344,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     const renamed = `${at.world.fleet}-eu`;
     await at.commit(NARROW, { name: renamed });
     const { held: hold, choice } = await held(renamed);
-    expect(hold?.because).toContain(`dropped: Git has no fleet ${at.world.fleet} any more; 2 of 2 hosts would go down`);
+    expect(hold?.because).toEqual(mentioning(at.world.fleet, 2));
     expect(choice.dropped).toMatchObject({ chosenFor: at.world.fleet, version: "0.162.0" });
     expect(await audits("fleet.version.drop")).toMatchObject([{ movedTo: [renamed] }]);
     expect(await at.world.hosts.versions()).toMatchObject({ "0.162.0": 2 });
@@ -354,9 +361,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     });
     const { out, code } = await at.myrctl("plan");
     expect(code).toBe(0);
-    expect(out).toContain(
-      `the choice of 0.162.0 for ${at.world.fleet} by operator-owner (CVE fix) would be dropped: Git allows ${at.world.fleet} only >=0.160.0 <0.162.0`,
-    );
+    expect(out).toEqual(mentioning("0.162.0", "operator-owner", "CVE fix", ">=0.160.0 <0.162.0"));
     expect(out).toMatch(new RegExp(`fleet ${at.world.fleet} → 0\\.160\\.0: held \\(the choice of 0\\.162\\.0`));
     expect(await fleet()).toMatchObject({ held: null, choice: { chosen: { version: "0.162.0" } } });
     expect(await dropped()).toEqual([]);

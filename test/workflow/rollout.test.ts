@@ -133,10 +133,12 @@ test("a message with anything in it is refused and audited, and the next one is 
     await signal.signal("approve", { wave: 2 });
     await signal.signal("approve", "rest");
     await eventually("both are judged", () => memory.calls.length === 2);
-    expect(memory.calls.map(({ unreadable }) => unreadable)).toEqual([
-      "wave must be a text of at most 63 characters",
-      "it must be an object of short texts",
-    ]);
+    expect(memory.calls.map(({ unreadable }) => unreadable)).toMatchInlineSnapshot(`
+      [
+        "wave must be a text of at most 63 characters",
+        "it must be an object of short texts",
+      ]
+    `);
     expect(memory.waves()[1]).toBe("waiting_approval");
     await send.update(handle, "approve", { wave: "rest" });
     expect(await handle.result()).toEqual({ state: "succeeded" });
