@@ -23,6 +23,7 @@ export type ServicesOptions = {
   log: (line: string) => void;
   env?: NodeJS.ProcessEnv;
   postgresSettings?: Readonly<Record<string, string>>;
+  temporalSettings?: readonly string[];
   /** Aborts the start. */
   signal?: AbortSignal | undefined;
 };
@@ -57,7 +58,11 @@ export async function startServices(options: ServicesOptions): Promise<Services>
       },
       async (signal) => {
         if (external.temporal === undefined)
-          temporal = await keepRunning("Temporal", () => startTemporal({ ...shared, signal }), log);
+          temporal = await keepRunning(
+            "Temporal",
+            () => startTemporal({ ...shared, settings: options.temporalSettings, signal }),
+            log,
+          );
       },
     ],
     options.signal,

@@ -16,6 +16,8 @@ export type TemporalOptions = {
   dataDir: string;
   ports: PortBook;
   log: (line: string) => void;
+  /** Further dynamic configuration, each as `key=JSON`. */
+  settings?: readonly string[] | undefined;
   /** Aborts the start. */
   signal?: AbortSignal | undefined;
 };
@@ -49,7 +51,8 @@ const SETTINGS = [
 /** Starts the server. Afterwards workflows can be started, search attributes exist, and the UI answers. */
 export async function startTemporal(options: TemporalOptions): Promise<Temporal> {
   const program = await ensureTemporal(options.log, process.env, options.signal);
-  const flags = await knownFlags(program, NEWER_FLAGS);
+  const settings = [...SETTINGS, ...(options.settings ?? [])].flatMap((setting) => ["--dynamic-config-value", setting]);
+  const flags = [...(await knownFlags(program, NEWER_FLAGS)), ...settings];
   const folder = join(options.dataDir, "temporal");
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const database = join(folder, "temporal.db");
@@ -95,7 +98,6 @@ function startServer(
       ["--ip", "127.0.0.1", "--port", String(port)],
       ["--ui-ip", "127.0.0.1", "--ui-port", String(uiPort)],
       ["--db-filename", database, "--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=NORMAL"],
-      SETTINGS.flatMap((setting) => ["--dynamic-config-value", setting]),
       SEARCH_ATTRIBUTES.flatMap((name) => ["--search-attribute", `${name}=Keyword`]),
     ].flat(),
     // HOME inside our folder: the program writes nothing elsewhere and reads nobody's settings.

@@ -20,6 +20,15 @@ declare module "vitest" {
 export type ServiceAddresses = { databaseUrl: string; temporalAddress: string; temporalUiUrl: string };
 
 const PREFIX = "myriarch-test-";
+const TEMPORAL_SETTINGS = [
+  // Every test has a namespace of its own. Each would get four partitions per task queue, and a worker for schedules.
+  "matching.numTaskqueueReadPartitions=1",
+  "matching.numTaskqueueWritePartitions=1",
+  "worker.perNamespaceWorkerCount=0",
+  // Deleting a history waits for these, 30 s by default.
+  'history.transferProcessorUpdateAckInterval="1s"',
+  'history.visibilityProcessorUpdateAckInterval="1s"',
+];
 
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   await removeLeftovers();
@@ -46,6 +55,7 @@ export async function startOne(): Promise<{ addresses: ServiceAddresses; stop():
     env: {}, // never the servers that somebody's DATABASE_URL and TEMPORAL_ADDRESS name
     // Tests kill processes, not machines: what was written stays in the page cache.
     postgresSettings: { fsync: "off" },
+    temporalSettings: TEMPORAL_SETTINGS,
   });
   const { databaseUrl, temporalAddress, temporalUiUrl = "" } = services;
   return {
