@@ -287,11 +287,12 @@ describe("why a host is as it is", () => {
       );
       return rowCount === 1;
     });
-    expect(await myrctl("explain agent good-0001")).toEqual(mentioning("good-0001", "0.161.0"));
+    const [good] = (await myrctl("explain agent good-0001")).split("\n");
+    expect(good).toMatchInlineSnapshot(`"good-0001 runs 0.161.0, as Git wants"`);
     const failed = await myrctl("explain agent fails-0001");
     expect(failed).toEqual(mentioning("fails-0001", "0.160.0", "0.161.0", "verification"));
-    expect(/^ *do +.*/m.exec(failed)?.[0].trim()).toMatchInlineSnapshot();
-    expect(await myrctl("explain agent away-0001")).toEqual(mentioning("offline"));
+    expect(failed).toMatch(/do +.*digest/);
+    expect(await myrctl("explain agent away-0001")).toMatch(/offline.*do +/s);
     expect(await myrctl("explain agent later-0001")).toEqual(
       mentioning("rest", `myrctl rollouts approve ${world.fleet}/1`),
     );
@@ -315,7 +316,7 @@ describe("why a host is as it is", () => {
     await myrctl(`rollouts approve ${world.fleet}/1`);
     await world.state(1, "succeeded");
     expect(await myrctl(`rollouts targets ${world.fleet}/1`)).toMatch(/alien-0001 .*cancelled .*otelcol/);
-    expect(await myrctl("explain agent alien-0001")).toEqual(mentioning("0.161.0", "otelcol-contrib"));
+    expect(await myrctl("explain agent alien-0001")).toMatch(/0\.161\.0.*otelcol-contrib.*do +/s);
   });
 
   test("waiting for a window names when it opens; held names the rollout, who ended it and what to do", async () => {
