@@ -7,7 +7,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { inspectProcess, signalProcess } from "../src/embedded/processes.ts";
 
-export type Leftover = { pid: number; command: string; /** The test file that started it, if known. */ file?: string };
+export type Leftover = {
+  pid: number;
+  command: string;
+  /** The test file that started it, if known. */ file: string | undefined;
+};
 export type ProcessWatch = {
   /** Add this to the environment of the run. */
   env: Readonly<Record<string, string>>;
@@ -17,31 +21,29 @@ export type ProcessWatch = {
 
 /** Set by test/support/name-file.ts. */
 export const FILE_VARIABLE = "TEST_FILE";
-const SCAN_MS = 1_000;
+const SCAN_MS = 2_000;
 
 export function watchProcesses(): ProcessWatch {
   // The id is in the name, so that a run inside a run carries both markers.
   const marker = `TEST_RUN_${randomBytes(8).toString("hex")}`;
   /** By process id and start time, because ids are reused. */
-  const known = new Map<string, { isOurs: boolean; file: string | undefined }>();
+  const known = new Map<string, { isOurs: boolean; file: string | undefined; reads: number }>();
 
-  const scan = (): Leftover[] => {
+  const scan = (): Omit<Leftover, "command">[] => {
     const all = listProcesses();
     const keys = new Map(all.map(({ pid, key }) => [pid, key]));
     return all.flatMap(({ pid, parent, key }) => {
-      // Until it is ours a process is read again: between fork and exec it still has its parent's environment.
-      if (known.get(key)?.isOurs !== true) {
+      let seen = known.get(key);
+      // Read twice: between fork and exec a process still has its parent's environment.
+      if (seen === undefined || (!seen.isOurs && seen.reads < 2)) {
         const env = readProc(pid, "environ").split("\0");
         const inherited = known.get(keys.get(parent) ?? "");
         const file = env.find((entry) => entry.startsWith(`${FILE_VARIABLE}=`))?.slice(FILE_VARIABLE.length + 1);
-        known.set(key, {
-          isOurs: env.includes(`${marker}=1`) || inherited?.isOurs === true,
-          file: file ?? inherited?.file,
-        });
+        const isOurs = env.includes(`${marker}=1`) || inherited?.isOurs === true;
+        seen = { isOurs, file: file ?? inherited?.file, reads: (seen?.reads ?? 0) + 1 };
+        known.set(key, seen);
       }
-      const { isOurs, file } = known.get(key) ?? {};
-      if (isOurs !== true) return [];
-      return [{ pid, command: inspectProcess(pid)?.args.join(" ") ?? "", ...(file !== undefined && { file }) }];
+      return seen.isOurs ? [{ pid, file: seen.file }] : [];
     });
   };
   const scanning = setInterval(scan, SCAN_MS).unref();
@@ -52,9 +54,9 @@ export function watchProcesses(): ProcessWatch {
       clearInterval(scanning);
       const deadline = performance.now() + graceMs;
       while (scan().length > 0 && performance.now() < deadline) await delay(100);
-      const leftovers = scan();
+      const leftovers = scan().map((it) => ({ ...it, command: inspectProcess(it.pid)?.args.join(" ") ?? "" }));
       // Repeated, because a supervisor may start a child between the scan and its own end.
-      for (let round = 0, left = leftovers; left.length > 0 && round < 50; round += 1, left = scan()) {
+      for (let round = 0, left = scan(); left.length > 0 && round < 50; round += 1, left = scan()) {
         for (const { pid } of left) signalProcess(pid, "SIGKILL");
         await delay(100);
       }
