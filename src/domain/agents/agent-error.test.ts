@@ -14,6 +14,7 @@ describe("an agent's error", () => {
   it.each([
     ["after more log than is read", [...Array.from({ length: 5_000 }, () => INFO), ...fatal(BIND)], BIND],
     ["when the tail begins inside the first copy", ["n denied", `2026/12/25 20:07:10 ${BIND}`], BIND],
+    ["when the second copy has no date", [`Error: ${BIND}`, BIND], BIND],
     ["before later records", [`Error: ${BIND}`, INFO], BIND],
     [
       "in an error record",

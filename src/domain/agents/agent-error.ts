@@ -52,14 +52,15 @@ const DATED = /^\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d /;
 const LOG_RECORD = /^(?:\{|\d{4}-\d\d-\d\dT)/;
 const NOISE = /(?:'' )?decoding failed due to the following error\(s\):| \(valid values: \[[\w ]*\]\)/g;
 
-/** A collector prints its fatal error twice, after `Error: ` and after a date. Either can span several lines. */
+/** A collector prints its fatal error twice, after `Error: ` and again, usually after a date. It can span lines. */
 function causeIn(lines: readonly string[]): string | undefined {
   const crash = lines.findLast((line) => /^(?:panic|fatal error): /.test(line));
   if (crash !== undefined) return crash;
   const marked = lines.findLastIndex((line) => line.startsWith("Error: "));
   const start = marked >= 0 ? marked : lines.findLastIndex((line) => DATED.test(line));
   if (start < 0) return lines.map(errorOfRecord).findLast((text) => text !== undefined);
-  const end = lines.findIndex((line, i) => i > start && (DATED.test(line) || LOG_RECORD.test(line)));
+  const first = (lines[start] ?? "").replace(/^Error: /, "");
+  const end = lines.findIndex((line, i) => i > start && (line === first || DATED.test(line) || LOG_RECORD.test(line)));
   const text = lines.slice(start, end < 0 ? undefined : end).join("\n");
   return text
     .replace(/^Error: /, "")
