@@ -42,7 +42,7 @@ export function healthOf(agent: AgentView): HealthVerdict {
 }
 
 export const restartsOf = ({ updaterHealth }: AgentView, now: Date): CollectorRestarts | null =>
-  updaterHealth === null ? null : readRestarts(decodeHealth(updaterHealth), now);
+  updaterHealth === null ? null : readRestarts(decodeHealth(updaterHealth), now.getTime());
 
 function restartsText(agent: AgentView, now: Date): string | undefined {
   const count = restartsOf(agent, now)?.count ?? 0;

@@ -215,7 +215,9 @@ function showHealth(it: AgentView): z.output<typeof rest.agent>["health"] {
 
 function showRestarts(it: AgentView, now: Date): z.output<typeof rest.agent>["collectorRestarts"] {
   const restarts = restartsOf(it, now);
-  return restarts && { count: restarts.count, lastAt: restarts.lastAt?.toISOString() ?? null };
+  if (restarts === null) return null;
+  const { count, lastAtMs } = restarts;
+  return { count, lastAt: lastAtMs === null ? null : new Date(lastAtMs).toISOString() };
 }
 
 function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof rest.agent>["updater"] {
