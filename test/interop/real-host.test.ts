@@ -18,6 +18,8 @@ const START_MS = 60_000;
 const UPDATE_MS = 90_000;
 /** Status, accepts and reports remote configuration, effective configuration, own metrics, health, restart, heartbeat, components. */
 const CAPABILITIES = 0x1 | 0x2 | 0x4 | 0x40 | 0x400 | 0x800 | 0x1000 | 0x2000 | 0x4000;
+/** A collector logs into a pipe of its supervisor, so only a silent one outlives it instead of dying of SIGPIPE. */
+const COLLECTOR_ARGS = ["--set=service.telemetry.metrics.level=none", "--set=service.telemetry.logs.level=fatal"];
 
 describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and collector", () => {
   let peers: Peers;
@@ -58,7 +60,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
       trustedRootFile: server.authority.trustedRootFile,
       ports: { supervisorHealth, collectorHealth: healthPort },
       attributes: { site: "interop" },
-      software: realSoftware(peers),
+      software: realSoftware(peers, "websocket", COLLECTOR_ARGS),
     });
   const agent = (
     kind: string,
