@@ -23,6 +23,7 @@ describe.skipIf(cannotBoot).concurrent("the health check of an update", () => {
     const late = await fleet.rollOut({ version: EXITS_AFTER_20_S });
     expect(late.target?.attempts).toMatchObject([crashLoop]);
     expect(await running(host)).toMatchObject({ version: FIRST });
+    await host.collector(({ collectorRestarts }) => (collectorRestarts?.count ?? 0) > 0);
     expect(await host.run("myriarch-updater status")).toMatch(/^restarts: +[1-9]/m);
   });
 
