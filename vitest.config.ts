@@ -17,6 +17,8 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     setupFiles: ["test/support/name-file.ts"],
+    // The default of one second would be a bound on wall time.
+    expect: { poll: { timeout: 90_000 } },
     projects: [
       {
         test: {

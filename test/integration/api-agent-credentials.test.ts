@@ -214,7 +214,7 @@ describe("the certificates of a subject", () => {
     });
     expect((await ask("DELETE", "/tokens/certificates/host%2F1")).body).toEqual({ subject: "host/1", changed: true });
     expect((await ask("DELETE", "/tokens/certificates/host%2F1")).body).toEqual({ subject: "host/1", changed: false });
-    await eventually("its return", () => agent.connected, 20_000);
+    await eventually("its return", () => agent.connected);
     expect(await audits("certificate/host/1")).toEqual([
       { principal: "admin-owner", action: "tokens.deny", outcome: "accepted", detail: { reason: "stolen" } },
       { principal: "admin-owner", action: "tokens.allow", outcome: "accepted", detail: {} },

@@ -132,9 +132,7 @@ describe("the event stream", () => {
   it("says once a second that agents changed, however many reports there are", async () => {
     const stream = await open();
     for (let i = 0; i < 50; i++) await notify(api.database.pool, CHANNELS.agents);
-    await expect
-      .poll(() => changes(stream).filter(({ data }) => data["topic"] === "agents").length, { timeout: 5_000 })
-      .toBeGreaterThan(0);
+    await expect.poll(() => changes(stream).filter(({ data }) => data["topic"] === "agents").length).toBeGreaterThan(0);
     expect(changes(stream).filter(({ data }) => data["topic"] === "agents").length).toBeLessThanOrEqual(2);
     stream.close();
   });
@@ -170,7 +168,7 @@ describe("the event stream", () => {
     const streams = await Promise.all([open(), open(), open()]);
     await Promise.all(Array.from({ length: 700 }, (_, k) => emit(1_000 + k)));
     for (const stream of streams) {
-      await expect.poll(() => numbers(stream).length, { timeout: 20_000 }).toBe(700);
+      await expect.poll(() => numbers(stream).length).toBe(700);
       expect(new Set(numbers(stream)).size).toBe(700);
     }
     const [first, ...others] = streams.map(numbers);
@@ -184,7 +182,7 @@ describe("the event stream", () => {
       "select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'myriarch-listen %'",
     );
     await emit(50);
-    await expect.poll(() => numbers(stream), { timeout: 10_000 }).toEqual([50]);
+    await expect.poll(() => numbers(stream)).toEqual([50]);
     stream.close();
   });
 

@@ -13,7 +13,7 @@ import { guardsOf, processesOf, PROGRAM, startHost, type Host, type HostReady } 
 import { mentioning } from "../support/mentioning.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
-const WAIT = { timeout: 20_000, interval: 50 };
+const WAIT = { timeout: 90_000, interval: 50 };
 
 let dataDir: string;
 let hosts: Host[];

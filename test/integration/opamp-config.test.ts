@@ -396,7 +396,7 @@ describe("available components", () => {
     await eventually("the question", () => asksIn(first) === 1);
     await first.stop();
     const second = start(hashOnly);
-    await eventually("the question to the next", () => asksIn(second) === 1, 20_000);
+    await eventually("the question to the next", () => asksIn(second) === 1);
     second.report({ availableComponents: full(hash) });
     await eventually("the set", async () => {
       const { rows } = await api.database.pool.query("select credential from component_sets where hash = $1", [hash]);

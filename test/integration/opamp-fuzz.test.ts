@@ -75,7 +75,7 @@ it("damaged frames end their own connection at most: no error, no growth, and a 
   while (performance.now() < until) {
     const answered = neighbour.received.length;
     neighbour.report({ health: health(true, { statusTimeUnixNano: BigInt(++reports) }) });
-    await eventually("the neighbour's answer", () => neighbour.received.length > answered, 5_000);
+    await eventually("the neighbour's answer", () => neighbour.received.length > answered);
   }
   await Promise.all(attacks);
   console.info(`${frames} damaged frames, ${reports} reports of the neighbour`);

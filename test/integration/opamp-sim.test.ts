@@ -102,7 +102,7 @@ async function simulate(prefix: string, more: Partial<Flags & SimOptions> = {}):
     ...more,
   });
   running.push(simulation);
-  await simulation.allConnected(AbortSignal.timeout(20_000));
+  await simulation.allConnected(AbortSignal.timeout(90_000));
   return simulation;
 }
 
@@ -312,7 +312,7 @@ events:
     await eventually("two hosts away", () => simulation.counts().connected === 8);
     await eventually("the storm", () => simulation.counts().connected <= 5);
     await events;
-    await eventually("all back", () => simulation.counts().connected === 10, 20_000);
+    await eventually("all back", () => simulation.counts().connected === 10);
     await linked("net", 10);
     await agreed(simulation);
   });

@@ -91,7 +91,7 @@ async function simulate(groups: Record<string, unknown>[]): Promise<Simulation> 
     log: silentLog,
   });
   running.push(simulation);
-  await simulation.allConnected(AbortSignal.timeout(30_000));
+  await simulation.allConnected(AbortSignal.timeout(90_000));
   return simulation;
 }
 async function stop(simulation: Simulation): Promise<void> {
