@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { atMost } from "./report.ts";
 
-const TARGET_S = 90;
+const TARGET_S = 45;
 const quickstart = fileURLToPath(new URL("../src/embedded/quickstart.ts", import.meta.url));
 const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
 try {

@@ -65,7 +65,7 @@ describe("the checker of a rollout", () => {
     ],
     ["a skipped wave", [...update("a", 0), ...update("b", 1_400)], { waveEnds: [1, 2] }, /^b of wave 1 began before/],
     [
-      "a real host beyond the cap",
+      "a demo host beyond the cap",
       [...update("a", 0), ...update("b", 0)],
       { realSpans: [{ host: "r", from: 5, to: 9 }] },
       /^3 hosts in flight/,

@@ -28,7 +28,7 @@ export type Round = {
   pauses: readonly Pause[];
   /** How many hosts are through at the end of each wave. */
   waveEnds: readonly number[];
-  /** Of real hosts, which are judged by their own logs and share waves and cap with the others. */
+  /** Of demo hosts, which are judged by their own logs and share waves and cap with the others. */
   realSpans: readonly Span[];
 };
 

@@ -9,7 +9,7 @@ import { openStage, type Part } from "./stage.ts";
 
 export const ROLLOUT_USAGE = `chaos rollout|system [--rounds N] [--seed N --seconds S] [--hosts N] [--cap N] [--keep]
   each round rolls out a commit while API, worker, Temporal and PostgreSQL are killed and somebody pauses; round i has seed N + i
-  system adds three real hosts, kills of depots, updaters and supervisors, a bad network, and outages of minutes
+  system adds three demo hosts, kills of depots, updaters and supervisors, a bad network, and outages of minutes
   with --seconds no round begins after that time; --keep leaves the data folder with all logs`;
 
 const OPTIONS = {
@@ -70,7 +70,7 @@ async function runAll(part: Part, dataDir: string, options: Options): Promise<nu
   } finally {
     await stage.close();
   }
-  console.log(`${hosts} simulated and ${stage.realHosts.length} real hosts, ${cap} at a time: ${textOf(done)}`);
+  console.log(`${hosts} simulated and ${stage.realHosts.length} demo hosts, ${cap} at a time: ${textOf(done)}`);
   if (breach !== undefined) console.error(breach);
   if (stopped() !== undefined) console.error(stopped());
   recordCounts({ passed: done.length, failed: breach === undefined ? 0 : 1, skipped: 0 });

@@ -49,11 +49,11 @@ export async function runRound(stage: Stage, seed: number, note: Run["note"]): P
   }
   const [pauses] = await breaking;
   const stories = await storiesOf();
-  for (const { host } of stories.filter(wasHit)) note("real host hit after it had begun", host);
+  for (const { host } of stories.filter(wasHit)) note("demo host hit after it had begun", host);
   return examine(stage, n, expected, pauses, stories);
 }
 
-/** Notes what the real hosts have now. The function that it gives waits until they are well, and tells what they went through. */
+/** Notes what the demo hosts have now. The function that it gives waits until they are well, and tells what they went through. */
 async function followRealHosts({ stage, since, killedAt }: Run): Promise<() => Promise<HostStory[]>> {
   const hosts = await Promise.all(stage.realHosts.map(async (host) => ({ host, before: await host.state() })));
   return () =>

@@ -10,7 +10,7 @@ export type Run = {
   signal: AbortSignal;
   /** Counts `what`, and writes it into the story of the round. */
   note: (what: string, detail?: string) => void;
-  /** When something was killed on a real host, by its name. */
+  /** When something was killed on a demo host, by its name. */
   killedAt: Map<string, number>;
 };
 

@@ -23,7 +23,7 @@ const SICK_SHARE = "2%";
 export const SICK = "sick";
 const SETTLE_MS = 300_000;
 
-/** `system` has three depots instead of one, real hosts beside the simulated ones, and a network that can be broken. */
+/** `system` has three depots instead of one, demo hosts beside the simulated ones, and a network that can be broken. */
 export type Part = "rollout" | "system";
 export type Stage = Installation & {
   part: Part;

@@ -20,7 +20,7 @@ const story = (change: Partial<HostStory> = {}): HostStory => ({
 });
 const CUT_OFF = { lines: update(1_000).slice(0, 1), after: BEFORE };
 
-describe("the checker of a real host", () => {
+describe("the checker of a demo host", () => {
   it.each<[string, Partial<HostStory>]>([
     ["was updated once", {}],
     ["was killed in its update and stayed as it was", { ...CUT_OFF, killedAt: 1_050 }],

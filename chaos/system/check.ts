@@ -1,5 +1,5 @@
 /**
- * Whether a real host went through a rollout as it may, by the logs of its updater and its supervisor and by its disk.
+ * Whether a demo host went through a rollout as it may, by the logs of its updater and its supervisor and by its disk.
  * A host on which nothing was killed reaches the goal. One that was hit in its update may end on the state before: the
  * contract closes an attempt that a restart cut off as failed.
  */

@@ -20,7 +20,7 @@ export type SystemPlan = { faults: Fault[]; outage: Outage | undefined };
 
 /** By the last digit of the seed: any ten rounds in a row have both. */
 const OUTAGES: Readonly<Record<number, Outage["of"]>> = { 3: "temporal", 8: "postgres" };
-/** Of a real host, from the offer to its last report, roughly. */
+/** Of a demo host, from the offer to its last report, roughly. */
 const UPDATE_MS = 6_000;
 
 /** `usualMs`: what the rollout takes without faults. */

@@ -43,6 +43,8 @@ export type HostSoftware = {
   transport?: SnippetTransport;
   /** Default: as the snippet says. */
   applyTimeout?: string;
+  /** How long a new version may take to become healthy; default: 15 s. */
+  healthTimeout?: string;
   /** Arguments of every collector that the supervisor starts. */
   collectorArgs?: readonly string[];
   /** Whether a collector on the disk ends on them; default: none does. */
@@ -203,7 +205,8 @@ function placesOf(options: Complete, { installDir, stateDir, storageDir }: Paths
       [["update", "trustedRootFile"], options.trustedRootFile],
       // Short values, so that the demo can be watched; the defaults of the code are the contract's.
       [["update", "healthInterval"], "500ms"],
-      [["update", "healthTimeout"], "15s"],
+      [["update", "healthSuccesses"], 3],
+      [["update", "healthTimeout"], software.healthTimeout ?? "15s"],
       [["update", "failedRetryBackoff"], "30s"],
     ],
   };

@@ -65,6 +65,8 @@ export async function prepareServer(options: ServerOptions): Promise<DemoServer>
       sourceBaseUrl: `file://${options.mirror}`,
       trustedRootFile: options.trustedRootFile,
       stagingDir: join(folder, "staging"),
+      // The depots stop right after the server, and the next start resumes replication.
+      drainTimeout: "5s",
     },
     // what examples/quickstart names; its executors serve fleets that have no hosts in the demo
     executors: {

@@ -17,7 +17,7 @@ import { together } from "../together.ts";
 import { openCredentials, type Credentials } from "./credentials.ts";
 import { prepareDepots, type Depots } from "./depots.ts";
 import { writeFileWhole } from "./files.ts";
-import { opampOf, startRealHost, type RealHost } from "./real-host.ts";
+import { demoSoftware, FIRST_VERSION, opampOf, startRealHost, type RealHost } from "./real-host.ts";
 import { openDemoRepository, type DemoRepository } from "./repository.ts";
 import { prepareServer, type DemoServer } from "./server.ts";
 
@@ -186,6 +186,8 @@ export async function startHost(stage: Stage, name: string, signal?: AbortSignal
       ...(name.startsWith("real-") && { "demo.real": "true" }),
       "demo.health_port": String(collectorHealth),
     },
+    // The tour waits this timeout out for its bad release.
+    software: { ...demoSoftware(FIRST_VERSION), healthTimeout: "10s" },
     log: stage.log,
     signal,
   });
