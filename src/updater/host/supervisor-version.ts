@@ -1,5 +1,5 @@
 /** Identifies an upstream supervisor from its binary: it has no `--version`, and OpAMP does not report its version. */
-import { open } from "node:fs/promises";
+import { open, type FileHandle } from "node:fs/promises";
 import type { SupervisorBuild } from "../../domain/update/supervisor-config.ts";
 
 /** Lines of the build information that Go embeds, and a struct tag. */
@@ -10,6 +10,7 @@ const MARKS = {
   snippet: 'mapstructure:"collector_crash_log_snippet_kib"',
 };
 type Mark = keyof typeof MARKS;
+type Found = Partial<Record<Mark, string>>;
 
 const CHUNK_BYTES = 256 * 1024;
 const FOLLOWING_BYTES = 32;
@@ -18,7 +19,7 @@ const OVERLAP_BYTES = 256;
 
 /** Undefined when the file cannot be read or is not an upstream supervisor. */
 export async function readSupervisorBuild(binaryPath: string): Promise<SupervisorBuild | undefined> {
-  const found = await findMarks(binaryPath).catch(() => undefined);
+  const found = await scan(binaryPath).catch(() => undefined);
   if (found === undefined || (found.program === undefined && found.module === undefined)) return undefined;
   // A build from a checkout has "(devel)" or a pseudo-version as its own. Collector core is released in step with it.
   const version = releaseIn(found.module) ?? /^\d+\.\d+\.\d+/.exec(found.core ?? "")?.[0];
@@ -32,11 +33,19 @@ export async function readSupervisorVersion(binaryPath: string): Promise<string 
 
 const releaseIn = (text = ""): string | undefined => /^(\d+\.\d+\.\d+)[\s+]/.exec(text)?.[1];
 
+async function scan(path: string): Promise<Found> {
+  const file = await open(path, "r");
+  try {
+    return await findMarks(file);
+  } finally {
+    await file.close();
+  }
+}
+
 /** The text that follows each mark. Reads in chunks, because the updater's memory is the host's. */
-async function findMarks(path: string): Promise<Partial<Record<Mark, string>>> {
-  const found: Partial<Record<Mark, string>> = {};
+async function findMarks(file: FileHandle): Promise<Found> {
+  const found: Found = {};
   const buffer = Buffer.alloc(CHUNK_BYTES + OVERLAP_BYTES);
-  await using file = await open(path, "r");
   for (let position = 0; ; position += CHUNK_BYTES) {
     const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
     if (bytesRead === 0) return found;
