@@ -25,6 +25,7 @@ export type Installation = {
   gitFolder: string;
   trustedRootFile: string;
   logFile: string;
+  temporalAddress: string;
 };
 
 /** `onEnd` is given what must be stopped, in the order of starting. */
@@ -78,7 +79,9 @@ export async function startInstallation(
   const myriarchd = await server.start();
   onEnd(() => myriarchd.stop());
   const { trustedRootFile } = authority;
-  return { url: server.url, adminToken, adminTokenFile, gitFolder, trustedRootFile, logFile: myriarchd.logFile };
+  const { logFile } = myriarchd;
+  const { temporalAddress } = services;
+  return { url: server.url, adminToken, adminTokenFile, gitFolder, trustedRootFile, logFile, temporalAddress };
 }
 
 async function publish(mirror: string, authority: SigningAuthority, releases: Prepared["releases"]): Promise<void> {
