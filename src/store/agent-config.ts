@@ -63,13 +63,20 @@ export async function forgetPackageFailures(
 }
 
 /** A collector whose drift is to be judged. `of`: what it should be running by its own word, or was sent without a word. */
-export type DriftCase = { uid: string; effective: Buffer | null; of: Buffer | null; body: Buffer | null };
+export type DriftCase = {
+  uid: string;
+  effective: Buffer | null;
+  of: Buffer | null;
+  body: Buffer | null;
+  isAcknowledged: boolean;
+};
 
 /** Locks at most `limit` of them until the transaction ends; other processes take others. */
 export async function lockDriftDue(tx: Db, limit: number): Promise<DriftCase[]> {
   const { rows } = await tx.query<DriftCase>(
-    `select d.uid, d.effective_config as effective, d.reference as of, c.body from (
-       select a.uid, a.effective_config, case
+    `select d.uid, d.effective_config as effective, d.reference as of, c.body,
+         coalesce(d.reference = d.remote_config_hash, false) as "isAcknowledged" from (
+       select a.uid, a.effective_config, a.remote_config_hash, case
            when a.sent_config_hash is null or a.sent_config_hash in (a.remote_config_hash, a.failed_config_hash)
            then case when a.remote_config_status = 1 then a.remote_config_hash end
            else a.sent_config_hash end as reference

@@ -5,7 +5,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { parse } from "yaml";
-import { compareConfig } from "../../domain/agents/config-compare.ts";
+import { compareConfig, driftOf } from "../../domain/agents/config-compare.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import {
   lockDriftDue,
@@ -81,11 +81,11 @@ async function judgeSome(pool: Pool, seal: Seal): Promise<number> {
 }
 
 /** Nothing to compare, or nothing that can be read, is no verdict. */
-function judgeDrift({ uid, effective, of, body }: DriftCase, seal: Seal): DriftVerdict {
+function judgeDrift({ uid, effective, of, body, isAcknowledged }: DriftCase, seal: Seal): DriftVerdict {
   const none = { uid, of: null, paths: null };
   if (effective === null || of === null || body === null) return none;
   const running = readEffective(seal, effective);
   if (running?.merged === undefined) return none;
-  const { differences } = compareConfig(parse(body.toString("utf8")), running.merged);
-  return { uid, of, paths: differences.slice(0, MAX_PATHS).map(({ path }) => path.slice(0, 500)) };
+  const paths = driftOf(compareConfig(parse(body.toString("utf8")), running.merged), isAcknowledged);
+  return paths === null ? none : { uid, of, paths: paths.slice(0, MAX_PATHS).map((path) => path.slice(0, 500)) };
 }

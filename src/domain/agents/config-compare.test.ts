@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { compareConfig } from "./config-compare.ts";
+import { compareConfig, driftOf } from "./config-compare.ts";
 
 const paths = (sent: string, effective: string): string[] =>
   compareConfig(parse(sent), parse(effective)).differences.map(({ path }) => path);
@@ -113,4 +113,14 @@ describe("drift", () => {
     const { projection } = compareConfig(sent, { exporters: { a: { timeout: "1m0s", endpoint: "y" } } });
     expect(projection).toEqual({ exporters: { a: { ...sent.exporters.a, endpoint: "y" } } });
   });
+});
+
+it("a setting that is not shown is no drift, but does not prove a configuration that the host never acknowledged", () => {
+  const runs = { processors: { batch: { timeout: "1s" } } };
+  const more = compareConfig({ processors: { batch: { timeout: "1s", send_batch_size: 5 } } }, runs);
+  expect([driftOf(more, true), driftOf(more, false), driftOf(compareConfig(runs, runs), false)]).toEqual([
+    [],
+    null,
+    [],
+  ]);
 });

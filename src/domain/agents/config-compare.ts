@@ -16,17 +16,28 @@ export const hasExpression = (value: unknown): value is string =>
 
 export type Comparison = {
   differences: Difference[];
+  /** Paths that were sent and that the dump does not show. */
+  unknown: string[];
   /** What was sent, with the effective value in place of each difference. */
   projection: unknown;
 };
 
 const ABSENT = Symbol("absent");
-type Walk = { differences: Difference[]; path: string[] };
+type Walk = { differences: Difference[]; unknown: string[]; path: string[] };
 
 /** Both as parsed YAML. */
 export function compareConfig(sent: unknown, effective: unknown): Comparison {
-  const walk: Walk = { differences: [], path: [] };
-  return { differences: walk.differences, projection: project(sent, effective, walk) };
+  const walk: Walk = { differences: [], unknown: [], path: [] };
+  return { differences: walk.differences, unknown: walk.unknown, projection: project(sent, effective, walk) };
+}
+
+/**
+ * The drifted paths; null when there is no verdict. For a host that has not acknowledged the configuration, "no drift" is
+ * taken as proof that it runs it, so every setting must be seen.
+ */
+export function driftOf({ differences, unknown }: Comparison, isAcknowledged: boolean): string[] | null {
+  if (!isAcknowledged && differences.length === 0 && unknown.length > 0) return null;
+  return differences.map(({ path }) => path);
 }
 
 const SECTIONS: readonly string[] = ["receivers", "processors", "exporters", "connectors", "extensions"];
@@ -57,7 +68,10 @@ function project(sent: unknown, effective: unknown, walk: Walk): unknown {
 
 function projectAbsent(sent: unknown, walk: Walk): unknown {
   const { path } = walk;
-  if (!isAlwaysShown(path)) return isMap(sent) ? projectMap(sent, {}, walk) : sent;
+  if (!isAlwaysShown(path)) {
+    walk.unknown.push(path.join("."));
+    return isMap(sent) ? projectMap(sent, {}, walk) : sent;
+  }
   const isList = path[0] === "service" && path.length !== 3;
   const mayBeEmpty = isList && (!Array.isArray(sent) || sent.length === 0);
   return mayBeEmpty ? sent : differs(sent, ABSENT, walk);
