@@ -5,13 +5,12 @@ import {
   BROWSER,
   createPagesWorld,
   focused,
-  isWider,
   noBrowser,
-  seriousFindings,
   shot,
   shown,
   type PagesWorld,
 } from "../support/browser-pages.ts";
+import { walkPage } from "../support/page-walk.ts";
 
 const PAGES = [
   ["overview", "/", "demo #1"],
@@ -28,36 +27,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
   });
   afterAll(() => world?.close());
 
-  it.each(PAGES)(
-    "%s: nothing serious for axe, light and dark, and the policy of the server holds",
-    async (name, path, text) => {
-      for (const dark of [false, true]) {
-        const { context, page, complaints } = await world.visit({ dark });
-        await page.goto(`${world.base()}${path}`);
-        await shown(page, text);
-        expect(await seriousFindings(page), dark ? "dark" : "light").toEqual([]);
-        expect(complaints).toEqual([]);
-        await shot(page, `${name}-1280-${dark ? "dark" : "light"}`);
-        await context.close();
-      }
-    },
-  );
-
-  it.each(PAGES)("%s: fits 400 and 320 pixels without sideways scrolling", async (name, path, text) => {
-    for (const [width, dark] of [
-      [400, false],
-      [400, true],
-      [320, false],
-    ] as const) {
-      const { context, page } = await world.visit({ width, dark });
-      await page.goto(`${world.base()}${path}`);
-      await shown(page, text);
-      expect(await isWider(page), `${width} pixels`).toBe(0);
-      if (width === 400) expect(await seriousFindings(page)).toEqual([]);
-      await shot(page, `${name}-${width}-${dark ? "dark" : "light"}`);
-      await context.close();
-    }
-  });
+  it.each(PAGES)("%s: both themes, desk and phone, axe", (name, path, text) => walkPage(world, name, path, text));
 
   it("stays readable in forced colours, and without scripts says where everything is", async () => {
     const forced = await world.visit({ forcedColors: true });

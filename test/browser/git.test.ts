@@ -82,6 +82,9 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
     await page.getByRole("button", { name: "Clear filters" }).click();
     await page.getByRole("link", { name: "demo", exact: true }).click();
     await shown(page, "team=edge-ops");
+    const source = await page.getByRole("region", { name: "Source" }).innerText();
+    expect(source).toMatch(/\.yaml:\d+/);
+    expect(source).toContain(short(commits.applied));
     await page.getByRole("table", { name: "Uses" }).getByRole("link", { name: "edge" }).click();
     await page.getByRole("table", { name: "Used by" }).getByRole("link", { name: "demo" }).click();
     await page.getByRole("link", { name: "Agents, versions and rollouts of demo" }).click();

@@ -1,15 +1,14 @@
 /** What an operator learns of a rollout who has nothing but the Temporal UI: what happens, who approved, why it stands. */
-import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium, type Browser, type BrowserContext, type Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { BROWSER, noBrowser } from "../support/browser-pages.ts";
+import { ownServices } from "../support/own-services.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { startOne } from "../support/services.ts";
 
-const BROWSER = process.env["MYRIARCH_BROWSER"] ?? "/usr/bin/chromium";
 /** Kept where this names a folder, else written to a temporary one. */
 const KEPT = process.env["MYRIARCH_SCREENSHOTS"];
 const WAVES = [
@@ -17,7 +16,6 @@ const WAVES = [
   { name: "rest", upTo: "100%", approval: "required" },
 ];
 
-let stopServices: () => Promise<void>;
 let world: World;
 let browser: Browser;
 let context: BrowserContext;
@@ -25,13 +23,10 @@ let page: Page;
 let uiUrl: string;
 let folder: string;
 
-describe.skipIf(!existsSync(BROWSER))(`the Temporal UI (skipped without ${BROWSER})`, () => {
+describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () => {
   beforeAll(async () => {
-    const services = await startOne();
-    stopServices = () => services.stop();
-    const { databaseUrl, temporalAddress, temporalUiUrl } = services.addresses;
-    uiUrl = temporalUiUrl;
-    world = await createRolloutWorld({ databaseUrl, temporalAddress });
+    uiUrl = ownServices().temporalUiUrl;
+    world = await createRolloutWorld();
     for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
     await world.startWorker();
     browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu"] });
@@ -41,7 +36,6 @@ describe.skipIf(!existsSync(BROWSER))(`the Temporal UI (skipped without ${BROWSE
   afterAll(async () => {
     await browser?.close();
     await world?.close();
-    await stopServices?.();
     if (KEPT === undefined && folder !== undefined) await rm(folder, { recursive: true, force: true });
   });
   beforeEach(async () => {

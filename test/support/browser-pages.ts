@@ -11,9 +11,11 @@ import type { Pool } from "../../src/store/database.ts";
 import { createLoginLink } from "../../src/store/sessions.ts";
 import { createTestApi, type TestApi } from "./api.ts";
 import { insertHosts, insertRollout, insertSnapshot } from "./api-rows.ts";
-import { startOne } from "./services.ts";
 
-export const BROWSER = process.env["MYRIARCH_BROWSER"] ?? "/usr/bin/chromium";
+/** The full browser renders its own toolbar for each new context, which costs several times the CPU of the shell. */
+const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
+export const BROWSER =
+  process.env["MYRIARCH_BROWSER"] ?? (existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "/usr/bin/chromium");
 export const noBrowser = !existsSync(BROWSER);
 /** Where the screenshots of the acceptance walk go; none are written without it. */
 const SCREENSHOTS = process.env["MYRIARCH_SCREENSHOTS"];
@@ -34,11 +36,8 @@ export type PagesWorld = {
 
 /** Starts everything, with one rollout that waits for an approval. `more`: routes that the pages of a test need besides. */
 export async function createPagesWorld(more: (pool: Pool) => FastifyPluginAsync[] = () => []): Promise<PagesWorld> {
-  const services = await startOne();
   const now = (): Date => new Date();
-  const { databaseUrl: serverUrl } = services.addresses;
   const first = await createTestApi({
-    serverUrl,
     now,
     guarded: (pool) => [gitopsRoutes({ pool, now, poke: async () => undefined }), ...more(pool)],
   });
@@ -75,7 +74,6 @@ export async function createPagesWorld(more: (pool: Pool) => FastifyPluginAsync[
       await browser.close();
       if (api !== first) await api.close();
       await first.close();
-      await services.stop();
     },
   };
 }
@@ -120,9 +118,11 @@ export async function shot(page: Page, name: string, whole = false): Promise<voi
   await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: whole });
 }
 
-/** What axe finds that is serious or critical, one line each. */
-export async function seriousFindings(page: Page): Promise<string[]> {
-  const { violations } = await new AxeBuilder({ page }).analyze();
+/** What axe finds that is serious or critical, one line each. By default it applies every rule. */
+export async function seriousFindings(page: Page, rules?: string[]): Promise<string[]> {
+  // The default mode opens a second page for each run, for the sake of frames. Our pages have none.
+  const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ["violations"] });
+  const { violations } = await (rules === undefined ? axe : axe.withRules(rules)).analyze();
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
     .map(

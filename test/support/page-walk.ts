@@ -15,6 +15,9 @@ const LOOKS = [
   ],
 ] as const;
 
+/** The looks of one browser have the same markup. After the first, only these rules of axe can say something new. */
+const STYLE_RULES = ["color-contrast", "link-in-text-block", "scrollable-region-focusable"];
+
 /** What stands out of the screen, for whoever mends it. */
 const WIDE = `[...document.querySelectorAll("main *")].filter((it) => it.getBoundingClientRect().right > innerWidth)
   .slice(0, 5).map((it) => it.outerHTML.slice(0, 120)).join(" | ")`;
@@ -34,12 +37,12 @@ export async function walkPage(
     const { context, page, complaints } = await world.visit(looks[0]);
     await page.goto(`${world.base()}${path}`);
     await shown(page, text);
-    for (const { width, dark } of looks) {
+    for (const [index, { width, dark }] of looks.entries()) {
       const look = `${name} at ${width} pixels, ${dark ? "dark" : "light"}`;
       await page.setViewportSize({ width, height: 800 });
       await page.emulateMedia({ colorScheme: dark ? "dark" : "light" });
       expect(await isWider(page), `${look}: ${await page.evaluate<string>(WIDE)}`).toBe(0);
-      expect(await seriousFindings(page), look).toEqual([]);
+      expect(await seriousFindings(page, index === 0 ? undefined : STYLE_RULES), look).toEqual([]);
       if (width !== 320) await shot(page, `${name}-${width}-${dark ? "dark" : "light"}`, true);
     }
     expect(
