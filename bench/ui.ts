@@ -7,6 +7,7 @@ import type { Page } from "playwright-core";
 import { appendEvent } from "../src/store/events.ts";
 import { insertBigRollout } from "../test/support/big-rollout.ts";
 import { BROWSER, createPagesWorld, noBrowser, type PagesWorld } from "../test/support/browser-pages.ts";
+import { startOne } from "../test/support/services.ts";
 import { atMost, median } from "./report.ts";
 
 const TARGETS = Number(process.env["BENCH_TARGETS"] ?? 10_000);
@@ -17,12 +18,14 @@ const LIVE_S = 20;
 if (noBrowser) {
   console.log(`Not measured: there is no browser at ${BROWSER}; MYRIARCH_BROWSER names another.`);
 } else {
-  const world = await createPagesWorld();
+  const services = await startOne();
+  const world = await createPagesWorld(undefined, services.addresses.databaseUrl);
   try {
     await insertBigRollout(world.api.database.pool, TARGETS);
     await measure(world);
   } finally {
     await world.close();
+    await services.stop();
   }
 }
 

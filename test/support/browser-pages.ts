@@ -34,10 +34,17 @@ export type PagesWorld = {
   close: () => Promise<void>;
 };
 
-/** Starts everything, with one rollout that waits for an approval. `more`: routes that the pages of a test need besides. */
-export async function createPagesWorld(more: (pool: Pool) => FastifyPluginAsync[] = () => []): Promise<PagesWorld> {
+/**
+ * Starts everything, with one rollout that waits for an approval. `more`: routes that the pages of a test need besides.
+ * `serverUrl`: the PostgreSQL server, for callers outside a test run.
+ */
+export async function createPagesWorld(
+  more: (pool: Pool) => FastifyPluginAsync[] = () => [],
+  serverUrl?: string,
+): Promise<PagesWorld> {
   const now = (): Date => new Date();
   const first = await createTestApi({
+    ...(serverUrl !== undefined && { serverUrl }),
     now,
     guarded: (pool) => [gitopsRoutes({ pool, now, poke: async () => undefined }), ...more(pool)],
   });
