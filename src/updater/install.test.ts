@@ -436,9 +436,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
 
   it("too little room is found before it is needed [H12]", async () => {
     const files = { ...systemFiles, freeBytes: async () => 10 };
-    expect((await update("0.161.0", { files })).error).toMatch(
-      /^disk_full: .*\bdownloading\b.* 10 are free/,
-    );
+    expect((await update("0.161.0", { files })).error).toMatch(/^disk_full: .*\bdownloading\b.* 10 are free/);
     unchanged();
   });
 

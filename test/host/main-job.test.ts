@@ -19,7 +19,7 @@ describe.skipIf(cannotBoot).concurrent("a commit that changes version and config
     const { host, fleet } = await enrolledHost(test, "main-job", {
       blueprint: blueprint(),
       defaultWaits: true,
-      prepare: ({ run }) => run(`echo OTLP_TOKEN=${TOKEN} >>/etc/opampsupervisor/opampsupervisor.conf`),
+      prepare: (fresh) => fresh.run(`echo OTLP_TOKEN=${TOKEN} >>/etc/opampsupervisor/opampsupervisor.conf`),
     });
     expect(await running(host)).toMatchObject({ version: FIRST });
     await until("host metrics arrive", () => host.exports.some(({ body }) => body.includes("system.memory.usage")));

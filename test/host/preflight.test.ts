@@ -29,8 +29,8 @@ describe.skipIf(cannotBoot).concurrent("preflight", () => {
         "agent.args": ["--feature-gates=service.profilesSupport"],
         "agent.env.BACKEND": BACKEND_URL,
       },
-      prepare: ({ run }) =>
-        run(
+      prepare: (fresh) =>
+        fresh.run(
           "usermod -aG adm opampsupervisor; cat >/etc/otlp-secret; chgrp adm /etc/otlp-secret; chmod 0640 /etc/otlp-secret",
           SECRET,
         ),
