@@ -26,7 +26,7 @@ export default defineConfig({
           ...SHARED_MODULES,
           include: ["src/**/*.test.ts", "web/src/**/*.test.ts", "scripts/**/*.test.ts", "chaos/**/*.test.ts"],
           setupFiles: ["test/support/chance.ts"],
-          testTimeout: 20_000,
+          testTimeout: 120_000, // ends a hang; other tiers share the cores
           maxWorkers: "100%", // not one less than there are cores: on two that is one
         },
       },

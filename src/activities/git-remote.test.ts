@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
 import { hostname } from "node:os";
@@ -215,9 +215,7 @@ describe("a server that accepts and stays silent", () => {
       .filter((pid) => /^\d+$/.test(pid))
       .flatMap((pid) => {
         try {
-          const line = execFileSync("cat", [`/proc/${pid}/cmdline`], { stdio: ["ignore", "pipe", "ignore"] })
-            .toString()
-            .replaceAll("\0", " ");
+          const line = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
           return /git|ssh/.test(line) && line.includes(String(port)) ? [line] : [];
         } catch {
           return []; // it ended meanwhile

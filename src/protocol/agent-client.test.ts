@@ -115,9 +115,9 @@ const partsOf = ({ sequenceNum, agentDescription, health }: AgentToServer) => [
 
 describe("what an agent says", () => {
   it("everything first, then what changed, then only that it is there", async () => {
-    const agent = start({ heartbeatIntervalMs: 60 });
-    await eventually("the first message", () => server.heard.length === 1);
-    agent.update(["health"]);
+    // The change follows the first message before any timer can fire.
+    const onConnected = () => queueMicrotask(() => agent.update(["health"]));
+    const agent: AgentClient = start({ heartbeatIntervalMs: 60, onConnected });
     await eventually("a heartbeat", () => server.heard.length >= 3);
     expect(server.heard.slice(0, 3).map(partsOf)).toEqual([
       [0, true, true],

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -23,6 +24,8 @@ import {
   type Archive,
   type ArchiveServer,
 } from "../../test/support/updater-host.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import type { Clock } from "./clock.ts";
 import { parseUpdaterConfig } from "./config.ts";
 import type { HostDeps } from "./install.ts";
 import { Updater } from "./opamp-client.ts";
@@ -69,13 +72,7 @@ class Wire {
   }
   /** Waits, bounded, until what was told satisfies. */
   async until(holds: () => boolean): Promise<void> {
-    const deadline = performance.now() + 15_000;
-    while (!holds()) {
-      if (performance.now() > deadline) throw new Error(`never came true; last: ${JSON.stringify(this.attempt)}`);
-      await new Promise((resolve) => {
-        setImmediate(resolve);
-      });
-    }
+    await eventually("what the updater tells", holds, undefined, { explain: () => JSON.stringify(this.attempt) });
   }
 }
 
@@ -112,7 +109,17 @@ async function start(over: Partial<HostDeps> = {}, atRest?: () => void): Promise
     "updater.yaml",
   );
   if (!read.ok) throw new Error(JSON.stringify(read.issues));
-  const deps = { host: host.deps(server, authority, over), state: host.state(), backoff: await host.backoff() };
+  // On the virtual clock, the loop that rereads the collector's UID would spin.
+  const sleep: Clock["sleep"] = async (ms, signal) => {
+    if (ms === 1) await delay(10);
+    await host.clock.sleep(ms, signal);
+  };
+  const clock = { ...host.clock, sleep };
+  const deps = {
+    host: host.deps(server, authority, { clock, ...over }),
+    state: host.state(),
+    backoff: await host.backoff(),
+  };
   await recover(deps);
   updater = new Updater({
     ...deps,
