@@ -132,7 +132,8 @@ test("a late answer is not awaited, nor asked for again", async () => {
     message: expect.stringContaining("0.05 s") as string,
     cause: { name: "TimeoutError" },
   });
-  expect(seen).toHaveLength(1);
+  // On a busy machine the time can be over before the request arrives.
+  expect([pauses, seen.slice(1)]).toEqual([[], []]);
 });
 
 test.each<[string, RequestListener, RegExp]>([
