@@ -65,7 +65,7 @@ const split = (name: keyof typeof SYSTEM_FILES, load: number): Record<string, Ti
 const chaos = (args: string): Tier => ({ run: { program: ["chaos/main.ts", ...args.split(" ")] }, load: 1 });
 
 export const TIERS: Readonly<Record<string, Tier>> = {
-  ...split("unit", 1.25),
+  ...split("unit", 2),
   ...split("workflow", 1),
   ...split("integration", 1.25),
   e2e: project("e2e", 0.75),

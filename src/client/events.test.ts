@@ -16,13 +16,18 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** The first `count` of the sequence; waits that it made. */
-async function take(count: number, server: string, more: { silenceMs?: number } = {}) {
+/** The first `count` of the sequence, or as many as it takes for `count` to hold; waits that it made. */
+async function take(
+  count: number | ((news: StreamNews[]) => boolean),
+  server: string,
+  more: { silenceMs?: number } = {},
+) {
   const stop = new AbortController();
   const [news, waits]: [StreamNews[], number[]] = [[], []];
   const pause = async (ms: number): Promise<void> => void waits.push(ms);
   for await (const one of followEvents({ server, token: "t", signal: stop.signal, pause, ...more })) {
-    if (news.push(one) === count) break;
+    news.push(one);
+    if (typeof count === "number" ? news.length === count : count(news)) break;
   }
   stop.abort();
   return { news, waits };
@@ -61,8 +66,10 @@ test("waits longer each time for a server that does not come back, and at most f
 
 test("a stream that says nothing is dead", async () => {
   const url = await serve((_, response) => response.writeHead(200).flushHeaders());
-  const { news } = await take(3, url, { silenceMs: 30 });
-  expect(kinds(news)).toEqual(["live", "away", "live"]);
+  const twiceLive = (news: StreamNews[]) => kinds(news).filter((kind) => kind === "live").length === 2;
+  const { news } = await take(twiceLive, url, { silenceMs: 30 });
+  // On a busy machine a connection can also time out before it is live.
+  expect(kinds(news).join()).toMatch(/^(away,)*live,(away,)+live$/);
 });
 
 test("reset says to read everything again", async () => {

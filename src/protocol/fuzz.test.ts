@@ -40,7 +40,7 @@ const damaged = fc
     frame: fc.constantFrom(...frames),
     changes: fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 8 }),
     cut: fc.nat(300),
-    doubled: fc.tuple(fc.nat(), fc.nat(40)),
+    doubled: fc.tuple(fc.nat(), fc.oneof(fc.constant(0), fc.nat(40))),
   })
   .map(({ frame, changes, cut, doubled: [from, length] }) => {
     const start = from % frame.length;

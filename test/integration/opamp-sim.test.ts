@@ -9,6 +9,7 @@ import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { readDownloadToken } from "../../src/api/download-token.ts";
+import { agentErrorText } from "../../src/domain/agents/agent-error.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import type { UpdateAttempt } from "../../src/domain/update/health-report.ts";
 import { scenarioOfFlags } from "../../src/sim/command.ts";
@@ -156,9 +157,13 @@ async function accountOfDatabase(): Promise<Omit<HostAccount, "group" | "attempt
   );
   return rows.map(({ host }) => host);
 }
-/** The account without what the database does not know. */
+/** The account without what the database does not know, and with errors as the server stores them. */
 const comparable = (hosts: readonly HostAccount[]) =>
-  hosts.map(({ name, collector, updater }) => ({ name, collector, updater }));
+  hosts.map(({ name, collector: { config, ...collector }, updater }) => ({
+    name,
+    collector: { ...collector, config: config && { ...config, error: agentErrorText(config.error) } },
+    updater,
+  }));
 const agreed = (simulation: Simulation) =>
   eventually(
     "database and simulator to agree",

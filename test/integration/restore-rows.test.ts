@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createRolloutControls } from "../../src/api/rollout-controls.ts";
 import { beginRestore, finishRestore } from "../../src/store/restore.ts";
+import { eventually } from "../support/eventually.ts";
 import { createRolloutWorld, type World } from "../support/rollout-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 
@@ -18,15 +19,15 @@ const phases = async (n: number): Promise<string> => {
   const text = "select phase from attempts where fleet = $1 and n = $2";
   return (await world.pool.query<{ phase: string }>(text, [world.fleet, n])).rows.map(({ phase }) => phase).join();
 };
-/** As the API does it, with time for a busy machine. */
+/** As a client does it: the rollout's row exists a moment before its workflow, and until then the call is repeated. */
 const resume = (n: number) =>
-  createRolloutControls({ ...world, now: () => new Date(), deadlineMs: 120_000 }).control(
-    world.fleet,
-    n,
-    "resume",
-    {},
-    "ada",
-    "key",
+  eventually(`an answer of rollout ${n}`, () =>
+    createRolloutControls({ ...world, now: () => new Date(), deadlineMs: 120_000 })
+      .control(world.fleet, n, "resume", {}, "ada", "key")
+      .catch((error: { code?: string }) => {
+        if (error.code !== "control_unanswered") throw error;
+        return false as const;
+      }),
   );
 /** After a sync of Git. */
 async function finish(): Promise<string[]> {
