@@ -65,6 +65,7 @@ export const realSoftware = (
   supervisor: [supervisor],
   transport,
   collectorArgs,
+  healthInterval: "1s", // the checks must outlast the release that exits after 1.5 s
   version: OLD,
   writeCollector: async (file) => {
     await mkdir(dirname(file), { recursive: true });

@@ -45,6 +45,8 @@ export type HostSoftware = {
   applyTimeout?: string;
   /** How long a new version may take to become healthy; default: 15 s. */
   healthTimeout?: string;
+  /** Between the three checks that a new version must pass; default: 500 ms. */
+  healthInterval?: string;
   /** Arguments of every collector that the supervisor starts. */
   collectorArgs?: readonly string[];
   /** Whether a collector on the disk ends on them; default: none does. */
@@ -204,7 +206,7 @@ function placesOf(options: Complete, { installDir, stateDir, storageDir }: Paths
       [["collector", "effectiveConfigFile"], join(storageDir, "effective.yaml")],
       [["update", "trustedRootFile"], options.trustedRootFile],
       // Short values, so that the demo can be watched; the defaults of the code are the contract's.
-      [["update", "healthInterval"], "500ms"],
+      [["update", "healthInterval"], software.healthInterval ?? "500ms"],
       [["update", "healthSuccesses"], 3],
       [["update", "healthTimeout"], software.healthTimeout ?? "15s"],
       [["update", "failedRetryBackoff"], "30s"],
