@@ -323,6 +323,7 @@ describe("why a host is as it is", () => {
     await simulate([{ name: "host", hosts: 1 }]);
     await world.commit("0.160.0", {}, {}, { verbosity: "basic" });
     await configured(1);
+    await settled();
     const inHours = new Date(Date.now() + 5 * 3_600_000);
     const hour = (at: number): string => `${String(at % 24).padStart(2, "0")}:00`;
     const start = inHours.getUTCHours();
