@@ -128,7 +128,13 @@ export class InteropHost {
   async end(): Promise<void> {
     await this.host?.updater.stop();
     this.container?.kill("SIGKILL"); // takes the namespace's first process along, and it the namespace
-    for (const { pid } of await this.processes()) process.kill(pid, "SIGKILL");
+    for (const { pid } of await this.processes()) {
+      try {
+        process.kill(pid, "SIGKILL");
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error; // it ended with the namespace
+      }
+    }
   }
 
   async version(): Promise<string> {
