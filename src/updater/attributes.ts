@@ -7,6 +7,7 @@ import type { AgentDescription, AnyValue } from "../protocol/messages.ts";
 import { readUid } from "../protocol/uid.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { readForeignFile } from "./files.ts";
+import { SUPERVISOR_STATE_FILE } from "./saved-config.ts";
 
 const GO_OS: Record<string, string> = { win32: "windows" };
 const GO_ARCH: Record<string, string> = { x64: "amd64", ia32: "386", arm: "arm" };
@@ -55,7 +56,7 @@ const optional = (name: string, value: string | undefined): [string, AnyValue][]
  * place: an empty or half one, or none, gives undefined, and the caller keeps what it knew.
  */
 export async function readCollectorUid(storageDir: string): Promise<string | undefined> {
-  const bytes = await readForeignFile(join(storageDir, "persistent_state.yaml"));
+  const bytes = await readForeignFile(join(storageDir, SUPERVISOR_STATE_FILE));
   // only a whole line counts: a cut one could be another id
   const line = /^instance_id:[ \t]*["']?([0-9A-Fa-f-]{36})["']?[ \t]*\r?\n/m.exec(bytes?.toString("utf8") ?? "");
   return line?.[1] === undefined ? undefined : readUid(line[1]);

@@ -16,12 +16,11 @@ import type { Clock } from "./clock.ts";
 import { composeConfig, type CollectorLaunch } from "./collector-launch.ts";
 import { MAX_FOREIGN_BYTES, readForeignFile, TEMPORARY } from "./files.ts";
 import { ownerOf } from "./host/account.ts";
-import { inspectRemoteConfig, SAVED_CONFIG_FILE } from "./saved-config.ts";
+import { inspectRemoteConfig, SAVED_CONFIG_FILE, SUPERVISOR_STATE_FILE } from "./saved-config.ts";
 import { readState, writeState, type StateFolder } from "./state-file.ts";
 
 const BACKUP_FILE = "handover.json";
 const CANDIDATE_FILE = "myriarch-preflight.yaml";
-const SUPERVISOR_STATE_FILE = "persistent_state.yaml";
 const STATUS_KEY = "last_remote_config_status";
 
 const Backup = z.object({

@@ -11,6 +11,8 @@ import { decodeRemoteConfig } from "../protocol/remote-config.ts";
 import { readForeignFile } from "./files.ts";
 
 export const SAVED_CONFIG_FILE = "last_recv_remote_config.dat";
+/** Beside it: the instance UID and the status of that configuration. */
+export const SUPERVISOR_STATE_FILE = "persistent_state.yaml";
 
 /** `because` follows "its saved remote configuration". */
 export type SavedConfig =

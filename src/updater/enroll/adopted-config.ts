@@ -13,7 +13,7 @@ import { decodeRemoteConfig, encodeRemoteConfig } from "../../protocol/remote-co
 import type { Clock } from "../clock.ts";
 import { readForeignFile, systemFiles, type Owner } from "../files.ts";
 import type { Log, ServiceManager } from "../host/service.ts";
-import { SAVED_CONFIG_FILE } from "../saved-config.ts";
+import { SAVED_CONFIG_FILE, SUPERVISOR_STATE_FILE } from "../saved-config.ts";
 
 /** In the state folder: the adopted configuration files as a JSON list, until a configuration from Git is applied. */
 export const ADOPTED_FILE = "adopted.json";
@@ -106,7 +106,7 @@ async function readSaved(settings: Folders): Promise<AgentRemoteConfig | undefin
 }
 
 async function isApplied({ supervisor }: Folders, { configHash }: AgentRemoteConfig): Promise<boolean> {
-  const text = (await readForeignFile(join(supervisor.storageDir, "persistent_state.yaml")))?.toString("utf8") ?? "";
+  const text = (await readForeignFile(join(supervisor.storageDir, SUPERVISOR_STATE_FILE)))?.toString("utf8") ?? "";
   // As strings throughout: a hash such as 12e4 would read as a number.
   const last = SupervisorState.safeParse(parse(text, { schema: "failsafe" })).data?.last_remote_config_status;
   return (
