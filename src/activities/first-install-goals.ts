@@ -3,7 +3,7 @@ import { assetName, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { chosenIn } from "../domain/choice/choice.ts";
 import { carrierOf, executorOf } from "../domain/executor/executors.ts";
 import { chooseRelease, type Chosen } from "../domain/first-install/choose-release.ts";
-import { archiveOf, goalOf, whyWait, type Archive, type Goal } from "../domain/first-install/judge-goal.ts";
+import { archiveOf, goalOf, whyWait, type Archive, type Goal } from "../domain/first-install/goal.ts";
 import { distributionOf, matchUpdaters, type Match } from "../domain/first-install/match.ts";
 import { desiredVersion } from "../domain/fleet/desired-version.ts";
 import { fleets, policyOf, type Snapshot } from "../domain/gitops/snapshot.ts";

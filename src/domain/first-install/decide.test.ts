@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { decideStep, SILENCE_MS, type HostFacts } from "./decide.ts";
-import type { Goal } from "./judge-goal.ts";
+import type { Goal } from "./goal.ts";
 
 const NOW = Date.UTC(2026, 0, 1);
 const MINUTE = 60_000;

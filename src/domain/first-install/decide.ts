@@ -1,6 +1,6 @@
 /** The next step of one first install: what becomes of its open offer, whether one is opened, and what users see. */
 import { notBefore } from "../rollout/judge-attempt.ts";
-import type { Goal } from "./judge-goal.ts";
+import type { Goal } from "./goal.ts";
 import type { InstallFailure, Status } from "./state.ts";
 
 export type HostFacts = {

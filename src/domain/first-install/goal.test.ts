@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { WindowGate } from "../rollout/window-gate.ts";
-import { archiveOf, goalOf, whyWait, type Archive, type Platformed } from "./judge-goal.ts";
+import { archiveOf, goalOf, whyWait, type Archive, type Platformed } from "./goal.ts";
 
 const HOST: Platformed = { distribution: "otelcol-contrib", os: "linux", arch: "arm64", acceptsPackages: true };
 const release = { distribution: "otelcol-contrib", version: "0.162.0" };
