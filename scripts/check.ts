@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { recordCounts } from "./counts.ts";
+import { describeFailure } from "./failures.ts";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const { scripts } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { scripts: Record<string, string> };
@@ -21,15 +22,18 @@ const STEPS: readonly { name: string; command: string | undefined }[] = [
 ];
 
 const failed: string[] = [];
+const failures: string[] = [];
 for (const { name, command } of STEPS) {
   if (command === undefined) throw new Error(`package.json has no script for ${name}`);
   const started = performance.now();
   const { passed, output } = await runStep(command);
-  if (!passed) failed.push(name);
   console.log(`${passed ? "ok    " : "FAILED"} ${name} (${((performance.now() - started) / 1000).toFixed(1)} s)`);
-  if (!passed) console.log(output);
+  if (passed) continue;
+  console.log(output);
+  failed.push(name);
+  failures.push(describeFailure(`check: ${name}`, output));
 }
-recordCounts({ passed: STEPS.length - failed.length, failed: failed.length, skipped: 0 });
+recordCounts({ passed: STEPS.length - failed.length, failed: failed.length, skipped: 0 }, failures);
 if (failed.length > 0) {
   console.log(`check failed: ${failed[0]}${failed.length > 1 ? ` (and ${failed.slice(1).join(", ")})` : ""}`);
   process.exitCode = 1;

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { addCounts, countLine, countReport, describeFailures } from "./counts.ts";
+import { addCounts, countLine, countReport } from "./counts.ts";
+import { describeFailure, summarizeFailures } from "./failures.ts";
 
 const file = (status: string, ...tests: string[]) => ({
   status,
@@ -32,26 +33,14 @@ test("counts add up", () => {
   });
 });
 
-test("what failed is told in a few lines: each test with its message, and a file that did not load", () => {
-  const failures = describeFailures(
-    {
-      ...report(1, 1, 0),
-      testResults: [
-        { name: "/here/a.test.ts", status: "passed", assertionResults: [{ status: "passed", fullName: "fine" }] },
-        {
-          name: "/here/b.test.ts",
-          status: "failed",
-          assertionResults: [
-            { status: "failed", fullName: "adds up", failureMessages: ["expected 1 to be 2\n1\n2\n3\n4\n5\n6"] },
-          ],
-        },
-        { name: "/here/c.test.ts", status: "failed", message: "Cannot find module", assertionResults: [] },
-      ],
-    },
-    "/here",
-  );
-  expect(failures).toEqual([
-    "FAILED b.test.ts: adds up\n    expected 1 to be 2\n    1\n    2\n    3\n    4\n    5",
-    "FAILED c.test.ts\n    Cannot find module",
-  ]);
+test.each([
+  [1, 1],
+  [30, 30],
+  [500, 41],
+])("the summary of %i long failures fits the end of a log, in %i entries", (count, entries) => {
+  const titles = Array.from({ length: count }, (_, at) => `test-${at}.ts`);
+  const summary = summarizeFailures(titles.map((title) => describeFailure(title, `${"x".repeat(999)}\n`.repeat(99))));
+  expect(summary).toHaveLength(entries);
+  expect(summary.join("\n").length).toBeLessThan(8_200);
+  for (const title of titles.slice(0, 40)) expect(summary).toContainEqual(expect.stringContaining(title));
 });

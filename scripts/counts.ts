@@ -14,18 +14,20 @@ export const NONE: Counts = { passed: 0, failed: 0, skipped: 0 };
 export const countLine = ({ passed, failed, skipped }: Counts): string =>
   `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
 
-export function recordCounts(counts: Counts): void {
+/** `failures` are short descriptions (failures.ts). */
+export function recordCounts(counts: Counts, failures: readonly string[] = []): void {
   const file = process.env["MYRIARCH_COUNTS"];
-  if (file) appendFileSync(file, `${JSON.stringify(counts)}\n`);
+  if (file) appendFileSync(file, `${JSON.stringify({ ...counts, failures })}\n`);
 }
 
-/** The sum of a counts file. */
-export const sumCounts = (file: string): Counts =>
-  readFileSync(file, "utf8")
+/** The sum of a counts file, and every failure that it describes. */
+export function readCounts(file: string): { counts: Counts; failures: string[] } {
+  const records = readFileSync(file, "utf8")
     .split("\n")
     .filter((line) => line !== "")
-    .map((line) => JSON.parse(line) as Counts)
-    .reduce(addCounts, NONE);
+    .map((line) => JSON.parse(line) as Counts & { failures?: string[] });
+  return { counts: records.reduce(addCounts, NONE), failures: records.flatMap(({ failures = [] }) => failures) };
+}
 
 export type Report = {
   numPassedTests: number;
@@ -35,10 +37,9 @@ export type Report = {
   testResults: {
     name?: string;
     status: string;
-    message?: string;
     startTime?: number;
     endTime?: number;
-    assertionResults: { status: string; fullName?: string; failureMessages?: string[] | null }[];
+    assertionResults: { status: string; fullName?: string }[];
   }[];
 };
 
@@ -55,28 +56,6 @@ export function countReport(report: Report, exitCode: number | null): Counts {
     skipped: report.numPendingTests + report.numTodoTests,
   };
 }
-
-const LINES_OF_A_FAILURE = 6;
-
-/** What failed, a few lines each, for the end of a long run: of its output the end may be all that is kept. */
-export function describeFailures({ testResults }: Report, root: string): string[] {
-  return testResults.flatMap(({ name = "?", status, message = "", assertionResults }) => {
-    const file = within(root, name);
-    const failed = assertionResults.filter((test) => test.status === "failed");
-    if (failed.length === 0) return status === "failed" ? [`FAILED ${file}\n${shorten(message)}`] : [];
-    return failed.map(
-      ({ fullName = "?", failureMessages }) =>
-        `FAILED ${file}: ${fullName}\n${shorten((failureMessages ?? []).join("\n"))}`,
-    );
-  });
-}
-
-const shorten = (text: string): string =>
-  text
-    .split("\n")
-    .slice(0, LINES_OF_A_FAILURE)
-    .map((line) => `    ${line.slice(0, 200)}`)
-    .join("\n");
 
 const within = (root: string, path: string): string => (path.startsWith(root) ? path.slice(root.length + 1) : path);
 

@@ -72,6 +72,33 @@ test("in CI a skipped test fails the tier unless it is listed", { timeout: 120_0
   expect(files).toMatchObject([{ file }]);
 });
 
+test("every kind of failure is described with its cause", async () => {
+  await writeFile(join(folder, "unloadable.test.js"), `throw new Error("at-import");`);
+  await writeFile(
+    join(folder, "a.test.js"),
+    `test("differs", () => expect({ deep: { value: "received-value" } }).toEqual({ deep: { value: 1 } }));
+     describe("suite", () => { afterAll(() => { throw new Error("in-hook"); }); test("passes", () => {}); });
+     test("leaks", async () => { Promise.reject(new Error("unhandled-one")); await new Promise((go) => setTimeout(go)); });`,
+  );
+  const { failures } = await runTier(
+    { run: { vitest: ["--root", folder, "--globals"] } },
+    { ...OPTIONS, output: "ignore", graceMs: 20_000 },
+  );
+  expect(failures).toHaveLength(4);
+  for (const cause of [
+    /unloadable[^]*at-import/,
+    /differs[^]*a\.test\.js:1[^]*received-value/,
+    /in-hook/,
+    /unhandled-one/,
+  ])
+    expect(failures).toContainEqual(expect.stringMatching(cause));
+});
+
+test("a program that fails without a description is described by the end of its output", async () => {
+  const { failures } = await runProgram(`console.log("an expected failure of a test program"); process.exitCode = 3`);
+  expect(failures).toContainEqual(expect.stringContaining("an expected failure"));
+});
+
 test("CI runs every tier once, and every file named as a system test exists", () => {
   const all = Object.keys(TIERS).filter((name) => !(name in SYSTEM_FILES));
   expect([...GROUPS.default, ...GROUPS.rest].toSorted()).toEqual(all.toSorted());

@@ -8,25 +8,27 @@ import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import {
   countReport,
-  describeFailures,
   fileTimes,
-  sumCounts,
+  readCounts,
   unexplainedSkips,
   type AllowedSkip,
   type Counts,
   type FileTime,
   type Report,
 } from "./counts.ts";
+import { describeFailure, lastLines } from "./failures.ts";
 import { watchProcesses } from "./leftovers.ts";
 import type { Tier } from "./tiers.ts";
 
 export const ROOT = dirname(import.meta.dirname);
+const TAIL_LENGTH = 8_000;
 
 export type TierOptions = {
   /** Further arguments of vitest. */
   vitestArgs: readonly string[];
   /** When given, a tier without tests and any other skipped test are failures. */
   allowedSkips: readonly AllowedSkip[] | undefined;
+  /** Except with "inherit", Vitest prints only what failed. */
   output: "inherit" | "pipe" | "ignore";
   /** How long processes may take to end after the tests have ended. */
   graceMs: number;
@@ -40,11 +42,14 @@ export async function runTier({ run }: Pick<Tier, "run">, options: TierOptions):
   const [reportFile, countsFile] = [join(folder, "report.json"), join(folder, "counts")];
   try {
     await writeFile(countsFile, "");
-    const args = "program" in run ? run.program : vitestCommand([...run.vitest, ...options.vitestArgs], reportFile);
-    const { exitCode, problems } = await runWatched(args, { MYRIARCH_COUNTS: countsFile }, reportFile, options);
+    const args = "program" in run ? run.program : vitestCommand(run.vitest, reportFile, options);
+    const { exitCode, problems, tail } = await runWatched(args, { MYRIARCH_COUNTS: countsFile }, reportFile, options);
     const report = existsSync(reportFile) ? (JSON.parse(await readFile(reportFile, "utf8")) as Report) : undefined;
-    const counts = report === undefined ? sumCounts(countsFile) : countReport(report, exitCode);
+    const recorded = readCounts(countsFile);
+    const counts = report === undefined ? recorded.counts : countReport(report, exitCode);
     if (report === undefined && exitCode !== 0 && counts.failed === 0) problems.push(`exit code ${exitCode}`);
+    const isUnexplained = exitCode !== 0 && recorded.failures.length === 0;
+    const failures = isUnexplained ? [describeFailure("with this output:", lastLines(tail))] : recorded.failures;
     if (options.allowedSkips !== undefined && counts.failed === 0) {
       const skips = report === undefined ? [] : unexplainedSkips(report, ROOT, options.allowedSkips);
       problems.push(...skips.map((test) => `skipped in CI, and not listed in test/allowed-skips.ts: ${test}`));
@@ -52,7 +57,7 @@ export async function runTier({ run }: Pick<Tier, "run">, options: TierOptions):
     }
     return {
       counts: { ...counts, failed: counts.failed + problems.length },
-      failures: [...(report ? describeFailures(report, ROOT) : []), ...problems.map((problem) => `FAILED ${problem}`)],
+      failures: [...failures, ...problems.map((problem) => `FAILED ${problem}`)],
       files: report ? fileTimes(report, ROOT) : [],
     };
   } finally {
@@ -60,13 +65,15 @@ export async function runTier({ run }: Pick<Tier, "run">, options: TierOptions):
   }
 }
 
-const vitestCommand = (args: readonly string[], reportFile: string): string[] => [
+const vitestCommand = (args: readonly string[], reportFile: string, options: TierOptions): string[] => [
   join(ROOT, "node_modules", "vitest", "vitest.mjs"),
   "run",
-  "--reporter=default",
+  `--reporter=${options.output === "inherit" ? "default" : "minimal"}`,
+  `--reporter=${join(import.meta.dirname, "failure-reporter.ts")}`,
   "--reporter=json",
   `--outputFile.json=${reportFile}`,
   ...args,
+  ...options.vitestArgs,
 ];
 
 async function runWatched(
@@ -74,7 +81,7 @@ async function runWatched(
   env: Readonly<Record<string, string>>,
   reportFile: string,
   { output, graceMs, signal }: TierOptions,
-): Promise<{ exitCode: number | null; problems: string[] }> {
+): Promise<{ exitCode: number | null; problems: string[]; tail: string }> {
   const watch = watchProcesses();
   const child = spawn(process.execPath, args, {
     cwd: ROOT,
@@ -83,6 +90,9 @@ async function runWatched(
   });
   child.stdout?.pipe(process.stdout, { end: false });
   child.stderr?.pipe(process.stderr, { end: false });
+  let tail = "";
+  for (const pipe of [child.stdout, child.stderr])
+    pipe?.on("data", (part: Buffer) => (tail = (tail + part.toString()).slice(-TAIL_LENGTH)));
   // Not "close": a process that was left behind may hold the pipes open.
   const exited = once(child, "exit");
   const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;
@@ -97,5 +107,5 @@ async function runWatched(
   child.kill("SIGKILL");
   await exited;
   for (const pipe of [child.stdout, child.stderr]) pipe?.destroy();
-  return { exitCode: child.exitCode, problems };
+  return { exitCode: child.exitCode, problems, tail };
 }

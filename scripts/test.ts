@@ -41,8 +41,9 @@ await Promise.all(running.values());
 
 const all = [...results.values()];
 const sum = all.map(({ counts }) => counts).reduce(addCounts, NONE);
-recordCounts(sum);
-for (const [{ name }, { failures }] of results) for (const failure of failures) console.log(`\n[${name}] ${failure}`);
+const failures = [...results].flatMap(([{ name }, result]) => result.failures.map((text) => `[${name}] ${text}`));
+recordCounts(sum, failures);
+for (const failure of failures) console.log(`\n${failure}`);
 console.log(`\nSlowest files (all are in ${TIMES_FOLDER}):`);
 const files = all.flatMap((result) => result.files).toSorted((a, b) => b.seconds - a.seconds);
 for (const { file, seconds } of files.slice(0, 10)) console.log(`${seconds.toFixed(0).padStart(6)} s  ${file}`);
@@ -60,13 +61,14 @@ async function run(tier: Named): Promise<void> {
     // A filter may match nothing in one of several tiers, and `-t` skips tests on purpose.
     vitestArgs: isFiltered && tiers.length > 1 ? ["--passWithNoTests", ...vitestArgs] : vitestArgs,
     allowedSkips: process.env["CI"] === "true" && !isFiltered ? ALLOWED_SKIPS : undefined,
-    // Two tiers on one terminal would paint over each other.
+    // Two tiers on one terminal would paint over each other, and nobody reads thousands of passed tests.
     output: tiers.length > 1 ? "pipe" : "inherit",
     graceMs: GRACE_MS,
     signal: AbortSignal.any([interrupted.signal, limit.signal]),
   });
   clearTimeout(timer);
   results.set(tier, { ...result, seconds: secondsSince(since) });
+  if (tiers.length > 1) console.log(`${tier.name} ended after ${secondsSince(started).toFixed(0)} s`);
   if (result.files.length === 0) return;
   await mkdir(join(ROOT, TIMES_FOLDER), { recursive: true });
   const lines = result.files.map(({ file, seconds }) => `${seconds.toFixed(1)}\t${file}\n`);

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { historyFromJSON } from "@temporalio/common/lib/proto-utils.js";
-import { bundleWorkflowCode, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { bundleWorkflowCode, DefaultLogger, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { beforeAll, describe, expect, test } from "vitest";
 import { BUNDLED } from "../../src/bin/roles/workflow-bundle.ts";
 import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
@@ -18,7 +18,7 @@ let workflowBundle: WorkflowBundleWithSourceMap;
 
 beforeAll(async () => {
   quietRuntime();
-  workflowBundle = await bundleWorkflowCode(BUNDLED);
+  workflowBundle = await bundleWorkflowCode({ ...BUNDLED, logger: new DefaultLogger("ERROR") });
 });
 
 /** What an upgrade can find: ended, and in the middle of each thing that a rollout does or waits for. */
