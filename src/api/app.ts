@@ -18,7 +18,7 @@ import type { EventHub } from "./event-hub.ts";
 import { etags } from "./etag.ts";
 import { watchAnswers, type Answered } from "./http-metrics.ts";
 import { idempotent } from "./idempotency.ts";
-import { createListenerServer, type ListenerTls } from "./listener.ts";
+import { closeConnectionsWhenIdle, createListenerServer, type ListenerTls } from "./listener.ts";
 import { describeApi, publishDescription } from "./openapi.ts";
 import { answerBrokenRequest, answerProblems, answerUnroutable } from "./problem.ts";
 import { traceRequests } from "./request-spans.ts";
@@ -99,6 +99,7 @@ export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
     clientErrorHandler: answerBrokenRequest,
     frameworkErrors: (error, request, reply) => answerUnroutable(error, request, reply),
   }).withTypeProvider<ZodTypeProvider>();
+  app.addHook("preClose", async () => closeConnectionsWhenIdle(app.server));
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
   answerProblems(app);

@@ -25,6 +25,18 @@ export const LISTENER_LIMITS = {
  */
 export const LISTEN_BACKLOG = 4_096;
 
+const SWEEP_MS = 100;
+
+/**
+ * Call before `server.close()`. That ends only the connections that are idle at that moment: one that is still being
+ * answered would keep the server open for the whole keep-alive timeout.
+ */
+export function closeConnectionsWhenIdle(server: Server): void {
+  if (!server.listening) return;
+  const sweep = setInterval(() => server.closeIdleConnections(), SWEEP_MS).unref();
+  server.once("close", () => clearInterval(sweep));
+}
+
 export function createListenerServer(
   handler: RequestListener,
   tls?: ListenerTls,
