@@ -29,7 +29,7 @@ export function createExecutorActivities(deps: ExecutorDeps) {
 }
 
 async function run(deps: ExecutorDeps, id: string): Promise<void> {
-  const alarm = createAlarm(deps.listener, {
+  const alarm = createAlarm(deps, {
     [CHANNELS.offers]: (payload) => payload === id,
     [CHANNELS.rollouts]: () => true,
   });

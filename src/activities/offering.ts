@@ -29,12 +29,10 @@ import {
 import { putConfigs } from "../store/wanted.ts";
 import { readWindowGate } from "../store/window-gate.ts";
 import type { ExecutorGate } from "./executor-gate.ts";
+import { timingsOf } from "./timings.ts";
 
 export type OfferScope = { fleet: string; n: number; k: number | null; direction: Direction };
 export type Offered = { opened: number; cancelled: number };
-
-/** What a host without its artifact, or without a live updater, waits before it is looked at again. */
-const LATER_MS = 5_000;
 
 /** Opens at most `limit` offers. Nothing is opened under a hold, at an end, outside a window or above the cap. */
 export async function offerBatch(
@@ -43,6 +41,7 @@ export async function offerBatch(
   limit: number,
   now: Date,
   whyUnusable: ExecutorGate["whyUnusable"],
+  { postponeMs } = timingsOf(),
 ): Promise<Offered> {
   // The cap is the fleet's: its rollout and its catch-up count their slots one after the other.
   await lockFleet(tx, at.fleet);
@@ -61,7 +60,7 @@ export async function offerBatch(
   const sorted = sortOut(row, at.direction, candidates, carrier);
   const cancelled = await cancelPending(tx, at.fleet, at.n, sorted.cancel, now);
   const opened = await begin(tx, row, at.direction, sorted.begin, executor, now);
-  const later = new Date(now.getTime() + LATER_MS);
+  const later = new Date(now.getTime() + postponeMs);
   await postpone(tx, at.fleet, at.n, [...sorted.later, ...opened.impossible], later);
   if (opened.begun + cancelled > 0) await refreshState(tx, at.fleet, at.n, now);
   return { opened: opened.begun, cancelled };

@@ -19,6 +19,7 @@ import { fetchForWaiting } from "./prepare-artifacts.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { settleRollout } from "./settle.ts";
 import { startRollout, tellChanged, wakeCatchUp } from "./start-workflows.ts";
+import { timingsOf } from "./timings.ts";
 import { createAlarm } from "./wake.ts";
 
 /** A catch-up is woken no more often: one signal for each round of the planner would fill its history. */
@@ -32,6 +33,7 @@ export type Watched = { reason: "changed" | "quantum"; fingerprint: string };
 
 export function createPlanActivities(deps: RolloutDeps) {
   const { pool, client, now, log } = deps;
+  const { fingerprintMs, coalesceMs } = timingsOf(deps);
   const proven = createProvenSnapshots();
   const readInForce = createInForce(pool, proven);
   const isWoken = createWakes();
@@ -41,16 +43,16 @@ export function createPlanActivities(deps: RolloutDeps) {
      * Plans every fleet. Afterwards `wanted` says what each agent should have, and each new change has its rollout.
      * `restMs`: how long `watchFleets` leaves it at that, five times what this plan took and 30 s at most.
      */
-    async planFleets(): Promise<PlanReport & { fingerprint: string; restMs: number }> {
+    async planFleets(): Promise<PlanReport & { fingerprint: string; restMs: number; coalesceMs?: number }> {
       const startedMs = now().getTime();
       const restMs = (): number => Math.min(LONGEST_REST_MS, REST_PER_PLAN * (now().getTime() - startedMs));
       const fingerprint = await planFingerprint(pool);
       const snapshot = await readInForce();
       if (snapshot === undefined)
-        return { commit: null, agents: 0, created: [], superseded: [], fingerprint, restMs: restMs() };
+        return { commit: null, agents: 0, created: [], superseded: [], fingerprint, restMs: restMs(), coalesceMs };
       const report = await planAll(deps, snapshot, () => Context.current().heartbeat(), proven);
       if (report.created.length + report.superseded.length > 0) log.info(report, "planned");
-      return { ...report, fingerprint, restMs: restMs() };
+      return { ...report, fingerprint, restMs: restMs(), coalesceMs };
     },
 
     /**
@@ -80,7 +82,7 @@ export function createPlanActivities(deps: RolloutDeps) {
      */
     async watchFleets(input: { fingerprint: string; quantumMs: number; restMs?: number }): Promise<Watched> {
       const startedMs = now().getTime();
-      const alarm = createAlarm(deps.listener, { [CHANNELS.agents]: () => true, [CHANNELS.rollouts]: () => true });
+      const alarm = createAlarm(deps, { [CHANNELS.agents]: () => true, [CHANNELS.rollouts]: () => true });
       let lookMs = startedMs + (input.restMs ?? 0);
       try {
         for (;;) {
@@ -89,14 +91,13 @@ export function createPlanActivities(deps: RolloutDeps) {
           await closeWithdrawals(pool, at);
           await firstInstalls.advanceIfDue();
           await transaction(pool, announceDue);
-          // The fingerprint reads every collector: once a second is often enough for a plan.
           if (at.getTime() >= lookMs) {
-            lookMs = at.getTime() + 1000;
+            lookMs = at.getTime() + fingerprintMs;
             const fingerprint = await planFingerprint(pool);
             if (fingerprint !== input.fingerprint) return { reason: "changed", fingerprint };
           }
           if (at.getTime() - startedMs >= input.quantumMs) return { reason: "quantum", fingerprint: input.fingerprint };
-          await alarm.wait(at.getTime(), at.getTime() + 1000);
+          await alarm.wait(at.getTime(), at.getTime() + fingerprintMs);
         }
       } finally {
         alarm.close();

@@ -6,6 +6,7 @@ import type { Listener } from "../store/listen.ts";
 import type { Pool } from "../store/database.ts";
 import type { RolloutView } from "../store/rollout-state.ts";
 import { CLOSED_GATE, type ExecutorGate } from "./executor-gate.ts";
+import type { Timings } from "./timings.ts";
 
 export type RolloutDeps = {
   pool: Pool;
@@ -17,6 +18,7 @@ export type RolloutDeps = {
   minCopies?: number;
   /** Which executors can be used; the updater alone when absent. */
   executors?: ExecutorGate;
+  timings?: Timings;
 };
 
 /** Why a fleet's executor cannot be used now; null: it can. */

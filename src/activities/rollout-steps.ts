@@ -28,7 +28,7 @@ export function createStepActivities(deps: RolloutDeps) {
      * ends. Heartbeats.
      */
     async ensureArtifacts(ref: RolloutRef): Promise<Prepared> {
-      const alarm = createAlarm(deps.listener, {
+      const alarm = createAlarm(deps, {
         [CHANNELS.artifacts]: () => true,
         [CHANNELS.rollouts]: (payload) => payload === `${ref.fleet}/${ref.n}`,
       });

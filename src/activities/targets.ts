@@ -45,7 +45,7 @@ export function createTargetActivities(deps: RolloutDeps) {
 
     /** Opens at most `limit` offers of a wave (`k` null: of the whole rollout). Safe to repeat. */
     openOffers({ limit, ...scope }: OfferScope & { limit: number }): Promise<Offered> {
-      return transaction(pool, (tx) => offerBatch(tx, scope, limit, now(), whyUnusable(deps)));
+      return transaction(pool, (tx) => offerBatch(tx, scope, limit, now(), whyUnusable(deps), deps.timings));
     },
 
     /** Watches a wave until it needs a decision: see `Seen`. Heartbeats; survives the loss of its worker. */

@@ -1,11 +1,10 @@
 /** Waiting for notifications inside an activity: heartbeats go on, a notification that came while it worked is not lost. */
 import { Context } from "@temporalio/activity";
 import type { Listener } from "../store/listen.ts";
+import { timingsOf, type Timings } from "./timings.ts";
 
 /** A heartbeat at least this often, so that a lost worker is noticed and a cancellation arrives. */
 const BEAT_MS = 4_000;
-/** Work at most this often, however many notifications come. */
-const LEAST_MS = 250;
 
 export type Alarm = {
   /** Resolves at the next notification, at `atMs`, or at the next heartbeat; throws when the activity is cancelled. */
@@ -14,11 +13,15 @@ export type Alarm = {
 };
 
 /** `fits` says which payloads of a channel matter; a reconnect always wakes. */
-export function createAlarm(listener: Listener, channels: Record<string, (payload: string) => boolean>): Alarm {
+export function createAlarm(
+  deps: { listener: Listener; timings?: Timings },
+  channels: Record<string, (payload: string) => boolean>,
+): Alarm {
+  const { leastWakeMs } = timingsOf(deps);
   let rung = false;
   let ring = (): void => undefined;
   const offs = Object.entries(channels).map(([channel, fits]) =>
-    listener.on(channel, (payload) => {
+    deps.listener.on(channel, (payload) => {
       if (payload !== undefined && !fits(payload)) return;
       rung = true;
       ring();
@@ -28,8 +31,8 @@ export function createAlarm(listener: Listener, channels: Record<string, (payloa
   return {
     wait: async (nowMs, atMs) => {
       Context.current().heartbeat();
-      await sleep(LEAST_MS);
-      const untilMs = Math.min(BEAT_MS, Math.max(0, (atMs ?? Number.POSITIVE_INFINITY) - nowMs)) - LEAST_MS;
+      await sleep(leastWakeMs);
+      const untilMs = Math.min(BEAT_MS, Math.max(0, (atMs ?? Number.POSITIVE_INFINITY) - nowMs)) - leastWakeMs;
       if (!rung && untilMs > 0) {
         const rings = new Promise<void>((resolve) => {
           ring = resolve;

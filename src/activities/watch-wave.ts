@@ -44,10 +44,10 @@ export type Seen = {
 export const holdsText = (holds: Holds): string => heldBy(holds).join(",");
 
 export async function watchWave(deps: RolloutDeps, input: WatchInput): Promise<Seen> {
-  const { pool, listener, now } = deps;
+  const { pool, now } = deps;
   const startedMs = now().getTime();
   let notedMs = Number.NEGATIVE_INFINITY;
-  const alarm = createAlarm(listener, {
+  const alarm = createAlarm(deps, {
     [CHANNELS.agents]: () => true,
     // Other rollouts of the fleet share its slots and its hosts.
     [CHANNELS.rollouts]: (payload) => payload.startsWith(`${input.fleet}/`),

@@ -19,6 +19,7 @@ import { isLong } from "./wave.ts";
 
 export type ReconcileInput = { poked?: boolean };
 
+/** For plans that were recorded without `coalesceMs`. */
 const COALESCE_MS = 1_000;
 /** Without any change it plans again after this time. */
 const WATCHDOG_MS = 60_000;
@@ -55,7 +56,7 @@ export async function reconcile(_input: ReconcileInput): Promise<void> {
 
 /** Returns a second after the first change that comes when the last plan is rested from, or when the watchdog is over. */
 async function untilChanged(
-  { fingerprint, restMs }: { fingerprint: string; restMs: number },
+  { fingerprint, restMs, coalesceMs = COALESCE_MS }: { fingerprint: string; restMs: number; coalesceMs?: number },
   isPoked: () => boolean,
 ): Promise<void> {
   const scope = new CancellationScope();
@@ -73,7 +74,7 @@ async function untilChanged(
   );
   await condition(() => isChanged || isPoked());
   if (!isChanged) {
-    await sleep(COALESCE_MS);
+    await sleep(coalesceMs);
     scope.cancel();
   }
   await over;

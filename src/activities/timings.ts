@@ -1,0 +1,15 @@
+/** The pauses that limit the engine's load. No result depends on them, so tests may shorten them. */
+export type Timings = {
+  /** A waiting activity works at most this often, however many notifications come. */
+  leastWakeMs: number;
+  /** How often the planner checks agents for changes. Each check reads every collector. */
+  fingerprintMs: number;
+  /** After a commit or a version choice, the planner waits this long for further ones. */
+  coalesceMs: number;
+  /** A host without its artifact, or without a live updater, is checked again after this time. */
+  postponeMs: number;
+};
+
+const DEFAULTS: Timings = { leastWakeMs: 250, fingerprintMs: 1_000, coalesceMs: 1_000, postponeMs: 5_000 };
+
+export const timingsOf = ({ timings = DEFAULTS }: { timings?: Timings } = {}): Timings => timings;
