@@ -16,7 +16,7 @@ const SHARED_MODULES = { isolate: false, experimental: { viteModuleRunner: false
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    setupFiles: ["test/support/name-file.ts"],
+    setupFiles: ["test/support/name-file.ts", "test/support/stalls.ts"],
     // The default of one second would be a bound on wall time.
     expect: { poll: { timeout: 90_000 } },
     projects: [
