@@ -1,0 +1,481 @@
+/**
+ * Each sentence of docs/guarantees.md as an example on the real planner, catch-up and store. Most run four times: for a
+ * version and for a configuration, in a fleet that has never had a rollout and in one that has.
+ */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { startDatabase, type Database } from "./support/database.ts";
+import type { Host } from "./support/hosts.ts";
+import { OFFLINE_MINUTES, type Commit, type Policy } from "./support/repository.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+beforeAll(async () => void (database = await startDatabase()));
+afterAll(() => database.stop());
+
+const CANARY = { name: "canary", upTo: 1 } as const;
+const REST = { name: "rest", upTo: "100%" } as const;
+const AT_ONCE: Policy = { waves: [] };
+const UNGATED: Policy = { waves: [CANARY, REST] };
+const BAKED: Policy = { waves: [{ ...CANARY, bake: "30m" }, REST] };
+const APPROVED: Policy = { waves: [CANARY, { ...REST, approval: "required" }] };
+/** Long enough for any bake, and a whole day, so that a window is as open as before. */
+const DAY = 24 * 60;
+const UNTIL_WINDOW_CLOSED = 5 * 60;
+
+const PARTS = {
+  version: { good: { version: "0.161.0" }, bad: { version: "0.162.0" }, fix: { version: "0.163.0" } },
+  configuration: { good: { batch: 101 }, bad: { batch: 102 }, fix: { batch: 103 } },
+} as const;
+const UNRELATED = { sampling: 2 };
+
+const runs = (host: Host, change: Partial<Commit>): boolean =>
+  Object.entries(change).every(([key, value]) => ({ version: host.version, ...host.config })[key] === value);
+const stateOf = ({ version, batch, sampling }: Commit): Partial<Commit> => ({ version, batch, sampling });
+
+function must<T>(value: T | undefined): T {
+  if (value === undefined) throw new Error("the example has not reached the situation that it is about");
+  return value;
+}
+
+const CASES = (["version", "configuration"] as const).flatMap((part) =>
+  (["a new", "an old"] as const).map((age) => ({ part, age })),
+);
+
+describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
+  const { bad, fix } = PARTS[part];
+  let world: World;
+  /** The last known good state. */
+  let good: Partial<Commit>;
+
+  const count = (change: Partial<Commit>): number => world.hosts.filter((host) => runs(host, change)).length;
+  const canary = (): Host => must(world.hosts.find(({ name }) => name === world.newest?.targets[0]?.host));
+  const state = (): string | undefined => world.newest?.state;
+  const accept = async (...args: Parameters<World["control"]>): Promise<void> =>
+    expect(await world.control(...args)).toMatchObject({ outcome: "applied", changed: true });
+
+  /** Five hosts at the last known good state. */
+  async function createFleet(): Promise<void> {
+    world = await World.create(database, { hosts: 5 });
+    await world.commit({});
+    if (age === "an old") await world.commit(PARTS[part].good);
+    good = stateOf(world.head);
+    expect(count(good)).toBe(5);
+  }
+  async function reachCanary(policy: Policy = BAKED): Promise<void> {
+    await createFleet();
+    await world.commit({ ...bad, policy });
+    expect(count(bad)).toBe(1);
+  }
+  /** The canary is offline, slow or failing before it is offered anything. */
+  async function beforeCanary(policy: Policy, prepare: (canary: Host) => Promise<void>): Promise<Host> {
+    await createFleet();
+    await world.commit({ ...bad, policy: { ...policy, waves: askFirst(policy) } });
+    const host = canary();
+    await prepare(host);
+    await accept("approve");
+    return host;
+  }
+  const askFirst = ({ waves: [first, ...others] }: Policy) => [
+    { ...must(first), approval: "required" as const },
+    ...others,
+  ];
+
+  const STOPS = {
+    pause: () => accept("pause"),
+    abort: () => accept("abort"),
+    rollback: () => accept("rollback"),
+    threshold: async () => {
+      const host = canary();
+      await world.setHealthy(host, false);
+      await world.setHealthy(host, true);
+      expect(world.newest?.holds).toHaveProperty("threshold");
+    },
+  };
+  const EACH_STOP = Object.keys(STOPS) as (keyof typeof STOPS)[];
+  async function stopAfterCanary(stop: keyof typeof STOPS): Promise<number> {
+    await reachCanary();
+    await STOPS[stop]();
+    return count(bad);
+  }
+
+  describe("1: a stop stays", () => {
+    test.each(EACH_STOP)("%s: time and a restart spread nothing", async (stop) => {
+      const updated = await stopAfterCanary(stop);
+      await world.wait(DAY);
+      await world.restart();
+      expect(count(bad)).toBe(updated);
+    });
+
+    test.each(EACH_STOP)("%s: an unrelated commit starts paused, says why, and resume continues", async (stop) => {
+      const updated = await stopAfterCanary(stop);
+      await world.commit({ ...UNRELATED, policy: AT_ONCE });
+      await world.wait(DAY);
+      expect([state(), count(bad), count(UNRELATED)]).toEqual(["paused", updated, 0]);
+      expect(world.newest?.reason).toMatch(stop === "threshold" ? /threshold/ : /ada.*drops spans/);
+      await accept("resume");
+      expect([state(), count({ ...bad, ...UNRELATED })]).toEqual(["succeeded", 5]);
+    });
+
+    test.each(EACH_STOP)("%s: the stop survives several commits", async (stop) => {
+      const updated = await stopAfterCanary(stop);
+      for (const sampling of [2, 3, 1]) await world.commit({ sampling, policy: AT_ONCE });
+      await world.wait(DAY);
+      expect(count(bad)).toBe(updated);
+    });
+
+    test.each(EACH_STOP)("%s: the stop survives a revert and the same change again", async (stop) => {
+      await stopAfterCanary(stop);
+      await world.commit(good);
+      await world.commit({ ...bad, policy: AT_ONCE });
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["paused", 0]);
+    });
+
+    test.each(EACH_STOP)("%s: a renamed fleet keeps the stop", async (stop) => {
+      const updated = await stopAfterCanary(stop);
+      await world.commit({ fleet: "renamed", policy: AT_ONCE });
+      await world.wait(DAY);
+      expect(count(bad)).toBe(updated);
+    });
+
+    test.each(["abort", "rollback", "threshold"] as const)("%s: a fix starts at the first wave", async (stop) => {
+      await stopAfterCanary(stop);
+      await world.commit(fix);
+      expect([state(), count(fix)]).toEqual(["baking", 1]);
+      await world.wait(DAY);
+      expect([state(), count(fix)]).toEqual(["succeeded", 5]);
+    });
+
+    test("a person's pause passes to a fix too", async () => {
+      await stopAfterCanary("pause");
+      await world.commit(fix);
+      expect([state(), count(fix)]).toEqual(["paused", 0]);
+      await accept("resume");
+      expect(count(fix)).toBe(1);
+    });
+
+    test.each(["pause", "abort", "rollback"] as const)(
+      "a failed canary with onThreshold: %s stays alone",
+      async (on) => {
+        await beforeCanary({ ...UNGATED, onThreshold: on }, (host) => world.setBehavior(host, "fails"));
+        await world.commit({ ...UNRELATED, policy: AT_ONCE });
+        await world.wait(DAY);
+        expect([state(), count(bad)]).toEqual(["paused", 0]);
+      },
+    );
+  });
+
+  describe("2: a rollback stays, and an abort moves nothing", () => {
+    test("catch-up does not undo the rollback of a rollout that had succeeded", async () => {
+      await createFleet();
+      await world.commit(bad);
+      expect([state(), count(bad)]).toEqual(["succeeded", 5]);
+      await accept("rollback");
+      await world.wait(DAY);
+      expect([state(), count(good)]).toEqual(["rolled_back", 5]);
+    });
+
+    test("catch-up does not downgrade updated hosts after an abort", async () => {
+      await reachCanary();
+      const received = world.receipts.length;
+      await accept("abort");
+      await world.wait(DAY);
+      expect([state(), count(bad), world.receipts.length]).toEqual(["aborted", 1, received]);
+    });
+
+    test("a rollback returns to the last known good state, not to an earlier stopped change", async () => {
+      await stopAfterCanary("abort");
+      await world.commit(fix);
+      await accept("rollback");
+      await world.wait(DAY);
+      expect(count(good)).toBe(5);
+    });
+
+    test("a rollback also returns hosts that only the earlier stopped change reached", async () => {
+      await createFleet();
+      await world.commit({ ...bad, policy: { waves: [{ name: "three", upTo: 3, bake: "30m" }, REST] } });
+      await accept("abort");
+      await world.commit({ ...fix, policy: BAKED });
+      expect([count(bad), count(fix)]).toEqual([2, 1]);
+      await accept("rollback");
+      expect(count(good)).toBe(5);
+    });
+
+    test("a host that was offline during the rollback is rolled back when it returns", async () => {
+      await reachCanary(APPROVED);
+      const host = canary();
+      await world.setConnected(host, false);
+      await accept("rollback");
+      await world.wait(DAY);
+      await world.setConnected(host, true);
+      expect(count(good)).toBe(5);
+    });
+  });
+
+  describe("3: a new host never waits for a configuration", () => {
+    const goodConfig = () => ({ batch: good.batch, sampling: good.sampling });
+
+    test.each(EACH_STOP)("%s: it gets what the unchanged hosts run", async (stop) => {
+      await stopAfterCanary(stop);
+      const host = await world.join();
+      expect(host.config).toEqual(goodConfig());
+      await world.wait(DAY);
+      expect(runs(host, bad)).toBe(false);
+    });
+
+    test("it needs no approval, and joins the rollout for the rest", async () => {
+      await reachCanary(APPROVED);
+      const host = await world.join();
+      expect([host.config, runs(host, bad)]).toEqual([goodConfig(), false]);
+      await accept("approve");
+      expect([state(), count(bad)]).toEqual(["succeeded", 6]);
+    });
+
+    test("it needs no open window", async () => {
+      await reachCanary({ ...BAKED, hasWindow: true });
+      await world.wait(UNTIL_WINDOW_CLOSED);
+      expect((await world.join()).config).toEqual(goodConfig());
+    });
+  });
+
+  describe("4: no evidence, no progress", () => {
+    test("an offline canary holds the rollout; resume overrides, and the canary is updated when it returns", async () => {
+      const host = await beforeCanary(UNGATED, (one) => world.setConnected(one, false));
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["paused", 0]);
+      expect(await world.control("resume", { reason: "" })).toMatchObject({ code: "reason_required" });
+      await accept("resume");
+      expect([state(), count(bad)]).toEqual(["succeeded", 4]);
+      await world.setConnected(host, true);
+      expect(count(bad)).toBe(5);
+    });
+
+    test("a canary that dies during its bake holds the rollout", async () => {
+      await reachCanary();
+      await world.setConnected(canary(), false);
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["paused", 1]);
+    });
+
+    test("a failed canary holds the rollout even if the threshold tolerates it", async () => {
+      await beforeCanary({ ...UNGATED, tolerates: 5 }, (host) => world.setBehavior(host, "fails"));
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["paused", 0]);
+    });
+
+    test("the hold passes to an unrelated commit", async () => {
+      await beforeCanary(UNGATED, (host) => world.setConnected(host, false));
+      await world.wait(DAY);
+      await world.commit({ ...UNRELATED, policy: AT_ONCE });
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["paused", 0]);
+    });
+
+    if (part === "configuration")
+      test("an incompatible canary holds the rollout", async () => {
+        const host = await beforeCanary(UNGATED, (one) => world.setConnected(one, false));
+        await world.makeIncompatible(host);
+        await world.setConnected(host, true);
+        await world.wait(DAY);
+        expect([state(), count(bad)]).toEqual(["paused", 0]);
+      });
+  });
+
+  describe("5: updated hosts stay watched", () => {
+    const regressed = (): number => must(world.newest).targets.filter(({ isRegressed }) => isRegressed).length;
+
+    test("a regression while the next wave waits for its approval counts against the threshold", async () => {
+      await reachCanary(APPROVED);
+      await world.setHealthy(canary(), false);
+      expect([state(), regressed()]).toEqual(["paused", 1]);
+      await world.control("approve");
+      expect(count(bad)).toBe(1);
+    });
+
+    test("a regression below the threshold is shown to the approver", async () => {
+      await createFleet();
+      const waves = [
+        { name: "two", upTo: 2 },
+        { ...REST, approval: "required" as const },
+      ];
+      await world.commit({ ...bad, policy: { waves, tolerates: 1 } });
+      await world.setHealthy(canary(), false);
+      expect([state(), regressed()]).toEqual(["waiting_approval", 1]);
+    });
+
+    test("a regression while the rollout waits for its window stops it", async () => {
+      await reachCanary({ ...BAKED, hasWindow: true });
+      await world.wait(UNTIL_WINDOW_CLOSED);
+      expect(state()).toBe("waiting_window");
+      await world.setHealthy(canary(), false);
+      await world.wait(DAY - UNTIL_WINDOW_CLOSED);
+      expect([state(), regressed(), count(bad)]).toEqual(["paused", 1, 1]);
+    });
+
+    test("a regression of the canary while a later wave bakes stops the rollout", async () => {
+      await createFleet();
+      await world.commit({ ...bad, policy: { waves: [CANARY, { name: "two", upTo: 2, bake: "30m" }, REST] } });
+      await world.setHealthy(canary(), false);
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["paused", 2]);
+    });
+
+    test("onThreshold: rollback acts on a regression during the wait for an approval", async () => {
+      await reachCanary({ ...APPROVED, onThreshold: "rollback" });
+      await world.setHealthy(canary(), false);
+      expect([state(), count(good)]).toEqual(["rolled_back", 5]);
+    });
+  });
+
+  describe("6: gates are never skipped", () => {
+    const EMPTY = { name: "early", upTo: "10%" } as const;
+
+    test("an empty two_person wave passes its approval on", async () => {
+      await reachCanary({ waves: [CANARY, { ...EMPTY, approval: "two_person" }, REST] });
+      await accept("approve", { by: "ada" });
+      expect([state(), count(bad)]).toEqual(["waiting_approval", 1]);
+      await accept("approve", { by: "bob" });
+      expect(count(bad)).toBe(5);
+    });
+
+    test("an empty wave passes its bake on", async () => {
+      await createFleet();
+      const waves = [CANARY, { ...EMPTY, bake: "30m" as const }, { name: "three", upTo: 3 }, REST];
+      await world.commit({ ...bad, policy: { waves } });
+      await world.wait(29);
+      expect([state(), count(bad)]).toEqual(["baking", 3]);
+      await world.wait(2);
+      expect(count(bad)).toBe(5);
+    });
+
+    test.each([
+      ["an unrelated commit", UNRELATED],
+      ["an unrelated commit that removes the bake", { ...UNRELATED, policy: UNGATED }],
+      ["a rename", { fleet: "renamed" }],
+    ])("the unfinished bake survives %s", async (_name, change) => {
+      await reachCanary();
+      await world.wait(10);
+      await world.commit(change);
+      await world.wait(19);
+      expect(count(bad)).toBe(1);
+      await world.wait(DAY);
+      await world.wait(DAY);
+      expect(count(bad)).toBe(5);
+    });
+  });
+
+  describe("7: a revert is as fast as a rollback", () => {
+    const GUARDED: Policy = {
+      waves: [{ ...CANARY, approval: "required" }, { name: "three", upTo: 3, bake: "600m" }, REST],
+      hasWindow: true,
+      onNewChange: "queue",
+    };
+
+    test.each(["running", "pause", "abort"] as const)(
+      "%s: no approval, window, bake or queue delays it",
+      async (how) => {
+        await createFleet();
+        await world.commit({ ...bad, policy: GUARDED });
+        await accept("approve");
+        expect(count(bad)).toBe(3);
+        if (how !== "running") await accept(how);
+        await world.wait(UNTIL_WINDOW_CLOSED);
+        await world.commit(good);
+        expect(count(good)).toBe(5);
+      },
+    );
+
+    test("it returns hosts that two changes have moved", async () => {
+      await reachCanary();
+      await world.commit(fix);
+      await world.commit({ ...good, policy: GUARDED });
+      expect(count(good)).toBe(5);
+    });
+  });
+
+  describe("9: what the product advises works", () => {
+    const refusedAdvice = async () => {
+      const advice = [];
+      for (const host of world.hosts) advice.push(...(await world.tryAdvice(host)));
+      expect(advice).not.toEqual([]);
+      return advice.filter(({ outcome }) => outcome === "refused");
+    };
+
+    test("every target is offline", async () => {
+      await createFleet();
+      await world.setConnected(world.hosts, false);
+      await world.commit(bad);
+      await world.wait(OFFLINE_MINUTES + 1);
+      expect(await refusedAdvice()).toEqual([]);
+    });
+
+    test.each(EACH_STOP)("after the stop: %s", async (stop) => {
+      await stopAfterCanary(stop);
+      expect(await refusedAdvice()).toEqual([]);
+    });
+
+    test("paused before any host was updated", async () => {
+      await createFleet();
+      await world.commit({ ...bad, policy: { waves: askFirst(UNGATED) } });
+      await accept("pause");
+      expect(await refusedAdvice()).toEqual([]);
+    });
+
+    test("a host has failed and the rollout continues", async () => {
+      await createFleet();
+      const waves = [{ name: "two", upTo: 2, approval: "required" as const, bake: "30m" as const }, REST];
+      await world.commit({ ...bad, policy: { waves, tolerates: 1 } });
+      await world.setBehavior(canary(), "fails");
+      await accept("approve");
+      expect(state()).toBe("baking");
+      expect((await world.tryAdvice(canary())).filter(({ outcome }) => outcome === "refused")).toEqual([]);
+    });
+
+    test("deleting a vanished host frees its slot", async () => {
+      const host = await beforeCanary({ waves: [REST], maxConcurrent: 1 }, (one) => world.setBehavior(one, "slow"));
+      await world.setConnected(host, false);
+      expect(count(bad)).toBe(0);
+      expect(await world.delete(host)).toBe(true);
+      expect([state(), count(bad)]).toEqual(["succeeded", 4]);
+    });
+  });
+});
+
+describe("a fleet's first commit", () => {
+  const configured = (world: World): number => world.hosts.filter(({ config }) => config !== null).length;
+
+  test("one host tries the first configuration, and the others follow without an approval", async () => {
+    const world = await World.create(database, { hosts: 5 });
+    for (const host of world.hosts) await world.setBehavior(host, "slow");
+    await world.commit({ policy: { waves: [{ ...REST, approval: "two_person" }] } });
+    expect(world.receipts).toHaveLength(1);
+    for (const host of world.hosts) await world.setBehavior(host, "ok");
+    expect(configured(world)).toBe(5);
+  });
+
+  test("a first configuration that fails reaches no second host", async () => {
+    const world = await World.create(database, { hosts: 5 });
+    for (const host of world.hosts) await world.setBehavior(host, "fails");
+    await world.commit({});
+    await world.wait(DAY);
+    expect(new Set(world.receipts.map(({ host }) => host.name)).size).toBe(1);
+  });
+
+  test.each([true, false])("its rollback stays (configuration handover: %s)", async (hasHandover) => {
+    const world = await World.create(database, { hosts: 5, hasHandover });
+    await world.commit({ version: "0.162.0", policy: UNGATED });
+    expect(world.newest?.state).toBe("succeeded");
+    await world.control("rollback");
+    await world.wait(DAY);
+    expect(world.hosts.map(({ version }) => version)).toEqual(Array(5).fill("0.160.0"));
+    expect([(await world.join()).version, configured(world)]).toEqual(["0.160.0", 6]);
+  });
+
+  test("a host that joins under a paused second commit gets the configuration of the first", async () => {
+    const world = await World.create(database, { hosts: 5 });
+    await world.commit({ version: "0.162.0", policy: APPROVED });
+    await world.commit({ batch: 102 });
+    await world.control("pause");
+    expect((await world.join()).config).toEqual({ batch: 100, sampling: 1 });
+  });
+});

@@ -1,0 +1,230 @@
+/**
+ * Hosts as rows. They receive OpAMP messages from the API's real offer delivery, and write their reports as the API would.
+ */
+import { createHash } from "node:crypto";
+import type { Connection } from "../../../src/api/opamp/connection.ts";
+import { createDelivery } from "../../../src/api/opamp/deliver-offers.ts";
+import type { Registry } from "../../../src/api/opamp/registry.ts";
+import { BRAND } from "../../../src/domain/brand.ts";
+import { CONFIG_STATUS } from "../../../src/domain/rollout/attempt-facts.ts";
+import type { UpdateAttempt } from "../../../src/domain/update/health-report.ts";
+import { handedOverConfig } from "../../../src/protocol/config-handover.ts";
+import type { ServerToAgent } from "../../../src/protocol/messages.ts";
+import { decodeRemoteConfig } from "../../../src/protocol/remote-config.ts";
+import type { AgentRecord } from "../../../src/store/agents.ts";
+import type { Pool } from "../../../src/store/database.ts";
+import { deleteAgent } from "../../../src/store/forget-agents.ts";
+import type { Clock } from "./clock.ts";
+import { configText, isSameConfig, readConfig, type Config } from "./repository.ts";
+import type { ShownOffer } from "./screen.ts";
+import { NO_LISTENER } from "./workflows.ts";
+
+/** `fails` refuses whatever it has never run. `slow` keeps an offer unanswered until its behavior changes. */
+export type Behavior = "ok" | "fails" | "slow";
+export type Host = {
+  name: string;
+  uid: string;
+  updaterUid: string;
+  version: string;
+  config: Config | null;
+  isConnected: boolean;
+  isHealthy: boolean;
+  behavior: Behavior;
+  /** Versions and configurations that it has run. */
+  hasRun: Set<string>;
+  unanswered: Receipt | undefined;
+};
+/** One message to a host. A part that it does not carry is undefined. */
+export type Receipt = {
+  host: Host;
+  offer: ShownOffer;
+  version?: string;
+  config?: Config | null;
+  packagesHash?: string;
+  configHash?: Buffer;
+};
+export type Hosts = ReturnType<typeof createHosts>;
+
+type Agent = { uid: string; record: AgentRecord; connection: Connection | undefined };
+
+const COLLECTOR_CAPABILITIES = 0x3n;
+const UPDATER_CAPABILITIES = 0x2819n;
+const COLUMNS = {
+  remoteConfigHash: "remote_config_hash",
+  remoteConfigStatus: "remote_config_status",
+  appliedConfigHash: "applied_config_hash",
+  failedConfigHash: "failed_config_hash",
+  packageStatus: "package_status",
+  updateAttempt: "update_attempt",
+  version: "version",
+  connected: "connected",
+  healthy: "healthy",
+  healthySince: "healthy_since",
+} as const;
+type Report = Partial<Record<keyof typeof COLUMNS, unknown>>;
+
+function uidOf(text: string): string {
+  const hex = createHash("md5").update(text).digest("hex");
+  return hex.replace(/(.{8})(.{4})(.{4})(.{4})(.{12})/, "$1-$2-$3-$4-$5");
+}
+
+/** `hasHandover`: updaters replace version and configuration together, which those of 0.1.0 cannot. */
+export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
+  const list: Host[] = [];
+  const agents = new Map<string, Agent>();
+  const inbox: { uid: string; offer: string | undefined; message: ServerToAgent }[] = [];
+  const errors: unknown[] = [];
+  const delivery = createDelivery({
+    pool,
+    listener: NO_LISTENER,
+    registry: agents as unknown as Registry,
+    settings: { downloadTokenTtlMs: 0, agentBaseUrls: [], publicUrl: "http://myriarch.test" },
+    keys: [new Uint8Array(32)],
+    now: () => clock.tick(),
+    onError: (error) => void errors.push(error),
+  });
+
+  async function report(uid: string, fields: Report): Promise<void> {
+    Object.assign(agents.get(uid)?.record ?? {}, fields);
+    const sets = Object.keys(fields).map((field, i) => `${COLUMNS[field as keyof Report]} = $${i + 3}`);
+    const text = `update agents set ${sets.join(", ")}, last_seen_at = $2, changed_at = $2 where uid = $1`;
+    await pool.query(text, [uid, clock.tick(), ...Object.values(fields)]);
+  }
+
+  function connectionOf(uid: string): Connection {
+    const send = (message: ServerToAgent): void => void inbox.push({ uid, offer: connection.sent?.offer, message });
+    const connection = { ready: true, agent: { uid }, send } as unknown as Connection;
+    return connection;
+  }
+
+  async function enroll(host: Host, kind: "collector" | "updater"): Promise<void> {
+    const isUpdater = kind === "updater";
+    const uid = isUpdater ? host.updaterUid : host.uid;
+    const capabilities = isUpdater ? UPDATER_CAPABILITIES : COLLECTOR_CAPABILITIES;
+    const attributes = isUpdater && hasHandover ? { [BRAND.attributes.features]: BRAND.features.configHandover } : {};
+    const nothingReported = Object.fromEntries(Object.keys(COLUMNS).map((field) => [field, null]));
+    const record = { ...nothingReported, kind, capabilities, attributes } as unknown as AgentRecord;
+    agents.set(uid, { uid, record, connection: connectionOf(uid) });
+    const identity = isUpdater
+      ? ["myriarch-updater", "", host.uid, "linked"]
+      : ["otelcol-contrib", host.version, null, "none"];
+    await pool.query(
+      `insert into agents (uid, kind, host_name, attributes, capabilities, service_name, version, collector_uid, link,
+         healthy_since, first_seen_at, last_seen_at, kind_reason, credential, os, arch, connected, healthy)
+       values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $10, $10, 'test', 'token:t', 'linux', 'amd64', true, true)`,
+      [uid, kind, host.name, attributes, capabilities, ...identity, clock.tick()],
+    );
+  }
+
+  async function setHealthy(host: Host, isHealthy: boolean): Promise<void> {
+    host.isHealthy = isHealthy;
+    await report(host.uid, { healthy: isHealthy, healthySince: isHealthy ? clock.tick() : null });
+  }
+
+  async function refuse({ host, version, packagesHash, configHash }: Receipt): Promise<void> {
+    if (version !== undefined) return reportUpdate(host, version, packagesHash, "rolled_back");
+    const failed = { remoteConfigStatus: CONFIG_STATUS.failed, failedConfigHash: configHash };
+    await report(host.uid, { remoteConfigHash: configHash, ...failed });
+  }
+
+  async function reportUpdate(host: Host, version: string, hash: unknown, status: UpdateAttempt["status"]) {
+    const isDone = status === "succeeded";
+    const error = isDone ? "" : "health: the collector did not start";
+    const startNanos = (BigInt(clock.tick().getTime()) * 1_000_000n).toString();
+    const attempt = { version, from: host.version, status, healthy: true, error, startNanos, statusNanos: startNanos };
+    const packages = { allPackagesHash: hash, version: isDone ? version : host.version, offeredVersion: version };
+    await report(host.updaterUid, {
+      packageStatus: { ...packages, status: isDone ? "installed" : "install_failed", error, percent: null },
+      ...(version !== host.version && { updateAttempt: { ...attempt, steps: [] } satisfies UpdateAttempt }),
+    });
+  }
+
+  /** Returns whether the host refused. A restart with another version or configuration cures an unhealthy collector. */
+  async function answer(receipt: Receipt): Promise<boolean> {
+    const { host, version = host.version, config = host.config, configHash } = receipt;
+    const isChange = version !== host.version || !isSameConfig(config, host.config);
+    host.unanswered = host.behavior === "slow" && isChange ? receipt : undefined;
+    if (host.unanswered !== undefined) return false;
+    if (host.behavior === "fails" && !(host.hasRun.has(version) && host.hasRun.has(configText(config)))) {
+      await refuse(receipt);
+      return true;
+    }
+    if (receipt.version !== undefined) await reportUpdate(host, version, receipt.packagesHash, "succeeded");
+    Object.assign(host, { version, config, isHealthy: host.isHealthy || isChange });
+    host.hasRun.add(version).add(configText(config));
+    const applied = { remoteConfigHash: configHash, appliedConfigHash: configHash };
+    await report(host.uid, {
+      version,
+      ...(configHash !== undefined && { ...applied, remoteConfigStatus: CONFIG_STATUS.applied }),
+      ...(isChange && { healthy: true, healthySince: clock.tick() }),
+    });
+    return false;
+  }
+
+  return {
+    list,
+    answer,
+    setHealthy,
+
+    async add(name: string, version: string, behavior: Behavior): Promise<Host> {
+      const host: Host = {
+        name,
+        uid: uidOf(name),
+        updaterUid: uidOf(`${name}/updater`),
+        version,
+        config: null,
+        isConnected: true,
+        isHealthy: true,
+        behavior,
+        hasRun: new Set([version, configText(null)]),
+        unanswered: undefined,
+      };
+      list.push(host);
+      await enroll(host, "collector");
+      await enroll(host, "updater");
+      return host;
+    },
+
+    /** A host that goes offline forgets the offer that it has not answered. */
+    async setConnected(host: Host, isConnected: boolean): Promise<void> {
+      Object.assign(host, { isConnected, unanswered: undefined });
+      for (const uid of [host.uid, host.updaterUid]) {
+        Object.assign(agents.get(uid) ?? {}, { connection: isConnected ? connectionOf(uid) : undefined });
+        await report(uid, { connected: isConnected });
+      }
+    },
+
+    /** As `myrctl agents delete` without `--force`. Returns whether the server accepted it. */
+    async delete(host: Host): Promise<boolean> {
+      if ((await deleteAgent(pool, host.uid, false, clock.tick()))?.outcome !== "deleted") return false;
+      await deleteAgent(pool, host.updaterUid, true, clock.tick());
+      list.splice(list.indexOf(host), 1);
+      return true;
+    },
+
+    /** Runs the API's delivery for these offers, and returns what hosts received. */
+    async receive(offers: readonly ShownOffer[]): Promise<Receipt[]> {
+      const due = offers.filter(({ id, recipient }) => agents.get(recipient)?.connection?.sent?.offer !== id);
+      await Promise.all(due.map(({ recipient }) => delivery.wake(recipient)));
+      if (errors.length > 0) throw errors[0];
+      return inbox.splice(0).map(({ uid, offer: id, message }) => {
+        const host = list.find((one) => one.uid === uid || one.updaterUid === uid);
+        const offer = offers.find((one) => one.id === id);
+        if (host === undefined || offer === undefined) throw new Error(`a message to ${uid} has no host or no offer`);
+        return { host, offer, ...contentOf(message) };
+      });
+    },
+  };
+}
+
+function contentOf(message: ServerToAgent): Omit<Receipt, "host" | "offer"> {
+  const handedOver = handedOverConfig(message);
+  const remote = handedOver === undefined ? message.remoteConfig : decodeRemoteConfig(handedOver);
+  const body = remote?.config?.get("")?.body;
+  const packages = message.packagesAvailable;
+  const version = packages?.packages.get(BRAND.packageName)?.version.replace(/^v/, "");
+  return {
+    ...(remote && body && { config: readConfig(body), configHash: Buffer.from(remote.configHash) }),
+    ...(packages && version && { version, packagesHash: Buffer.from(packages.allPackagesHash).toString("hex") }),
+  };
+}
