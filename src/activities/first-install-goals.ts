@@ -8,12 +8,14 @@ import { distributionOf, matchUpdaters, type Match } from "../domain/first-insta
 import { desiredVersion } from "../domain/fleet/desired-version.ts";
 import { fleets, policyOf, type Snapshot } from "../domain/gitops/snapshot.ts";
 import { NOTHING_MEASURED } from "../domain/rollout/estimate-host.ts";
+import { frozenAt } from "../domain/rollout/freeze.ts";
 import { freezePolicy } from "../domain/rollout/policy.ts";
-import { judgeWindow, type WindowGate } from "../domain/rollout/window-gate.ts";
+import { frozenGate, judgeWindow, type WindowGate } from "../domain/rollout/window-gate.ts";
 import { artifactById, artifactReadiness } from "../store/artifacts.ts";
 import { readChoices } from "../store/choices.ts";
 import type { Db } from "../store/database.ts";
 import { readFleetFacts, readLiveNamesakes, type FleetRows, type NewHost } from "../store/first-installs.ts";
+import { readFreezes } from "../store/freezes.ts";
 import { packagesHashOf } from "../store/offers.ts";
 
 /** `offerable` null: the archive is not ready. */
@@ -71,6 +73,7 @@ async function readFleetGoals(
 ): Promise<Map<string, FleetGoal>> {
   const choices = await readChoices(db);
   const facts = await readFleetFacts(db, [...names]);
+  const freezes = await readFreezes(db, now, [...names]);
   const goals = new Map<string, FleetGoal>();
   for (const fleet of fleets(snapshot).filter(({ name }) => names.has(name))) {
     const rows = facts.get(fleet.name) ?? NEVER_PLANNED;
@@ -84,7 +87,9 @@ async function readFleetGoals(
       isCompared: rows.seenCommit === snapshot.commit && rows.seenChoice === (choice?.id ?? null),
     });
     const { name, spec } = policyOf(snapshot, fleet);
-    goals.set(fleet.name, { chosen, window: judgeWindow(freezePolicy(name, spec), NOTHING_MEASURED, now.getTime()) });
+    const frozen = frozenAt(freezes, fleet.name, now.getTime());
+    const window = frozen ? frozenGate(frozen) : judgeWindow(freezePolicy(name, spec), NOTHING_MEASURED, now.getTime());
+    goals.set(fleet.name, { chosen, window });
   }
   return goals;
 }

@@ -13,6 +13,7 @@ import { closeWithdrawals } from "../store/offers.ts";
 import { openRollouts, stragglers } from "../store/open-rollouts.ts";
 import { planFingerprint } from "../store/wanted.ts";
 import { createFirstInstalls } from "./first-installs.ts";
+import { followFreezes } from "./follow-freezes.ts";
 import { planAll, type PlanReport } from "./plan-fleets.ts";
 import { createProvenSnapshots, type ProvenSnapshots } from "./plan-input.ts";
 import { fetchForWaiting } from "./prepare-artifacts.ts";
@@ -76,8 +77,8 @@ export function createPlanActivities(deps: RolloutDeps) {
 
     /**
      * Waits until planning could come to another result. Meanwhile it records hosts to their end whose rollout has ended
-     * before them (aborted past the stop), closes withdrawals that are over, advances first installs, and tells pages what is
-     * owed to them. Heartbeats.
+     * before them (aborted past the stop), closes withdrawals that are over, advances first installs, follows freezes, and
+     * tells pages what is owed to them. Heartbeats.
      * What agents did within `restMs` is planned afterwards; a poke (Git, a version choice) waits for nothing.
      */
     async watchFleets(input: { fingerprint: string; quantumMs: number; restMs?: number }): Promise<Watched> {
@@ -89,6 +90,7 @@ export function createPlanActivities(deps: RolloutDeps) {
           const at = now();
           await settleStragglers(deps, at);
           await closeWithdrawals(pool, at);
+          await followFreezes(deps, () => Context.current().heartbeat());
           await firstInstalls.advanceIfDue();
           await transaction(pool, announceDue);
           if (at.getTime() >= lookMs) {

@@ -30,6 +30,7 @@ import { enrolmentRoutes } from "./routes/enrolment.ts";
 import { eventRoutes } from "./routes/events.ts";
 import { fleetRenderRoutes } from "./routes/fleet-render.ts";
 import { fleetRoutes } from "./routes/fleets.ts";
+import { freezeRoutes } from "./routes/freezes.ts";
 import { gitopsObjectRoutes } from "./routes/gitops-objects.ts";
 import { noticeRoutes } from "./routes/notices.ts";
 import { notificationRoutes } from "./routes/notifications.ts";
@@ -166,6 +167,7 @@ const apiV1 =
     await api.register(fleetRoutes(deps));
     await api.register(fleetRenderRoutes(deps));
     await api.register(rolloutRoutes({ ...deps, temporalLinks: deps.settings.temporal }));
+    await api.register(freezeRoutes(deps));
     await api.register(overviewRoutes({ ...deps, temporalLinks: deps.settings.temporal }));
     await api.register(searchRoutes(deps));
     await api.register(gitopsObjectRoutes(deps));

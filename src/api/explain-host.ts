@@ -28,7 +28,7 @@ import { getRollout, listTargets, readFleet, readRollout } from "../store/rollou
 import { readSnapshotOf } from "../store/wanted.ts";
 import { explainAgent, healthOf, stateOf } from "./explain-agent.ts";
 import { firstInstallOf } from "./show-first-install.ts";
-import { currentOf, explainedRollout, explainRow, showNext } from "./show-target.ts";
+import { currentOf, explainRow, readExplainedRollout, showNext } from "./show-target.ts";
 
 /** The whole answer: the sentence first, then both walks, then each reason by itself. */
 export async function explainWhole(
@@ -87,7 +87,7 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
       ? { version: row.fromVersion, config: row.fromConfig }
       : { version: row.toVersion, config: row.toConfig },
     isHeld: isHeld(rollout.holds) && !isFinalState(rollout.state),
-    explained: explainRow(row, explainedRollout(rollout), now),
+    explained: explainRow(row, await readExplainedRollout(pool, rollout, now), now),
   };
 }
 

@@ -9,6 +9,7 @@ import * as artifact from "../domain/rest/artifact.ts";
 import * as audit from "../domain/rest/audit.ts";
 import * as depot from "../domain/rest/depot.ts";
 import * as fleet from "../domain/rest/fleet.ts";
+import * as freeze from "../domain/rest/freeze.ts";
 import * as gitObjects from "../domain/rest/gitops-objects.ts";
 import * as gitops from "../domain/rest/gitops.ts";
 import * as notice from "../domain/rest/notice.ts";
@@ -43,6 +44,9 @@ const NAMED = {
   ReplicationHistory: depot.replicationHistory,
   Fleet: fleet.fleet,
   RenderPreview: fleet.renderPreview,
+  Freeze: freeze.freeze,
+  FreezeSet: freeze.freezeSet,
+  FreezesLifted: freeze.freezesLifted,
   AppliedCommits: gitops.appliedCommits,
   GitIssue: gitops.issue,
   GitIssues: gitops.gitopsIssues,

@@ -17,8 +17,9 @@ import { readSlots } from "../store/rollout-state.ts";
 import { readEnds, readNoWayBack } from "../store/rollout-groups.ts";
 import type { RolloutDetail, RolloutSummary, WaveView } from "../store/rollouts.ts";
 import { readMembers } from "../store/targets.ts";
-import { readMeasured } from "../store/window-gate.ts";
+import { readMeasured, readRolloutFreeze } from "../store/window-gate.ts";
 import { WORKFLOW_IDS } from "../workflows/messages.ts";
+import { showFreezes } from "./show-freezes.ts";
 import { showWindowTimes } from "./show-window.ts";
 
 export type TemporalLinks = { uiUrl?: string; namespace: string };
@@ -39,7 +40,8 @@ export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
     since: it.stateAt.toISOString(),
     reason: it.reason,
     by: broughtBy(it),
-    waitsFor: waitsForOf(it.state),
+    // Only a freeze without an end leaves a waiting rollout without a time.
+    waitsFor: it.state === "waiting_window" && it.next?.at === null ? "person" : waitsForOf(it.state),
     next: it.next && { what: it.next.what, at: it.next.at?.toISOString() ?? null },
     holds: it.holds,
     ending: it.ending,
@@ -75,7 +77,7 @@ export async function showDetail(
   it: RolloutDetail,
   { pool, temporalLinks, now, principal }: ShownFor,
 ): Promise<Detail> {
-  const [ends, noWayBack, byWave, window, slots, from, origin] = await Promise.all([
+  const [ends, noWayBack, byWave, window, slots, from, origin, frozen] = await Promise.all([
     readEnds(pool, it.fleet, it.n),
     readNoWayBack(pool, it.fleet, it.n),
     readWaveFacts(pool, it, now),
@@ -83,6 +85,7 @@ export async function showDetail(
     readSlots(pool, it),
     readFromVersions(pool, it.fleet, it.n),
     readOrigin(pool, it.commit),
+    readRolloutFreeze(pool, it, now),
   ]);
   const expected = await expectedSizes(pool, it, byWave);
   const facts = effectFacts(it, byWave, expected);
@@ -93,6 +96,7 @@ export async function showDetail(
     healthWaitMs: it.policy.healthWaitMs,
     onThreshold: it.policy.onThreshold,
     window,
+    freezes: showFreezes(frozen?.freezes ?? [], now),
     ...sumFacts(byWave),
     allowed: allowedOf(it.policy.threshold.rollout, it.size),
     maxConcurrent: slots.cap,

@@ -4,8 +4,10 @@ import { isFailureClass } from "../domain/brand.ts";
 import type { attempt, target, targetDetail } from "../domain/rest/rollout.ts";
 import type { Explained, ExplainRollout } from "../domain/rollout/explain-situation.ts";
 import { explainTarget } from "../domain/rollout/explain-target.ts";
+import type { Db } from "../store/database.ts";
 import type { AttemptView, RolloutDetail, TargetView } from "../store/rollouts.ts";
 import type { TargetOffer } from "../store/target-offers.ts";
+import { readRolloutFreeze } from "../store/window-gate.ts";
 
 /** What explanations of its targets need of a rollout. */
 export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
@@ -21,6 +23,12 @@ export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
   waves: it.waves,
   healthWaitMs: it.policy.healthWaitMs,
   artifacts: it.artifacts,
+});
+
+/** The same with the freeze that stops it now. */
+export const readExplainedRollout = async (db: Db, it: RolloutDetail, now: Date): Promise<ExplainRollout> => ({
+  ...explainedRollout(it),
+  frozen: await readRolloutFreeze(db, it, now),
 });
 
 /** The target in sentences. Its last attempt is the current one. */

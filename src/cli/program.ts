@@ -14,6 +14,7 @@ import { addDiff } from "./diff.ts";
 import { addExplain } from "./explain.ts";
 import { addControls } from "./controls.ts";
 import { addFleets } from "./fleets.ts";
+import { addFreezes } from "./freezes.ts";
 import { addGet } from "./get.ts";
 import { addGitops } from "./gitops.ts";
 import { addNotices } from "./notices.ts";
@@ -66,6 +67,7 @@ export async function runMyrctl(
   const server = [
     addGet,
     addControls,
+    addFreezes,
     addAgents,
     addExplain,
     addFleets,

@@ -90,6 +90,7 @@ const DETAIL: Detail = {
   policy: "careful",
   healthWaitMs: 300_000,
   onThreshold: "pause",
+  freezes: [],
   window: {
     open: false,
     opensAt: "2027-03-28T01:00:00.000Z",

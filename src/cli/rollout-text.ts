@@ -2,6 +2,7 @@
 import type { Schemas } from "../client/client.ts";
 import { PHASES } from "../domain/rollout/phases.ts";
 import { plain, plural, shortTime, table, type Fit } from "./print.ts";
+import { freezeLine } from "./freeze-text.ts";
 import { windowText } from "./window-text.ts";
 
 type Detail = Schemas["RolloutDetail"];
@@ -21,6 +22,10 @@ export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit)
     `state    ${it.state}: ${it.reason}`,
     `next     ${next}`,
     ...(it.window === null ? [] : [`window   ${windowText(it.window)}`]),
+    ...it.freezes.flatMap((one) => [
+      `frozen   ${freezeLine(one)}`,
+      `         to lift it, ${one.lift}`,
+    ]),
     `targets  ${it.total}: ${counts.join(", ") || "none"}`,
     ...Object.entries(it.holds).map(
       ([hold, by]) => `held     ${hold} by ${by.by} since ${shortTime(by.at)}: ${by.reason || "no reason given"}`,

@@ -65,6 +65,7 @@ const rollout = (over: Partial<Rollout> = {}): Rollout => ({
   healthWaitMs: 120_000,
   onThreshold: "pause",
   window: null,
+  freezes: [],
   waves: [
     wave(0, "canary", "ended", { succeeded: 1 }),
     wave(1, "10%", "running", { succeeded: 178, health_wait: 16, downloading: 21, failed: 24, rolled_back: 1 }),

@@ -7,8 +7,10 @@ import type { ExecutorSpec } from "../domain/executor/executors.ts";
 import { appendAudit } from "./audit.ts";
 import { transaction, notify, type Db, type Pool } from "./database.ts";
 import { CHANNELS } from "../domain/channels.ts";
+import { lockAgainstFreeze } from "./freezes.ts";
 import { jsonb } from "./jsonb.ts";
 import { readRollout } from "./rollouts.ts";
+import { readWindowGate } from "./window-gate.ts";
 
 export type Job = {
   id: string;
@@ -77,12 +79,14 @@ export async function readJob(db: Db, id: string): Promise<{ job: Job; targets: 
 
 /**
  * The moment before something leaves: its rollout locked against a new hold, these hosts' offers open. Notes that they are
- * sent and returns those hosts; under a hold none.
+ * sent and returns those hosts; under a hold or a freeze none.
  */
 async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date): Promise<string[]> {
+  await lockAgainstFreeze(tx);
   const row = await readRollout(tx, job.fleet, job.n, "share");
   if (row === undefined) return [];
-  const outside = row.state === "waiting_window";
+  const window = await readWindowGate(tx, row, now);
+  const outside = row.state === "waiting_window" || (!window.open && window.why === "frozen");
   const gate = { direction: job.direction, holds: row.holds, ending: row.ending !== null, sentBefore: false, outside };
   if (!mayLeave(gate)) return [];
   const { rows } = await tx.query<{ host: string }>(

@@ -7,6 +7,7 @@ import type { Snapshot } from "../domain/gitops/snapshot.ts";
 import { afterSync, type SyncEvent, type SyncState } from "../domain/gitops/sync-state.ts";
 import type { Db } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
+import { savePolicyFreezes } from "./policy-freezes.ts";
 
 type SnapshotRow = { commit: string; generation: bigint; author: string; subject: string; objects: GitObject[] };
 
@@ -147,6 +148,7 @@ export async function saveSnapshot(tx: Db, snapshot: Snapshot, change: Change, a
       jsonb(change),
     ],
   );
+  await savePolicyFreezes(tx, snapshot, at);
 }
 
 export type AppliedCommit = {

@@ -103,6 +103,14 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
           and r.state = 'succeeded' and r.started_at is not null order by r.n desc limit 1) l`,
   },
   {
+    name: "myriarch_freeze_since_timestamp_seconds",
+    help: "Since when a fleet (empty: all fleets) is frozen, by source: person, policy; absent when it is not",
+    labels: ["fleet", "source"],
+    rows: `select array[coalesce(fleet, ''), case when policy is null then 'person' else 'policy' end],
+        extract(epoch from min(starts_at)) from freezes
+      where not ended and (policy is null or starts_at <= now()) and coalesce(ends_at > now(), true) group by 1`,
+  },
+  {
     name: "myriarch_offers_open",
     help: "Offers that are open, by kind (package, config, withdraw) and state: waiting to be sent, sent",
     labels: ["kind", "state"],

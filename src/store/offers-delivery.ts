@@ -1,13 +1,15 @@
 /**
  * Open offers as the process that holds the agent's connection reads them: complete, with the hold of their rollout. The
  * rollout's row is locked in shared mode first: a pause that commits before us is seen, one that comes later finds
- * `sent_at` set. Whoever opens or closes offers takes the same locks in the same order (rollout, then offer).
+ * `sent_at` set. A freeze is ordered the same way, by its own lock. Whoever opens or closes offers takes the same locks in the same order (rollout, then offer).
  */
 import { CHANNELS } from "../domain/channels.ts";
-import type { OfferDirection } from "../domain/agents/offer-gate.ts";
+import type { GateFacts, OfferDirection } from "../domain/agents/offer-gate.ts";
 import { CONFIG_STATUS } from "../domain/rollout/attempt-facts.ts";
+import { frozenAt } from "../domain/rollout/freeze.ts";
 import type { Holds } from "../domain/rollout/holds.ts";
 import type { Db } from "./database.ts";
+import { lockAgainstFreeze, readFreezes } from "./freezes.ts";
 
 export type OfferedArtifact = { id: string; fileName: string; sha256: Buffer; bundle: string };
 export type OpenOffer = {
@@ -31,11 +33,15 @@ export type OpenOffer = {
   holds: Holds;
   ending: string | null;
   waitsForWindow: boolean;
+  /** Its fleet is frozen, and its rollout is not a revert. */
+  isFrozen: boolean;
+  isFirstConfig: boolean;
   /** The other part of this attempt was sent before: the host is between the two parts of its change. */
   isSecondPart: boolean;
 };
 
-type Row = Omit<OpenOffer, "artifact"> & {
+type Row = Omit<OpenOffer, "artifact" | "isFrozen"> & {
+  isRevert: boolean;
   recipient: string;
   artifactId: string | null;
   fileName: string | null;
@@ -48,7 +54,9 @@ const selectOffers = (join: string): string =>
   `select o.id, o.host, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
      o.packages_hash as "packagesHash", a.id as "artifactId", a.file_name as "fileName", a.sha256, a.bundle,
      o.sent_at as "sentAt", o.token_at as "tokenAt", coalesce(r.holds, '{}') as holds, r.ending,
-     coalesce(r.state = 'waiting_window', false) as "waitsForWindow",
+     coalesce(r.state = 'waiting_window', false) as "waitsForWindow", coalesce(r.is_revert, false) as "isRevert",
+     coalesce((select t.first_config from targets t where t.fleet = o.fleet and t.n = o.n and t.host = o.host), false)
+       as "isFirstConfig",
      exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
        and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null) as "isSecondPart"
    from offers o ${join}
@@ -62,27 +70,44 @@ const OF_FIRST_INSTALLS = `with open as materialized (
     select fleet, n, version, holds - 'revoked' as holds, ending from rollouts where finished_at is null
       and fleet in (select fleet from offers where recipient = any($1::uuid[]) and closed_at is null and n is null)
     order by fleet, n for share)
-  ${selectOffers(`left join lateral (select x.holds, x.ending, null::text as state from open x
+  ${selectOffers(`left join lateral (select x.holds, x.ending, null::text as state, false as is_revert from open x
     where x.fleet = o.fleet and (x.holds <> '{}' or x.ending is not null) and (x.n = 0 or (x.version = o.version
       and exists (select from targets t where t.fleet = x.fleet and t.n = x.n and t.to_version is not null)))
     limit 1) r on true`)} and o.n is null`;
 
 /**
- * The open offers of these recipients, their rollouts locked against a new hold until the transaction ends. One for each
- * recipient: a first install, else the oldest.
+ * The open offers of these recipients, their rollouts locked against a new hold or freeze until the transaction ends. One
+ * for each recipient: a first install, else the oldest.
  */
-export async function lockOpenOffers(tx: Db, recipients: readonly string[]): Promise<Map<string, OpenOffer>> {
+export async function lockOpenOffers(
+  tx: Db,
+  recipients: readonly string[],
+  now = new Date(),
+): Promise<Map<string, OpenOffer>> {
+  await lockAgainstFreeze(tx);
   const ofRollouts = await tx.query<Row>(OF_ROLLOUTS, [recipients]);
   const ofFirstInstalls = await tx.query<Row>(OF_FIRST_INSTALLS, [recipients]);
   const rows = [...ofFirstInstalls.rows, ...ofRollouts.rows];
+  const freezes = rows.length === 0 ? [] : await readFreezes(tx, now, [...new Set(rows.map(({ fleet }) => fleet))]);
   const offers = new Map<string, OpenOffer>();
-  for (const { recipient, artifactId, fileName, sha256, bundle, ...offer } of rows) {
+  for (const { recipient, artifactId, fileName, sha256, bundle, isRevert, ...offer } of rows) {
     const complete = artifactId !== null && fileName !== null && sha256 !== null && bundle !== null;
     const artifact = complete ? { id: artifactId, fileName, sha256, bundle } : null;
-    if (!offers.has(recipient)) offers.set(recipient, { ...offer, artifact });
+    const isFrozen = !isRevert && frozenAt(freezes, offer.fleet, now.getTime()) !== null;
+    if (!offers.has(recipient)) offers.set(recipient, { ...offer, artifact, isFrozen });
   }
   return offers;
 }
+
+/** The facts that decide whether this offer may be sent. */
+export const gateOf = (offer: OpenOffer): GateFacts => ({
+  direction: offer.direction,
+  holds: offer.holds,
+  ending: offer.ending !== null,
+  outside: (offer.waitsForWindow || offer.isFrozen) && !offer.isSecondPart && !offer.isFirstConfig,
+  sentBefore: offer.sentAt !== null,
+  followsPackage: offer.isSecondPart && offer.kind === "config",
+});
 
 export type Sending = { offer: string; withToken: boolean };
 
@@ -119,8 +144,8 @@ export async function takeBackLost(tx: Db, offers: readonly string[], now: Date)
 }
 
 /** `lockOpenOffers` for one recipient. */
-export const lockOpenOffer = async (tx: Db, recipient: string): Promise<OpenOffer | undefined> =>
-  (await lockOpenOffers(tx, [recipient])).get(recipient);
+export const lockOpenOffer = async (tx: Db, recipient: string, now = new Date()): Promise<OpenOffer | undefined> =>
+  (await lockOpenOffers(tx, [recipient], now)).get(recipient);
 
 /** `markAllSent` for one offer: false when it must not leave any more. */
 export const markSent = async (tx: Db, offer: string, now: Date, withToken: boolean): Promise<boolean> =>

@@ -96,7 +96,8 @@ export async function refreshState(tx: Db, fleet: string, n: number, now: Date):
   const waves = await readWaves(tx, fleet, n);
   const gate = await readWindowGate(tx, row, now);
   // What has not left begins in the next window; what a host has begun it finishes.
-  if (!gate.open && row.state === "running" && row.ending === null) await unsend(tx, row, now, "its window closed");
+  if (!gate.open && row.state === "running" && row.ending === null)
+    await unsend(tx, row, now, gate.why === "frozen" ? "frozen" : "its window closed");
   const derived = deriveState({
     ...row,
     holds: await holdWhenNothingFits(tx, row, gate, now),

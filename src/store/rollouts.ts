@@ -118,6 +118,7 @@ export type TargetView = {
   toVersion: string | null;
   toConfig: string | null;
   wayBack: string;
+  firstConfig?: boolean;
   connected: boolean;
   /** Null: its agent is gone. */
   lastSeenAt: Date | null;
@@ -285,7 +286,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
   const { rows } = await db.query<FlatTarget>(
     `select t.host, t.host_name as "hostName", t.ord, cur.wave, t.from_version as "fromVersion",
         encode(t.from_config_hash, 'hex') as "fromConfig", t.to_version as "toVersion",
-        encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack",
+        encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack", t.first_config as "firstConfig",
         coalesce(g.connected, false) as connected, coalesce(g.version, '') as version,
         coalesce(g.healthy, false) as healthy, g.last_seen_at as "lastSeenAt", cur.finished_at is null and exists (select from lost_artifacts l
           where l.distribution = g.service_name and l.os = g.os and l.arch = g.arch and l.version <> g.version

@@ -4,12 +4,14 @@
  */
 import { expectedHostMs, NOTHING_MEASURED, type Measured } from "../domain/rollout/estimate-host.ts";
 import { lengthText } from "../domain/rollout/explain-time.ts";
+import type { Frozen } from "../domain/rollout/freeze.ts";
 import { isHeld, type HoldEntry, type Holds } from "../domain/rollout/holds.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
-import { judgeWindow, type WindowGate } from "../domain/rollout/window-gate.ts";
+import { frozenGate, judgeWindow, type WindowGate } from "../domain/rollout/window-gate.ts";
 import { neverFitsText } from "../domain/rollout/window-text.ts";
 import { appendAudit } from "./audit.ts";
 import type { Db } from "./database.ts";
+import { readFrozen } from "./freezes.ts";
 import { jsonb } from "./jsonb.ts";
 import type { RolloutRow } from "./rollouts.ts";
 
@@ -33,8 +35,24 @@ export async function readMeasured(db: Db, { fleet, n, policy }: Row): Promise<M
   return rows[0] ?? NOTHING_MEASURED;
 }
 
-export const readWindowGate = async (db: Db, row: Row, now: Date): Promise<WindowGate> =>
-  judgeWindow(row.policy, await readMeasured(db, row), now.getTime());
+/** Closed by a freeze of the fleet or by the windows of the rollout's policy. Neither stops a revert. */
+export async function readWindowGate(db: Db, row: Row, now: Date): Promise<WindowGate> {
+  const frozen = await readFrozen(db, row.fleet, now);
+  const gate = frozen ? frozenGate(frozen) : judgeWindow(row.policy, await readMeasured(db, row), now.getTime());
+  return !gate.open && (await isRevert(db, row)) ? { open: true, untilMs: null } : gate;
+}
+
+/** The freeze that stops this rollout's new offers. Null also when it has ended or goes back. */
+export async function readRolloutFreeze(db: Db, row: RolloutRow, now: Date): Promise<Frozen | null> {
+  if (isFinalState(row.state) || row.ending !== null) return null;
+  const frozen = await readFrozen(db, row.fleet, now);
+  return frozen === null || (await isRevert(db, row)) ? null : frozen;
+}
+
+async function isRevert(db: Db, { fleet, n }: Row): Promise<boolean> {
+  const { rowCount } = await db.query("select from rollouts where fleet = $1 and n = $2 and is_revert", [fleet, n]);
+  return rowCount === 1;
+}
 
 /**
  * Pauses a rollout that has hosts left which no window is long enough for: nobody would ever begin them, and a person must

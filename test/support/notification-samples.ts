@@ -16,6 +16,8 @@ export const SAMPLES: NotificationData = {
   rollout_rolled_back: end,
   rollout_aborted: end,
   change_held: { fleet: "edge", n: 3, because: "rollout 3 was aborted: by ada" },
+  freeze_started: { fleet: "edge", by: "ada", reason: "incident 42", until: ENDS_AT },
+  freeze_ended: { fleet: null, by: "ada", reason: "incident 42" },
   choice_dropped: { fleet: "edge", version: "0.162.0", by: "ada", because: "the range is >=0.163.0 now" },
   artifact_refused: { ...release, platform: "linux_amd64", sha256: null, code: "bundle_untrusted", message: "no" },
   artifact_degraded: copies,

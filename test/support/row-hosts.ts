@@ -9,7 +9,7 @@ import type { Step } from "../../src/domain/brand.ts";
 import type { UpdateAttempt } from "../../src/domain/update/health-report.ts";
 import { notify, transaction, type Pool } from "../../src/store/database.ts";
 import { createListener } from "../../src/store/listen.ts";
-import { lockOpenOffer, markSent, type OpenOffer } from "../../src/store/offers-delivery.ts";
+import { gateOf, lockOpenOffer, markSent, type OpenOffer } from "../../src/store/offers-delivery.ts";
 
 /** Capabilities: status and remote configuration; status, packages and health of an updater. */
 const COLLECTOR_CAN = 0x2 | 0x1;
@@ -90,11 +90,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
     const offer = await transaction(pool, async (tx) => {
       const found = await lockOpenOffer(tx, recipient);
       if (found === undefined) return undefined;
-      const { direction, holds, ending, waitsForWindow, isSecondPart, sentAt } = found;
-      const outside = waitsForWindow && !isSecondPart;
-      const facts = { direction, holds, ending: ending !== null, outside, sentBefore: sentAt !== null };
-      if (!mayLeave({ ...facts, followsPackage: isSecondPart && found.kind === "config" })) return undefined;
-      if (sentAt !== null) return undefined;
+      if (!mayLeave(gateOf(found)) || found.sentAt !== null) return undefined;
       return (await markSent(tx, found.id, new Date(), true)) ? found : undefined;
     });
     if (offer === undefined) return;

@@ -100,6 +100,7 @@ const STATUS: Record<Known, Status> = {
   waiting_for_archive: WAIT,
   archive_failed: FAIL,
   waiting_for_window: WAIT,
+  frozen: WAIT,
   queued: WAIT,
   waiting_for_collector: WAIT,
 };

@@ -5,7 +5,7 @@
  * connect; the hashes are the same, so an agent that has begun takes it as the same offer.
  */
 import { UNANSWERED_MS } from "../../domain/agents/config-state.ts";
-import { isLost, mayLeave, tokenIsHalfSpent, type GateFacts } from "../../domain/agents/offer-gate.ts";
+import { isLost, mayLeave, tokenIsHalfSpent } from "../../domain/agents/offer-gate.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { keyInUse, type Keys } from "../../domain/config/rotation.ts";
@@ -24,6 +24,7 @@ import type { AgentRecord } from "../../store/agents.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
 import type { Listener } from "../../store/listen.ts";
 import {
+  gateOf,
   lockOpenOffers,
   markAllSent,
   recipientsDue,
@@ -120,7 +121,7 @@ type Parcel = { uid: string; offer: OpenOffer; what: Sendable; record: AgentReco
 
 async function deliver(uids: readonly string[], deps: Deps): Promise<void> {
   const parcels = await transaction(deps.pool, async (tx) => {
-    const open = await lockOpenOffers(tx, uids);
+    const open = await lockOpenOffers(tx, uids, deps.now());
     const lost = Array.from(open).filter(([uid, offer]) => cameToNothing(uid, offer, deps));
     await takeBackLost(
       tx,
@@ -187,15 +188,6 @@ function pack(uid: string, offer: OpenOffer, deps: Deps): Parcel[] {
   const what = whatToSend(offer, connection, record, deps);
   return what === undefined ? [] : [{ uid, offer, what, record, connection }];
 }
-
-const gateOf = ({ kind, direction, holds, ending, waitsForWindow, isSecondPart, sentAt }: OpenOffer): GateFacts => ({
-  direction,
-  holds,
-  ending: ending !== null,
-  outside: waitsForWindow && !isSecondPart,
-  sentBefore: sentAt !== null,
-  followsPackage: isSecondPart && kind === "config",
-});
 
 /** Sent over a connection that is gone, and nothing that the agent reports since it is back knows of it. */
 function cameToNothing(uid: string, offer: OpenOffer, { registry }: Deps): boolean {

@@ -116,6 +116,8 @@ describe("what an offer becomes on the wire", () => {
     holds: {},
     ending: null,
     waitsForWindow: false,
+    isFrozen: false,
+    isFirstConfig: false,
     isSecondPart: false,
     ...more,
   });

@@ -12,7 +12,7 @@ import { principalOf } from "../auth.ts";
 import { readCursor, writeCursor } from "../cursor.ts";
 import type { RolloutControls } from "../rollout-controls.ts";
 import { showDetail, showSummary, type TemporalLinks } from "../show-rollout.ts";
-import { explainedRollout, showTarget, showTargetDetail } from "../show-target.ts";
+import { readExplainedRollout, showTarget, showTargetDetail } from "../show-target.ts";
 
 export type RolloutRouteDeps = { pool: Pool; controls: RolloutControls; temporalLinks: TemporalLinks; now: () => Date };
 const tags = ["rollouts"];
@@ -77,7 +77,7 @@ const targetsRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     },
     handler: async (request) => {
       const { fleet, n } = request.params;
-      const rollout = explainedRollout(await must(deps.pool, request.params));
+      const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
       const { cursor, limit, ...filter } = request.query;
       const afterOrd = cursor === undefined ? undefined : Number(cursor);
       const rows = await listTargets(deps.pool, fleet, n, { ...filter, limit, afterOrd });
@@ -99,7 +99,7 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     },
     handler: async (request) => {
       const { fleet, n, host } = request.params;
-      const rollout = explainedRollout(await must(deps.pool, request.params));
+      const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
       const which = z.uuid().safeParse(host).success ? { host } : { hostName: host };
       const [found, other] = await listTargets(deps.pool, fleet, n, { ...which, limit: 2 });
       if (found === undefined) throw failure("not_found", { what: `target ${host} of rollout ${fleet}/${n}` });

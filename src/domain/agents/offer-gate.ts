@@ -12,7 +12,7 @@ export type GateFacts = {
   holds: Holds;
   /** Forward offers of this rollout have stopped for good. */
   ending: boolean;
-  /** Its rollout waits for a maintenance window, and the host has begun nothing of this attempt. Absent: no. */
+  /** A maintenance window or a freeze stops it, and the host has begun nothing of this attempt. Absent: no. */
   outside?: boolean;
   /** The configuration that belongs to a version that this attempt has installed: no hold leaves a host between the two. */
   followsPackage?: boolean;
@@ -20,7 +20,7 @@ export type GateFacts = {
 
 /**
  * Whether an offer that was sent came to nothing, and may not leave again: it moves the fleet forward, the host that is back
- * knows nothing of it, and a hold, an end or the end of its window came meanwhile. What a host has begun it finishes.
+ * knows nothing of it, and a hold, an end, a freeze or the end of its window came meanwhile. What a host has begun it finishes.
  */
 export const isLost = (
   { direction, sentBefore, holds, ending, outside = false }: GateFacts,

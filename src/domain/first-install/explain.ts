@@ -71,6 +71,7 @@ const ADVICE: Record<FirstInstallState, Advice> = {
     next: "the version is offered in the next maintenance window",
     todo: null,
   },
+  frozen: { verdict: "held", waitsFor: "person", next: "the version is offered when the freeze ends", todo: null },
   queued: { verdict: "waiting", waitsFor: "server", next: "the version is offered", todo: null },
   installing: {
     verdict: "in_progress",

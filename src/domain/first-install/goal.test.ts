@@ -32,6 +32,7 @@ const CLOSED: WindowGate = { open: false, why: "closed", opensMs: null };
 test.each<[Partial<Archive>, WindowGate, string | undefined]>([
   [{}, OPEN, undefined],
   [{}, CLOSED, "waiting_for_window"],
+  [{}, { open: false, why: "frozen", opensMs: null, frozen: { freezes: [], endsMs: null } }, "frozen"],
   [{ isReady: false }, OPEN, "waiting_for_archive"],
   [{ isReady: false, failed: { code: "signature_invalid", message: "" } }, OPEN, "archive_failed"],
   [{ isReady: false, failed: { code: "artifact_revoked", message: "" } }, OPEN, "blocked"],

@@ -1,5 +1,6 @@
 /** What one host without a collector is to install, and whether that can be offered now. */
 import { isArtifactRef, platformText, type ArtifactRef } from "../artifact/asset.ts";
+import { frozenText, liftAllText } from "../rollout/freeze.ts";
 import type { WindowGate } from "../rollout/window-gate.ts";
 import type { Chosen, Release } from "./choose-release.ts";
 import type { Match } from "./match.ts";
@@ -57,5 +58,9 @@ export function whyWait(ref: ArtifactRef, archive: Archive, window: WindowGate):
     return { state: "waiting_for_archive", message: `The server is ${work} ${name}.` };
   }
   if (window.open) return undefined;
+  if (window.why === "frozen") {
+    const message = `The install waits because ${frozenText(window.frozen)}. To end the freeze, ${liftAllText(window.frozen)}.`;
+    return { state: "frozen", message };
+  }
   return { state: "waiting_for_window", message: "No maintenance window of the fleet allows an install now." };
 }

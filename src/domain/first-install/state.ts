@@ -9,6 +9,7 @@ export const FIRST_INSTALL_STATES = [
   "waiting_for_archive",
   "archive_failed",
   "waiting_for_window",
+  "frozen",
   "queued",
   "installing",
   "failed",

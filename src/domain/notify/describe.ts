@@ -1,4 +1,5 @@
 /** What a notification says: one line, what to do about it, and where to look. One rule per kind: without one it does not compile. */
+import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
 
 export type Told = {
@@ -13,6 +14,7 @@ export type Told = {
 const rolloutPath = ({ fleet, n }: { fleet: string; n: number }): string =>
   `/#/rollouts/${encodeURIComponent(fleet)}/${n}`;
 const fleetPath = (fleet: string): string => `/#/fleets/${encodeURIComponent(fleet)}`;
+const scopeText = (fleet: string | null): string => (fleet === null ? "all fleets" : `fleet ${fleet}`);
 const short = (commit: string): string => commit.slice(0, 12);
 const plural = (count: number, one: string): string => `${count} ${one}${count === 1 ? "" : "s"}`;
 
@@ -42,6 +44,16 @@ const RULES: Rules = {
     title: `Fleet ${fleet} holds its change: ${because}`,
     todo: `Hosts differ from Git until somebody decides: ${n === null ? "" : `\`myrctl rollouts retry ${fleet}/${n}\`, or `}a commit that changes what the fleet should have.`,
     path: fleetPath(fleet),
+  }),
+  freeze_started: ({ fleet, by, reason, until }) => ({
+    title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${until}`}: ${reason}`,
+    todo: `No new update starts. Rollbacks, reverts and first configurations still pass. To lift the freeze, ${liftText({ fleet, policy: null })}`,
+    path: fleet === null ? "/" : fleetPath(fleet),
+  }),
+  freeze_ended: ({ fleet, by, reason }) => ({
+    title: `The freeze of ${scopeText(fleet)} ${by === null ? "expired" : `was lifted by ${by}`} (its reason was: ${reason})`,
+    todo: "Rollouts continue unless another freeze applies. `myrctl freezes list` shows the remaining freezes.",
+    path: fleet === null ? "/" : fleetPath(fleet),
   }),
   choice_dropped: ({ fleet, version, by, because }) => ({
     title: `Fleet ${fleet}: the version ${version} that ${by} chose was dropped: ${because}`,

@@ -16,6 +16,10 @@ export type NotificationData = {
   rollout_aborted: RolloutEnd;
   /** `n`: the rollout that ended so; null: no rollout did, Git or a choice does. */
   change_held: { fleet: string; n: number | null; because: string };
+  /** `fleet` null: every fleet. */
+  freeze_started: { fleet: string | null; by: string; reason: string; until: string | null };
+  /** `by` null: it expired. `reason` is that of the freeze. */
+  freeze_ended: { fleet: string | null; by: string | null; reason: string };
   choice_dropped: { fleet: string; version: string; by: string; because: string };
   artifact_refused: Release & { platform: string; sha256: string | null; code: string; message: string };
   artifact_degraded: Copies;
@@ -42,6 +46,8 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   rollout_rolled_back: "a rollout ended with its hosts back at the state before",
   rollout_aborted: "a rollout was aborted",
   change_held: "a change is not planned again until somebody decides; hosts differ from Git",
+  freeze_started: "a person froze one fleet or all fleets",
+  freeze_ended: "a freeze that a person set was lifted or expired",
   choice_dropped: "Git no longer allows a version that somebody chose",
   artifact_refused: "an archive cannot be had or was not proved, for good",
   artifact_degraded: "artifacts have fewer copies than `artifacts.minCopies`",

@@ -17,6 +17,7 @@ import {
   timeOrNull,
   uuidList,
 } from "./common.ts";
+import { freeze } from "./freeze.ts";
 import { windowShown } from "./window.ts";
 
 export const CONTROL_NAMES = ["approve", "pause", "resume", "retry", "rollback", "abort"] as const;
@@ -116,6 +117,7 @@ export const rolloutDetail = rolloutSummary.extend({
   healthWaitMs: z.int(),
   onThreshold: z.enum(["pause", "abort", "rollback"]),
   window: windowShown,
+  freezes: z.array(freeze).describe("the active freezes that stop its new offers"),
   ...numbers,
   allowed: z.int().nullable().describe("failures that the threshold of the rollout allows; null: it has none"),
   maxConcurrent: z.int().describe("targets of the fleet that may be in flight at once"),

@@ -4,7 +4,7 @@ import { timeOrNull } from "./common.ts";
 
 export const windowShown = z
   .object({
-    open: z.boolean().describe("a host may begin now"),
+    open: z.boolean().describe("the window lets a host begin now; a freeze can still stop it"),
     opensAt: timeOrNull.describe("when the next host may begin; null: now, or no window is long enough"),
     closesAt: timeOrNull.describe("when that window closes"),
     says: z.string().describe("both by the clock of the policy's zone"),

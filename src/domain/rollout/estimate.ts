@@ -5,7 +5,7 @@
  */
 import { expectedHostMs, NOTHING_MEASURED } from "./estimate-host.ts";
 import type { FrozenPolicy } from "./policy.ts";
-import { judgeWindow, type WindowGate, type WindowRules } from "./window-gate.ts";
+import { judgeWindow, type WindowRules, type WindowVerdict } from "./window-gate.ts";
 
 export type WaveTimes = { startsMs: number | null; endsMs: number | null };
 type Timing = WindowRules & Pick<FrozenPolicy, "spacingMs">;
@@ -43,8 +43,8 @@ export function estimateWaves(
 
 /** The first open moment from an instant on; what was looked up last is kept, because it is asked batch by batch. */
 function createWindows(policy: WindowRules): { open: (ms: number) => number | null } {
-  let known: { fromMs: number; gate: WindowGate } | undefined;
-  const gateAt = (ms: number): WindowGate => {
+  let known: { fromMs: number; gate: WindowVerdict } | undefined;
+  const gateAt = (ms: number): WindowVerdict => {
     const untilMs = known?.gate.open === true ? (known.gate.untilMs ?? Number.POSITIVE_INFINITY) : undefined;
     if (known !== undefined && untilMs !== undefined && known.fromMs <= ms && ms < untilMs) return known.gate;
     known = { fromMs: ms, gate: judgeWindow(policy, NOTHING_MEASURED, ms) };

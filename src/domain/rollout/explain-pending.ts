@@ -2,6 +2,7 @@
 import { BRING_BACK } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
 import { instantText, isoText } from "./explain-time.ts";
+import { frozenText, liftAllText } from "./freeze.ts";
 import { describeHolds, heldBy, type Hold, type Holds } from "./holds.ts";
 import { isFinalState, isOver, type WaveState } from "./phases.ts";
 
@@ -14,7 +15,7 @@ export function explainPending(at: Situation): Explained {
     ofEnd(at) ??
     ofEnding(at) ??
     ofHold(at) ??
-    (at.attempt.direction === "forward" ? ofWave(at) : undefined) ??
+    (at.attempt.direction === "forward" && at.target.firstConfig !== true ? (ofFreeze(at) ?? ofWave(at)) : undefined) ??
     ofOffline(at) ??
     ofBackoff(at) ??
     ofArtifact(at) ??
@@ -80,6 +81,17 @@ function liftingOf(holds: readonly Hold[], { fleet, n, kind }: ExplainRollout): 
   const reason = holds.includes("threshold") ? " --reason …" : "";
   const again = holds.includes("approval_timeout") ? "; resume asks for the approval again" : "";
   return `myrctl rollouts ${controls} ${fleet}/${n}${reason}${again}`;
+}
+
+function ofFreeze({ rollout: { frozen = null }, host }: Situation): Cause {
+  if (frozen === null) return undefined;
+  const { endsMs } = frozen;
+  return {
+    what: `${frozenText(frozen)}${awayNote(host)}`,
+    next: endsMs === null ? null : { what: "the freeze ends", atMs: endsMs },
+    waitsFor: endsMs === null ? "person" : "server",
+    todo: `to lift the freeze, ${liftAllText(frozen)}`,
+  };
 }
 
 /** Not its turn yet: preparation, an approval, a window, or the waves before. */

@@ -2,6 +2,7 @@
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
+import type { Frozen } from "./freeze.ts";
 import type { Holds } from "./holds.ts";
 import type { Direction, Ending, Part, Phase, RolloutState, WaveState } from "./phases.ts";
 
@@ -30,6 +31,8 @@ export type ExplainRollout = {
   healthWaitMs: number;
   /** What keeps it from its artifacts. */
   artifacts?: ArtifactsNote | null;
+  /** The freeze that stops its new offers. */
+  frozen?: Frozen | null;
 };
 /** Where an executor other than the updater is with a host. */
 export type ShownHandover = {
@@ -48,6 +51,8 @@ export type Situation = {
     toVersion: string | null;
     fromConfig: string | null;
     toConfig: string | null;
+    /** Windows and freezes do not delay it. */
+    firstConfig?: boolean;
   };
   attempt: {
     phase: Phase;

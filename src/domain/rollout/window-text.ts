@@ -5,6 +5,7 @@
 import { DateTime } from "luxon";
 import { expectedHostMs, type Measured } from "./estimate-host.ts";
 import { lengthText } from "./explain-time.ts";
+import { frozenText, thawText } from "./freeze.ts";
 import type { Window } from "./policy.ts";
 import {
   judgeWindow,
@@ -74,6 +75,7 @@ function closedText(gate: ClosedGate, windows: readonly Window[], nowMs: number,
 /** Why no host is begun, without the moment of the next opening. `isRunning`: hosts of it are on their way. */
 export function closedReason(gate: WaitingGate, windows: readonly Window[], nowMs: number, isRunning: boolean): string {
   const finish = isRunning ? "; hosts in flight finish" : "";
+  if (gate.why === "frozen") return `${frozenText(gate.frozen)}${finish}`;
   if (gate.why === "closed")
     return isRunning ? `the maintenance window has closed${finish}` : "outside all maintenance windows";
   const span = { fromMs: nowMs, toMs: gate.closesMs };
@@ -83,6 +85,7 @@ export function closedReason(gate: WaitingGate, windows: readonly Window[], nowM
 
 /** What is waited for, with what the clock makes of it. */
 export function openingText(gate: WaitingGate, windows: readonly Window[], nowMs: number): string {
+  if (gate.why === "frozen") return thawText(gate.frozen);
   const { opensMs } = gate;
   const span = spansFrom(windows, nowMs).find(({ fromMs }) => fromMs === opensMs);
   if (span === undefined) return "the maintenance window opens, in more than two weeks";

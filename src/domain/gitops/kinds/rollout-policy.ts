@@ -1,12 +1,14 @@
 /** kind: RolloutPolicy — waves, thresholds and windows (gitops-schema, RolloutPolicy). Absent fields get the defaults. */
-import { IANAZone } from "luxon";
+import { DateTime, IANAZone } from "luxon";
 import { z } from "zod";
+import { periodInstants } from "../freeze-period.ts";
 import { parseShare } from "../share.ts";
 import { duration, refuse, selector, share } from "./fields.ts";
 
 const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] as const;
 const CLOCK = /^(?:[01]\d|2[0-3]):[0-5]\d$/;
 const CLOCK_END = /^(?:(?:[01]\d|2[0-3]):[0-5]\d|24:00)$/;
+const LOCAL_TIME = /^\d{4}-\d\d-\d\d(?:T(?:[01]\d|2[0-3]):[0-5]\d)?$/;
 /** `UTC` or a name with `/`; offsets and abbreviations are errors, and so are names that the database does not know. */
 const ZONE = /^(?:UTC|[A-Za-z_]+(?:\/[A-Za-z0-9_+-]+)+)$/;
 
@@ -33,6 +35,15 @@ const wave = z
     anyOf: [{ required: ["upTo"] }, { required: ["selector"] }],
   });
 
+const timezone = z
+  .string()
+  .regex(ZONE, { error: "must be UTC or an IANA name such as Europe/Berlin", abort: true })
+  .refine((name) => IANAZone.isValidZone(name), "must be UTC or an IANA name such as Europe/Berlin")
+  .meta({
+    description: "`UTC` or an IANA name with `/`; no offset, no abbreviation.",
+    examples: ["Europe/Berlin", "UTC"],
+  });
+
 const window = z
   .strictObject({
     days: z
@@ -50,14 +61,7 @@ const window = z
         description: "When it closes; not after `start`: on the next day. `24:00` is the end of the day.",
         examples: ["04:00", "24:00"],
       }),
-    timezone: z
-      .string()
-      .regex(ZONE, { error: "must be UTC or an IANA name such as Europe/Berlin", abort: true })
-      .refine((name) => IANAZone.isValidZone(name), "must be UTC or an IANA name such as Europe/Berlin")
-      .meta({
-        description: "`UTC` or an IANA name with `/`; no offset, no abbreviation.",
-        examples: ["Europe/Berlin", "UTC"],
-      }),
+    timezone,
   })
   .superRefine((at, context) => {
     if (at.start === at.end) context.addIssue(refuse("invalid_value", "start and end are the same"));
@@ -66,6 +70,38 @@ const window = z
     description:
       "A time in which offers are made. A start that daylight saving skips moves to the end of the gap; an hour that exists twice is open twice.",
   });
+
+const localTime = z
+  .string()
+  .regex(LOCAL_TIME, {
+    error: "must be a date such as 2026-12-24 or a local time such as 2026-12-24T18:00, without seconds or an offset",
+    abort: true,
+  })
+  .refine((text) => DateTime.fromISO(text, { zone: "utc" }).isValid, "is not a day of the calendar");
+
+const freeze = z
+  .strictObject({
+    start: localTime.meta({
+      description: "The first day, or the local time at which the freeze starts.",
+      examples: ["2026-12-24", "2026-12-23T18:00"],
+    }),
+    end: localTime.meta({
+      description: "The last day, which is included, or the local time at which the freeze ends.",
+      examples: ["2027-01-01", "2027-01-04T08:00"],
+    }),
+    timezone,
+    reason: z
+      .string()
+      .min(1)
+      .max(200)
+      .meta({ description: "Shown on the rollouts that wait.", examples: ["Year-end change freeze"] }),
+  })
+  .superRefine((period, context) => {
+    // A field that is invalid has its own issue, and gives NaN here.
+    const { startsMs, endsMs } = periodInstants(period);
+    if (endsMs <= startsMs) context.addIssue({ ...refuse("invalid_value", "must be after start"), path: ["end"] });
+  })
+  .meta({ description: "A dated period in which no new update starts." });
 
 const failureThreshold = z
   .strictObject({
@@ -125,6 +161,10 @@ export const rolloutPolicySpec = z
     maintenanceWindows: z.array(window).default([]).meta({
       description:
         "Outside of all windows no new offer is made; targets that have begun finish. Windows that overlap merge. None: always open.",
+    }),
+    freezes: z.array(freeze).max(100).optional().meta({
+      description:
+        "Periods in which no new update starts, such as holidays; at most 100. Unlike the other fields, they also apply to running rollouts. Rollbacks, reverts and first configurations still pass.",
     }),
     finishInWindow: z.boolean().default(false).meta({
       description:

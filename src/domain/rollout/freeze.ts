@@ -1,0 +1,59 @@
+/** A freeze stops new forward offers. A person sets one, or a policy schedules it. */
+import { instantText } from "./explain-time.ts";
+
+export type Freeze = {
+  id: string;
+  /** Null: every fleet. */
+  fleet: string | null;
+  reason: string;
+  /** The person who set it; null for a period of a policy. */
+  by: string | null;
+  policy: string | null;
+  startsMs: number;
+  /** Null: until someone lifts it. */
+  endsMs: number | null;
+};
+/** The freezes that stop a fleet now, never empty. `endsMs` null: a person must lift one of them. */
+export type Frozen = { freezes: readonly Freeze[]; endsMs: number | null };
+
+/** A person's freeze ignores its start, so it also holds on a replica whose clock is behind. */
+export const isActive = ({ policy, startsMs, endsMs }: Freeze, nowMs: number): boolean =>
+  (policy === null || startsMs <= nowMs) && (endsMs === null || nowMs < endsMs);
+
+/** Null when the fleet is not frozen. The end includes scheduled periods that follow without a gap. */
+export function frozenAt(all: readonly Freeze[], fleet: string, nowMs: number): Frozen | null {
+  const own = all.filter((freeze) => freeze.fleet === null || freeze.fleet === fleet);
+  const freezes = own.filter((freeze) => isActive(freeze, nowMs));
+  return freezes.length === 0 ? null : { freezes, endsMs: firstFreeMoment(own, nowMs) };
+}
+
+function firstFreeMoment(freezes: readonly Freeze[], fromMs: number): number | null {
+  const active = freezes.find((freeze) => isActive(freeze, fromMs));
+  if (active === undefined) return fromMs;
+  return active.endsMs === null ? null : firstFreeMoment(freezes, active.endsMs);
+}
+
+/** For example `all fleets are frozen by ada until 2027-01-04 08:00:00Z: incident 42`. */
+export function freezeText({ fleet, by, policy, endsMs, reason }: Omit<Freeze, "id" | "startsMs">): string {
+  const scope = fleet === null ? "all fleets are" : `fleet ${fleet} is`;
+  const until = endsMs === null ? "" : ` until ${instantText(endsMs)}`;
+  return `${scope} frozen by ${by ?? `policy ${policy ?? ""}`}${until}: ${reason}`;
+}
+
+export const frozenText = ({ freezes }: Pick<Frozen, "freezes">): string => freezes.map(freezeText).join("; ");
+
+/** What a person does to end this freeze. */
+export function liftText({ fleet, policy }: Pick<Freeze, "fleet" | "policy">): string {
+  if (policy !== null) return `remove the period from spec.freezes of RolloutPolicy ${policy} in Git`;
+  return `run myrctl unfreeze${fleet === null ? "" : ` --fleet ${fleet}`}`;
+}
+
+/** Every step that is needed to end them all. */
+export const liftAllText = ({ freezes }: Pick<Frozen, "freezes">): string =>
+  Array.from(new Set(freezes.map(liftText))).join(", and ");
+
+/** What a frozen rollout waits for. */
+export const thawText = (frozen: Frozen): string =>
+  frozen.endsMs === null
+    ? `a person lifts the freeze (${liftAllText(frozen)})`
+    : `the freeze ends (to end it earlier, ${liftAllText(frozen)})`;
