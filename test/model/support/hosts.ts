@@ -43,7 +43,6 @@ export type Receipt = {
   packagesHash?: string;
   configHash?: Buffer;
 };
-export type Hosts = ReturnType<typeof createHosts>;
 
 type Agent = { uid: string; record: AgentRecord; connection: Connection | undefined };
 

@@ -4,6 +4,8 @@ import { explainWhole } from "../../../src/api/explain-host.ts";
 import type { ControlName } from "../../../src/domain/rollout/judge-control.ts";
 import { readAgent } from "../../../src/store/agent-list.ts";
 import { applyControl, type Applied } from "../../../src/store/controls.ts";
+import { transaction } from "../../../src/store/database.ts";
+import { liftFreezes, setFreeze } from "../../../src/store/freeze-changes.ts";
 import { applySnapshot } from "../../support/rollout-world.ts";
 import { createClock, MINUTE_MS } from "./clock.ts";
 import type { Database } from "./database.ts";
@@ -36,6 +38,8 @@ export class World {
   readonly clock = createClock();
   /** Everything that hosts received, in order. */
   readonly receipts: Receipt[] = [];
+  /** Deleted hosts too. */
+  readonly everyHost: Host[] = [];
   observe: (event: Event) => void = () => undefined;
   head: Commit = { fleet: "edge", version: INSTALLED, batch: 100, sampling: 1, policy: { waves: [] } };
   readonly #database;
@@ -43,7 +47,8 @@ export class World {
   #workflows;
   #screen: Screen = { rollouts: [], offers: [], text: "" };
   #serial = 0;
-  #joined = 0;
+  /** When the freeze of each fleet ends; null stands for all fleets. */
+  readonly #freezes = new Map<string | null, number>();
 
   private constructor(database: Database, hasHandover: boolean) {
     this.#database = database;
@@ -77,6 +82,10 @@ export class World {
     return this.rollouts.find(({ fleet, n }) => n === 0 && fleet === this.head.fleet);
   }
 
+  get isFrozen(): boolean {
+    return [...this.#freezes.values()].some((untilMs) => this.clock.ms() < untilMs);
+  }
+
   async commit(change: Partial<Commit>): Promise<void> {
     this.head = { ...this.head, ...change };
     const id = createHash("sha1").update(this.#key()).digest("hex");
@@ -93,6 +102,25 @@ export class World {
     this.#workflows.wake(on.fleet, on.n);
     await this.#rest();
     return applied;
+  }
+
+  /** A freeze of the fleet is a stop, so it follows the fleet through a rename. */
+  async freeze(scope: "fleet" | "all", minutes?: number): Promise<void> {
+    const fleet = scope === "fleet" ? this.head.fleet : null;
+    const until = minutes === undefined ? null : new Date(this.clock.ms() + minutes * MINUTE_MS);
+    const freeze = { fleet, by: "ada", reason: "incident", until };
+    await transaction(this.#database.pool, (tx) => setFreeze(tx, freeze, this.clock.tick()));
+    this.#freezes.set(fleet, until?.getTime() ?? Number.POSITIVE_INFINITY);
+    await this.#rest();
+  }
+
+  async unfreeze(): Promise<void> {
+    for (const fleet of new Set([...this.#freezes.keys(), this.head.fleet])) {
+      const lift = { fleet, by: "ada", reason: "resolved" };
+      await transaction(this.#database.pool, (tx) => liftFreezes(tx, lift, this.clock.tick()));
+    }
+    this.#freezes.clear();
+    await this.#rest();
   }
 
   /** Tries every control that `explain` recommends for this host, and undoes it. */
@@ -165,9 +193,10 @@ export class World {
     await this.#rest();
   }
 
-  #add(version: string, behavior: Behavior): Promise<Host> {
-    this.#joined += 1;
-    return this.#hosts.add(`h${this.#joined}`, version, behavior);
+  async #add(version: string, behavior: Behavior): Promise<Host> {
+    const host = await this.#hosts.add(`h${this.everyHost.length + 1}`, version, behavior);
+    this.everyHost.push(host);
+    return host;
   }
 
   #key(): string {

@@ -1,0 +1,71 @@
+/**
+ * Random sequences of commits, controls, freezes, host events and time on the real planner, catch-up and store, checked
+ * against docs/guarantees.md. `MODEL_SEEDS=1-5000` or `MODEL_SEEDS=17,230` runs other seeds than those of CI.
+ */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { startDatabase, type Database } from "./support/database.ts";
+import { reportOf, runSeed, shrink } from "./support/sequence.ts";
+
+const CI_SEEDS = "1-100";
+const SEEDS = process.env["MODEL_SEEDS"] ?? CI_SEEDS;
+/** A run of at least this many sequences must have been in every situation. */
+const MANY = 100;
+const SITUATIONS = [
+  ...["pause", "resume", "abort", "approve", "retry", "rollback"].map((control) => `control ${control}`),
+  ...["baking", "waiting_approval", "waiting_window", "rolled_back", "superseded"].map((state) => `state ${state}`),
+  "a successor inherited a stop",
+  "a fix inherited a pause",
+  "a fix followed a stop",
+  "a renamed fleet kept a stop",
+  "a host was rolled back",
+  "a host caught up",
+  "a host joined after a stop",
+  "a first configuration passed a freeze",
+  "a person overrode missing evidence",
+  "a regression in state waiting_approval",
+  "an empty wave passed its approval on",
+  "a commit came during a bake",
+  "a revert brought hosts back",
+  "advice resume",
+  "advice retry",
+  "the fleet converged",
+];
+
+let database: Database;
+beforeAll(async () => void (database = await startDatabase()));
+afterAll(() => database.stop());
+
+function parseSeeds(text: string): number[] {
+  return text.split(",").flatMap((range) => {
+    const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
+    const length = Number(to) - Number(from) + 1;
+    if (!(length > 0)) throw new Error(`MODEL_SEEDS: "${range}" is not a seed or a range such as 1-5000`);
+    return Array.from({ length }, (_, i) => Number(from) + i);
+  });
+}
+
+const seeds = parseSeeds(SEEDS);
+
+test(`the guarantees hold in the sequences ${SEEDS}`, { timeout: 120_000 + seeds.length * 10_000 }, async () => {
+  const reached = new Map<string, number>();
+  const failed = new Map<string, { seeds: number[] }>();
+  for (const seed of seeds) {
+    const run = await runSeed(database, seed);
+    for (const situation of run.reached) reached.set(situation, (reached.get(situation) ?? 0) + 1);
+    if (run.violation === undefined) continue;
+    const rule = `guarantee ${run.violation.guarantee}, ${run.violation.rule}`;
+    const fault = failed.get(rule) ?? { seeds: [] };
+    failed.set(rule, fault);
+    if (fault.seeds.push(seed) === 1) console.error(reportOf(seed, await shrink(database, run)));
+  }
+  if (SEEDS !== CI_SEEDS)
+    console.log(
+      [...reached]
+        .map(([what, count]) => `${what}: ${count}`)
+        .toSorted()
+        .join("\n"),
+    );
+  const faults = [...failed].map(([rule, fault]) => `${rule} (${fault.seeds.length}): ${fault.seeds.join(",")}`);
+  expect(faults.toSorted(), "the first sequence of each is printed above, shrunk").toEqual([]);
+  if (seeds.length >= MANY) expect(SITUATIONS.filter((situation) => !reached.has(situation))).toEqual([]);
+});

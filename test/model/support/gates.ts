@@ -1,0 +1,154 @@
+/** Guarantees 4 and 6: what must have happened in a rollout before a host of a later wave receives its change. */
+import { MINUTE_MS } from "./clock.ts";
+import { carries, isOpen, isSameState, nameOf, stateOf, type History, type Part, type Rollout } from "./history.ts";
+import type { Host, Receipt } from "./hosts.ts";
+import type { Wave } from "./repository.ts";
+import { Violation } from "./violation.ts";
+import type { Event, World } from "./world.ts";
+
+type Progress = {
+  receivers: Set<Host>;
+  approvers: Set<string>;
+  /** Waves that a person approved, that had a healthy success at their end, or whose lack of one a person overrode. */
+  approved: Set<number>;
+  proven: Set<number>;
+  /** When the first host of each wave had the change. */
+  appliedMs: Map<number, number>;
+  members: Map<number, Set<string>>;
+};
+
+const APPROVERS = { none: 0, required: 1, two_person: 2 };
+const bakeMs = (wave: Wave | undefined): number => Number.parseInt(wave?.bake ?? "0") * MINUTE_MS;
+
+export class Gates {
+  readonly #progress = new Map<Rollout, Progress>();
+  /** Bakes that a newer commit interrupted. */
+  #unfinished: { parts: Part[]; untilMs: number; of: Rollout }[] = [];
+  readonly #world: World;
+  readonly #history: History;
+  readonly #reached: Set<string>;
+
+  constructor(world: World, history: History, reached: Set<string>) {
+    this.#world = world;
+    this.#history = history;
+    this.#reached = reached;
+  }
+
+  note(event: Event): void {
+    if (event.is === "commit") this.#noteBakes();
+    if (event.is === "screen") for (const rollout of this.#history.rollouts) this.#noteWaves(rollout);
+    if (event.is === "control") this.#noteControl(event);
+    if (event.is !== "answer" || event.isRefused || event.receipt.offer.direction !== "forward") return;
+    const rollout = this.#history.find(event.receipt.offer);
+    if (rollout === undefined) return;
+    const { appliedMs } = this.#of(rollout);
+    const k = waveOf(rollout, event.receipt.host);
+    if (!appliedMs.has(k)) appliedMs.set(k, this.#world.clock.ms());
+  }
+
+  /** A host begins to receive the change of this rollout. */
+  check(rollout: Rollout, receipt: Receipt): void {
+    const { receivers, approvers, approved } = this.#of(rollout);
+    const { waves } = rollout.commit.policy;
+    const { host } = receipt;
+    const k = waveOf(rollout, host);
+    const where = `${host.name} in wave ${k + 1} of ${nameOf(rollout.shown)}`;
+    receivers.add(host);
+    const { upTo = "100%" } = waves[k] ?? {};
+    const count = this.#world.hosts.filter((one) => receivers.has(one) && waveOf(rollout, one) <= k).length;
+    if (typeof upTo === "number" && count > upTo) throw new Violation(6, "a wave took too many hosts", where);
+    const needed = Math.max(0, ...waves.slice(0, k + 1).map(({ approval }) => APPROVERS[approval ?? "none"]));
+    if (approvers.size < needed || (waves[k]?.approval !== undefined && !approved.has(k)))
+      throw new Violation(6, "an approval was skipped", `${where}, after ${approvers.size} of ${needed} approvals`);
+    if (waves.slice(0, k).some((wave, j) => wave.approval !== undefined && this.#membersOf(rollout, j).size === 0))
+      this.#reached.add("an empty wave passed its approval on");
+    this.#checkEarlierWaves(rollout, k, where);
+    for (const { parts, untilMs, of } of this.#unfinished) {
+      const spreads = parts.some((part) => carries(receipt, part) && !carries(host, part));
+      if (spreads && of !== rollout && this.#world.clock.ms() < untilMs)
+        throw new Violation(6, "a successor cut a bake short", `${where}, while ${nameOf(of.shown)} would still bake`);
+    }
+  }
+
+  #checkEarlierWaves(rollout: Rollout, k: number, where: string): void {
+    const { proven, appliedMs } = this.#of(rollout);
+    let inheritedMs = 0;
+    for (let j = 0; j < k; j += 1) {
+      inheritedMs = Math.max(inheritedMs, bakeMs(rollout.commit.policy.waves[j]));
+      if (this.#membersOf(rollout, j).size === 0) continue;
+      if (!proven.has(j)) throw new Violation(4, "progress without evidence", `${where}, after wave ${j + 1}`);
+      if (this.#world.clock.ms() < (appliedMs.get(j) ?? 0) + inheritedMs)
+        throw new Violation(6, "a bake was skipped", `${where}, during the bake after wave ${j + 1}`);
+      inheritedMs = 0;
+    }
+  }
+
+  #noteWaves(rollout: Rollout): void {
+    const { shown } = rollout;
+    const { members, proven } = this.#of(rollout);
+    for (const { host, wave } of shown.targets)
+      if (wave !== null) members.set(wave, this.#membersOf(rollout, wave).add(host));
+    for (const [k, { state }] of shown.waves.entries()) {
+      // A retry shows a wave as skipped when its hosts are updated already.
+      if ((state === "ended" || state === "skipped") && this.#hasEvidence(rollout, k)) proven.add(k);
+    }
+    if (shown.state === "succeeded" && !rollout.isRevert)
+      this.#checkEarlierWaves(rollout, shown.waves.length, `${nameOf(shown)} succeeded`);
+  }
+
+  #noteControl({ control, rollout: shown, by }: Extract<Event, { is: "control" }>): void {
+    const rollout = this.#history.find(shown);
+    if (rollout === undefined) return;
+    const { approvers, approved, proven, members } = this.#of(rollout);
+    if (control === "approve") {
+      approvers.add(by);
+      approved.add(shown.waves.findIndex(({ state }) => state === "waiting_approval"));
+    }
+    if (control !== "resume" && control !== "retry") return;
+    // A resume overrides only a wave that has nothing left to do.
+    for (const k of members.keys()) {
+      const isOver = shown.waves[k]?.state === "ended" || Object.keys(shown.holds).some((hold) => hold !== "operator");
+      if (isOver && !proven.has(k)) this.#reached.add("a person overrode missing evidence");
+      if (isOver) proven.add(k);
+    }
+  }
+
+  #noteBakes(): void {
+    for (const of of this.#history.rollouts.filter(({ shown }) => isOpen(shown) && shown.ending === null)) {
+      const until = of.shown.waves.find(({ state }) => state === "baking")?.bakeUntil ?? null;
+      if (until === null) continue;
+      this.#reached.add("a commit came during a bake");
+      this.#unfinished.push({ parts: this.#history.partsOf(of.commit), untilMs: Date.parse(until), of });
+    }
+    // A successor that drops a part has no reason to keep its bake, and a later one begins anew with a canary.
+    const { head } = this.#history;
+    for (const bake of this.#unfinished) bake.parts = bake.parts.filter((part) => head && carries(stateOf(head), part));
+  }
+
+  #hasEvidence(rollout: Rollout, k: number): boolean {
+    const desired = stateOf(rollout.commit);
+    const runsIt = (host: Host): boolean => isSameState({ ...host, config: host.config ?? desired.config }, desired);
+    const members = this.#world.hosts.filter(({ name }) => this.#membersOf(rollout, k).has(name));
+    return members.some((host) => host.isConnected && host.isHealthy && runsIt(host));
+  }
+
+  #membersOf(rollout: Rollout, k: number): Set<string> {
+    return this.#of(rollout).members.get(k) ?? new Set();
+  }
+
+  #of(rollout: Rollout): Progress {
+    const progress = this.#progress.get(rollout) ?? {
+      receivers: new Set(),
+      approvers: new Set(),
+      approved: new Set(),
+      proven: new Set(),
+      appliedMs: new Map(),
+      members: new Map(),
+    };
+    this.#progress.set(rollout, progress);
+    return progress;
+  }
+}
+
+const waveOf = ({ shown }: Rollout, host: Host): number =>
+  shown.targets.find((target) => target.host === host.name)?.wave ?? 0;

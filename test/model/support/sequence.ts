@@ -1,0 +1,117 @@
+/** Runs the sequence of a seed, and shrinks one that fails to the steps that matter. */
+import { seededChance } from "../../support/seeded-chance.ts";
+import type { Database } from "./database.ts";
+import { nextStep, oneOf, openingSteps } from "./generate.ts";
+import { nameOf } from "./history.ts";
+import { Oracle, stateText } from "./oracle.ts";
+import { Player, type Step } from "./steps.ts";
+import { Violation } from "./violation.ts";
+import { World, type WorldOptions } from "./world.ts";
+
+export type Run = {
+  options: WorldOptions;
+  steps: Step[];
+  /** Each step, what hosts received during it, and the screen afterwards. */
+  log: string[];
+  reached: ReadonlySet<string>;
+  violation?: Violation;
+};
+
+const RANDOM_STEPS = 8;
+
+export function runSeed(database: Database, seed: number): Promise<Run> {
+  // The generator's first numbers are close to each other for seeds that are.
+  const random = seededChance(Math.imul(seed ^ (seed << 13), 0x9e3779b1));
+  const options = { hosts: oneOf(random, [3, 3, 4, 5]), hasHandover: random() < 0.6 };
+  return run(database, options, function* (world) {
+    yield* openingSteps(random, world);
+    let hasReverted = false;
+    for (let i = 0; i < RANDOM_STEPS; i += 1) {
+      const step = nextStep(random, world, hasReverted);
+      if (step.do === "commit") hasReverted = step.change === "revert";
+      yield step;
+    }
+    yield { do: random() < 0.35 ? "converge" : "explain" };
+  });
+}
+
+async function run(database: Database, options: WorldOptions, stepsOf: (world: World) => Iterable<Step>): Promise<Run> {
+  const world = await World.create(database, options);
+  const oracle = new Oracle(world);
+  const player = new Player(world, oracle);
+  const result: Run = { options, steps: [], log: [], reached: oracle.reached };
+  world.observe = (event) => {
+    if (event.is === "commit") result.log.push(`    Git: ${event.commit.fleet}, ${stateText(desiredOf(event.commit))}`);
+    if (event.is === "receipt") {
+      const { host, offer } = event.receipt;
+      result.log.push(`    ${host.name} <- ${stateText(event.receipt)} (${nameOf(offer)}, ${offer.direction})`);
+    }
+    if (event.is === "control" && result.steps.at(-1)?.do === "converge")
+      result.log.push(`    ${event.control} ${nameOf(event.rollout)}`);
+    oracle.note(event);
+  };
+  for (const step of stepsOf(world)) {
+    result.steps.push(step);
+    result.log.push(stepText(step));
+    try {
+      await player.play(step);
+    } catch (error) {
+      result.violation = error instanceof Violation ? error : unexpected(error);
+    }
+    result.log.push(`    = ${screenText(world)}`);
+    if (result.violation !== undefined) break;
+  }
+  return result;
+}
+
+const desiredOf = ({ version, ...config }: World["head"]) => ({ version, config });
+
+function unexpected(error: unknown): Violation {
+  const { message, stack = "" } = error instanceof Error ? error : new Error(String(error));
+  return new Violation("error", message, stack);
+}
+
+function stepText(step: Step): string {
+  const words = Object.entries(step).map(([key, value]) =>
+    typeof value === "string" ? value : `${key}=${JSON.stringify(value).replaceAll('"', "")}`,
+  );
+  return words.join(" ");
+}
+
+function screenText({ rollouts, newest, catchUp }: World): string {
+  const shown = rollouts.filter((one) => one === newest || (one === catchUp && one.state !== "running"));
+  return shown.map((one) => `${nameOf(one)} ${one.state} (${one.reason})`).join("; ") || "no rollout";
+}
+
+/** Leaves out steps, then parts of policies, as long as the same rule is broken. */
+export async function shrink(database: Database, failed: Run): Promise<Run> {
+  let best = failed;
+  for (let i = best.steps.length - 1; i >= 0; i -= 1) {
+    for (const simplify of SIMPLIFICATIONS) {
+      const step = best.steps[i];
+      const simpler = step && simplify(step);
+      if (simpler === undefined) continue;
+      const steps = best.steps.toSpliced(i, 1, ...simpler);
+      const tried = await run(database, best.options, () => steps);
+      if (tried.violation?.rule !== failed.violation?.rule) continue;
+      best = tried;
+      if (simpler.length === 0) break;
+    }
+  }
+  return best;
+}
+
+const POLICY_OPTIONS = ["maxConcurrent", "tolerates", "onThreshold", "onNewChange", "hasWindow"] as const;
+const SIMPLIFICATIONS: ((step: Step) => Step[] | undefined)[] = [
+  () => [],
+  ...POLICY_OPTIONS.map((option) => (step: Step) => {
+    if (step.do !== "commit" || step.policy?.[option] === undefined) return undefined;
+    const { [option]: _dropped, ...policy } = step.policy;
+    return [{ ...step, policy }];
+  }),
+];
+
+export function reportOf(seed: number, { options, log, violation }: Run): string {
+  const fleet = `${options.hosts} hosts, ${options.hasHandover === true ? "with" : "without"} configuration handover`;
+  return [`Seed ${seed}, guarantee ${violation?.guarantee}: ${violation?.message}`, fleet, ...log].join("\n");
+}
