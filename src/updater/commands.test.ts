@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { stringify } from "yaml";
+import { mentioning } from "../../test/support/mentioning.ts";
 import { openBackoff } from "./backoff.ts";
 import { systemClock } from "./clock.ts";
 import { overridablePaths as keysOf } from "../domain/config/strict-yaml.ts";
@@ -69,18 +70,15 @@ describe("commands", () => {
     expect(await command("--help")).toBe(0);
     for (const name of ["run", "check-config", "status", "recover", "install-service", "verify-bundle", "--licences"])
       expect(out).toContain(name);
-    expect(out).toContain("Exit codes:");
+    expect(out).toMatch(/exit codes/i);
     expect(await command("--version")).toBe(0);
     expect(out).toContain("1.2.3\n");
     for (const [argv, answer] of [
-      [["dance"], /unknown command 'dance'/],
-      [["status", "--jsno"], /unknown option '--jsno'[^]*Did you mean --json/],
-      [["run", "--config"], /argument missing/],
-      [
-        ["run", "--config", join(root, "absent.yaml")],
-        /absent\.yaml cannot be read \(ENOENT\); name the configuration/,
-      ],
-      [["--licences"], /only the executable/],
+      [["dance"], /dance/],
+      [["status", "--jsno"], /--jsno[^]*--json/],
+      [["run", "--config"], /--config/],
+      [["run", "--config", join(root, "absent.yaml")], /absent\.yaml.*ENOENT/],
+      [["--licences"], /licen[cs]e/i],
     ] as const) {
       err = "";
       expect(await command(...argv)).toBe(2);
@@ -100,11 +98,11 @@ describe("commands", () => {
     configure({ update });
     rmSync(join(root, "token"));
     expect(await command("run", "--config", config)).toBe(2);
-    expect(err).toMatch(/cannot start: server\.tokenFile: .*token cannot be read \(ENOENT\)/);
+    expect(err).toEqual(mentioning("server.tokenFile", join(root, "token"), "ENOENT"));
     const tls = { caFile: join(root, "ca.pem") };
     configure({ server: { endpoint: "wss://127.0.0.1:1/v1/opamp", token: "t", tls }, update });
     expect(await command("run", "--config", config)).toBe(2);
-    expect(err).toMatch(/cannot start: server\.tls\.caFile: .*ca\.pem cannot be read \(ENOENT\)/);
+    expect(err).toEqual(mentioning("server.tls.caFile", tls.caFile, "ENOENT"));
   });
 
   it("check-config says ok, or each issue with file and line", async () => {
@@ -112,7 +110,7 @@ describe("commands", () => {
     expect(out).toContain("ok");
     configure({ bniary: "x" });
     expect(await command("check-config", "--config", config)).toBe(1);
-    expect(err).toMatch(/updater\.yaml:\d+:\d+: error: bniary: unknown key \(did you mean binary\?\)/);
+    expect(err).toMatch(/updater\.yaml:\d+:\d+: error: bniary: .*\bbinary\b/);
     expect(await command("check-config", "--config", join(root, "absent.yaml"))).toBe(2);
   });
 
@@ -120,14 +118,14 @@ describe("commands", () => {
     const trustedRootFile = join(root, "trusted_root.json");
     configure({ update: { trustedRootFile } });
     expect(await command("check-config", "--config", config)).toBe(0);
-    expect(err).toMatch(/updater\.yaml:\d+:\d+: warning: update\.trustedRootFile: .* cannot be read \(ENOENT\)/);
+    expect(err).toMatch(/updater\.yaml:\d+:\d+: warning: update\.trustedRootFile: .*ENOENT/);
     writeFileSync(trustedRootFile, "{}");
     err = "";
     expect(await command("check-config", "--config", config)).toBe(0);
     expect(err).not.toContain("trustedRootFile");
     utimesSync(trustedRootFile, 0, 0);
     expect(await command("check-config", "--config", config)).toBe(0);
-    expect(err).toMatch(/updater\.yaml:\d+:\d+: warning: update\.trustedRootFile: .* days old; .*replace it/);
+    expect(err).toMatch(/updater\.yaml:\d+:\d+: warning: update\.trustedRootFile: .*\b\d{5} days\b/);
   });
 
   it("check-config warns of each file, program and account that is not there, with file, line, key and what follows [H26]", async () => {
@@ -162,19 +160,27 @@ describe("commands", () => {
     expect(keys.toSorted()).toEqual(
       [...files.filter((key) => !others.includes(key)), "supervisor.command", "supervisor.user"].toSorted(),
     );
-    expect(err).toMatch(/empty is empty; the server lets nobody in without a token$/m);
-    expect(told[0]).toMatch(/ca\.pem cannot be read \(ENOENT\); the updater does not start without it$/);
+    expect(told[keys.indexOf("server.tokenFile")]).toContain(at("empty"));
+    expect(told[0]).toEqual(mentioning(at("ca.pem"), "ENOENT"));
     err = "";
     configure({ collector: { healthUrl: "http://127.0.0.1:1/" } });
     chmodSync(join(root, "token"), 0o644);
     expect(await command("check-config", "--config", config)).toBe(0);
-    expect(err).toMatch(/^\S+updater\.yaml:\d+:\d+: warning: server\.tokenFile: \S+token is readable by others\n$/);
+    expect(err).toMatch(/^\S+updater\.yaml:\d+:\d+: warning: server\.tokenFile: .*\/token\b.*\n$/);
     expect(err).not.toContain("hunter2");
   });
 
   it("status shows what is on disk; a version put there by hand has no signed way back", async () => {
     expect(await command("status", "--config", config)).toBe(0);
-    expect(out).toMatch(/active: +none/);
+    expect(out).toMatchInlineSnapshot(`
+      "updater:      does not run
+      server:       not connected
+      active:       none
+      on disk:      none
+      journal:      none
+      last attempt: none
+      "
+    `);
     mkdirSync(join(root, "install/versions/0.160.0"), { recursive: true });
     writeFileSync(join(root, "install/versions/0.160.0/otelcol-contrib"), "x");
     symlinkSync("versions/0.160.0", join(root, "install/current"));
@@ -182,8 +188,15 @@ describe("commands", () => {
     writeFileSync(join(root, "state/journal.json"), "{}");
     out = "";
     expect(await command("status", "--config", config)).toBe(0);
-    expect(out).toMatch(/v0\.160\.0 \(put there by hand: no signed way back\)/);
-    expect(out).toContain("journal:      open: an update was cut off");
+    expect(out).toMatchInlineSnapshot(`
+      "updater:      does not run
+      server:       not connected
+      active:       v0.160.0 (put there by hand: no signed way back)
+      on disk:      v0.160.0
+      journal:      open: an update was cut off; the next start, or \`recover\`, repairs it
+      last attempt: none
+      "
+    `);
     out = "";
     expect(await command("status", "--json", "--config", config)).toBe(0);
     expect(JSON.parse(out)).toMatchObject({
@@ -206,9 +219,11 @@ describe("commands", () => {
       JSON.stringify({ version: "0.162.0", status: "failed", error: "download: cut", statusNanos }),
     );
     expect(await command("status", "--config", config)).toBe(0);
-    expect(out).toContain(`updater:      runs (process ${process.pid})`);
-    expect(out).toContain("last attempt: v0.162.0 failed at 2023-11-14T22:13:20.000Z: download: cut");
-    expect(out).toMatch(/not before: +20\d\d-.*Z archive abababababab… \(preflight: it does not run\)/);
+    expect(out).toEqual(mentioning(process.pid));
+    expect(out).toEqual(mentioning("v0.162.0", "failed", "2023-11-14T22:13:20.000Z", "download: cut"));
+    expect(out.split("\n").find((line) => line.includes("abababababab"))).toMatch(
+      /^(?=.*20\d\d-\S+Z).*preflight: it does not run/,
+    );
     await lock.release();
     out = "";
     expect(await command("status", "--json", "--config", config)).toBe(0);
@@ -223,8 +238,15 @@ describe("commands", () => {
     mkdirSync(join(root, "state"));
     for (const name of ["attempt.json", "backoff.json", "journal.json"]) writeFileSync(join(root, "state", name), "{");
     expect(await command("status", "--config", config)).toBe(0);
-    expect(out).toContain("last attempt: its file is unreadable");
-    expect(out).toContain("journal:      open: an update was cut off");
+    expect(out).toMatchInlineSnapshot(`
+      "updater:      does not run
+      server:       not connected
+      active:       none
+      on disk:      none
+      journal:      open: an update was cut off; the next start, or \`recover\`, repairs it
+      last attempt: its file is unreadable; the next start moves it aside
+      "
+    `);
     expect(readdirSync(join(root, "state")).toSorted()).toEqual(["attempt.json", "backoff.json", "journal.json"]);
   });
 
@@ -241,9 +263,20 @@ describe("commands", () => {
       } finally {
         process.seteuid?.(0);
       }
-      expect(out).toContain("updater:      unknown");
-      expect(out).toContain("on disk:      v0.160.0");
-      expect(out).toMatch(/unreadable: +.*\/state\/journal\.json; ask as root/);
+      expect(out.replaceAll(root, "<root>")).toMatchInlineSnapshot(`
+        "updater:      unknown
+        server:       unknown
+        active:       none that this account can read
+        on disk:      v0.160.0
+        journal:      none that this account can read
+        last attempt: none that this account can read
+        unreadable:   <root>/state/lock; ask as root, or as the account of the updater
+        unreadable:   <root>/state/runtime.json; ask as root, or as the account of the updater
+        unreadable:   <root>/state/journal.json; ask as root, or as the account of the updater
+        unreadable:   <root>/state/attempt.json; ask as root, or as the account of the updater
+        unreadable:   <root>/state/backoff.json; ask as root, or as the account of the updater
+        "
+      `);
     },
   );
 

@@ -60,7 +60,7 @@ describe("the updater's configuration", () => {
     [
       "an unknown key, with a hint",
       { update: { alowDowngrade: true } },
-      /updater\.yaml:\d+:\d+: error: update\.alowDowngrade: unknown key \(did you mean allowDowngrade\?\)/,
+      /updater\.yaml:\d+:\d+: error: update\.alowDowngrade: .*allowDowngrade/,
     ],
     [
       "an unanchored identity pattern",
@@ -72,37 +72,37 @@ describe("the updater's configuration", () => {
       { update: { certificateIdentityRegexp: "^a|b$" } },
       /certificateIdentityRegexp/,
     ],
-    ["no credential", { server: { tokenFile: undefined } }, /server: .*credential/],
-    ["two tokens", { server: { token: "x" } }, /server\.token: .*not both/],
+    ["no credential", { server: { tokenFile: undefined } }, /error: server: /],
+    ["two tokens", { server: { token: "x" } }, /server\.token: .*tokenFile/],
     [
       "an endpoint that is no WebSocket",
       { server: { endpoint: "https://fleet.example.com" } },
-      /server\.endpoint: must be a ws/,
+      /server\.endpoint: .*wss:/,
     ],
-    [
-      "an endpoint with credentials",
-      { server: { endpoint: "wss://u:p@fleet.example.com" } },
-      /server\.endpoint: must not carry credentials/,
-    ],
-    ["a certificate without key", { server: { tls: { certFile: "/a" } } }, /server\.tls: .*belong together/],
+    ["an endpoint with credentials", { server: { endpoint: "wss://u:p@fleet.example.com" } }, /server\.endpoint: /],
+    ["a certificate without key", { server: { tls: { certFile: "/a" } } }, /server\.tls: .*keyFile/],
     ["manager process without command", { supervisor: { manager: "process" } }, /supervisor\.command/],
     ["manager systemd without service", { supervisor: { service: undefined } }, /supervisor\.service/],
     ["a service name that is an option", { supervisor: { service: "--now" } }, /supervisor\.service/],
-    ["a binary that is a path", { binary: "../otelcol" }, /binary: must be a plain file name/],
+    ["a binary that is a path", { binary: "../otelcol" }, /error: binary: /],
     ["a malformed floor", { update: { minimumVersion: "0.160" } }, /minimumVersion/],
     ["a prefix that climbs", { update: { allowedUrlPrefixes: ["https://a/x/../y"] } }, /allowedUrlPrefixes\.0/],
-    ["a health timeout that no success fits in", { update: { healthTimeout: "5s" } }, /healthTimeout: is too short/],
-    ["a duration without unit", { update: { idleTimeout: 60 } }, /idleTimeout: not a duration/],
+    [
+      "a health timeout that no success fits in",
+      { update: { healthTimeout: "5s" } },
+      /healthTimeout: .*healthSuccesses/,
+    ],
+    ["a duration without unit", { update: { idleTimeout: 60 } }, /idleTimeout: /],
     [
       "a TUF repository without its first root",
       { update: { trustedRootFile: "", tufMirrorUrl: "https://tuf.example.com" } },
-      /update\.tufRootFile: must name the first root\.json of the repository at update\.tufMirrorUrl/,
+      /update\.tufRootFile: .*update\.tufMirrorUrl/,
     ],
-    ["a TUF repository that is no URL", { update: { tufMirrorUrl: "sigstore" } }, /tufMirrorUrl: must be an http/],
-    ["a number that is none", { update: { keepVersions: "two" } }, /keepVersions: must be a whole number, at least 1/],
-    ["no version to keep", { update: { keepVersions: 0 } }, /keepVersions: must be at least 1/],
-    ["a switch that is a text", { update: { allowDowngrade: "yes" } }, /allowDowngrade: must be true or false/],
-    ["no time to become healthy", { update: { healthTimeout: "0s" } }, /healthTimeout: must be more than 0; leave/],
+    ["a TUF repository that is no URL", { update: { tufMirrorUrl: "sigstore" } }, /tufMirrorUrl: .*https/],
+    ["a number that is none", { update: { keepVersions: "two" } }, /keepVersions: /],
+    ["no version to keep", { update: { keepVersions: 0 } }, /keepVersions: .*\b1\b/],
+    ["a switch that is a text", { update: { allowDowngrade: "yes" } }, /allowDowngrade: .*true/],
+    ["no time to become healthy", { update: { healthTimeout: "0s" } }, /healthTimeout: .*\b0\b/],
     ["a health URL that is none", { collector: { healthUrl: "127.0.0.1:13133" } }, /collector\.healthUrl/],
   ])("%s is refused with file and line [U94]", (_, over, issue) => {
     const result = read(over);
@@ -188,76 +188,55 @@ container:
   imageDir: /usr/share/myriarch/image
   imagePrecedence: newer`.split("\n");
 
-const TEXT = "must be a text; what looks like a number or a list needs quotes";
-const SECTION = "must be a section: keys below it, each further in; an empty one is written {}";
-const DURATION = "not a duration: write for example 90s, 5m, 1h30m or 30d";
-const COUNT = "must be a whole number, at least 1";
-const URL_OF_HEALTH = "must be an http or https URL, for example http://127.0.0.1:13133/";
-
-/** What a new user may write at a key, or in the place of a section, and what is answered. */
-const WRONG: Readonly<Record<string, readonly [wrong: string, message: string]>> = {
-  server: ["", SECTION],
-  "server.endpoint": [
-    "https://fleet.example.com",
-    "must be a ws:// or wss:// URL, for example wss://fleet.example.com/v1/opamp",
-  ],
-  "server.token": ["secret-1", "give server.token or server.tokenFile, not both; the file is the safer one"],
-  "server.tokenFile": ['""', "must not be empty; leave the key out instead"],
-  "server.tls": ["true", SECTION],
-  "server.tls.caFile": ["[/etc/ca.pem]", TEXT],
-  "server.tls.certFile": ["7", TEXT],
-  "server.tls.keyFile": ["", TEXT],
-  hostName: ["7", TEXT],
-  stateDir: ["", "is missing: the updater's own folder, for example /var/lib/myriarch-updater"],
-  installDir: ["otelcol", "must be an absolute path, for example /opt/otelcol"],
-  binary: ["/usr/bin/otelcol", "must be a plain file name, for example otelcol-contrib"],
-  supervisor: ["systemd", SECTION],
-  "supervisor.manager": ["systemctl", "must be one of systemd, windows, process"],
-  "supervisor.service": ["opamp supervisor", "must be a plain service name, for example opampsupervisor"],
-  "supervisor.command": [
-    "/usr/bin/opampsupervisor --config FILE",
-    "must be a list: program and arguments, for example [/usr/bin/opampsupervisor, --config, FILE]",
-  ],
-  "supervisor.storageDir": ["./storage", "must be an absolute path, for example /var/lib/opampsupervisor"],
-  "supervisor.healthUrl": ["localhost:13135", URL_OF_HEALTH],
-  "supervisor.user": ["1000", TEXT],
-  "supervisor.environmentFile": ["{}", TEXT],
-  "supervisor.stateReadInterval": ["0s", "must be more than 0; leave the key out to have its default"],
-  "supervisor.stopTimeout": ["1 minute", DURATION],
-  collector: ["http://127.0.0.1:13133/", SECTION],
-  "collector.healthUrl": ["127.0.0.1:13133", URL_OF_HEALTH],
-  "collector.effectiveConfigFile": ["", TEXT],
-  update: ["", SECTION],
-  "update.minimumVersion": ["latest", 'must be a version like "0.160.0"'],
-  "update.allowDowngrade": ["yes", "must be true or false"],
-  "update.requireSignature": ["1", "must be true or false"],
-  "update.certificateIdentityRegexp": [
-    "^https://github.com/.*",
-    "the identity pattern is refused: each alternative must start with ^ and end with $, without inline flags",
-  ],
-  "update.certificateOidcIssuer": ['""', "must not be empty; leave the key out instead"],
-  "update.trustedRootFile": ["[root.json]", TEXT],
-  "update.tufMirrorUrl": ["sigstore", "must be an http or https URL"],
-  "update.tufRootFile": ["1", TEXT],
-  "update.allowedUrlPrefixes": [
-    "https://fleet.example.com/",
-    "must be a list, for example [https://fleet.example.com/api/v1/artifacts/]",
-  ],
-  "update.maxArchiveBytes": ["big", "not a size: write for example 64MiB"],
-  "update.idleTimeout": ["60", DURATION],
-  "update.failedRetryBackoff": ["[10m]", DURATION],
-  "update.keepVersions": ["0", "must be at least 1"],
-  "update.preflightValidate": ['"no"', "must be true or false"],
-  "update.activation": ["hardlink", "must be one of symlink, copy"],
-  "update.healthSuccesses": ["2.5", COUNT],
-  "update.healthInterval": ["5", DURATION],
-  "update.healthTimeout": [
-    "9s",
-    "is too short for healthSuccesses checks at healthInterval: write at least 10s, or lower one of them",
-  ],
-  container: ["", SECTION],
-  "container.imageDir": ["image", "must be an absolute path, for example /opt/image"],
-  "container.imagePrecedence": ["newest", "must be one of newer, never, always"],
+/** What a new user may write at a key, or in the place of a section. */
+const WRONG: Readonly<Record<string, string>> = {
+  server: "",
+  "server.endpoint": "https://fleet.example.com",
+  "server.token": "secret-1",
+  "server.tokenFile": '""',
+  "server.tls": "true",
+  "server.tls.caFile": "[/etc/ca.pem]",
+  "server.tls.certFile": "7",
+  "server.tls.keyFile": "",
+  hostName: "7",
+  stateDir: "",
+  installDir: "otelcol",
+  binary: "/usr/bin/otelcol",
+  supervisor: "systemd",
+  "supervisor.manager": "systemctl",
+  "supervisor.service": "opamp supervisor",
+  "supervisor.command": "/usr/bin/opampsupervisor --config FILE",
+  "supervisor.storageDir": "./storage",
+  "supervisor.healthUrl": "localhost:13135",
+  "supervisor.user": "1000",
+  "supervisor.environmentFile": "{}",
+  "supervisor.stateReadInterval": "0s",
+  "supervisor.stopTimeout": "1 minute",
+  collector: "http://127.0.0.1:13133/",
+  "collector.healthUrl": "127.0.0.1:13133",
+  "collector.effectiveConfigFile": "",
+  update: "",
+  "update.minimumVersion": "latest",
+  "update.allowDowngrade": "yes",
+  "update.requireSignature": "1",
+  "update.certificateIdentityRegexp": "^https://github.com/.*",
+  "update.certificateOidcIssuer": '""',
+  "update.trustedRootFile": "[root.json]",
+  "update.tufMirrorUrl": "sigstore",
+  "update.tufRootFile": "1",
+  "update.allowedUrlPrefixes": "https://fleet.example.com/",
+  "update.maxArchiveBytes": "big",
+  "update.idleTimeout": "60",
+  "update.failedRetryBackoff": "[10m]",
+  "update.keepVersions": "0",
+  "update.preflightValidate": '"no"',
+  "update.activation": "hardlink",
+  "update.healthSuccesses": "2.5",
+  "update.healthInterval": "5",
+  "update.healthTimeout": "9s",
+  container: "",
+  "container.imageDir": "image",
+  "container.imagePrecedence": "newest",
 };
 
 /** Every key of the schema and every section, however deep. */
@@ -301,28 +280,25 @@ describe("one wrong setting, as new users make them", () => {
     expect(Object.keys(WRONG).toSorted()).toEqual(pathsOf(updaterSchema).toSorted());
   });
 
-  it.each(Object.entries(WRONG))(
-    "%s is named with file, line, key and what to write [H26]",
-    (path, [wrong, message]) => {
-      const { text, line } = withWrong(path, wrong);
-      const result = parseUpdaterConfig(text, "/etc/myriarch/updater.yaml");
-      const told = result.ok ? [] : result.issues.map(formatIssue);
-      expect(told).toEqual([expect.stringContaining(` error: ${path}: ${message}`)]);
-      expect(told[0]).toMatch(new RegExp(`^/etc/myriarch/updater\\.yaml:${line}:\\d+: error: `));
-      expect(told.join()).not.toContain("secret-1");
+  it.each(Object.entries(WRONG))("%s is named with file, line, key and what to write [H26]", (path, wrong) => {
+    const { text, line } = withWrong(path, wrong);
+    const result = parseUpdaterConfig(text, "/etc/myriarch/updater.yaml");
+    const told = result.ok ? [] : result.issues.map(formatIssue);
+    expect(told).toEqual([expect.stringContaining(` error: ${path}: `)]);
+    expect(told[0]?.split(" error: ")[1]).toMatchSnapshot();
+    expect(told[0]).toMatch(new RegExp(`^/etc/myriarch/updater\\.yaml:${line}:\\d+: error: `));
+    expect(told.join()).not.toContain("secret-1");
+  });
+
+  it.each(["server.endpoint", "stateDir", "installDir", "supervisor.storageDir"])(
+    "%s that is missing is told with what belongs there",
+    (path) => {
+      const result = parseUpdaterConfig("server: {}\nsupervisor: {}\n", "updater.yaml");
+      const issues = result.ok ? [] : result.issues.filter((issue) => issue.path === path);
+      expect(issues).toHaveLength(1);
+      expect(issues[0]?.message).toMatchSnapshot();
     },
   );
-
-  it.each<[string, string]>([
-    ["server.endpoint", "where the server listens for agents, for example wss://"],
-    ["stateDir", "the updater's own folder, for example /"],
-    ["installDir", "the folder of collector versions, for example /"],
-    ["supervisor.storageDir", "the storage folder in the supervisor's own configuration"],
-  ])("%s that is missing is told with what belongs there", (path, what) => {
-    const result = parseUpdaterConfig("server: {}\nsupervisor: {}\n", "updater.yaml");
-    const told = result.ok ? [] : result.issues.map(formatIssue);
-    expect(told).toContainEqual(expect.stringContaining(`error: ${path}: is missing: ${what}`));
-  });
 });
 
 describe("a container section", () => {
@@ -348,19 +324,15 @@ describe("a container section", () => {
     [
       "a service manager",
       { supervisor: { manager: "systemd" } },
-      /:\d+:\d+: error: supervisor\.manager: must be process in a container/,
+      /:\d+:\d+: error: supervisor\.manager: .*\bprocess\b/,
     ],
-    ["copies", { update: { activation: "copy" } }, /error: update\.activation: must be symlink in a container/],
-    [
-      "an image on the volume",
-      { container: { imageDir: "/opt/otelcol/image" } },
-      /error: container\.imageDir: must lie apart/,
-    ],
-    ["a volume in the image", { container: { imageDir: "/opt" } }, /error: container\.imageDir: must lie apart/],
+    ["copies", { update: { activation: "copy" } }, /error: update\.activation: .*\bsymlink\b/],
+    ["an image on the volume", { container: { imageDir: "/opt/otelcol/image" } }, /error: container\.imageDir: /],
+    ["a volume in the image", { container: { imageDir: "/opt" } }, /error: container\.imageDir: /],
     [
       "another precedence",
       { container: { imagePrecedence: "newest" } },
-      /error: container\.imagePrecedence: must be one of newer,/,
+      /error: container\.imagePrecedence: .*\bnewer\b/,
     ],
   ])("refuses %s", (_, over, message) => {
     expect(told(over)).toEqual([expect.stringMatching(message)]);

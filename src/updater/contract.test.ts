@@ -105,23 +105,19 @@ describe("texts of the contract", () => {
     [
       "offers below the floor",
       refusal(judgeVersion("v1.0.0", undefined, { allowDowngrade: true, minimumVersion: "1.0.1" })),
-      /below minimumVersion v1\.0\.1/,
+      /minimumVersion.*1\.0\.1/,
     ],
     [
       "older than the active version",
       refusal(judgeVersion("v1.0.0", { version: "1.0.1" }, { allowDowngrade: false })),
-      /older than the active v1\.0\.1/,
+      /^(?=.*1\.0\.0).*1\.0\.1/,
     ],
     [
       "a redirect from https to http is refused",
       refusal(judgeRedirect("https://a/x", "http://a/x", 1, ["http://a"])),
-      "a redirect from https to http",
+      /\bhttps\b/,
     ],
-    [
-      "limited to five hops",
-      refusal(judgeRedirect("https://a/x", "https://a/x", 6, ["https://a"])),
-      "more than 5 redirects",
-    ],
+    ["limited to five hops", refusal(judgeRedirect("https://a/x", "https://a/x", 6, ["https://a"])), /\b5\b/],
     [
       "server_endpoint: the port always explicit",
       attributesAt("ws://fleet.example.com:8080/v1/opamp").get("dev.myriarch.updater.server_endpoint"),

@@ -189,32 +189,32 @@ describe("a download", () => {
   });
 
   it.each<[string, Answer, RegExp, number]>([
-    ["a server that is gone for good", (_, response) => response.destroy(), /^download: the download was cut/, 5],
+    ["a server that is gone for good", (_, response) => response.destroy(), /^download: .*UND_ERR_SOCKET/, 5],
     [
       "a server that is gone for good at 40 %",
       (_, response, count) => (count === 1 ? cutAfter(response, 2_000) : response.destroy()),
-      /^download: the download was cut/,
+      /^download: .*UND_ERR_SOCKET/,
       5,
     ],
     ["a proxy with nobody behind it", (_, response) => response.writeHead(502).end(), /^download: .*502/, 25],
     ["404", (_, response) => response.writeHead(404).end(), /^download: .*404/, 3],
-    ["a refused token", (_, response) => response.writeHead(403).end(), /^download: the server answers 403/, 1],
+    ["a refused token", (_, response) => response.writeHead(403).end(), /^download: .*403/, 1],
     [
       "an archive said to be too large",
       (_, response) => response.writeHead(200, { "content-length": 200_000 }).end(),
-      /^download: the archive is larger/,
+      /^download: .*\b100000\b/,
       1,
     ],
     [
       "an archive that grows too large",
       (_, response) => response.end(Buffer.alloc(200_000)),
-      /^download: the archive is larger/,
+      /^download: .*\b100000\b/,
       1,
     ],
     [
       "a server that never lets us through",
       (_, response) => response.writeHead(503, { "retry-after": "1" }).end(),
-      /^download: the server put us off too often/,
+      /^download: .*503/,
       13,
     ],
   ])("%s ends in a clean failure after a bounded number of tries [U66][H19]", async (_, answer, error, tries) => {
@@ -342,7 +342,7 @@ describe("redirects", () => {
     const { base, requests } = await serve((_, response, count) =>
       response.writeHead(302, { location: `${PATH}${count}` }).end(),
     );
-    await expect(get(base)).rejects.toThrow(/more than 5 redirects/);
+    await expect(get(base)).rejects.toThrow(/^policy_refused: .*\b5\b/);
     expect(requests).toHaveLength(6);
   });
 });

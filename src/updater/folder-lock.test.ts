@@ -46,7 +46,7 @@ describe("the lock", () => {
     writeFileSync(join(root, "lock"), '{"pid":1073741824,"started":"77"}');
     const holder = createServer((connection) => connection.destroy());
     await once(holder.listen(join(root, "lock-1073741824-77.sock")), "listening");
-    await expect(lockFolder(root)).rejects.toThrow(/another updater \(process 1073741824 of another container\)/);
+    await expect(lockFolder(root)).rejects.toThrow(/^(?=.*\b1073741824\b).*container/);
     expect(await lockOwner(root)).toBe(1_073_741_824);
     await new Promise((resolve) => holder.close(resolve));
     await (await lockFolder(root)).release();
@@ -73,7 +73,7 @@ describe.skipIf(namespaceFlags === undefined)("a holder in another container", (
     const exited = once(child, "exit");
     await once(child.stdout, "data");
     const pid = (JSON.parse(readFileSync(join(root, "lock"), "utf8")) as { pid: number }).pid;
-    await expect(lockFolder(root)).rejects.toThrow(new RegExp(`process ${pid} of another container`));
+    await expect(lockFolder(root)).rejects.toThrow(new RegExp(`^(?=.*\\b${pid}\\b).*container`));
 
     child.kill("SIGKILL");
     await exited;

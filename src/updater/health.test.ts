@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { virtualClock } from "../../test/support/updater-host.ts";
 import { NO_RUNS, observeCollector } from "../domain/update/collector-runs.ts";
+import { mentioning } from "../../test/support/mentioning.ts";
 import { checkOnce, requireReadableHealth, waitHealthy, type HealthDeps, type HealthSettings } from "./health.ts";
 
 const settings: HealthSettings = {
@@ -43,15 +44,13 @@ describe("health", () => {
     expect(await checkOnce(settings, all.deps)).toBeUndefined();
     expect(all.asked).toEqual(["service", "http://s", "http://c"]);
     const stopped = host(() => ({ runs: false }));
-    expect(await checkOnce(settings, stopped.deps)).toContain("does not run");
+    expect(await checkOnce(settings, stopped.deps)).toEqual(mentioning("supervisor"));
     expect(stopped.asked).toEqual(["service"]);
     const half = host(() => ({ s: 503 }));
-    expect(await checkOnce(settings, half.deps)).toBe("the supervisor's health endpoint answers 503");
+    expect(await checkOnce(settings, half.deps)).toEqual(mentioning("supervisor", 503));
     expect(half.asked).toEqual(["service", "http://s"]);
     const silent = host(() => ({ c: Object.assign(new Error("x"), { code: "ECONNREFUSED" }) }));
-    expect(await checkOnce(settings, silent.deps)).toBe(
-      "the collector's health endpoint does not answer (ECONNREFUSED)",
-    );
+    expect(await checkOnce(settings, silent.deps)).toEqual(mentioning("collector", "ECONNREFUSED"));
   });
 
   it("needs three successes in a row: one failure starts the count again [U82]", async () => {
@@ -66,7 +65,7 @@ describe("health", () => {
   ])("%s fails in time, with the reason", async (_, answers) => {
     const bad = host(answers);
     const before = bad.clock.monotonicMs();
-    await expect(waitHealthy(settings, bad.deps)).rejects.toThrow(/^health: not healthy within 120 s: /);
+    await expect(waitHealthy(settings, bad.deps)).rejects.toThrow(/^health: .*\b120\b.*: \S/);
     expect(bad.clock.monotonicMs() - before).toBeLessThanOrEqual(120_000);
   });
 

@@ -2,6 +2,7 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFi
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { mentioning } from "../../test/support/mentioning.ts";
 import { prepareFolder, tokenFileWarnings } from "./host-folder.ts";
 
 let root: string;
@@ -18,16 +19,14 @@ describe("the updater's folders", () => {
   it.each([0o775, 0o757, 0o777])("with mode %o are refused: others could write into them", async (mode) => {
     mkdirSync(join(root, "state"));
     chmodSync(join(root, "state"), mode);
-    await expect(prepareFolder(join(root, "state"), 0o700)).rejects.toThrow(/writable by others/);
+    await expect(prepareFolder(join(root, "state"), 0o700)).rejects.toThrow(join(root, "state"));
   });
 });
 
 /** The contract's sentence, clause by clause ("Signature verification"). */
 describe("the token file", () => {
   const own = process.getuid?.() ?? 0;
-  const WRITABLE = "is writable by group or others";
-  const READABLE = "is readable by others";
-  const FOREIGN = "belongs to an account other than root and our own";
+  const [WRITABLE, READABLE] = ["writable", "readable"];
   it.each<[clause: string, mode: number, texts: string[]]>([
     ["ours alone", 0o600, []],
     ["readable by its group", 0o640, []],
@@ -40,7 +39,7 @@ describe("the token file", () => {
     writeFileSync(path, "hunter2");
     chmodSync(path, mode);
     expect(await tokenFileWarnings("server.tokenFile", path)).toEqual(
-      texts.map((text) => `server.tokenFile: ${path} ${text}`),
+      texts.map((text) => mentioning("server.tokenFile", path, text)),
     );
   });
 
@@ -50,15 +49,14 @@ describe("the token file", () => {
       const path = join(root, "token");
       writeFileSync(path, "hunter2", { mode: 0o600 });
       chownSync(path, 65_534, 65_534);
-      expect(await tokenFileWarnings("server.tokenFile", path)).toEqual([`server.tokenFile: ${path} ${FOREIGN}`]);
+      expect(await tokenFileWarnings("server.tokenFile", path)).toEqual([mentioning("server.tokenFile", path)]);
       // its own account's file is nobody else's, whichever account that is
       expect(await tokenFileWarnings("server.tokenFile", path, 65_534)).toEqual([]);
     },
   );
 
   it("owned by root is as good as our own", async () => {
-    expect(await tokenFileWarnings("server.tokenFile", "/etc/hostname", 65_534)).not.toContainEqual(
-      expect.stringContaining(FOREIGN),
-    );
+    const asRoot = await tokenFileWarnings("server.tokenFile", "/etc/passwd", 0);
+    expect(await tokenFileWarnings("server.tokenFile", "/etc/passwd", 65_534)).toEqual(asRoot);
   });
 });

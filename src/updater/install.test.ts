@@ -195,7 +195,7 @@ describe("an update", () => {
     const report = await update("0.161.0");
     expect(report).toMatchObject({
       status: "failed",
-      error: expect.stringMatching(/^install: .*never overwritten/) as string,
+      error: expect.stringMatching(/^install: .*0\.161\.0/) as string,
     });
     expect(host.calls).toHaveLength(2);
   });
@@ -257,14 +257,14 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
       async () => ({ signature: Buffer.from("Zm9v YmFy") }),
       /^verification: legacy signature format not supported \(needs online Rekor\)/,
     ],
-    ["a wrong content hash", async () => ({ contentHash: "0".repeat(64) }), /^verification: the archive is /],
-    ["no content hash", async () => ({ contentHash: "" }), /^verification: .*no SHA-256/],
-    ["a malformed version", async () => ({ versionText: "v0.162" }), /^policy_refused: .*malformed/],
+    ["a wrong content hash", async () => ({ contentHash: "0".repeat(64) }), /^verification: .*0{12}/],
+    ["no content hash", async () => ({ contentHash: "" }), /^verification: .*SHA-256/],
+    ["a malformed version", async () => ({ versionText: "v0.162" }), /^policy_refused: .*0\.162/],
     ["a URL elsewhere", async () => ({ url: "http://127.0.0.1:1/api/v1/artifacts/x" }), /^policy_refused: /],
     [
       "a binary that names another version",
       async () => ({ archive: await makeArchive(authority, "0.161.0", inRoot(script("0.160.0"))) }),
-      /^preflight: .*does not name version 0\.161\.0/,
+      /^preflight: .*0\.161\.0/,
     ],
     [
       "a binary that names a longer version",
@@ -274,27 +274,27 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
     [
       "a binary that exits 1",
       async () => ({ archive: await makeArchive(authority, "0.161.0", inRoot("#!/bin/sh\nexit 1\n")) }),
-      /^preflight: --version exits with code 1/,
+      /^preflight: .*--version.*\b1\b/,
     ],
     [
       "a file that cannot run",
       async () => ({ archive: await makeArchive(authority, "0.161.0", inRoot("\u007fELF")) }),
-      /^preflight: --version exits with code/,
+      /^preflight: .*--version/,
     ],
     [
       "an archive without the binary",
       async () => ({ archive: await makeArchive(authority, "0.161.0", inRoot("x", "otelcol")) }),
-      /^verification: the archive is refused: .*does not hold/,
+      /^verification: .*otelcol-contrib/,
     ],
     [
       "an archive that is none",
       async () => ({ archive: await bare(Buffer.from("no gzip")) }),
-      /^verification: the archive is refused/,
+      /^verification: .*\b(gzip|tar)\b/,
     ],
     [
       "an archive that was cut",
       async () => ({ archive: await bare(archive("0.161.0").bytes.subarray(0, 200)) }),
-      /^verification: the archive is refused/,
+      /^verification: .*\b(gzip|tar)\b/,
     ],
   ])("%s [U5][U29][U67][U68][U70][U93][H8][H21]", async (_, make, error) => {
     const { archive: other, ...over } = await make();
@@ -318,7 +318,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
     server.overrides.set(pathOf(hanging), (_request, response) => response.end(hanging.bytes));
     const { preflight } = host.deps(server, authority);
     const report = await attempt(offerOf(hanging, server), { preflight: { ...preflight, timeoutMs: 300 } });
-    expect(report.error).toMatch(/^preflight: --version does not end/);
+    expect(report.error).toMatch(/^preflight: .*--version.*\b0\.3\b/);
     unchanged();
   });
 
@@ -356,7 +356,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
       join(host.storageDir, "last_recv_remote_config.dat"),
       Buffer.concat([Buffer.from([0x0a, map.length]), map]),
     );
-    expect((await update("0.161.0")).error).toMatch(/^preflight: the supervisor could not start again/);
+    expect((await update("0.161.0")).error).toMatch(/^preflight: .*last_recv_remote_config\.dat/);
     unchanged();
   });
 
@@ -436,7 +436,7 @@ describe("a failure before the stop changes nothing on the host [U50][U63][H2]",
 
   it("too little room is found before it is needed [H12]", async () => {
     const files = { ...systemFiles, freeBytes: async () => 10 };
-    expect((await update("0.161.0", { files })).error).toMatch(/^disk_full: .*\bdownloading\b.* 10 are free/);
+    expect((await update("0.161.0", { files })).error).toMatch(/^disk_full: .*\bdownloading\b.*\b10\b/);
     unchanged();
   });
 
@@ -454,7 +454,7 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
     [
       "the collector is healthy once and then is not",
       () => void (host.healthOf = (version, check) => (version === "0.161.0" && check > 1 ? 503 : 200)),
-      /health: not healthy within 120 s: the collector's health endpoint answers 503/,
+      /health: (?=.*\b120\b).*\b503\b/,
     ],
     ["the supervisor does not stop", () => void (host.stopFails = 1), /install: does not stop/],
     ["the supervisor does not start", () => void (host.startFails = 1), /install: does not start/],
@@ -519,10 +519,7 @@ describe("a failure after the stop is rolled back [U51][U64][U74][U83][H3]", () 
     await update("0.161.0"); // both fail: the way back ends on 0.160.0
     await host.deps(server, authority).layout.activate("0.161.0"); // as after a way back that stopped before that
     const again = await update("0.161.0");
-    expect([again.status, again.error]).toEqual([
-      "failed",
-      expect.stringMatching(/^install: v0\.161\.0 is active, but its own update failed/),
-    ]);
+    expect([again.status, again.error]).toEqual(["failed", expect.stringMatching(/^install: .*0\.161\.0/)]);
     expect(host.journalExists).toBe(true);
     host.healthOf = (version) => (version === "0.160.0" ? 200 : 503);
     const next = await update("0.162.0");

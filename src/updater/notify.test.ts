@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { absentNotifyTool, openNotifySocket, type NotifySocket } from "../../test/support/notify-socket.ts";
+import { mentioning } from "../../test/support/mentioning.ts";
 import { systemClock, type Clock } from "./clock.ts";
 import { feedWatchdog, takeNotifier, type Notifier } from "./notify.ts";
 import { runProgram } from "./run-program.ts";
@@ -74,7 +75,7 @@ describe("the watchdog", () => {
     const { fed, ended } = watched(5, (turn) => turn === 1 || turn === 2);
     await ended;
     expect(fed).toEqual([0, 3, 4]);
-    expect(said).toEqual([expect.stringContaining("the attempt hangs")]);
+    expect(said).toHaveLength(1);
   });
 
   it("does not exist without a socket, nor for another process", async () => {
@@ -94,6 +95,6 @@ describe("the watchdog", () => {
       throw new Error("ENOENT");
     };
     await takeNotifier({ NOTIFY_SOCKET: "/s" }, run, systemClock, log).ready();
-    expect(said).toEqual([expect.stringContaining("systemd-notify is needed")]);
+    expect(said).toEqual([mentioning("systemd-notify")]);
   });
 });

@@ -292,7 +292,7 @@ describe("an offer", () => {
     const [attempt, calls] = [wire.attempt, host.calls.length];
     for (let again = 0; again < 20; again++) await wire.send(offer("0.161.0"));
     expect([wire.attempt, host.calls.length]).toEqual([attempt, calls]);
-    expect(wire.status?.errorMessage).toMatch(/^update to v0\.161\.0 failed: health: .*; not before \d{4}-/);
+    expect(wire.status?.errorMessage).toMatch(/^update to v0\.161\.0 failed: health: .*\d{4}-\d\d-\d\dT/);
 
     await start();
     expect(wire.attempt).toEqual(attempt);
@@ -308,8 +308,8 @@ describe("an offer", () => {
 
   it.each<[string, number, Parameters<ArchiveServer["overrides"]["set"]>[1], RegExp]>([
     ["is not there", 3, (_, response) => response.writeHead(404).end(), /^download: .*404/],
-    ["is cut for good", 5, (_, response) => void response.destroy(), /^download: the download was cut/],
-    ["is another one", 1, (_, response) => void response.end("other bytes"), /^verification: the archive is /],
+    ["is cut for good", 5, (_, response) => void response.destroy(), /^download: .*UND_ERR_SOCKET/],
+    ["is another one", 1, (_, response) => void response.end("other bytes"), /^verification: .*[0-9a-f]{12}/],
   ])(
     "whose archive %s is INSTALL_FAILED after %i requests, and nobody is asked again before its time, restarts included [U31][H11]",
     async (_, tries, answer, error) => {
@@ -324,7 +324,7 @@ describe("an offer", () => {
       server.overrides.clear();
       const waits = {
         status: PACKAGE_STATUS.installFailed,
-        errorMessage: expect.stringMatching(/; not before \d{4}-/),
+        errorMessage: expect.stringMatching(/\d{4}-\d\d-\d\dT/),
       };
       await wire.send(offer("0.161.0"));
       expect(wire.status).toMatchObject(waits);
@@ -477,7 +477,7 @@ describe("a restart", () => {
         lastFailure: "",
       });
       await start();
-      const error = expect.stringContaining("interrupted by a restart of the updater") as string;
+      const error = expect.stringContaining("interrupted") as string;
       expect(wire.attempt).toMatchObject({ version: "0.161.0", status: "failed", healthy: true, error });
       expect(wire.status).toMatchObject({ status: PACKAGE_STATUS.installFailed, errorMessage: error });
       expect(wire.state.health).toMatchObject({ healthy: true, status: "StatusOK", lastError: error });

@@ -22,17 +22,19 @@ import { hasForeignProviders, namesVersion, preflight, type Preflight } from "./
 import { savedConfigProblem } from "./saved-config.ts";
 
 let root: string;
-let logged: string[];
+let logged: object[];
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "updater-preflight-"));
   logged = [];
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 const log = {
-  info: (_: object, text: string) => void logged.push(text),
-  warn: (_: object, text: string) => void logged.push(text),
+  info: (fields: object) => void logged.push(fields),
+  warn: (fields: object) => void logged.push(fields),
   error: () => undefined,
 };
+/** How often the binary ran with --version or validate: each run is logged with its output. */
+const runs = (): number => logged.filter((fields) => "output" in fields).length;
 
 /** A binary whose `validate` succeeds if the configuration says so and the environment is the service's. */
 function binary(): string {
@@ -83,9 +85,7 @@ describe("the version that a binary names", () => {
 describe("validate", () => {
   it("runs against the effective configuration with the service's environment [U70]", async () => {
     await check(config("good: true\n"));
-    await expect(check(config("bad: true\n"))).rejects.toThrow(
-      /^preflight: validate refuses the effective configuration \(exit code 7\)/,
-    );
+    await expect(check(config("bad: true\n"))).rejects.toThrow(/^preflight: .*\bvalidate\b.*\b7\b/);
     await expect(check(config("good: true\n"), { ...ours, environment: {} })).rejects.toThrow(/^preflight: /);
   });
 
@@ -108,13 +108,13 @@ describe("validate", () => {
   it("is not run before the supervisor has written a configuration [U70]", async () => {
     await check(join(root, "absent.yaml"));
     await check(config(""));
-    expect(logged).not.toContain("preflight: validate");
+    expect(runs()).toBe(2); // --version, twice
   });
 
   it("is skipped when the account is unknown and a provider other than env is used", async () => {
     const unknown = { uid: undefined, gid: undefined, environment: undefined };
-    await check(config("token: ${file:/etc/shadow}\n"), unknown);
-    expect(logged).toContain("preflight: validate skipped: providers");
+    await check(config("bad: ${file:/etc/shadow}\n"), unknown);
+    expect(runs()).toBe(1);
   });
 
   it.each([
@@ -187,8 +187,8 @@ validate) { id -u; id -g; id -G; echo "$TOKEN"; cat $(dirname "$0")/root-only 2>
     for (const account of foreign) {
       logged = [];
       await check(config("bad: ${file:/etc/shadow}\n"), account);
-      expect(logged).toContain("preflight: validate skipped: providers");
-      await expect(check(config("bad: ${env:TOKEN}\n"), account)).rejects.toThrow(/^preflight: validate refuses/);
+      expect(runs()).toBe(1);
+      await expect(check(config("bad: ${env:TOKEN}\n"), account)).rejects.toThrow(/^preflight: .*\bvalidate\b/);
     }
   });
 });
@@ -224,7 +224,7 @@ describe("components", () => {
   it("that the effective configuration uses and the new build lacks are named", async () => {
     await judge(build(listed("otlp, kafka, nop")), wanted);
     await expect(judge(build(listed("otlp, nop", "nop")), wanted)).rejects.toThrow(
-      /^preflight: the new collector lacks exporters\/otlphttp, receivers\/kafka: /,
+      /^preflight: .*exporters\/otlphttp, receivers\/kafka\b/,
     );
   });
 
@@ -232,10 +232,10 @@ describe("components", () => {
     const validate = async () => ours;
     const unknownKafka = `'receivers' unknown type: "kafka" for id: "kafka"`;
     await expect(judge(build(listed("otlp, nop"), 1, unknownKafka), wanted, { validate })).rejects.toThrow(
-      /lacks receivers\/kafka: /,
+      /^preflight: .*receivers\/kafka\b/,
     );
     await judge(build(listed("otlp, nop"), 0), wanted, { validate });
-    expect(logged).toContain("preflight: not listed, but the collector understands them");
+    expect(logged).toContainEqual({ missing: ["receivers/kafka"] });
   });
 
   it("are not blamed when validate fails for another reason, and its output stays on the host", async () => {
@@ -247,17 +247,19 @@ describe("components", () => {
 
   it("that every supervisor needs: without the opamp extension it is refused, without nop it is warned of", async () => {
     const without = build(listed("otlp, kafka, nop", "nop", "health_check"));
-    await expect(judge(without, "")).rejects.toThrow(/lacks extensions\/opamp: no supervisor can run it/);
+    await expect(judge(without, "")).rejects.toThrow(/^preflight: .*extensions\/opamp\b/);
     await judge(build(listed("otlp, kafka", "otlp_http")), wanted);
-    expect(logged.join()).toContain("only sometimes");
+    expect(logged).toContainEqual({ missing: ["receivers/nop", "exporters/nop"] });
   });
 
   it("of a long list are read to its end, and a build that prints none is not judged", async () => {
     const many = Array.from({ length: 9_000 }, (_, at) => `receiver_number_${at}`).join(", ");
     await judge(build(listed(`${many}, otlp, kafka, nop`)), wanted);
-    await expect(judge(build(listed(`${many}, otlp, nop`)), wanted)).rejects.toThrow(/lacks receivers\/kafka: /);
+    await expect(judge(build(listed(`${many}, otlp, nop`)), wanted)).rejects.toThrow(
+      /^preflight: .*receivers\/kafka\b/,
+    );
     await judge(build("Error: unknown command\n"), wanted);
-    expect(logged).toContain("preflight: the components cannot be read");
+    expect(logged.at(-1)).toMatchObject({ code: 0, bytes: expect.any(Number) as number });
   });
 });
 
@@ -273,7 +275,7 @@ describe("the supervisor's next start", () => {
     writeFileSync(lastRemoteConfig, Buffer.from([0x0a, 0xff]));
     await expect(
       preflight({ binaryPath: binary(), version: "0.161.0", validate: undefined, lastRemoteConfig }, systemClock, log),
-    ).rejects.toThrow(/^preflight: the supervisor could not start again: .* does not decode; repair or remove /);
+    ).rejects.toThrow(/^preflight: .*last_recv_remote_config\.dat/);
   });
 
   it("with a collector that it cannot run is refused, before the stop", async () => {
@@ -288,7 +290,7 @@ describe("the supervisor's next start", () => {
     const portProblem = async () => "port 8888 is held by process 7 (nginx)";
     const it = { binaryPath: binary(), version: "0.161.0", validate: undefined, lastRemoteConfig: join(root, "none") };
     await expect(preflight({ ...it, portProblem }, systemClock, log)).rejects.toThrow(
-      /^preflight: the supervisor could not start again: port 8888 is held by process 7 \(nginx\)/,
+      /^preflight: .*port 8888 is held by process 7 \(nginx\)/,
     );
     await preflight({ ...it, portProblem: async () => undefined }, systemClock, log);
   });

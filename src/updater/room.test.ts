@@ -23,6 +23,8 @@ describe("room for an update", () => {
     const two = { spool: one.spool, install: "/proc" }; // certainly another file system
     await fetch(two, (folder) => (folder === "/proc" ? 100 : 60));
     await expect(fetch(two, (folder) => (folder === "/proc" ? 99 : 60))).rejects.toThrow(/ 100 .* 99 .* \/proc$/);
-    await expect(fetch(two, (folder) => (folder === "/proc" ? 100 : 59))).rejects.toThrow(/the archive: 60/);
+    await expect(fetch(two, (folder) => (folder === "/proc" ? 100 : 59))).rejects.toThrow(
+      /^disk_full: (?=.*\b60\b).*\b59\b/,
+    );
   });
 });

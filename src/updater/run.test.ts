@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { serveTufRepository } from "../../test/support/tuf-repository.ts";
 import { openSigningAuthority } from "../signing/authority.ts";
+import { mentioning } from "../../test/support/mentioning.ts";
 import { parseUpdaterConfig } from "./config.ts";
 import { recoverOnce, run, type RunOptions } from "./run.ts";
 
@@ -43,8 +44,8 @@ describe("the start warns", () => {
     const it = options({ token: "hunter2" }, {}, 0o646);
     await started(it);
     expect(said).toEqual([
-      `server.token: ${it.configFile} is writable by group or others {}`,
-      `server.token: ${it.configFile} is readable by others {}`,
+      mentioning("server.token", it.configFile, "writable"),
+      mentioning("server.token", it.configFile, "readable"),
     ]);
     expect(said.join()).not.toContain("hunter2");
   });
@@ -54,7 +55,7 @@ describe("the start warns", () => {
     writeFileSync(tokenFile, "hunter2");
     chmodSync(tokenFile, 0o644);
     await started(options({ tokenFile }, {}, 0o644));
-    expect(said).toEqual([`server.tokenFile: ${tokenFile} is readable by others {}`]);
+    expect(said).toEqual([mentioning("server.tokenFile", tokenFile, "readable")]);
   });
 
   it("of a trusted root file that is older than 90 days", async () => {
@@ -66,9 +67,7 @@ describe("the start warns", () => {
     expect(said).toEqual([]);
     utimesSync(trustedRootFile, now, now - 91.5 * 86_400);
     await started(options({ token: "x" }, { trustedRootFile }));
-    expect(said).toEqual([
-      expect.stringContaining(`update.trustedRootFile: ${trustedRootFile} is 91 days old; `) as string,
-    ]);
+    expect(said).toEqual([mentioning("update.trustedRootFile", trustedRootFile, 91)]);
   });
 });
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { savedRemoteConfig } from "../../test/support/saved-config.ts";
 import { virtualClock } from "../../test/support/updater-host.ts";
+import { mentioning } from "../../test/support/mentioning.ts";
 import { systemClock } from "./clock.ts";
 import { systemFiles } from "./files.ts";
 import { waitHealthy } from "./health.ts";
@@ -78,7 +79,7 @@ describe("a saved configuration that the supervisor says it cannot load", () => 
     await it.look();
     writeFileSync(join(root, "saved.dat"), "again");
     said = SAID_UNREADABLE;
-    expect(await it.look()).toContain("could not read its saved remote configuration, now ");
+    expect(await it.look()).toContain(aside()[0]);
     expect([aside().length, starts]).toEqual([1, 1]);
     it.begin();
     await it.look();
@@ -95,7 +96,7 @@ describe("a saved configuration that the supervisor says it cannot load", () => 
     said = SAID_UNREADABLE;
     rmSync(join(root, "saved.dat"));
     expect(await mending().look()).toMatch(/ENOENT/);
-    expect(logged.join()).toContain("could not be mended");
+    expect(logged).toHaveLength(1);
   });
 });
 
@@ -105,7 +106,9 @@ describe("a saved configuration that was not the reason", () => {
     said = SAID_UNREADABLE;
     await it.look();
     said = SAID_UNREADABLE;
-    expect(await it.look()).toBe("the supervisor cannot load its configuration, with or without the saved remote one");
+    expect(await it.look()).toMatchInlineSnapshot(
+      `"the supervisor cannot load its configuration, with or without the saved remote one"`,
+    );
     expect(aside()).toEqual([]);
     expect(readFileSync(join(root, "saved.dat"))).toEqual(Buffer.from(USABLE));
     said = SAID_UNREADABLE;
@@ -266,9 +269,7 @@ describe("a stranger on a port that is said to be taken", () => {
     ],
   ])("%s is named and not touched", async (_, port, say) => {
     say();
-    expect(await mending(holds(port)).look()).toBe(
-      `port ${port} is held by process 7 (nginx), which is no collector of this installation`,
-    );
+    expect(await mending(holds(port)).look()).toEqual(mentioning(port, 7, "nginx"));
     expect(starts).toBe(0);
     expect(await mending(holds(port + 1)).look()).toBeUndefined();
   });

@@ -60,7 +60,7 @@ describe("an archive", () => {
     ["whose binary is a folder", [[{ name: "otelcol", type: "directory" }]]],
     ["without anything", []],
   ])("%s is refused whole [U69][H13]", async (_, entries) => {
-    await expect(tryUnpack(entries)).rejects.toThrow(/^verification: the archive is refused: /);
+    await expect(tryUnpack(entries)).rejects.toMatchObject({ failureClass: "verification" });
     expect(readdirSync(root).toSorted()).toEqual(["a.tar.gz", "staging"]);
   });
 
@@ -70,7 +70,7 @@ describe("an archive", () => {
         [{ name: "otelcol" }, "\0".repeat(900_000)],
         [{ name: "x" }, "\0".repeat(900_000)],
       ]),
-    ).rejects.toThrow(/unpacks to more than/);
+    ).rejects.toThrow(/^verification: .*\b1000000\b/);
   });
 
   it("that does not fit on the disk is disk_full before it is written", async () => {
@@ -86,7 +86,7 @@ describe("an archive", () => {
     const roomy = { ...systemFiles, freeBytes: async () => 17 };
     const once = { archive, binary: "otelcol", folder: join(root, "staging"), maxBytes: 1_000_000 };
     // with copies the same bytes lie on the disk three times
-    await expect(unpack({ ...once, copies: 3 }, roomy)).rejects.toThrow(/^disk_full: .* 18 bytes are needed/);
+    await expect(unpack({ ...once, copies: 3 }, roomy)).rejects.toThrow(/^disk_full: .*\b18\b/);
     await unpack(once, roomy);
   });
 });

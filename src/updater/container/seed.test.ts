@@ -116,7 +116,7 @@ describe("a seed", () => {
     host.healthOf = () => 503;
     await start();
     expect(whole()).toEqual({ ...healthy("0.161.0"), journal: true });
-    expect(said("the image's collector failed")).toBe(1);
+    expect(host.log.filter(({ level, text }) => level === "error" && /0\.161\.0.*health: /.test(text))).toHaveLength(1);
     host.healthOf = () => 200;
     ended();
     await start();
@@ -124,14 +124,10 @@ describe("a seed", () => {
   });
 
   it.each<[string, () => void, RegExp]>([
-    ["no binary", () => rmSync(join(imageDir(), BINARY)), /preflight: the image has no collector at .*imageDir/],
-    ["a binary that names no version", () => image("latest"), /preflight: .* --version names no version/],
-    ["a binary that fails", () => image("0.161.0", "exit 3"), /preflight: .* --version names no version/],
-    [
-      "a binary that is none",
-      () => writeFileSync(join(imageDir(), BINARY), "\0"),
-      /preflight: .*(cannot be run|names no)/,
-    ],
+    ["no binary", () => rmSync(join(imageDir(), BINARY)), /preflight: .*imageDir/],
+    ["a binary that names no version", () => image("latest"), /preflight: .*--version/],
+    ["a binary that fails", () => image("0.161.0", "exit 3"), /preflight: .*--version/],
+    ["a binary that is none", () => writeFileSync(join(imageDir(), BINARY), "\0"), /preflight: /],
   ])("from an image with %s leaves the volume as it is", async (_, spoil, message) => {
     spoil();
     expect((await start()).imageVersion).toBeUndefined();

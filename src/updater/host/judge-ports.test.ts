@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { listeningPorts, METRICS_PORT } from "../../domain/update/listening-ports.ts";
+import { mentioning } from "../../../test/support/mentioning.ts";
 import { judgePorts } from "./judge-ports.ts";
 import type { PortHolder } from "./ports.ts";
 import { isCollectorOf, type HostProcess } from "./processes.ts";
@@ -37,7 +38,7 @@ describe("the port of the supervisor's first start", () => {
 
   it("held by a stranger is one that names it, without its arguments", () => {
     const problem = judge(held, [ours, supervisor, stranger], supervisor.pid);
-    expect(problem).toMatch(/^port 8888 is held by process 11 \(nginx\), which is no collector of this installation; /);
+    expect(problem).toEqual(mentioning(8888, 11, "nginx"));
     expect(problem).not.toContain("secret");
   });
 

@@ -282,11 +282,17 @@ describe("a Windows service", () => {
       /^install: sc\.exe stop opampsupervisor exits with 5; see the event log/,
     );
     const stuck = windows((line) => (line.startsWith("sc.exe query") ? query("STOP_PENDING") : {}));
-    await expect(stuck.manager.stop()).rejects.toThrow(/^install: .* is not stopped in time; see the event log/);
+    await expect(stuck.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[StepError: install: the service opampsupervisor is not stopped in time; see the event log]`,
+    );
     const immortal = windows(() => query("STOPPED"), { left: () => ({ output: "412\r\n" }) });
-    await expect(immortal.manager.stop()).rejects.toThrow(/^install: .* is not gone in time/);
+    await expect(immortal.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[StepError: install: the service opampsupervisor is not gone in time; see the event log]`,
+    );
     const blind = windows(() => query("STOPPED"), { left: () => ({ code: 1, output: "412\r\n" }) });
-    await expect(blind.manager.stop()).rejects.toThrow(/^install: the processes of .* cannot be listed/);
+    await expect(blind.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[StepError: install: the processes of opampsupervisor cannot be listed (PowerShell: 1)]`,
+    );
     expect(blind.lines.filter((line) => line.startsWith("taskkill"))).toEqual([]);
   });
 
@@ -305,7 +311,9 @@ describe("a Windows service", () => {
       /^install: sc\.exe start opampsupervisor exits with 1058/,
     );
     const dead = windows((line) => (line.startsWith("sc.exe query") ? query("STOPPED") : {}));
-    await expect(dead.manager.start()).rejects.toThrow(/^install: .* is not running in time/);
+    await expect(dead.manager.start()).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[StepError: install: the service opampsupervisor is not running in time; see the event log]`,
+    );
   });
 
   it.each([

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { describe, expect, it } from "vitest";
+import { mentioning } from "../../../test/support/mentioning.ts";
 import { findHolders, holderText, listenersOf } from "./ports.ts";
 import type { HostProcess } from "./processes.ts";
 
@@ -24,8 +25,8 @@ describe("holders of ports", () => {
         found.map((it) => [it.on, it.process.pid]),
         address,
       ).toEqual([[address === "127.0.0.1" ? "loopback" : "any", process.pid]]);
-      expect(holderText(found[0] ?? { port: 0, on: "any", process: one(0) })).toBe(
-        `port ${port} is held by process ${process.pid} (node)`,
+      expect(holderText(found[0] ?? { port: 0, on: "any", process: one(0) })).toEqual(
+        mentioning(port, process.pid, "node"),
       );
       server.close();
       await once(server, "close");

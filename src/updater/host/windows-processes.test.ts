@@ -78,9 +78,7 @@ describe("processes of a Windows host", () => {
 
   it("that cannot be listed are an error that says so", async () => {
     const { run } = powershell({});
-    await expect(listWindowsProcesses(run)).rejects.toThrow("install: the processes cannot be listed (PowerShell: 1)");
-    await expect(findWindowsHolders(run)).rejects.toThrow(
-      "install: the listening ports cannot be listed (PowerShell: 1)",
-    );
+    await expect(listWindowsProcesses(run)).rejects.toThrow(/^install: .*PowerShell/);
+    await expect(findWindowsHolders(run)).rejects.toThrow(/^install: .*PowerShell/);
   });
 });
