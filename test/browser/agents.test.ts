@@ -8,9 +8,9 @@ import {
   noBrowser,
   seriousFindings,
   shot,
-  shown,
   type PagesWorld,
 } from "../support/browser-pages.ts";
+import { alert, dialogAnswer, fact, paragraph, placeholder, shown, whyDisabled } from "../support/page-parts.ts";
 import { HOST_SECRET, insertFleetPages, insertManyAgents, SECRET, TEST_KEYS } from "../support/fleet-rows.ts";
 import { walkPage } from "../support/page-walk.ts";
 
@@ -27,11 +27,11 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
   afterAll(() => world?.close());
 
   it.each([
-    ["agents", "/agents", "2,003 agents known."],
-    ["agents-view", "/agents?view=unassigned", "10 agents: view unassigned."],
-    ["agents-none", "/agents?host=nobody", 'No agent matches host "nobody".'],
-    ["agent", EDGE, "Where its version comes from"],
-    ["agent-configuration", `${EDGE}/configuration`, "from what was sent (−) to what it runs (+)."],
+    ["agents", "/agents", ["2,003"]],
+    ["agents-view", "/agents?view=unassigned", [10, "unassigned"]],
+    ["agents-none", "/agents?host=nobody", ["nobody"]],
+    ["agent", EDGE, "fleets/demo.yaml:1"],
+    ["agent-configuration", `${EDGE}/configuration`, "b.example.com"],
   ])("%s holds in every look", async (name, path, text) => {
     await walkPage(world, name, path, text);
   });
@@ -39,12 +39,12 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
   it("draws only what is on screen of thousands, reads further ones on the way, and opens one by keyboard", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/agents?kind=collector&fleet=many`);
-    await shown(page, "1,990 agents: fleet many and kind collector.");
+    await shown(page, ["1,990", "many", "collector"]);
     const box = page.getByRole("group", { name: "Agents" });
-    await page.getByText("500 of 1,990 agents read").waitFor();
+    await page.getByText(/(?<![\d,])500\D+1,990/).waitFor();
     await box.focus();
     await page.keyboard.press("End");
-    await page.getByText("1,000 of 1,990 agents read").waitFor();
+    await page.getByText(/1,000\D+1,990/).waitFor();
     expect(await box.getByRole("row").count()).toBeLessThan(80);
     expect(await box.getByRole("table").getAttribute("aria-rowcount")).toBe("1991");
     await page.keyboard.press("Home");
@@ -56,29 +56,28 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
   it("answers why a host is not updated, and shows attempts, health and connections", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/agents?host=core-1`);
-    await shown(page, "1 agent:");
+    await shown(page, [1, "core-1"]);
     await page.getByRole("link", { name: "core-1" }).click();
     const state = page.getByRole("region", { name: "State" });
-    await state.getByText("; waits for a person").waitFor();
     const answer = await world.api.app.inject({
       url: `/api/v1/agents/${HOSTS.core}/explain`,
       headers: world.api.as.viewer,
     });
-    expect(await state.innerText()).toContain(answer.json<{ says: string }>().says);
+    await expect.poll(() => state.innerText()).toContain(answer.json<{ says: string }>().says);
     await page.getByRole("link", { name: "Attempts" }).click();
-    const row = page.getByRole("table", { name: "Attempts, open ones first" }).getByRole("row").nth(1);
-    expect(await row.innerText()).toMatch(/demo #1\s+1\s+none yet\s+pending/);
+    const row = page.getByRole("table", { name: "Attempts" }).getByRole("row").nth(1);
+    expect(await row.innerText()).toMatch(/demo #1\s+1\s\D+pending/);
     await page.getByRole("link", { name: "Connections" }).click();
-    await page.getByText("not connected, last heard").waitFor();
+    await fact(page, "Now", "not connected").waitFor();
     await page.getByRole("link", { name: "Health" }).click();
-    await page.getByText("no updater names this collector").waitFor();
+    await fact(page, "Updater", "none").waitFor();
     await context.close();
   });
 
   it("shows what was sent against what runs, and no secret of Git or of the host", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}${EDGE}/configuration`);
-    await shown(page, "from what was sent");
+    await shown(page, "b.example.com");
     const text = await page.content();
     expect(text).toContain("b.example.com");
     for (const secret of [SECRET, HOST_SECRET]) expect(text).not.toContain(secret);
@@ -88,9 +87,7 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
   it("has commands that say why they are off", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/agents/${HOSTS.core}`);
-    await shown(page, "core-1 is not connected");
-    const restart = page.getByRole("button", { name: "Restart" });
-    expect(await restart.getAttribute("aria-disabled")).toBe("true");
+    await whyDisabled(page, "Restart", "core-1").waitFor();
     await page.goto(`${world.base()}${EDGE}`);
     await page.getByRole("button", { name: "Resync…" }).click();
     await page.getByRole("dialog", { name: "Resync edge-1" }).waitFor();
@@ -101,7 +98,7 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
   it("finds everything by name from the frame, by keyboard", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/agents`);
-    await shown(page, "2,003 agents known.");
+    await shown(page, ["2,003"]);
     await page.keyboard.press("/");
     await page.keyboard.type("demo");
     const search = page.getByRole("search");
@@ -115,16 +112,16 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
     await page.keyboard.press("/");
     await page.keyboard.press("Control+a");
     await page.keyboard.type("no such thing");
-    await search.getByText("Nothing has “no such thing” in its name").waitFor();
+    await paragraph(search, "no such thing").waitFor();
     await context.close();
   });
 
   it("says that there is none, and refuses a filter that the API does not know in its words", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/agents/0190a000-0000-7000-8000-0000000000ff`);
-    await shown(page, "There is no agent 0190a000-0000-7000-8000-0000000000ff.");
+    await placeholder(page, "0190a000-0000-7000-8000-0000000000ff").waitFor();
     await page.goto(`${world.base()}/agents?view=novel`);
-    await page.getByText(/The agents could not be read \(invalid_request/).waitFor();
+    await alert(page, "invalid_request").waitFor();
     await context.close();
   });
 
@@ -134,10 +131,10 @@ describe.skipIf(noBrowser)(`the pages of agents (skipped without ${BROWSER})`, (
     await page.getByRole("button", { name: "Delete…" }).click();
     const dialog = page.getByRole("dialog", { name: "Delete many-00012" });
     await dialog.getByRole("button", { name: "Delete", exact: true }).click();
-    await dialog.getByText("Delete needs a reason.").waitFor();
+    await dialogAnswer(dialog, "reason").waitFor();
     await dialog.getByLabel("Reason").fill("scrapped");
     await dialog.getByRole("button", { name: "Delete", exact: true }).click();
-    await page.getByText(/^There is no agent .* It was deleted/).waitFor();
+    await placeholder(page, "0190b000-0000-7000-8000-000000000012").waitFor();
     await context.close();
   });
 });

@@ -14,9 +14,18 @@ import {
   noBrowser,
   seriousFindings,
   shot,
-  shown,
   type PagesWorld,
 } from "../support/browser-pages.ts";
+import {
+  alert,
+  answerTo,
+  dialogAnswer,
+  shown,
+  stateBox,
+  untilRows,
+  whyDisabled,
+  type Content,
+} from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const RELEASE = "/artifacts/otelcol-contrib/0.162.0";
@@ -62,7 +71,7 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
   });
   afterAll(() => world?.close());
 
-  const open = async (path: string, text: string | RegExp, look = {}): Promise<Page> => {
+  const open = async (path: string, text: Content, look = {}): Promise<Page> => {
     const { page } = await world.visit(look);
     await page.goto(`${world.base()}${path}`);
     await shown(page, text);
@@ -70,19 +79,19 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
   };
 
   it.each([
-    ["artifacts", "/artifacts", "1 archive is replicated."],
+    ["artifacts", "/artifacts", [1, "replicated"]],
     ["release", RELEASE, "Verification record"],
-    ["depots", "/depots", "depot-3 does not answer."],
+    ["depots", "/depots", ["depot-3"]],
     ["depot", "/depots/depot-2", "What is missing here"],
-    ["no-depot", "/depots/none", "There is no depot none."],
+    ["no-depot", "/depots/none", ["none"]],
   ])("%s: both themes, desk and phone, axe", (name, path, text) => walkPage(world, name, path, text));
 
   it("says the worst first, and leads from an archive to its release, its depots and who needs it", async () => {
-    const page = await open("/artifacts", "1 archive is degraded.");
+    const page = await open("/artifacts", [1, "degraded"]);
     const rows = await page.getByRole("table", { name: "Archives" }).getByRole("row").allInnerTexts();
     expect(rows).toHaveLength(5);
     await page.getByLabel("Release or platform").fill("arm64");
-    await page.getByText("1 archive shown.").waitFor();
+    await untilRows(page, "Archives", 1);
     await page.getByRole("link", { name: "otelcol-contrib 0.162.0" }).click();
     await page.getByRole("heading", { level: 1, name: "otelcol-contrib 0.162.0" }).waitFor();
     await page.getByText("184467440").first().waitFor();
@@ -98,21 +107,21 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await dialog.waitFor();
     expect(await focused(page)).toBe("Cancel");
     await dialog.getByRole("button", { name: "Revoke", exact: true }).click();
-    await dialog.getByText("Revoke needs a reason.").waitFor();
+    await dialogAnswer(dialog, "reason").waitFor();
     await dialog.getByLabel("Reason").fill("CVE-2026-1");
     expect(await seriousFindings(page)).toEqual([]);
     await shot(page, "dialog-revoke");
     await dialog.getByRole("button", { name: "Revoke", exact: true }).click();
-    await page.getByText(/^\d\d:\d\d:\d\d: revoked/).waitFor();
-    await page.getByText("Revoked: it is offered to nobody, and is no way back.").waitFor();
+    await answerTo(page, "Revoke", "revoked").waitFor();
+    await stateBox(page)
+      .filter({ hasText: /revoked/i })
+      .waitFor();
     await page.getByText(/: CVE-2026-1$/).waitFor();
-    const revoke = page.getByRole("button", { name: "Revoke", exact: true });
-    expect(await revoke.getAttribute("aria-disabled")).toBe("true");
-    await page.getByText("revoked already by ana").waitFor();
+    await whyDisabled(page, "Revoke", "ana").waitFor();
     await page.getByRole("button", { name: "Unrevoke…" }).click();
     await page.getByRole("dialog").getByLabel("Reason").fill("false alarm");
     await page.getByRole("dialog").getByRole("button", { name: "Unrevoke" }).click();
-    await page.getByText("it is not revoked").waitFor();
+    await whyDisabled(page, "Unrevoke").waitFor();
     await page.context().close();
   });
 
@@ -124,11 +133,11 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
       .getByLabel(/^Until/)
       .fill("2027-06-30T12:00");
     await page.getByRole("dialog").getByRole("button", { name: "Pin" }).click();
-    await page.getByText(/pinned; depots keep 1 archive of it/).waitFor();
-    await page.getByText("needed: pin ana").waitFor();
+    await answerTo(page, "Pin", 1).waitFor();
+    await whyDisabled(page, "Delete", "pin", "ana").waitFor();
     await page.getByRole("button", { name: "Unpin…" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Unpin" }).click();
-    await page.getByText("it is not pinned").waitFor();
+    await whyDisabled(page, "Unpin").waitFor();
     await page.context().close();
   });
 
@@ -137,28 +146,28 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await page.getByRole("button", { name: "Scrub…" }).click();
     await page.getByRole("dialog").getByLabel("What is read").selectOption("light");
     await page.getByRole("dialog").getByRole("button", { name: "Scrub" }).click();
-    await page.getByText(/a light scrub runs/).waitFor();
+    await answerTo(page, "Scrub", "light").waitFor();
     expect(scrubbed).toEqual(["light"]);
     await page.getByRole("button", { name: "Ask the depot" }).click();
-    await page.getByText("41 right, 1 wrong, 0 missing, 0 unreadable").waitFor();
+    await page.getByText(/\b41\D+1\D+0\D+0\b/).waitFor();
     isAway = true;
     await page.getByRole("button", { name: "Ask again" }).click();
-    await page.getByText(/The state of the depot could not be read \(depot_unreachable/).waitFor();
-    await page.getByText("41 right, 1 wrong, 0 missing, 0 unreadable").waitFor();
+    await alert(page, "depot_unreachable").waitFor();
+    await page.getByText(/\b41\D+1\D+0\D+0\b/).waitFor();
     isAway = false;
     await page.getByRole("button", { name: "Drain…" }).click();
     await page.getByRole("dialog").getByLabel("Reason").fill("new disks");
     await page.getByRole("dialog").getByRole("button", { name: "Drain" }).click();
-    await page.getByText(/it serves on and leaves when everything that it has is safe elsewhere/).waitFor();
-    await page.getByText("it drains already, asked by ana").waitFor();
+    await answerTo(page, "Drain").waitFor();
+    await whyDisabled(page, "Drain", "ana").waitFor();
     await page.getByRole("button", { name: "Undrain…" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Undrain" }).click();
-    await page.getByText("it does not drain").waitFor();
+    await whyDisabled(page, "Undrain").waitFor();
     await page.context().close();
   });
 
   it("adds a depot, and refuses an address that is none where it was typed", async () => {
-    const page = await open("/depots", "depot-3 does not answer.");
+    const page = await open("/depots", ["depot-3"]);
     await page.getByRole("button", { name: "Add a depot…" }).click();
     const dialog = page.getByRole("dialog", { name: "Add a depot" });
     await dialog.getByLabel("Name of the node").fill("depot-4");
@@ -168,7 +177,7 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await dialog.getByText(/invalid_request/).waitFor();
     await dialog.getByLabel("Address for the server").fill("https://depot-4.example.com:9443");
     await dialog.getByRole("button", { name: "Add a depot" }).click();
-    await page.getByText(/depot-4 is added/).waitFor();
+    await page.getByRole("status").getByText("depot-4").waitFor();
     await page.getByRole("link", { name: "depot-4" }).first().waitFor();
     await page.context().close();
   });
@@ -183,7 +192,7 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     const actions = visit.page.getByRole("region", { name: /^What can be done/ }).getByRole("button");
     expect(await actions.allInnerTexts()).toEqual(["Revoke", "Unrevoke", "Pin", "Unpin", "Delete"]);
     for (const action of await actions.all()) expect(await action.getAttribute("aria-disabled")).toBe("true");
-    await visit.page.getByText("your role is viewer; this needs admin, which an admin can give you").first().waitFor();
+    await whyDisabled(visit.page, "Delete", "viewer", "admin").waitFor();
     await visit.context.close();
   });
 });

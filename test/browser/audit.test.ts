@@ -3,7 +3,8 @@ import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { appendAudits, type AuditEntry } from "../../src/store/audit.ts";
 import { transaction } from "../../src/store/database.ts";
-import { BROWSER, createPagesWorld, noBrowser, shot, shown, type PagesWorld } from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { alert, paragraph, stateBox, untilRows } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const ROWS: AuditEntry[] = [
@@ -47,33 +48,27 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
 
   it.each([
     ["audit", "/audit", "db on fire"],
-    ["audit-none", "/audit?principal=nobody", 'No row matches who "nobody".'],
+    ["audit-none", "/audit?principal=nobody", ["nobody"]],
   ])("%s holds in every look", (name, path, text) => walkPage(world, name, path, text));
 
   it("filters by the address, leads to the object, and says what a raw signal only claims", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/audit`);
-    await shown(page, "50 rows shown, the newest first.");
+    await untilRows(page, "Audit log", 50);
     await page.getByRole("button", { name: "Show older" }).click();
-    await page.getByText(/^6\d rows shown, the newest first\./).waitFor();
+    await page.getByRole("table", { name: "Audit log" }).getByRole("row").nth(60).waitFor();
     await page.getByLabel("Outcome").selectOption("refused");
-    await page.getByText("1 row shown, the newest first: outcome refused.").waitFor();
-    const row = page.getByRole("table", { name: "Audit log, newest first" }).getByRole("row").nth(1);
+    await untilRows(page, "Audit log", 1);
+    const row = page.getByRole("table", { name: "Audit log" }).getByRole("row").nth(1);
     const text = await row.innerText();
-    for (const part of [
-      "2026-11-29 02:14:07Z",
-      "temporal-signal",
-      "claims mallory",
-      "signal_refused",
-      "because <b>I</b> can",
-    ])
+    for (const part of ["2026-11-29 02:14:07Z", "temporal-signal", "mallory", "signal_refused", "because <b>I</b> can"])
       expect(text).toContain(part);
     await page.getByRole("button", { name: "Clear filters" }).click();
     await page.getByLabel("Who").fill("ana");
     await page.keyboard.press("Enter");
     await page.getByLabel("Action").fill("rollout.pause");
     await page.keyboard.press("Tab");
-    await page.getByText('1 row shown, the newest first: who "ana" and action "rollout.pause".').waitFor();
+    await paragraph(page, 1, "ana", "rollout.pause").waitFor();
     expect(new URL(page.url()).search).toBe("?principal=ana&action=rollout.pause");
     await page.getByRole("link", { name: "rollout/demo/1" }).click();
     await page.getByRole("heading", { level: 1, name: "demo #1" }).waitFor();
@@ -81,7 +76,8 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
     await page.getByText("“db on fire”").waitFor();
     await page.getByLabel("Before (UTC)").fill("2026-11-29T02:14");
     await page.keyboard.press("Enter");
-    await page.getByText(/^No row matches who "ana" .* before "2026-11-29T02:14:00Z"\./).waitFor();
+    await paragraph(page, "ana", "2026-11-29T02:14:00Z").waitFor();
+    await untilRows(page, "Audit log", 0);
     await context.close();
   });
 
@@ -89,7 +85,7 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/audit`);
     const coming = page.waitForEvent("download");
-    await page.getByRole("link", { name: "Download everything as JSON lines" }).click();
+    await page.getByRole("link", { name: "Download" }).click();
     const lines = (await readFile(await (await coming).path(), "utf8")).trim().split("\n");
     expect(lines.length).toBeGreaterThanOrEqual(ROWS.length);
     expect(JSON.parse(lines.at(-1) ?? "")).toMatchObject({
@@ -102,19 +98,19 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
   it("says that the chain is intact, and alarms when a row was changed", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/audit`);
-    await shown(page, /to row \d+: \d+ rows computed again, no hash differs\.$/);
+    await stateBox(page, "intact").waitFor();
     const { pool } = world.api.database;
     const { rows } = await pool.query<{ seq: string }>(
       "update audit set principal = 'kim' where action = 'rollout.abort' returning seq::text",
     );
     await page.getByRole("button", { name: "Check again" }).click();
-    const alarm = page.getByRole("alert").filter({ hasText: "it was changed after it was written" });
+    const alarm = alert(page, "changed");
     await alarm.waitFor();
     await shot(page, "audit-broken");
-    await alarm.getByRole("link", { name: `at row ${rows[0]?.seq}` }).click();
-    await page.getByText(`row up to "${rows[0]?.seq}"`, { exact: false }).waitFor();
-    const first = page.getByRole("table", { name: "Audit log, newest first" }).getByRole("row").nth(1);
-    expect(await first.innerText()).toContain("rollout.abort");
+    await alarm.getByRole("link", { name: String(rows[0]?.seq) }).click();
+    const first = page.getByRole("table", { name: "Audit log" }).getByRole("row").nth(1);
+    await expect.poll(() => first.innerText()).toContain("rollout.abort");
+    expect(new URL(page.url()).search).toBe(`?row=${rows[0]?.seq}`);
     await context.close();
   });
 });

@@ -1,15 +1,8 @@
 /** The pages of fleets: three values, versions in use, the preview with its difference, choosing a version, history, source. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { versionChoiceRoutes } from "../../src/api/routes/version-choice.ts";
-import {
-  BROWSER,
-  createPagesWorld,
-  focused,
-  noBrowser,
-  shot,
-  shown,
-  type PagesWorld,
-} from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, focused, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { answerTo, dialogAnswer, fact, paragraph, shown, stateBox, whyDisabled } from "../support/page-parts.ts";
 import { insertFleetPages, SECRET } from "../support/fleet-rows.ts";
 import { walkPage } from "../support/page-walk.ts";
 
@@ -25,27 +18,27 @@ describe.skipIf(noBrowser)(`the pages of fleets (skipped without ${BROWSER})`, (
   afterAll(() => world?.close());
 
   it.each([
-    ["fleets", "/fleets", "1 fleet with 2 collectors. None is held; 1 rollout not ended."],
+    ["fleets", "/fleets", [1, 2]],
     ["fleet", "/fleets/demo", "Versions in use 2"],
-    ["fleet-render", "/fleets/demo/render?host=edge-1", "from what edge-1 has (−) to what is rendered (+)."],
-    ["fleet-version", "/fleets/demo/version", "Git allows >=0.160.0 <0.170.0 of otelcol-contrib"],
-    ["fleet-history", "/fleets/demo/history", "1 rollout shown."],
+    ["fleet-render", "/fleets/demo/render?host=edge-1", "https://c.example.com/edge-1"],
+    ["fleet-version", "/fleets/demo/version", ">=0.160.0 <0.170.0"],
+    ["fleet-history", "/fleets/demo/history", [1]],
     ["fleet-source", "/fleets/demo/source", "fleets/demo.yaml:1"],
   ])("%s holds in every look", async (name, path, text) => {
     await walkPage(world, name, path, text);
   });
 
   it("says of a fleet that is not there where fleets come from", async () => {
-    await walkPage(world, "fleet-missing", "/fleets/nobody", "There is no fleet nobody.", { missing: true });
+    await walkPage(world, "fleet-missing", "/fleets/nobody", ["nobody"], { missing: true });
   });
 
   it("says what is wanted, offered and run as three values, and leads from a number to the hosts that it counts", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/fleets`);
-    await shown(page, "1 fleet with 2 collectors");
+    await shown(page, [1, 2]);
     await page.getByRole("link", { name: "demo", exact: true }).click();
     const state = page.getByRole("region", { name: "State" });
-    await state.getByText("demo #1: wave rest waits.").waitFor();
+    await stateBox(page, "demo #1", "wave rest waits").waitFor();
     for (const text of ["0.162.0", "nothing", "0.161.0 (1), 0.162.0 (1)"])
       expect(await state.innerText()).toContain(text);
     expect(await page.getByRole("table", { name: "Agents by version in use" }).innerText()).toMatch(
@@ -61,46 +54,46 @@ describe.skipIf(noBrowser)(`the pages of fleets (skipped without ${BROWSER})`, (
     await shown(page, "Versions in use");
     await page.getByRole("link", { name: "Render and diff" }).click();
     await page.getByLabel("Render for").selectOption({ label: "edge-1" });
-    const diff = page.getByRole("table", { name: /^Difference from what edge-1 has/ });
+    const diff = page.getByRole("table", { name: /^Difference.*edge-1/ });
     await diff.getByText("https://c.example.com/edge-1").waitFor();
     expect(await diff.innerText()).toContain("https://a.example.com");
     expect(await page.content()).not.toContain(SECRET);
     await page.getByLabel("Against").selectOption("proven");
-    await page.getByText("no rollout of this fleet has succeeded yet").waitFor();
+    await diff.waitFor({ state: "detached" });
+    await paragraph(page, "rollout", "fleet").waitFor();
     await page.goBack();
     await diff.getByText("https://c.example.com/edge-1").waitFor();
     await page.getByLabel("Find a host").fill("nobody");
-    await page.getByText('No host of demo has "nobody" in its name.').waitFor();
+    await paragraph(page, "demo", "nobody").waitFor();
     await context.close();
   });
 
   it("chooses a version with a reason, by keyboard, marks who, when and why, and ends the choice [G11]", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/fleets/demo/version`);
-    await shown(page, "by nobody: Git's version counts");
-    const end = page.getByRole("button", { name: "End choice" });
-    expect(await end.getAttribute("aria-disabled")).toBe("true");
+    await shown(page, "Chosen");
+    await whyDisabled(page, "End choice").waitFor();
     await page.getByRole("button", { name: "Choose…" }).focus();
     await page.keyboard.press("Enter");
-    const dialog = page.getByRole("dialog", { name: "Choose the version of demo" });
+    const dialog = page.getByRole("dialog", { name: /^Choose.* demo$/ });
     await dialog.getByLabel("Version").fill("0.159.0");
     await dialog.getByRole("button", { name: "Choose", exact: true }).click();
-    await dialog.getByText("Choose needs a reason.").waitFor();
+    await dialogAnswer(dialog, "reason").waitFor();
     await dialog.getByLabel("Reason").fill("CVE fix");
     await dialog.getByRole("button", { name: "Choose", exact: true }).click();
     await dialog.getByText(/version_not_allowed/).waitFor();
     await shot(page, "fleet-choose-refused");
     await dialog.getByLabel("Version").fill("0.163.1");
     await dialog.getByRole("button", { name: "Choose", exact: true }).click();
-    await page.getByText(/0\.163\.1 by ana, .*“CVE fix”\. Git's default was 0\.162\.0 then\./).waitFor();
-    await page.getByText(/it should run 0\.163\.1/).waitFor();
+    await fact(page, "Chosen", "0.163.1", "ana", "CVE fix", "0.162.0").waitFor();
+    await answerTo(page, "Choose", "0.163.1").waitFor();
     expect(await focused(page)).toBe("Choose…");
     await shot(page, "fleet-chosen", true);
     await page.getByRole("button", { name: "End choice…" }).click();
-    const ending = page.getByRole("dialog", { name: "End the version choice of demo" });
+    const ending = page.getByRole("dialog", { name: /^End.* demo$/ });
     await ending.getByLabel("Reason").fill("fixed upstream");
     await ending.getByRole("button", { name: "End choice" }).click();
-    await page.getByText("by nobody: Git's version counts").waitFor();
+    await whyDisabled(page, "End choice").waitFor();
     const { rows } = await world.api.database.pool.query<{ action: string; outcome: string }>(
       "select action, outcome from audit where action like 'fleet.version.%' order by seq",
     );
@@ -117,10 +110,10 @@ describe.skipIf(noBrowser)(`the pages of fleets (skipped without ${BROWSER})`, (
     await page.goto(`${world.base()}/fleets/demo/version`);
     await page.getByLabel("API token").fill(world.api.tokens.viewer);
     await page.keyboard.press("Enter");
-    await shown(page, "by nobody: Git's version counts");
+    await shown(page, "Chosen");
     const choose = page.getByRole("button", { name: "Choose" });
     expect(await choose.getAttribute("aria-disabled")).toBe("true");
-    await page.getByText("your role is viewer; this needs operator").first().waitFor();
+    await whyDisabled(page, "Choose", "viewer", "operator").waitFor();
     await choose.click({ force: true });
     expect(await page.getByRole("dialog").count()).toBe(0);
     await context.close();

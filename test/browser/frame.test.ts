@@ -1,15 +1,8 @@
 /** What holds on every page: themes, widths, axe, keyboard, one stream for all tabs. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { appendEvent } from "../../src/store/events.ts";
-import {
-  BROWSER,
-  createPagesWorld,
-  focused,
-  noBrowser,
-  shot,
-  shown,
-  type PagesWorld,
-} from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, focused, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { shown } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const PAGES = [
@@ -17,7 +10,7 @@ const PAGES = [
   ["rollouts", "/rollouts", "demo #1"],
   ["rollout", "/rollouts/demo/1", "wave rest waits"],
   ["target", "/rollouts/demo/1/targets/edge-1", "health_wait"],
-  ["no-page", "/no/such/page", "There is nothing at"],
+  ["no-page", "/no/such/page", ["/no/such/page"]],
 ] as const;
 let world: PagesWorld;
 
@@ -36,7 +29,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
     await shot(forced.page, "rollout-forced-colors");
     await forced.context.close();
     const html = (await world.api.app.inject({ url: "/", headers: { accept: "text/html" } })).body;
-    expect(html).toContain("These pages need JavaScript; everything that they show is in the API");
+    expect(html).toMatch(/<noscript[^]*\bAPI\b[^]*<\/noscript/);
     expect(html).not.toMatch(/<script(?![^>]*\ssrc=)|<style|\sstyle=/);
   });
 

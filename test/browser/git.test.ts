@@ -1,6 +1,7 @@
 /** The pages of Git: what is in force and what is wrong with the newest commit, history, objects, a preview, the sync on demand. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BROWSER, createPagesWorld, noBrowser, shot, shown, type PagesWorld } from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { shown, stateBox, untilRows, whyDisabled } from "../support/page-parts.ts";
 import { createGitPages, GIT_SECRET, type GitPages } from "../support/git-pages.ts";
 import { walkPage } from "../support/page-walk.ts";
 
@@ -25,30 +26,30 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
 
   it.each([
     ["git", "/git", /prioritty/],
-    ["git-history", "/git/history", "3 commits shown."],
-    ["git-objects", "/git/objects", "4 objects shown."],
+    ["git-history", "/git/history", [3]],
+    ["git-objects", "/git/objects", [4]],
     ["git-object", "/git/objects/Blueprint/base", "Used by 1"],
-    ["git-preview", "/git/preview?revision=", /would not be applied/],
+    ["git-preview", "/git/preview?revision=", /prioritty/],
   ])("%s holds in every look", async (name, path, text) => {
     await walkPage(world, name, path, text);
   });
   it("a plan holds in every look", async () => {
     const path = `/git/preview?revision=${commits.applied}`;
-    await walkPage(world, "git-plan", path, /would start 1 rollout for 1 host of 2; 1 more host cannot/);
+    await walkPage(world, "git-plan", path, "updater_missing");
   });
   it("says of an object that is not in force where else it may be", async () => {
-    await walkPage(world, "git-object-missing", "/git/objects/Fleet/nobody", "has no Fleet nobody", { missing: true });
+    await walkPage(world, "git-object-missing", "/git/objects/Fleet/nobody", ["Fleet", "nobody"], { missing: true });
   });
 
   it("says which commit is refused and which stays, and marks what is meant in its line", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/git`);
     const state = page.getByRole("region", { name: "State" });
-    await state.getByText(`Commit ${short(commits.refused)} is not applied: `).waitFor();
+    await stateBox(page, short(commits.refused)).waitFor();
     const said = await state.innerText();
-    expect(said).toContain(`${short(commits.applied)} stays in force`);
-    expect(said).toContain("“Newer collectors at the edge” by Kim Tester");
-    expect(said).toContain("“Core before edge” by Kim Tester");
+    expect(said).toContain(short(commits.applied));
+    expect(said).toMatch(/Newer collectors at the edge.*Kim Tester/);
+    expect(said).toMatch(/Core before edge.*Kim Tester/);
     const issue = page.getByRole("listitem").filter({ hasText: "unknown_field" });
     expect(await issue.locator("mark").innerText()).toMatch(/^prioritty\s+\^{9}$/);
     await issue.getByText("fleets/core.yaml:6:3").waitFor();
@@ -61,14 +62,15 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
   it("filters issues by what there is, in the address, and says when none matches", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/git`);
+    const issues = page.getByRole("listitem").filter({ hasText: /\.yaml:\d+:\d+/ });
     await page.getByLabel("Code").selectOption("unknown_field");
-    await page.getByText("1 issue shown.").waitFor();
+    await expect.poll(() => issues.count()).toBe(1);
     expect(new URL(page.url()).search).toBe("?code=unknown_field");
     await page.getByLabel("Severity").selectOption("warning");
     expect(new URL(page.url()).search).toBe("?code=unknown_field&severity=warning");
-    await page.getByText("No issue matches these filters.").waitFor();
+    await expect.poll(() => issues.count()).toBe(0);
     await page.getByRole("button", { name: "Clear filters" }).click();
-    await page.getByText(/^[2-9] issues shown\./).waitFor();
+    await issues.nth(1).waitFor();
     await context.close();
   });
 
@@ -76,9 +78,9 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/git/objects`);
     await page.getByLabel("Kind").selectOption("Blueprint");
-    await page.getByText("2 objects shown.").waitFor();
+    await untilRows(page, "Objects", 2);
     await page.getByLabel("Name").fill("nothing");
-    await page.getByText("No object matches.").waitFor();
+    await untilRows(page, "Objects", 0);
     await page.getByRole("button", { name: "Clear filters" }).click();
     await page.getByRole("link", { name: "demo", exact: true }).click();
     await shown(page, "team=edge-ops");
@@ -108,7 +110,7 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
     await waves.getByText("1 canary").waitFor();
     await waves.getByText("1 host", { exact: true }).click();
     await waves.getByRole("link", { name: "edge-1" }).waitFor();
-    await page.getByRole("table", { name: "Hosts of demo that are not in it" }).getByText("updater_missing").waitFor();
+    await page.getByRole("table", { name: "Hosts of demo" }).getByText("updater_missing").waitFor();
     await shot(page, "git-plan-open", true);
     await context.close();
   });
@@ -117,15 +119,16 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/git`);
     await page.getByRole("button", { name: "Sync now…" }).click();
-    const dialog = page.getByRole("dialog", { name: "Sync with the repository now" });
+    const dialog = page.getByRole("dialog", { name: "Sync" });
     await shot(page, "dialog-sync");
     await dialog.getByRole("button", { name: "Sync now" }).click();
-    await page.getByText(/asked for: it starts now/).waitFor();
-    const asked = page.getByText("a push or a person asked for the next one");
+    await page.getByText(/^\d\d:\d\d:\d\d: \S/).waitFor();
+    const asked = page.getByTestId("sync-requested");
     await asked.waitFor();
     const mended = await git.mend(world.api.database.pool);
-    await page.getByText(`The head of the branch, ${short(mended)}, is in force.`).waitFor();
+    await stateBox(page, short(mended)).waitFor();
     await asked.waitFor({ state: "detached" });
+    expect(await page.getByRole("region", { name: "State" }).getAttribute("data-tone")).toBe("ok");
     await shot(page, "git-mended", true);
     await context.close();
   });
@@ -136,7 +139,7 @@ describe.skipIf(noBrowser)(`the pages of Git (skipped without ${BROWSER})`, () =
     await page.getByLabel("API token").fill(world.api.tokens.viewer);
     await page.keyboard.press("Enter");
     const sync = page.getByRole("button", { name: "Sync now" });
-    await page.getByText("your role is viewer; this needs operator").waitFor();
+    await whyDisabled(page, "Sync now", "viewer", "operator").waitFor();
     expect(await sync.getAttribute("aria-disabled")).toBe("true");
     await sync.click({ force: true });
     expect(await page.getByRole("dialog").count()).toBe(0);

@@ -8,9 +8,9 @@ import {
   noBrowser,
   seriousFindings,
   shot,
-  shown,
   type PagesWorld,
 } from "../support/browser-pages.ts";
+import { paragraph, shown } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 let world: PagesWorld;
@@ -48,9 +48,10 @@ describe.skipIf(noBrowser)(`notices (skipped without ${BROWSER})`, () => {
     await one.waitFor({ state: "detached" });
     await counted(2);
     await page.getByLabel("State").selectOption("acknowledged");
-    await page.getByText(/^Acknowledged by ana, .*: planned for Monday$/).waitFor();
+    await page.getByText(/\bana\b.*planned for Monday/).waitFor();
     await page.getByLabel("Kind").selectOption("token_expiring");
-    await page.getByText("No notice is acknowledged of this kind.").waitFor();
+    await one.waitFor({ state: "detached" });
+    await paragraph(page, "acknowledged").waitFor();
     await page.getByRole("button", { name: "Clear filters" }).click();
     await shown(page, "otelcol-contrib 0.165.0");
     await context.close();

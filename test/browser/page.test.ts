@@ -7,10 +7,11 @@ import {
   focused,
   noBrowser,
   shot,
-  shown,
   type PagesWorld,
   type Visit,
 } from "../support/browser-pages.ts";
+import { alert, answerTo, dialogAnswer, shown, whyDisabled, type Content } from "../support/page-parts.ts";
+import { mentioning } from "../support/mentioning.ts";
 
 let world: PagesWorld;
 let visit: Visit;
@@ -27,7 +28,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     page = visit.page;
     return () => visit.context.close();
   });
-  const open = async (path = "/", text: string | RegExp = "demo #1") => {
+  const open = async (path = "/", text: Content = "demo #1") => {
     await page.goto(`${world.base()}${path}`);
     await shown(page, text);
   };
@@ -37,14 +38,13 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
   it("says first whether it is live, what needs a person, and in what state everything is", async () => {
     await open();
     expect(await page.getByRole("button", { name: "ana, admin" }).isVisible()).toBe(true);
-    await page.getByText("waits for an approval of wave rest (one operator)").waitFor();
     await page
-      .getByText(
-        "1 thing needs a person. 1 of 2 collectors connected and healthy. 1 rollout runs. In force: commit c1.",
-      )
+      .getByRole("listitem")
+      .filter({ hasText: /demo #1.*approval.*\brest\b/ })
       .waitFor();
+    await page.getByText(/^\D*1\D+1\D+2\D+1\D+c1\b/).waitFor();
     const fleet = await page.getByRole("table", { name: "Fleets" }).innerText();
-    for (const text of ["0.162.0", "0.161.0 (1), 0.162.0 (1)", "fleets/demo.yaml:1 at c1"])
+    for (const text of ["0.162.0", "0.161.0 (1), 0.162.0 (1)", "fleets/demo.yaml:1", "c1"])
       expect(fleet).toContain(text);
     expect(await page.getByRole("table", { name: "Hosts" }).innerText()).toContain("edge-1");
     expect(await page.title()).toBe("(1) Overview · Myriarch");
@@ -69,7 +69,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
       "update gitops_state set state = 'error', seen_commit = 'c2', rejected_commit = 'c2', error_code = 'invalid_revision', error_message = 'the revision c2 has 1 error; the snapshot before stays in force'",
     );
     await page.getByText("fleets/demo.yaml:7:3").waitFor();
-    await page.getByText("the revision c2 has 1 error; c1 stays in force").waitFor();
+    await page.getByText(/the revision c2 has 1 error.*\bc1\b/).waitFor();
     await shot(page, "overview-git-error", true);
     await pool.query(
       "update gitops_state set state = 'ok', rejected_commit = null, error_code = null, error_message = null",
@@ -82,8 +82,8 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     expect(await buttons.allTextContents()).toEqual(["Approve…", "Pause…", "Resume", "Retry", "Rollback…", "Abort…"]);
     const resume = region("Controls of demo 1").getByRole("button", { name: "Resume" });
     expect(await resume.getAttribute("aria-disabled")).toBe("true");
-    expect(await page.locator(`#${await resume.getAttribute("aria-describedby")}`).innerText()).toBe(
-      "it is not paused",
+    expect(await page.locator(`#${await resume.getAttribute("aria-describedby")}`).innerText()).toEqual(
+      mentioning("paused"),
     );
     await resume.click({ force: true });
     expect(await page.getByRole("dialog").count()).toBe(0);
@@ -96,12 +96,12 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     await dialog.waitFor();
     expect(await focused(page)).toBe("Cancel");
     await dialog.getByRole("button", { name: "Abort" }).click();
-    await dialog.getByText("Abort needs a reason.").waitFor();
+    await dialogAnswer(dialog, "reason").waitFor();
     expect(world.api.calls).toEqual([]);
     await dialog.getByLabel("Reason").fill("disk alarm");
     await shot(page, "dialog-abort");
     await dialog.getByRole("button", { name: "Abort" }).click();
-    await page.getByText(/abort \d\d:\d\d:\d\d: abort taken/).waitFor();
+    await answerTo(page, "Abort", "abort taken").waitFor();
     expect(world.api.calls).toMatchObject([
       { fleet: "demo", n: 1, control: "abort", input: { reason: "disk alarm" }, principal: "ana" },
     ]);
@@ -112,7 +112,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     await rollout();
     await page.getByRole("button", { name: "Approve…" }).focus();
     await page.keyboard.press("Enter");
-    await page.getByRole("dialog", { name: "Approve wave rest of demo #1" }).waitFor();
+    await page.getByRole("dialog", { name: /^Approve.* rest .*demo #1$/ }).waitFor();
     await page.keyboard.type("canary fine");
     for (let k = 0; k < 3; k += 1) await page.keyboard.press("Tab");
     await page.keyboard.press("Enter");
@@ -132,7 +132,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     ]);
     await appendEvent(pool, "rollout:demo/1", { state: "paused" });
     await other.getByText("paused: 1 failure, 0 allowed").waitFor();
-    await page.getByText("Held (threshold)").waitFor();
+    await page.getByText(/\(threshold\)/).waitFor();
     expect(await page.title()).toBe("demo #1 paused · Myriarch");
     await page.getByRole("button", { name: "Resume…" }).click();
     await page.getByText("(required)").waitFor();
@@ -165,7 +165,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
       route.fulfill({ json: { oidc: { url: "/login/oidc" }, apiTokens: true } }),
     );
     await there.goto(`${world.base()}/rollouts/demo/1?phase=failed`);
-    const link = there.getByRole("link", { name: "Sign in with your organisation" });
+    const link = there.getByRole("link", { name: "Sign in" });
     expect(await link.getAttribute("href")).toBe("/login/oidc?return=%2Frollouts%2Fdemo%2F1%3Fphase%3Dfailed");
     await stranger.context.close();
   });
@@ -176,11 +176,11 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     await there.goto(`${world.base()}/rollouts/demo/1`);
     await there.getByLabel("API token").fill("wrong");
     await there.getByRole("button", { name: "Sign in" }).click();
-    await there.getByText("does not know this token").waitFor();
+    await alert(there, "token").waitFor();
     await shot(there, "sign-in");
     await there.getByLabel("API token").fill(world.api.tokens.viewer);
     await there.getByRole("button", { name: "Sign in" }).click();
-    await there.getByText("your role is viewer; pause needs operator").waitFor();
+    await whyDisabled(there, "Pause", "viewer", "operator").waitFor();
     await there.getByRole("button", { name: "viewer-owner, viewer" }).click();
     await there.getByRole("button", { name: "Sign out" }).click();
     await there.getByLabel("API token").waitFor();
@@ -190,18 +190,22 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
   it("says that it is not live when the server is gone, keeps what it showed, turns the controls off, and comes back", async () => {
     await rollout();
     await world.stopServer();
-    await page.getByText(/Not live\. Showing \d\d:\d\d:\d\d/).waitFor();
-    await page.getByText("off while the server cannot be reached").first().waitFor();
+    await page
+      .getByTestId("not-live")
+      .getByText(/\d\d:\d\d:\d\d/)
+      .waitFor();
+    await whyDisabled(page, "Pause", "server").waitFor();
     expect(await page.getByRole("heading", { level: 1 }).innerText()).toBe("demo #1");
     await page
-      .getByText(/^as of \d\d:\d\d:\d\d$/)
+      .getByTestId("as-of")
+      .getByText(/\d\d:\d\d:\d\d/)
       .first()
       .waitFor();
     await shot(page, "rollout-not-live");
     await world.api.database.pool.query("update rollouts set reason = 'changed while nobody looked'");
     await world.startServer();
     await shown(page, "changed while nobody looked");
-    await page.getByText("offers go on").or(page.getByText("it is not paused")).first().waitFor();
+    await page.getByRole("button", { name: "Abort…" }).waitFor();
     await world.api.database.pool.query("update rollouts set reason = 'wave rest waits'");
   });
 });

@@ -12,6 +12,7 @@ import { openStage, type Stage } from "../../src/embedded/stage/stage.ts";
 import { createTourApi } from "../../src/embedded/tour/api.ts";
 import { FLEET, setVersion } from "../../src/embedded/tour/parts.ts";
 import { BROWSER, noBrowser, shot } from "../support/browser-pages.ts";
+import { dialogAnswer, placeholder } from "../support/page-parts.ts";
 import { eventually } from "../support/eventually.ts";
 
 const SIMULATED = 11;
@@ -47,12 +48,15 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
 
   it("signs in, sees that a commit waits for a person, approves it and sees it end", async () => {
     await signIn(page, stage.credentials.adminToken);
-    await text("No fleets yet.").waitFor();
+    await placeholder(page, "fleets/NAME.yaml").waitFor();
     await commit("The demo fleet runs 0.161.0", (work) => setVersion(work, "0.161.0"));
-    await text("waits for an approval of wave quarter (one operator)").waitFor({ timeout: ROLLOUT_MS });
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: /demo #1.*approval.*\bquarter\b/ })
+      .waitFor({ timeout: ROLLOUT_MS });
     await shot(page, "rollouts-1-approval", true);
     await page.getByRole("link", { name: "demo #1" }).first().click();
-    await control("Approve", "Approve wave quarter of demo #1", "the canary looks good");
+    await control("Approve", /^Approve.* quarter .*demo #1$/, "the canary looks good");
     await state("succeeded");
     await shot(page, "rollouts-2-succeeded", true);
   });
@@ -66,7 +70,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
     });
     await page.getByRole("link", { name: "demo #2" }).first().click({ timeout: ROLLOUT_MS });
     await state("paused");
-    await text("wave canary: ended").waitFor(); // a dialog that is open meanwhile asks to read that first
+    await text(/\bcanary\W+ended/).waitFor(); // a dialog that is open meanwhile asks to read that first
     await text(/1 failure/).waitFor();
     await page
       .getByRole("region", { name: /^Failures/ })
@@ -77,7 +81,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
     await page.getByRole("button", { name: "Resume…" }).click();
     const dialog = page.getByRole("dialog", { name: "Resume demo #2" });
     await dialog.getByRole("button", { name: "Resume", exact: true }).click();
-    await dialog.getByText("Resume needs a reason.").waitFor();
+    await dialogAnswer(dialog, "reason").waitFor();
     await dialog.getByLabel("Reason").fill("this host alone has an old kernel");
     await dialog.getByRole("button", { name: "Resume", exact: true }).click();
     await state("waiting_approval");
@@ -85,7 +89,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
   });
 
   it("rolls back between two waves", async () => {
-    await control("Approve", "Approve wave quarter of demo #2", "one host is known");
+    await control("Approve", /^Approve.* quarter .*demo #2$/, "one host is known");
     const api = createTourApi(stage.server.url, stage.credentials.adminToken);
     const lastWaits = async () => (await api.rollout(FLEET, 2)).waves.at(-1)?.state === "waiting_approval";
     await eventually("the last wave waits for its approval", lastWaits, ROLLOUT_MS);
@@ -111,11 +115,11 @@ async function signIn(on: Page, token: string): Promise<void> {
   await on.goto(stage.server.url);
   await on.getByLabel("API token").fill(token);
   await on.getByRole("button", { name: "Sign in" }).click();
-  await on.getByText(/^● Live /).waitFor();
+  await on.getByTestId("live").waitFor();
 }
 
 /** A control of the rollout on screen, with a reason, until the workflow has answered. */
-async function control(verb: string, title: string, reason: string): Promise<void> {
+async function control(verb: string, title: string | RegExp, reason: string): Promise<void> {
   // with the dots it is on
   await page.getByRole("button", { name: `${verb}…` }).click({ timeout: ROLLOUT_MS });
   const dialog = page.getByRole("dialog", { name: title });

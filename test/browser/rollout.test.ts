@@ -11,9 +11,9 @@ import {
   noBrowser,
   seriousFindings,
   shot,
-  shown,
   type PagesWorld,
 } from "../support/browser-pages.ts";
+import { alert, answerTo, dialogAnswer, fact, paragraph, placeholder, shown } from "../support/page-parts.ts";
 
 const TARGETS = 10_000;
 const PATH = "/rollouts/edge-us/9";
@@ -49,10 +49,10 @@ describe.skipIf(noBrowser)(`a rollout of ${TARGETS} targets (skipped without ${B
       const first = [
         page.getByRole("heading", { level: 1, name: "edge-us #9" }),
         page.getByText(REASON),
-        page.getByText("wave 2 of 4 (10%)"),
-        page.getByText("the 37 in flight end"),
+        page.getByText(/\b2\D+4\D+10%/).first(),
+        fact(page, "Next", 37),
         page.getByText("25 failures", { exact: true }).first(),
-        page.getByRole("img", { name: /^All targets: .*pending 9759/ }),
+        page.getByRole("img", { name: /pending 9759/ }),
         page.getByRole("listitem").filter({ hasText: "4 rest" }),
         ...(await page.getByRole("region", { name: "Controls of edge-us 9" }).getByRole("listitem").all()),
       ];
@@ -71,14 +71,14 @@ describe.skipIf(noBrowser)(`a rollout of ${TARGETS} targets (skipped without ${B
     await page.goto(`${world.base()}${PATH}`);
     await shown(page, REASON);
     await page.getByRole("link", { name: "Show 17 targets" }).click();
-    await page.getByText(/^17 of 10,000 targets: cause preflight: validate ended with/).waitFor();
+    await paragraph(page, 17, "10,000", "preflight: validate ended with").waitFor();
     const table = page.getByRole("table", { name: "Targets of edge-us 9" });
     expect(await table.getAttribute("aria-rowcount")).toBe("18");
     expect(new URL(page.url()).search).toMatch(/^\?group=[\w-]{16}$/);
     await page.getByRole("link", { name: "25 failures" }).click();
-    await page.getByText("25 of 10,000 targets: counted as a failure.").waitFor();
+    await paragraph(page, 25, "10,000").waitFor();
     await page.getByRole("link", { name: "37", exact: true }).click();
-    await page.getByText("37 of 10,000 targets: in flight.").waitFor();
+    await paragraph(page, 37, "10,000").waitFor();
     await shot(page, "big-rollout-failures", true);
     await page.getByRole("button", { name: "Clear filters" }).click();
     const counts = await page.getByRole("list", { name: "Targets per phase" }).getByRole("listitem").allInnerTexts();
@@ -86,19 +86,18 @@ describe.skipIf(noBrowser)(`a rollout of ${TARGETS} targets (skipped without ${B
     for (const text of counts) {
       const [phase = "", count = ""] = text.split(" ");
       await page.getByRole("combobox", { name: "Phase" }).selectOption(phase);
-      await page
-        .getByText(count === "0" ? `No target matches phase ${phase}.` : `${count} of 10,000 targets: phase ${phase}.`)
-        .waitFor();
+      await paragraph(page, phase, ...(count === "0" ? [] : [count, "10,000"])).waitFor();
+      if (count === "0") expect(await table.count()).toBe(0);
     }
     await page.goto(`${world.base()}${PATH}?phase=novel&wave=1`);
-    await page.getByText("No target matches wave 2 and phase novel.").waitFor();
+    await paragraph(page, 2, "novel").waitFor();
     await context.close();
   });
 
   it("scrolls and filters ten thousand rows, draws only what is on screen, and says how long its longest task was", async () => {
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}${PATH}`);
-    await page.getByText("10,000 targets.").waitFor();
+    await page.getByText("us-web-00000").waitFor();
     await page.evaluate(
       "window.tasks = []; new PerformanceObserver((list) => window.tasks.push(...list.getEntries().map((it) => it.duration))).observe({ type: 'longtask' })",
     );
@@ -110,7 +109,7 @@ describe.skipIf(noBrowser)(`a rollout of ${TARGETS} targets (skipped without ${B
     await page.keyboard.press("Home");
     await box.getByText("us-web-00000").waitFor();
     await page.getByRole("searchbox", { name: "Host" }).fill("db-0912");
-    await page.getByText(/^\d of 10,000 targets: host "db-0912"\./).waitFor();
+    await paragraph(page, "10,000", "db-0912").waitFor();
     const tasks = await page.evaluate<number[]>("window.tasks");
     console.log(`longest task while scrolling and filtering: ${Math.round(Math.max(0, ...tasks))} ms`);
     await page
@@ -138,7 +137,7 @@ describe.skipIf(noBrowser)(`a rollout of ${TARGETS} targets (skipped without ${B
     expect(rows[2]).toContain("1 min 10 s");
     await shot(page, "target-failed-1280-light");
     await page.goto(`${world.base()}${PATH}/targets/nobody`);
-    await page.getByText("Rollout edge-us #9 has no target nobody.").waitFor();
+    await placeholder(page, "edge-us", "nobody").waitFor();
     await context.close();
   });
 
@@ -161,24 +160,22 @@ describe.skipIf(noBrowser)(`a rollout of ${TARGETS} targets (skipped without ${B
     const send = dialog.getByRole("button", { name: /^(Resume|Send again)$/ });
     await dialog.getByLabel("Reason").fill("looked at all 25");
     await send.click();
-    await dialog
-      .getByText("No answer (control_unanswered). Nothing was changed as far as known. Sending again is safe.")
-      .waitFor();
+    await dialogAnswer(dialog, "control_unanswered").waitFor();
     await shot(page, "dialog-no-answer");
     expect(await seriousFindings(page)).toEqual([]);
     await send.click();
-    await dialog.getByText(/Resume was refused: .*control_conflict, request /).waitFor();
+    await dialogAnswer(dialog, "control_conflict", "request").waitFor();
     const { pool } = world.api.database;
     await pool.query("update rollouts set holds = holds || $1 where fleet = 'edge-us'", [
       JSON.stringify({ operator: { at: new Date().toISOString(), by: "ben", reason: "db on fire" } }),
     ]);
     await appendEvent(pool, "rollout:edge-us/9", { fleet: "edge-us", n: 9 });
-    await dialog.getByText(/^Changed at \d\d:\d\d:\d\d: it is paused now\./).waitFor();
+    await alert(dialog, "paused").waitFor();
     expect(await send.getAttribute("aria-disabled")).toBe("true");
     await shot(page, "dialog-changed");
-    await dialog.getByRole("button", { name: "I have read this" }).click();
+    await alert(dialog).getByRole("button").click();
     await send.click();
-    await page.getByText(/Held since .* The workflow follows when Temporal answers\./).waitFor();
+    await answerTo(page, "Resume", "Temporal").waitFor();
     expect(new Set(world.api.calls.map(({ key }) => key)).size).toBe(1);
     expect(world.api.calls).toHaveLength(3);
     await context.close();

@@ -1,6 +1,7 @@
 /** The page of the server itself: what answers, its workers, and counts that lead to exactly what they count. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BROWSER, createPagesWorld, noBrowser, shot, shown, type PagesWorld } from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { paragraph, shown, stateBox } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 let world: PagesWorld;
@@ -11,7 +12,7 @@ describe.skipIf(noBrowser)(`the page of the system (skipped without ${BROWSER})`
   });
   afterAll(() => world?.close());
 
-  it("holds in every look", () => walkPage(world, "system", "/system", "The database and Temporal answer."));
+  it("holds in every look", () => walkPage(world, "system", "/system", ["database", "Temporal"]));
 
   it("leads from each count to exactly those agents", async () => {
     const { context, page } = await world.visit();
@@ -24,7 +25,8 @@ describe.skipIf(noBrowser)(`the page of the system (skipped without ${BROWSER})`
       const count = await counts.nth(k).innerText();
       found.push(count);
       await counts.nth(k).click();
-      await page.getByText(new RegExp(`^${count} agents?: `)).waitFor();
+      await page.waitForURL(/\/agents\?/);
+      await paragraph(page, count).waitFor();
       await page.goBack();
       await counts.first().waitFor();
     }
@@ -36,9 +38,10 @@ describe.skipIf(noBrowser)(`the page of the system (skipped without ${BROWSER})`
     world.api.temporalReachable(false);
     const { context, page } = await world.visit();
     await page.goto(`${world.base()}/system`);
-    await shown(page, "The database answers, Temporal does not");
+    await stateBox(page, "Temporal").waitFor();
+    expect(await page.getByRole("region", { name: "State" }).getAttribute("data-tone")).not.toBe("ok");
     await page.getByRole("region", { name: "Temporal" }).getByText("silent").waitFor();
-    await page.getByText("No worker process lives").waitFor();
+    await paragraph(page.getByRole("region", { name: "Workers 0" }), "none").waitFor();
     await shot(page, "system-degraded");
     world.api.temporalReachable(true);
     await context.close();

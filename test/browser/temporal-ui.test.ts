@@ -66,17 +66,17 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     await world.control("pause", { reason: "disk alarm in Graz" });
     const text = await details();
     for (const said of [
-      "paused: paused by ada: disk alarm in Graz",
-      "Next: a person resumes, aborts or rolls back",
-      /Held \(operator\) by ada at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC: disk alarm in Graz/,
-      "Hosts: 3: 2 pending, 1 succeeded",
-      "canary: ended, 1 host: 1 succeeded",
-      "rest: waiting_approval, approvals 0 of 1",
+      /paused.*\bada\b.*disk alarm in Graz/,
+      /Next\b.*resume/i,
+      /operator.*\bada\b.*\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC.*disk alarm in Graz/,
+      /\b3\D+2 pending, 1 succeeded/,
+      /canary\W+ended\D+1\D+1 succeeded/,
+      /rest\W+waiting_approval\D+0\D+1\b/,
     ])
       expect(text).toMatch(said);
     await shot("temporal-paused");
     await open("timeline");
-    for (const said of ["pause by update, sent as ada", `fleet ${world.fleet} → v0.161.0: wave 1 of 2, canary`])
+    for (const said of [/\bpause\b.*\bada\b/, new RegExp(`${world.fleet}.*0\\.161\\.0.*canary`)])
       await page.getByText(said).first().waitFor({ timeout: 60_000 });
   });
 
@@ -87,10 +87,10 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     await world.state(1, "succeeded");
     const text = await details();
     for (const said of [
-      "succeeded: 3 succeeded",
-      /Approved wave rest by ada at .* UTC: canary is quiet/,
-      "rest: ended, approvals 1 of 1, 2 hosts: 2 succeeded",
-      `Commit ${commit.slice(0, 12)}`,
+      /3 succeeded/,
+      /\brest\b.*\bada\b.* UTC.*canary is quiet/,
+      /rest\W+ended\D+1\D+1\D+2\D+2 succeeded/,
+      commit.slice(0, 12),
     ])
       expect(text).toMatch(said);
     await shot("temporal-approved");

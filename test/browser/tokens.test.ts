@@ -7,9 +7,9 @@ import {
   noBrowser,
   seriousFindings,
   shot,
-  shown,
   type PagesWorld,
 } from "../support/browser-pages.ts";
+import { alert, dialogAnswer, placeholder, shown } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const SUBJECT = "edge-1.example.com";
@@ -58,7 +58,7 @@ describe.skipIf(noBrowser)(`the pages of tokens (skipped without ${BROWSER})`, (
     expect(await seriousFindings(page)).toEqual([]);
     await shot(page, "tokens-made");
     await page.getByRole("link", { name: "Fleets" }).click();
-    await box.getByText("You were about to leave.").waitFor();
+    await alert(box).waitFor();
     await box.getByRole("button", { name: "Stay" }).click();
     await page.getByRole("link", { name: "Sessions" }).click();
     await page.getByText("(this one)").waitFor();
@@ -107,7 +107,7 @@ describe.skipIf(noBrowser)(`the pages of tokens (skipped without ${BROWSER})`, (
     await creating.getByLabel("Name").fill("core");
     await creating.getByLabel("Labels of its agents").fill("site");
     await creating.getByRole("button", { name: "Create", exact: true }).click();
-    await creating.getByText('"site" is no label: write key=value').waitFor();
+    await dialogAnswer(creating, "site", "key=value").waitFor();
     await creating.getByRole("button", { name: "Cancel" }).click();
     await page
       .getByRole("row", { name: /^edge / })
@@ -135,12 +135,12 @@ describe.skipIf(noBrowser)(`the pages of tokens (skipped without ${BROWSER})`, (
     await shown(page, SUBJECT);
     await page.getByRole("button", { name: "Allow…" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Allow" }).click();
-    await page.getByText("No certificate is denied.").waitFor();
+    await page.getByRole("row", { name: /its host was stolen/ }).waitFor({ state: "detached" });
     await page.getByRole("button", { name: "Deny…" }).click();
     const dialog = page.getByRole("dialog", { name: "Deny client certificates" });
     await dialog.getByLabel("Subject").fill(SUBJECT);
     await dialog.getByRole("button", { name: "Deny" }).click();
-    await dialog.getByText("Deny needs a reason.").waitFor();
+    await dialogAnswer(dialog, "reason").waitFor();
     await dialog.getByLabel("Reason").fill("stolen again");
     await dialog.getByRole("button", { name: "Deny" }).click();
     await page.getByRole("row", { name: /stolen again/ }).waitFor();
@@ -164,13 +164,13 @@ describe.skipIf(noBrowser)(`the pages of tokens (skipped without ${BROWSER})`, (
       const asked: string[] = [];
       page.on("request", (request) => asked.push(new URL(request.url()).pathname));
       await page.goto(`${world.base()}/tokens`);
-      await shown(page, `Your role is ${role}; seeing and making API tokens needs admin, which an admin can give you.`);
+      await placeholder(page, role, "admin", "API tokens").waitFor();
       await page.getByRole("link", { name: "Sessions" }).click();
-      await page.getByText("seeing and ending sessions needs admin").waitFor();
+      await placeholder(page, role, "admin", "sessions").waitFor();
       await page.getByRole("link", { name: "Denied certificates" }).click();
-      await page.getByText("seeing and denying client certificates needs admin").waitFor();
+      await placeholder(page, role, "admin", "certificates").waitFor();
       await page.getByRole("link", { name: "Enrollment tokens" }).click();
-      await page.getByText("seeing and making enrollment tokens needs admin").waitFor();
+      await placeholder(page, role, "admin", "enrollment tokens").waitFor();
       await page.getByRole("group", { name: "supervisor file" }).waitFor();
       await shot(page, `tokens-as-${role}`);
       expect(asked.filter((path) => /^\/api\/v1\/(tokens|sessions)/.test(path))).toEqual([

@@ -143,9 +143,3 @@ export const focused = (page: Page): Promise<string> => page.locator(":focus").i
 
 export const isWider = (page: Page): Promise<number> =>
   page.evaluate<number>("document.documentElement.scrollWidth - document.documentElement.clientWidth");
-
-/** Waits until the page is live and shows `text`. */
-export async function shown(page: Page, text: string | RegExp): Promise<void> {
-  await page.getByText(/^● Live /).waitFor();
-  await page.getByText(text).first().waitFor();
-}

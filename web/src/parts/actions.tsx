@@ -65,8 +65,12 @@ export function Actions({ label, actions }: { label: string; actions: readonly A
                 {off === null ? "…" : ""}
               </button>
               <span className={css.why} id={`why-${action.name}`}>
-                {off ?? action.effect}
-                {text !== undefined && <span className={css.sent}>{text}</span>}
+                {off ?? action.effect}{" "}
+                {text !== undefined && (
+                  <span className={css.sent} data-testid="answer">
+                    {text}
+                  </span>
+                )}
               </span>
             </li>
           );

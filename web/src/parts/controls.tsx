@@ -44,8 +44,12 @@ function One({ control, rollout, open }: Props & { control: Control }) {
         {off === null ? "…" : ""}
       </button>
       <span className={css.why} id={why}>
-        {off ?? control.effect}
-        {sent !== undefined && <span className={css.sent}>{sent}</span>}
+        {off ?? control.effect}{" "}
+        {sent !== undefined && (
+          <span className={css.sent} data-testid="answer">
+            {sent}
+          </span>
+        )}
       </span>
     </li>
   );

@@ -68,7 +68,7 @@ function Panel({ git }: { git: GitStatus }) {
       </Fact>
       <Fact term="Last fetch">
         {checkedAt === null ? "never" : <Since at={checkedAt} />}
-        {git.deliveryWaiting && "; a push or a person asked for the next one"}
+        {git.deliveryWaiting && <span data-testid="sync-requested">; a push or a person asked for the next one</span>}
       </Fact>
       <Fact term="Objects">
         <ObjectCounts objects={git.objects} />

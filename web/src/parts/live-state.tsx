@@ -17,7 +17,7 @@ export function LiveState() {
     );
   if (state.is === "live")
     return (
-      <p className={css.live} data-tone="ok">
+      <p className={css.live} data-tone="ok" data-testid="live">
         ● Live {clock(now, zone)}
       </p>
     );
@@ -27,7 +27,7 @@ export function LiveState() {
       ? ""
       : `Showing ${clock(toServer(state.heardAt), zone)} (${span(Date.now() - state.heardAt)} ago). `;
   return (
-    <p className={css.live} data-tone="wait">
+    <p className={css.live} data-tone="wait" data-testid="not-live">
       ○ Not live. {shown}
       {left > 0 ? `Trying again in ${span(left)}. ` : "Trying again. "}
       <button type="button" className="quiet" onClick={connectNow}>

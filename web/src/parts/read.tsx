@@ -46,7 +46,11 @@ export function AsOf({
   const zone = useZone();
   const state = useStore(live);
   if (query.data === undefined || (state.is !== "lost" && !always)) return null;
-  return <span className={css.asOf}>as of {clock(toServer(query.dataUpdatedAt), zone)}</span>;
+  return (
+    <span className={css.asOf} data-testid="as-of">
+      as of {clock(toServer(query.dataUpdatedAt), zone)}
+    </span>
+  );
 }
 
 function Loading({ what, retry }: { what: string; retry: () => void }) {

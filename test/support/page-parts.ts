@@ -1,0 +1,50 @@
+/** Parts of a page, found by role, label and the values that they show, so that tests survive any rewording. */
+import type { Locator, Page } from "playwright-core";
+import { expect } from "vitest";
+import { patternOf, type Value } from "./mentioning.ts";
+
+type Scope = Page | Locator;
+/** A text that the test itself put there or a label, or the values of one paragraph. */
+export type Content = string | RegExp | readonly Value[];
+
+const having = (found: Locator, values: readonly Value[]): Locator =>
+  found.filter({ hasText: patternOf(values) }).first();
+
+export const paragraph = (scope: Scope, ...values: Value[]): Locator => having(scope.locator("p"), values);
+
+/** What stands in the place of something that does not exist, or may not be seen. */
+export const placeholder = (scope: Scope, ...values: [Value, ...Value[]]): Locator =>
+  having(scope.locator("p.none"), values);
+
+export const stateBox = (scope: Scope, ...values: Value[]): Locator =>
+  having(scope.getByRole("region", { name: "State" }).locator("p"), values);
+
+/** The value beside `term` in a list of facts. */
+export const fact = (scope: Scope, term: string, ...values: Value[]): Locator =>
+  having(scope.locator(`dt:text-is("${term}") + dd`), values);
+
+export const alert = (scope: Scope, ...values: Value[]): Locator => having(scope.getByRole("alert"), values);
+
+/** What a dialog says after it was submitted. */
+export const dialogAnswer = (dialog: Locator, ...values: [Value, ...Value[]]): Locator =>
+  having(dialog.getByRole("status"), values);
+
+/** The result beside the button of an action or control that was sent. */
+export const answerTo = (page: Page, verb: string, ...values: Value[]): Locator =>
+  having(page.getByRole("button", { name: new RegExp(`^${verb}…?$`) }).locator("+ * [data-testid=answer]"), values);
+
+/** The reason beside a disabled button. */
+export const whyDisabled = (page: Page, verb: string, ...values: Value[]): Locator =>
+  having(page.getByRole("button", { name: verb, exact: true, disabled: true }).locator("+ [id^=why-]"), values);
+
+/** Waits until the table has that many rows below its header. A table without rows is not drawn. */
+export async function untilRows(page: Page, table: string, count: number): Promise<void> {
+  await expect.poll(() => page.getByRole("table", { name: table }).locator("tbody tr").count()).toBe(count);
+}
+
+/** Waits until the page is live and shows `content`. */
+export async function shown(page: Page, content: Content): Promise<void> {
+  await page.getByTestId("live").waitFor();
+  const isText = typeof content === "string" || content instanceof RegExp;
+  await (isText ? page.getByText(content).first() : paragraph(page.getByRole("main"), ...content)).waitFor();
+}
