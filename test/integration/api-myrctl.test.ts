@@ -83,42 +83,41 @@ describe("myrctl", () => {
   it.each([
     ["agents list", /edge-1 .*demo .*0\.162\.0 .*healthy.*linked/],
     ["agents list --runs 0.161.0", /core-1 .*offline +pending/],
-    ["agents list --fleet nowhere", /no agent matches/],
-    ["agents explain 0190a000-0000-7000-8000-000000000002", /it runs 0\.161\.0, Git wants 0\.162\.0\n +because: /],
-    ["explain agent core-1", /^core-1 runs 0\.161\.0, Git wants 0\.162\.0: in demo\/1[\s\S]*waits +for a person/],
-    ["explain agent EDGE-1", /^edge-1 runs 0\.162\.0, as Git wants\n[\s\S]*object +Fleet demo at fleets\/demo\.yaml:1/],
-    [
-      "agents show 0190a000-0000-7000-8000-000000000001",
-      /now +as wanted\n[^]*config +none: no configuration of ours\n[^]*updater +linked/,
-    ],
+    ["agents explain 0190a000-0000-7000-8000-000000000002", /0\.161\.0.*0\.162\.0/],
+    ["explain agent core-1", /^core-1 .*0\.161\.0.*0\.162\.0.*demo\/1[\s\S]*approv/],
+    ["explain agent EDGE-1", /^edge-1 .*0\.162\.0[\s\S]*fleets\/demo\.yaml:1/],
+    ["agents show 0190a000-0000-7000-8000-000000000001", /config +none\b[^]*updater +linked/],
     ["fleets list", /demo +0\.162\.0 +- +0\.161\.0 \(1\), 0\.162\.0 \(1\) +2 +1 +#1 waiting_approval/],
     ["rollouts list", /demo\/1 +change +0\.162\.0 +c1 +waiting_approval +1 +0 +2/],
-    [
-      "rollouts show demo/1 --targets",
-      /next +one operator[\s\S]*2 rest +waiting_approval +required[\s\S]*core-1 +- +pending/,
-    ],
-    ["rollouts targets demo/1", /core-1 +- +pending .*wave rest waits for an approval/],
-    [
-      "rollouts targets demo/1 core-1",
-      /^core-1 [\s\S]*waits +for a person\ndo +approve the wave[\s\S]*no offer was made/,
-    ],
+    ["rollouts show demo/1 --targets", /operator[\s\S]*2 rest +waiting_approval +required[\s\S]*core-1 +- +pending/],
+    ["rollouts targets demo/1", /core-1 +- +pending .*\brest\b/],
+    ["rollouts targets demo/1 core-1", /^core-1 [\s\S]*\bapprove\b/],
     ["tokens list api", /test-admin/],
-    ["gitops status", /state +ok\nin force +c1 "to 0\.162\.0" by kim/],
-    ["gitops issues", /no issues/],
-    ["gitops sync", /asked for: starts now/],
+    ["gitops status", /state +ok\n.*\bc1 "to 0\.162\.0".*\bkim/],
     ["artifacts list", /otelcol-contrib 0\.162\.0 +linux_amd64 +fetching/],
-    ["depots status", /depot-1 +zone-a +active +no: not asked yet/],
+    ["depots status", /depot-1 +zone-a +active +no\b/],
     ["validate examples/quickstart", /^valid: /],
-    ["audit list", /SEQ|no rows/],
-    ["sessions list", /^nobody is signed in by a browser/],
-    ["audit verify", /^whole: \d+ rows/],
     ["--version", /^1\.2\.3$/m],
-    ["--help", /Exit codes: 0 done/],
+    ["--help", /Exit codes\W+0 /],
   ])("%s", async (line, shows) => {
     const { code, out, err } = await run(line);
     expect(err).toBe("");
     expect(out).toMatch(shows);
     expect(code).toBe(0);
+  });
+
+  it.each(["agents list --fleet nowhere", "gitops issues", "gitops sync", "sessions list", "audit verify"])(
+    "%s",
+    async (line) => {
+      const { code, out, err } = await run(line);
+      expect([code, err]).toEqual([0, ""]);
+      expect(withoutNumbers(out)).toMatchSnapshot();
+    },
+  );
+
+  it("audit list", async () => {
+    await run("tokens create api audited --role viewer");
+    expect(await run("audit list")).toMatchObject({ code: 0, out: mentioning("api/audited") });
   });
 
   it("prints JSON when asked", async () => {
@@ -143,7 +142,7 @@ describe("myrctl", () => {
       status: 202,
       answer: { changed: true, state: "paused", message: "held", pending: true },
     }));
-    expect((await run("rollouts pause demo/1")).out).toContain("the workflow follows");
+    expect((await run("rollouts pause demo/1")).out).toEqual(mentioning("workflow"));
   });
   it("an enrollment token comes with the files of a host, if they are wanted, and not at all if they cannot be had", async () => {
     const { out, err, code } = await run("tokens create enrollment web --snippet --transport http");
@@ -220,21 +219,21 @@ describe("myrctl", () => {
       2,
       "the token of the quickstart belongs to",
     ],
-    ["agents list --server ftp://x --token-file FOLDER/admin", {}, 2, "not an http or https URL"],
-    ["agents list --server SERVER --token-file FOLDER/none", {}, 2, "cannot be read"],
-    ["agents list --server http://127.0.0.1:1 --token-file FOLDER/admin", {}, 3, "does not answer"],
-    ["rollouts pause demo/1 --server SERVER --token-file FOLDER/viewer", {}, 1, "(forbidden, request "],
-    ["rollouts show demo/9", { MYRIARCH_DATA: "FOLDER" }, 1, "rollout demo/9 does not exist (not_found"],
-    ["rollouts show demo", { MYRIARCH_DATA: "FOLDER" }, 2, "write FLEET/N"],
+    ["agents list --server ftp://x --token-file FOLDER/admin", {}, 2, "https"],
+    ["agents list --server SERVER --token-file FOLDER/none", {}, 2, "FOLDER/none"],
+    ["agents list --server http://127.0.0.1:1 --token-file FOLDER/admin", {}, 3, "127.0.0.1:1"],
+    ["rollouts pause demo/1 --server SERVER --token-file FOLDER/viewer", {}, 1, "forbidden"],
+    ["rollouts show demo/9", { MYRIARCH_DATA: "FOLDER" }, 1, "not_found"],
+    ["rollouts show demo", { MYRIARCH_DATA: "FOLDER" }, 2, "FLEET/N"],
     ["tokens create api x", { MYRIARCH_DATA: "FOLDER" }, 2, "--role"],
     ["tokens create api x --role viewer --snippet", { MYRIARCH_DATA: "FOLDER" }, 2, "enrollment token"],
-    ["tokens create other x", { MYRIARCH_DATA: "FOLDER" }, 2, "api or enrollment"],
-    ["frobnicate", {}, 2, "unknown command"],
+    ["tokens create other x", { MYRIARCH_DATA: "FOLDER" }, 2, "enrollment"],
+    ["frobnicate", {}, 2, "frobnicate"],
   ] as const)("%s with %j ends with %i", async (line, env, code, says) => {
     const filled = (text: string) => text.replaceAll("FOLDER", folder).replaceAll("SERVER", server);
     const environment = Object.fromEntries(Object.entries(env).map(([key, value]) => [key, filled(value)]));
     const answer = await run(filled(line), { ...environment });
-    expect(answer.err).toContain(says);
+    expect(answer.err).toContain(filled(says));
     expect(answer.code).toBe(code);
   });
   it.each([

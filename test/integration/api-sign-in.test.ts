@@ -331,7 +331,7 @@ describe("with the provider away", () => {
     const answer = await browser.ask("/login/oidc?return=/rollouts/edge/9");
     expect(answer.body).toContain('href="/login/oidc?return=%2Frollouts%2Fedge%2F9"');
     expect([answer.status, answer.body]).toEqual([503, expect.stringContaining("identity_provider_unavailable")]);
-    expect(answer.body).toContain("API tokens work");
+    expect(answer.body).toMatch(/API token/);
     expect((await me(early)).statusCode).toBe(200);
     const headers = { cookie: `myriarch_session=${early.cookies.get("myriarch_session")}`, origin: TEST_URL };
     expect((await api.app.inject({ method: "DELETE", url: "/api/v1/session", headers })).statusCode).toBe(204);

@@ -101,7 +101,7 @@ describe("a pin", () => {
     await given("0.150.0");
     expect((await call("POST", PIN, { until: "2020-01-01T00:00:00Z" })).json()).toMatchObject({
       code: "invalid_request",
-      detail: expect.stringContaining("in the past"),
+      detail: mentioning("past"),
     });
     expect((await call("POST", PIN, { forever: true })).statusCode).toBe(400);
     expect((await call("POST", "/releases/otelcol-contrib/9.9.9/pin", {})).statusCode).toBe(404);

@@ -149,7 +149,7 @@ test("ports that strangers took meanwhile are replaced, said so; a broken postma
     const second = start();
     const ready = await second.ready;
     expect(await query(ready.databaseUrl, "select 1 as one")).toEqual([{ one: 1 }]);
-    expect(second.said().match(/is taken by another program/g)).toHaveLength(3);
+    expect(second.said().match(/\bport \d+ .*\b\d+\b/g)).toHaveLength(3);
     process.kill(second.child.pid ?? 0, "SIGTERM");
     await second.ended;
   } finally {

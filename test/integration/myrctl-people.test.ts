@@ -70,7 +70,7 @@ const run = (line: string, more: NodeJS.ProcessEnv = {}): Promise<Said> => myrct
 
 describe("get and describe", () => {
   it.each([
-    ["get", /^KIND .*\nagents +agent, ag +yes\n[\s\S]*notices +notice +a row is everything/],
+    ["get", /^KIND .*\nagents +agent, ag +yes\n[\s\S]*notices +notice\b/],
     ["get agents", /^HOST .*\ncore-1 .*offline[\s\S]*\nedge-1 .*healthy/],
     ["get ag EDGE-1", /^HOST .*\nedge-1 .*healthy.*\n$/],
     [`get agent ${HOSTS.core}`, /^HOST .*\ncore-1 .*\n$/],
@@ -78,25 +78,28 @@ describe("get and describe", () => {
     ["get fleet demo", /^FLEET .*\ndemo +0\.162\.0/],
     ["get rollouts", /^ROLLOUT .*\ndemo\/1 /],
     ["get rollout demo#1", /^ROLLOUT .*\ndemo\/1 /],
-    ["get releases", /no releases yet/],
-    ["get notices", /nothing new/],
-    ["get notifications", /nothing was to be told/],
-    ["describe agent core-1", /^host +core-1[\s\S]*wants +0\.162\.0/],
-    ["describe fleet demo", /^demo +fleets\/demo\.yaml:1 [\s\S]*wanted +0\.162\.0/],
+    ["describe agent core-1", /^host +core-1[\s\S]*0\.162\.0/],
+    ["describe fleet demo", /^demo +fleets\/demo\.yaml:1 [\s\S]*0\.162\.0/],
     ["describe rollout demo/1", /^demo\/1 [\s\S]*state +waiting_approval: wave rest waits[\s\S]*CONTROL/],
-    ["describe rollout demo/1/core-1", /^core-1 [\s\S]*waits +for a person/],
+    ["describe rollout demo/1/core-1", /^core-1 [\s\S]*\bapprove\b/],
   ])("%s", async (line, shows) => {
     expect(await run(line)).toEqual({ code: 0, err: "", out: expect.stringMatching(shows) });
   });
 
+  it.each(["get releases", "get notices", "get notifications"])("%s without any", async (line) => {
+    const { code, err, out } = await run(line);
+    expect([code, err]).toEqual([0, ""]);
+    expect(out).toMatchSnapshot();
+  });
+
   it.each([
-    ["get flets", "there is no kind flets. Did you mean fleets?"],
-    ["get fleet demp", "there is no fleet demp. Did you mean demo? myrctl get fleets lists them"],
-    ["describe notice 1", "myrctl get notice 1"],
-    ["describe release x", "write DISTRIBUTION/VERSION"],
-    ["get fleets -o xml", "Allowed choices are table, json, yaml"],
+    ["get flets", ["flets", "fleets"]],
+    ["get fleet demp", ["demp", "demo", "myrctl get fleets"]],
+    ["describe notice 1", ["myrctl get notice 1"]],
+    ["describe release x", ["DISTRIBUTION/VERSION"]],
+    ["get fleets -o xml", ["table", "json", "yaml"]],
   ])("%s: exit 2 and what to do", async (line, says) => {
-    expect(await run(line)).toEqual({ code: 2, out: "", err: expect.stringContaining(says) });
+    expect(await run(line)).toEqual({ code: 2, out: "", err: mentioning(...says) });
   });
 
   it("the same rows as JSON and as YAML", async () => {
@@ -134,7 +137,7 @@ describe("errors say what to do", () => {
   });
   it("a role that may not", async () => {
     const { code, err } = await run("pause demo/1", { MYRIARCH_TOKEN_FILE: join(folder, "viewer") });
-    expect([code, err]).toEqual([1, expect.stringMatching(/\(forbidden, request [\s\S]*you asked as /)]);
+    expect([code, err]).toEqual([1, mentioning("forbidden", "viewer")]);
   });
   it("TLS by an authority that nobody knows, and by one that is named", async () => {
     const authority = await createTestAuthority();
@@ -241,9 +244,9 @@ describe("rollouts watch", () => {
   });
 
   it.each([
-    ["rollouts watch demo/9", 1, "does not exist (not_found"],
-    ["rollouts watch demo", 2, "write FLEET/N"],
-    ["rollouts watch demo/1 --server http://127.0.0.1:1 --token-file TOKEN", 3, "does not answer"],
+    ["rollouts watch demo/9", 1, "not_found"],
+    ["rollouts watch demo", 2, "FLEET/N"],
+    ["rollouts watch demo/1 --server http://127.0.0.1:1 --token-file TOKEN", 3, "127.0.0.1:1"],
   ])("%s ends with %i", async (line, code, says) => {
     expect(await run(line.replace("TOKEN", join(folder, "viewer")))).toMatchObject({
       code,

@@ -215,10 +215,8 @@ describe("drift", () => {
       [[clean.client.instanceUid, changed.client.instanceUid]],
     );
     opamp = await startOpamp(api.database, { sweepMs: 200 });
-    await expect.poll(async () => (await configOf(clean))["drift"], { timeout: 60_000 }).toEqual([]);
-    await expect
-      .poll(async () => (await configOf(changed))["drift"], { timeout: 60_000 })
-      .toEqual(["exporters.debug.verbosity"]);
+    await expect.poll(async () => (await configOf(clean))["drift"]).toEqual([]);
+    await expect.poll(async () => (await configOf(changed))["drift"]).toEqual(["exporters.debug.verbosity"]);
   });
 
   it("equal content under a new hash, about which an older supervisor says nothing, is seen by what runs", async () => {
@@ -244,7 +242,9 @@ describe("drift", () => {
     ]);
     const config = await configOf(agent);
     expect(config).toMatchObject({ state: "applied", hash: first.toString("hex"), sentHash: same.toString("hex") });
-    expect(config["text"]).toMatch(/never said so/);
+    expect(String(config["text"]).replaceAll(/\b[0-9a-f]{8,}\b/g, "HASH")).toMatchInlineSnapshot(
+      `"it never said so, but its effective configuration is the one that was sent"`,
+    );
   });
 });
 
@@ -287,8 +287,7 @@ describe("a host with an updater", () => {
       ),
       ...state,
     });
-  const shows = (agent: TestAgent, expected: object) =>
-    expect.poll(() => get(agent), { timeout: 60_000 }).toMatchObject(expected);
+  const shows = (agent: TestAgent, expected: object) => expect.poll(() => get(agent)).toMatchObject(expected);
 
   it("shows the collector restarts that the updater counts", async () => {
     const collector = start();

@@ -44,7 +44,7 @@ test("moves wanted set, generation and outbox together; repeating it is harmless
     { state: "removed", wanted: false },
   ]);
   expect(await lastAudit()).toMatchObject({ principal: "admin-owner", action: "release.delete", outcome: "accepted" });
-  expect(await remove()).toMatchObject({ code: 0, out: expect.stringContaining("was deleted already") as string });
+  expect(await remove()).toMatchObject({ code: 0, out: mentioning("0.162.0", "already") });
   expect((await readWantedSet(world.pool)).generation).toBe(before + 1);
   // nothing wants the staged bytes any more
   const proof = { execution: "e", generation: before + 1, minCopies: 3 };

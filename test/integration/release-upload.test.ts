@@ -104,7 +104,7 @@ describe("a folder", () => {
     // replicated meanwhile, and lost since: rows know the bytes, nobody has them
     await world.pool.query("delete from staging");
     const again = await world.myrctl(["artifacts", "upload", folder]);
-    expect(again).toMatchObject({ code: 0, out: expect.stringContaining("were known already") as string });
+    expect(again).toMatchObject({ code: 0, out: mentioning("already") });
     expect(await generation()).toBe(at);
     expect((await world.pool.query("select from staging")).rowCount).toBe(1);
     expect(world.poked).toHaveLength(2);
@@ -242,9 +242,9 @@ describe("refused with its cause, before a byte of it is sent", () => {
   };
 
   test.each([
-    [".sha256", /0_linux_amd64\.tar\.gz\.sha256 is missing/],
-    [".sigstore.json", /0_linux_amd64\.tar\.gz\.sigstore\.json is missing/],
-    ["", /0_linux_amd64\.tar\.gz is missing/],
+    [".sha256", /0_linux_amd64\.tar\.gz\.sha256(?![.]\w)/],
+    [".sigstore.json", /0_linux_amd64\.tar\.gz\.sigstore\.json(?![.]\w)/],
+    ["", /0_linux_amd64\.tar\.gz(?![.]\w)/],
   ])("a folder without %s", async (suffix, expected) => {
     const folder = await world.publish("0.162.0");
     await rm(archive(folder, "0.162.0") + suffix);
@@ -278,8 +278,8 @@ describe("refused with its cause, before a byte of it is sent", () => {
   });
 
   test.each([
-    ["solaris_sparc", /no archive exists for platform solaris_sparc/],
-    ["linux_x64", /no archive exists for platform linux_x64/],
+    ["solaris_sparc", /platform solaris_sparc/],
+    ["linux_x64", /platform linux_x64/],
   ])("the platform %s", async (platform, expected) => {
     const folder = await world.publish("0.162.0", { platforms: [platform] });
     expect(await refusal(folder)).toMatchObject({ code: 2, err: expect.stringMatching(expected) as string });

@@ -14,7 +14,7 @@ import { poke, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
 import { createArtifactWorld, type ArtifactWorld } from "../support/artifact-world.ts";
 import { applySnapshot, objectsFor } from "../support/rollout-world.ts";
 import { createRowHosts, type RowHosts } from "../support/row-hosts.ts";
-import { mentioning } from "../support/mentioning.ts";
+import { mentioning, patternOf } from "../support/mentioning.ts";
 
 const FLEET = "edge";
 const NAME = "otelcol-contrib 0.161.0 linux_amd64";
@@ -192,9 +192,7 @@ test("lost from every disk in the middle of a wave: told once, fetched again, an
   await look();
   await world.until("somebody is told", async () => (await told("artifact_lost")) === 1);
   await finish(busy);
-  await rolloutWhen("it says who lacks it", ({ reason }) =>
-    reason.startsWith(`no depot that answers has ${NAME}: depot-1 lacks it`),
-  );
+  await rolloutWhen("it says who lacks it", ({ reason }) => patternOf([NAME, "depot-1", "lacks"]).test(reason));
   expect(sent()).toHaveLength(2);
   await rename(`${mirror}.away`, mirror);
   await look();

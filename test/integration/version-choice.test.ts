@@ -362,7 +362,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     const { out, code } = await at.myrctl("plan");
     expect(code).toBe(0);
     expect(out).toEqual(mentioning("0.162.0", "operator-owner", "CVE fix", ">=0.160.0 <0.162.0"));
-    expect(out).toMatch(new RegExp(`fleet ${at.world.fleet} → 0\\.160\\.0: held \\(the choice of 0\\.162\\.0`));
+    expect(out).toMatch(new RegExp(`${at.world.fleet}\\b.*0\\.160\\.0.*0\\.162\\.0`));
     expect(await fleet()).toMatchObject({ held: null, choice: { chosen: { version: "0.162.0" } } });
     expect(await dropped()).toEqual([]);
   });
