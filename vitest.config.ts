@@ -49,7 +49,7 @@ export default defineConfig({
           globalSetup: ["test/support/services.ts", "test/support/built-pages.ts"],
           testTimeout: 240_000,
           hookTimeout: 300_000,
-          maxWorkers: 3, // each has servers of its own, and waits for them about half of the time
+          maxWorkers: 4, // each has servers of its own, and waits for them about half of the time
           maxConcurrency: 3,
         },
       },

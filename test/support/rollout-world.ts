@@ -9,6 +9,7 @@ import { Client } from "@temporalio/client";
 import { NativeConnection, Worker } from "@temporalio/worker";
 import { createRolloutActivities } from "../../src/activities/rollouts.ts";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
+import type { Timings } from "../../src/activities/timings.ts";
 import { createRolloutControls, type RolloutControls } from "../../src/api/rollout-controls.ts";
 import { FAILS_WORKFLOW } from "../../src/bin/roles/failing-workflows.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
@@ -61,6 +62,9 @@ export type World = {
   close(): Promise<void>;
 };
 
+/** For workers in this process. Workers that run as processes keep the production values. */
+const QUICK: Timings = { leastWakeMs: 40, fingerprintMs: 250, coalesceMs: 20, postponeMs: 500 };
+
 const workerProgram = new URL("./rollout-worker.ts", import.meta.url).pathname;
 
 /** `services`: where PostgreSQL and Temporal are, when the project's global set-up starts none. */
@@ -85,7 +89,7 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
   const running = new Set<Worker>();
 
   const startWorker: World["startWorker"] = async (workflows) => {
-    const activities = createRolloutActivities({ pool, listener, client, now, log: silent });
+    const activities = createRolloutActivities({ pool, listener, client, now, log: silent, timings: QUICK });
     const options = { connection: native, namespace, activities, maxHeartbeatThrottleInterval: "1s" } as const;
     const workers = [
       await Worker.create({
