@@ -18,7 +18,7 @@ afterEach(async () => {
     server.close();
   }
 });
-const source = (idleTimeoutMs = 2_000): ArtifactSource => {
+const source = (idleTimeoutMs = 60_000): ArtifactSource => {
   const made = createArtifactSource({ idleTimeoutMs });
   sources.push(made);
   return made;

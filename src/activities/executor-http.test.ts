@@ -27,8 +27,8 @@ const specOf = (more: Record<string, unknown> = {}) => {
   if (awx === undefined) throw new Error("it is an awx executor");
   return awx;
 };
-const awxOf = (more: Record<string, unknown> = {}, token = TOKEN): Awx =>
-  createAwx({ http, executor: "awx", spec: specOf(more), token, timeoutMs: 500 });
+const awxOf = (more: Record<string, unknown> = {}, token = TOKEN, timeoutMs = 60_000): Awx =>
+  createAwx({ http, executor: "awx", spec: specOf(more), token, timeoutMs });
 
 async function trouble(work: Promise<unknown>): Promise<ExecutorTrouble> {
   const error: unknown = await work.catch((it: unknown) => it);
@@ -60,9 +60,9 @@ test.each<[string, () => void, string, boolean]>([
   ["no answer", () => (server.fault = () => "hangs"), "executor_unreachable", false],
   ["a cut connection", () => (server.fault = () => "cut"), "executor_unreachable", false],
   ["no JSON", () => (server.fault = () => ({ status: 200, body: "<marked>" })), "executor_refused", true],
-])("%s", async (_name, breakIt, code, final) => {
+])("%s", async (name, breakIt, code, final) => {
   breakIt();
-  const error = await trouble(awxOf().findTemplate());
+  const error = await trouble(awxOf({}, TOKEN, name === "no answer" ? 100 : undefined).findTemplate());
   expect([error.failure.code, isFinal(error)]).toEqual([code, final]);
 });
 
@@ -99,8 +99,8 @@ test("a server that says nothing ends", async () => {
   const silent = createServer(() => undefined).listen(0, "127.0.0.1");
   await once(silent, "listening");
   const { port } = silent.address() as AddressInfo;
-  const error = await trouble(awxOf({ url: `http://127.0.0.1:${port}` }).findTemplate());
-  expect(error.failure.message).toContain("0.5 s");
+  const error = await trouble(awxOf({ url: `http://127.0.0.1:${port}` }, TOKEN, 100).findTemplate());
+  expect(error.failure.message).toContain("0.1 s");
   silent.close();
 });
 

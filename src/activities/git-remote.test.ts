@@ -25,7 +25,7 @@ const remote = (more: Partial<GitRemoteSettings> = {}): GitRemote =>
     url: repository.url,
     branch: "main",
     path: "",
-    timeoutMs: 20_000,
+    timeoutMs: 60_000,
     cloneDir: join(repository.folder, "clones"),
     ...more,
   });
@@ -216,7 +216,7 @@ describe("a server that accepts and stays silent", () => {
       .flatMap((pid) => {
         try {
           const line = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
-          return /git|ssh/.test(line) && line.includes(String(port)) ? [line] : [];
+          return /git|ssh/.test(line) && new RegExp(`127\\.0\\.0\\.1:${port}/|-p ${port} `).test(line) ? [line] : [];
         } catch {
           return []; // it ended meanwhile
         }
@@ -224,10 +224,10 @@ describe("a server that accepts and stays silent", () => {
 
   test.each(["git", "http", "ssh"])("over %s the fetch ends by its time limit and no child is left", async (scheme) => {
     const { port } = await silent();
-    const from = remote({ url: `${scheme}://127.0.0.1:${port}/x.git`, timeoutMs: 1_500 });
+    const from = remote({ url: `${scheme}://127.0.0.1:${port}/x.git`, timeoutMs: 500 });
     // The peer never answers, so only the time limit can end the fetch.
     await expect(from.fetchHead()).rejects.toMatchObject({ code: "sync_failed" });
-    expect(children(port)).toEqual([]);
+    await expect.poll(() => children(port)).toEqual([]);
   });
 
   test("cancelling ends it too, and when the server is back the next fetch works", async () => {
@@ -236,7 +236,7 @@ describe("a server that accepts and stays silent", () => {
     const fetching = remote({ url: `git://127.0.0.1:${port}/x.git` }).fetchHead(abort.signal);
     abort.abort();
     await expect(fetching).rejects.toMatchObject({ code: "sync_failed" });
-    expect(children(port)).toEqual([]);
+    await expect.poll(() => children(port)).toEqual([]);
     await repository.push("back", { "a.yaml": "a: 1\n" });
     expect((await remote().fetchHead()).subject).toBe("back");
   });
@@ -253,7 +253,7 @@ test("a token goes to its own origin as a header, never into arguments, errors o
   closing.push(() => http.close());
   const { port } = http.address() as { port: number };
   const credentials = { token: async () => "s3cr3t-t0ken\n" };
-  const error: unknown = await remote({ url: `http://127.0.0.1:${port}/x.git`, credentials, timeoutMs: 5_000 })
+  const error: unknown = await remote({ url: `http://127.0.0.1:${port}/x.git`, credentials })
     .fetchHead()
     .catch((reason: unknown) => reason);
   expect(error).toMatchObject({ code: "sync_failed" });

@@ -3,7 +3,7 @@ import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import type { AddressInfo } from "node:net";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { createMailReceiver, createWebReceiver, type WebReceiver } from "../../test/support/receivers.ts";
 import type { NotifyTarget } from "../domain/config/notifications.ts";
 import type { Secret } from "../domain/config/secret.ts";
@@ -23,17 +23,17 @@ const inline = (value: string): Secret => ({ kind: "inline", value });
 
 let web: WebReceiver;
 let sender: Sender;
-beforeAll(() => {
-  sender = createSender({
+const senderOf = (timeoutMs: number): Sender =>
+  createSender({
     publicUrl: "https://fleet.example.com",
     now: () => NOW,
-    timeoutMs: 1_000,
+    timeoutMs,
     secretOf: async (secret) => {
       if (secret.kind === "inline") return secret.value;
       throw failure("config_invalid", { issues: "the secret file /etc/gone cannot be read" });
     },
   });
-});
+beforeAll(() => void (sender = senderOf(60_000)));
 afterAll(() => sender.close());
 beforeEach(async () => {
   web = await createWebReceiver();
@@ -64,8 +64,8 @@ const post = (port: number, more: Partial<Extract<NotifyTarget, { type: "email" 
   to: ["ops@example.com"],
   ...more,
 });
-async function refusal(target: NotifyTarget): Promise<NotSent> {
-  const error: unknown = await sender.send(target, MESSAGE).catch((it: unknown) => it);
+async function refusal(target: NotifyTarget, by = sender): Promise<NotSent> {
+  const error: unknown = await by.send(target, MESSAGE).catch((it: unknown) => it);
   if (!(error instanceof NotSent)) throw new Error("it was sent", { cause: error });
   const all = `${error.message} ${error.failure.message}`;
   for (const hidden of ["marked", web.url, SECRET]) expect(all).not.toContain(hidden);
@@ -123,10 +123,12 @@ describe("a webhook", () => {
   });
 
   test("does not wait for ever: no answer, half an answer, no connection", async () => {
+    const impatient = senderOf(1_000);
+    onTestFinished(() => impatient.close());
     web.answer(() => undefined);
-    expect((await refusal(hook())).failure.message).toMatch(/\b1 s\b/);
+    expect((await refusal(hook(), impatient)).failure.message).toMatch(/\b1 s\b/);
     web.answer((_, response) => void response.writeHead(200, { "content-length": "10" }).write("ha"));
-    expect((await refusal(hook())).failure.code).toBe("notification_unreachable");
+    expect((await refusal(hook(), impatient)).failure.code).toBe("notification_unreachable");
     const gone = await createWebReceiver();
     await gone.close();
     const away = { ...hook(), url: inline(`${gone.url}/marked`) } as NotifyTarget;
@@ -205,7 +207,9 @@ describe("mail", () => {
     const silent = createServer(() => undefined).listen(0, "127.0.0.1");
     await once(silent, "listening");
     const { port } = silent.address() as AddressInfo;
-    expect((await refusal(post(port))).failure.code).toBe("notification_unreachable");
+    const impatient = senderOf(100);
+    expect((await refusal(post(port), impatient)).failure.code).toBe("notification_unreachable");
+    await impatient.close();
     silent.close();
   });
 });

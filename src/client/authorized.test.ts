@@ -23,7 +23,7 @@ async function serve(listener: RequestListener) {
 }
 
 const pauses: number[] = [];
-const apiOf = (server: string, timeoutMs = 5_000): Api => {
+const apiOf = (server: string, timeoutMs = 60_000): Api => {
   pauses.length = 0;
   return createAuthorizedApi({ server, token: "planted-token", timeoutMs, pause: async (ms) => void pauses.push(ms) });
 };

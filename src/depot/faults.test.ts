@@ -328,7 +328,7 @@ describe("the network", () => {
     it.peers.set(PEER, new Map([[large, () => body]]));
     const { id } = await it.node.copyFromDepot(large, fence(1), PEER);
     body.write(LARGE.subarray(0, 1_000));
-    await expect.poll(() => it.node.job(id, 0), { timeout: 15_000 }).toMatchObject({ bytes: 1_000 });
+    await expect.poll(() => it.node.job(id, 0)).toMatchObject({ bytes: 1_000 });
     it.node.cancel(id);
     expect(await it.node.job(id, 15_000)).toMatchObject({ state: "failed", code: "depot_cancelled" });
     expect(it.node.cancel(id)).toMatchObject({ state: "failed" });

@@ -364,8 +364,9 @@ describe("disks that fail", () => {
     ["a write that hangs", onDisk0("append", () => new Promise(() => undefined))],
     ["a write that stores other bytes", onDisk0("append", () => bytesOf("z"))],
     ["a rename that fails", onDisk0("rename", () => Promise.reject(osError("EIO")))],
-  ])("%s: the other disk finishes the put [D2][D27][D28]", async (_, fault) => {
-    const it = await given({ fault, diskTimeoutMs: 300 });
+  ])("%s: the other disk finishes the put [D2][D27][D28]", async (name, fault) => {
+    // The limit also applies to the good disk, whose real fsync may be slow.
+    const it = await given({ fault, ...(name.endsWith("hangs") && { diskTimeoutMs: 3_000 }) });
     await it.node.putConfig(configOf(1, [A]), []);
     expect(await it.node.put(a, fence(1), A.length, stream(A))).toEqual({ datasets: 2, successful_writes: 1 });
     expect((await it.node.list()).list).toEqual({ [a]: 1 });

@@ -70,7 +70,7 @@ test.each([
   const it = await given();
   await damage(copy(it, 0, a));
   expect((await scrub(it, "deep")).found).toMatchObject(found);
-  await expect.poll(async () => (await it.node.list()).list[a], { timeout: 15_000 }).toBe(2);
+  await expect.poll(async () => (await it.node.list()).list[a]).toBe(2);
   expect(await readFile(copy(it, 0, a))).toEqual(CONTENTS[0]);
   expect(it.reads).toEqual([]); // nothing came over the network
 });

@@ -34,7 +34,7 @@ async function given(): Promise<Running> {
   const readUrl = await read.listen({ host: "127.0.0.1", port: 0 });
   const client = createDepotClient(
     { controlUrl, readUrl },
-    { tokens: { control: CONTROL, read: READ }, idleTimeoutMs: 2_000 },
+    { tokens: { control: CONTROL, read: READ }, idleTimeoutMs: 60_000 },
   );
   cleanups.push(
     () => it.remove(),

@@ -35,7 +35,7 @@ test("a server that ends by itself is started again, also when a start fails in 
     (line) => lines.push(line),
   );
   first.end();
-  await expect.poll(() => running.current(), { timeout: 5_000 }).toBe(second);
+  await expect.poll(() => running.current()).toBe(second);
   expect(lines).toEqual([expect.stringContaining("Temporal"), expect.stringMatching(/Temporal.*not yet/)]);
   await running.stop();
   expect(second.stops).toBeGreaterThan(0);
@@ -60,7 +60,7 @@ test("a server that is stopped stays stopped, and so does one whose start was un
     () => undefined,
   );
   first.end();
-  await expect.poll(() => startsAgain, { timeout: 5_000 }).toBe(true);
+  await expect.poll(() => startsAgain).toBe(true);
   const stopped = running.stop();
   finish(second);
   await stopped;

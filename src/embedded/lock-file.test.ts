@@ -70,7 +70,7 @@ test("a zombie has no start time: it holds nothing any more", async () => {
   try {
     const [line] = (await once(parent.stdout, "data")) as [Buffer];
     const pid = Number(line.toString());
-    await expect.poll(() => processStart(pid), { timeout: 5_000, interval: 10 }).toBeUndefined();
+    await expect.poll(() => processStart(pid), { interval: 10 }).toBeUndefined();
   } finally {
     parent.kill("SIGKILL");
   }

@@ -273,7 +273,7 @@ describe("a server that refuses", () => {
     await eventually("the first message", () => server.heard.length === 1);
     server.sockets[0]?.send(Buffer.from("05aa", "hex"));
     await eventually("the second connection", () => server.heard.length === 2);
-    expect(server.closes).toEqual([1007]);
+    await expect.poll(() => server.closes).toEqual([1007]);
   });
 
   it("a server that answers nothing for three heartbeats is gone, whatever TCP believes", async () => {

@@ -54,7 +54,7 @@ async function get(base: string, over: Partial<Download> = {}, tls?: { ca: Buffe
     allowedUrlPrefixes: [`${base}/api/v1/artifacts`],
     spoolFile: join(folder, "spool", "a"),
     maxBytes: 100_000,
-    idleTimeoutMs: 1_000,
+    idleTimeoutMs: 60_000,
     signal: new AbortController().signal,
     onProgress: cutWhenTaken,
     ...over,
@@ -162,20 +162,21 @@ describe("a download", () => {
       (_, response, count) => (count === 1 ? response.writeHead(502).end() : response.end(BODY)),
     ],
     [
-      "outlives a stall",
-      (request, response, count) => {
-        if (count > 1) return rest(request, response);
-        response.writeHead(200, { "content-length": BODY.length });
-        response.write(BODY.subarray(0, 100));
-      },
-    ],
-    [
       "takes one 404 for a hiccup",
       (_, response, count) => (count === 1 ? response.writeHead(404).end() : response.end(BODY)),
     ],
   ])("%s [U66]", async (_, answer) => {
     const { base } = await serve(answer);
     expect(await get(base)).toMatchObject({ sha256: sha256(BODY), bytes: BODY.length });
+  });
+
+  it("outlives a stall [U66]", async () => {
+    const { base } = await serve((request, response, count) => {
+      if (count > 1) return rest(request, response);
+      response.writeHead(200, { "content-length": BODY.length });
+      response.write(BODY.subarray(0, 100));
+    });
+    expect(await get(base, { idleTimeoutMs: 1_000 })).toMatchObject({ sha256: sha256(BODY), bytes: BODY.length });
   });
 
   it("asks for the rest only of the file it began: If-Range carries a strong ETag", async () => {

@@ -138,7 +138,7 @@ describe("the successor of an enrollment token", () => {
     );
     expect(late.connected).toBe(true);
     expect((await ask("DELETE", `/tokens/enrollment/${old.id}`)).body).toMatchObject({ name: "fleet", changed: true });
-    await eventually("the end of the old token", () => !late.connected, 5_000);
+    await eventually("the end of the old token", () => !late.connected);
     expect(await rowOf(moved.instanceUid)).toMatchObject({ connected: true });
     expect((await audits("enrollment/fleet")).map(({ action }) => action)).toEqual([
       "tokens.create",
@@ -207,7 +207,7 @@ describe("the certificates of a subject", () => {
     const agent = startTls("", "host-1", { tls: { ca: authority.ca, cert, key } });
     await online(agent.instanceUid);
     expect(await deny("host/1")).toMatchObject({ status: 200, body: { subject: "host/1", changed: true } });
-    await eventually("the end", () => !agent.connected, 5_000);
+    await eventually("the end", () => !agent.connected);
     expect((await deny("host/1")).body).toEqual({ subject: "host/1", changed: false });
     expect((await ask("GET", "/tokens/certificates")).body).toMatchObject({
       items: [{ subject: "host/1", reason: "stolen", deniedBy: "admin-owner" }],

@@ -308,8 +308,8 @@ describe("a credential that is none", () => {
 describe("half-open handshakes", () => {
   it("are cut by the listener, one letter at a time or none, and disturb nobody", async () => {
     expect(LISTENER_LIMITS.headersTimeout).toBeLessThanOrEqual(30_000);
-    const short = { headersTimeout: 300, connectionsCheckingInterval: 100 };
-    const server = createListenerServer((_, response) => response.end("ok"), undefined, short);
+    const often = { headersTimeout: 600_000, connectionsCheckingInterval: 100 };
+    const server = createListenerServer((_, response) => response.end("ok"), undefined, often);
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
@@ -326,6 +326,7 @@ describe("half-open handshakes", () => {
       asked.on("error", reject).end();
     });
     expect(status).toBe(200);
+    server.headersTimeout = 1;
     await Promise.all(slow);
     server.close();
   });

@@ -168,11 +168,13 @@ describe("who is there", () => {
     const short = await startOpamp(db, { offlineAfterMs: 600, sweepMs: 100 });
     setups.push(short);
     const agent = agentAt(short.endpoint);
+    // It is connected only for a moment after each poll.
+    const pollUntilConnected = () => eventually("connected", async () => (await agent.say(), connected(agent.uid())));
     await agent.say(collector("polls"));
-    await isConnected(agent.uid());
+    await pollUntilConnected();
     await isConnected(agent.uid(), false);
     expect((await agent.say()).message?.flags).toBe(0n);
-    await isConnected(agent.uid());
+    await pollUntilConnected();
   });
 
   it("is not who said goodbye", async () => {

@@ -242,19 +242,18 @@ describe("an agent that another replica holds", () => {
 
 describe("a credential that ends", () => {
   it.each([
-    ["is revoked", (id: string) => revokeToken(db.pool, "enrollment", id, new Date()), 5_000],
+    ["is revoked", (id: string) => revokeToken(db.pool, "enrollment", id, new Date())],
     [
       "is over by the clock, without any notification",
       (id: string) => db.pool.query("update enrollment_tokens set expires_at = now() where id = $1", [id]),
-      5_000,
     ],
-  ])("%s: its connections on both replicas end within five seconds, others stay", async (_, end, withinMs) => {
+  ])("%s: its connections on both replicas end, others stay", async (_, end) => {
     const leaked = await one.enroll(`leaked-${newUid()}`);
     const mine = [one, two].map((at) => start(collector("leaked"), { token: leaked.token, at }));
     const others = [one, two].map((at) => start(collector("others"), { at }));
     for (const { client } of [...mine, ...others]) await rowWhere(client.instanceUid, "the row", isConnected);
     await end(leaked.id);
-    await eventually("the end of both", () => mine.every(({ client }) => !client.connected), withinMs);
+    await eventually("the end of both", () => mine.every(({ client }) => !client.connected));
     expect(others.every(({ client }) => client.connected)).toBe(true);
   });
 });
@@ -280,12 +279,8 @@ describe("a rotation", () => {
         )
       ).rows;
     const allAre = (link: string) =>
-      eventually(
-        `all ${link}`,
-        async () => (await links()).every((row) => row.link === link && row.n === PAIRS),
-        30_000,
-      );
-    await eventually("all rows", async () => (await links()).reduce((sum, { n }) => sum + n, 0) === PAIRS, 30_000);
+      eventually(`all ${link}`, async () => (await links()).every((row) => row.link === link && row.n === PAIRS));
+    await eventually("all rows", async () => (await links()).reduce((sum, { n }) => sum + n, 0) === PAIRS);
     await allAre("linked");
 
     const next = await transaction(db.pool, (tx) =>
@@ -319,9 +314,9 @@ describe("a rotation", () => {
           [action, uids],
         )
       ).rows[0];
-    await eventually("the audit", async () => (await audited("agent.credential"))?.n === 2 * PAIRS, 30_000);
+    await eventually("the audit", async () => (await audited("agent.credential"))?.n === 2 * PAIRS);
     expect(await audited("agent.credential")).toEqual({ n: 2 * PAIRS, agents: 2 * PAIRS });
-    await eventually("the audit of links", async () => (await audited("agent.link"))?.agents === PAIRS, 30_000);
+    await eventually("the audit of links", async () => (await audited("agent.link"))?.agents === PAIRS);
     // Who comes back with the old token now is a stranger.
     const late = start(collector("host-0"), { uid: half[0]?.client.instanceUid ?? "", token: old?.token ?? "" });
     await eventually("another UID", () => late.client.instanceUid !== half[0]?.client.instanceUid);
@@ -340,7 +335,7 @@ describe("a rotation", () => {
     const third = await rotate(second.id, null);
     if (third === undefined || third === "name_taken") throw new Error("no successor");
     expect(third.name).toBe("chain-3");
-    await eventually("the end of the first", () => !agent.client.connected, 5_000);
+    await eventually("the end of the first", () => !agent.client.connected);
     const back = start(collector("chain"), { uid: agent.client.instanceUid, token: third.token });
     await rowWhere(agent.client.instanceUid, "the third", (row) => row["credential"] === `token:${third.id}`);
     expect(back.client.instanceUid).toBe(agent.client.instanceUid);

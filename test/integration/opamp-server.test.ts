@@ -461,7 +461,7 @@ describe("the sweep", () => {
   });
 
   it("cuts an agent that promised heartbeats and is silent, and keeps one that answers pings only", async () => {
-    const { endpoint } = await started(900);
+    const { endpoint } = await started(4_000);
     const silent = async (host: string, capabilities: bigint) => {
       const socket = new WebSocket(endpoint, { headers: { Authorization: `Bearer ${token}` } });
       const closed = new Promise((resolve) => socket.once("close", resolve));
@@ -480,9 +480,9 @@ describe("the sweep", () => {
     const patient = await silent("patient", 0x1803n);
     const first = await silent("silent", 0x3803n);
     await first.closed;
-    const second = await silent("silent-again", 0x3803n);
-    await second.closed;
-    expect(patient.socket.readyState).toBe(WebSocket.OPEN);
+    // It has been silent for longer than the one that was cut.
+    const answered = new Promise((resolve) => patient.socket.once("pong", () => resolve("open")).ping());
+    expect(await Promise.race([answered, patient.closed])).toBe("open");
     patient.socket.close();
   });
 

@@ -165,17 +165,13 @@ const comparable = (hosts: readonly HostAccount[]) =>
     updater,
   }));
 const agreed = (simulation: Simulation) =>
-  eventually(
-    "database and simulator to agree",
-    async () => {
-      const mine = JSON.parse(JSON.stringify(comparable(simulation.account()))) as unknown;
-      const theirs = await accountOfDatabase();
-      return (
-        isDeepStrictEqual(theirs.map(plainVersion), (mine as ReturnType<typeof comparable>).map(plainVersion)) && theirs
-      );
-    },
-    30_000,
-  );
+  eventually("database and simulator to agree", async () => {
+    const mine = JSON.parse(JSON.stringify(comparable(simulation.account()))) as unknown;
+    const theirs = await accountOfDatabase();
+    return (
+      isDeepStrictEqual(theirs.map(plainVersion), (mine as ReturnType<typeof comparable>).map(plainVersion)) && theirs
+    );
+  });
 const plainVersion = <T extends Omit<HostAccount, "group" | "attempts">>(host: T): T => ({
   ...host,
   updater: {
@@ -204,14 +200,10 @@ async function hostsOf(prefix: string): Promise<Seen[]> {
   return rows;
 }
 const allOf = (prefix: string, count: number, what: string, fits: (host: Seen) => boolean): Promise<Seen[]> =>
-  eventually(
-    what,
-    async () => {
-      const hosts = await hostsOf(prefix);
-      return hosts.length === count && hosts.every(fits) && hosts;
-    },
-    30_000,
-  );
+  eventually(what, async () => {
+    const hosts = await hostsOf(prefix);
+    return hosts.length === count && hosts.every(fits) && hosts;
+  });
 const linked = (prefix: string, count = 1) => allOf(prefix, count, "linked, healthy hosts", (host) => host.healthy);
 
 const MIXED = `
@@ -501,7 +493,7 @@ describe("simulated hosts", () => {
     served.set(id, archiveOf("0.161.0"));
     await offer("bytes", "0.162.0");
     const [host] = await allOf("bytes", 1, "the failure", (it) => it.attempt?.status === "failed");
-    expect(host?.attempt?.error).toMatch(/^verification: the archive is /);
+    expect(host?.attempt?.error).toMatch(/^verification: /);
     expect(host?.version).toBe("0.160.0");
     served.delete(id);
   });

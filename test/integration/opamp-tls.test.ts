@@ -1,6 +1,6 @@
 /** The listener with TLS of its own, and client certificates as credentials. */
 import { once } from "node:events";
-import type { AddressInfo } from "node:net";
+import { connect, type AddressInfo } from "node:net";
 import { request } from "node:https";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
@@ -22,14 +22,18 @@ let url: string;
 let token: string;
 const clients: AgentClient[] = [];
 
+let aheadMs = 0;
+
 beforeAll(async () => {
   db = await createTestDatabase();
   [authority, foreign] = await Promise.all([createTestAuthority(), createTestAuthority()]);
-  opamp = await startOpamp(db, { tls: { ...(await serverCertificate()), clientCa: authority.ca } });
+  const now = (): Date => new Date(Date.now() + aheadMs);
+  opamp = await startOpamp(db, { tls: { ...(await serverCertificate()), clientCa: authority.ca }, now });
   url = `https://127.0.0.1:${(opamp.http.address() as AddressInfo).port}/v1/opamp`;
   ({ token } = await opamp.enroll("tls"));
 });
 afterEach(async () => {
+  aheadMs = 0;
   await Promise.all(clients.splice(0).map((client) => client.stop()));
 });
 afterAll(async () => {
@@ -126,7 +130,7 @@ it("a subject that is denied loses its connections, and comes back when it is al
   await eventually("the row", async () => (await rowOf(client.instanceUid))?.["connected"] === true);
   await db.pool.query("insert into denied_certificates (subject, reason, denied_by) values ('lost', 'stolen', 'test')");
   await db.pool.query("select pg_notify($1, '')", [CHANNELS.credentials]);
-  await eventually("the end", () => !client.connected, 5_000);
+  await eventually("the end", () => !client.connected);
   expect(await knock(await authority.issue({ commonName: "lost" }))).toBe(401);
   await db.pool.query("delete from denied_certificates");
   await db.pool.query("select pg_notify($1, '')", [CHANNELS.credentials]);
@@ -134,33 +138,24 @@ it("a subject that is denied loses its connections, and comes back when it is al
 });
 
 it("a connection ends with its certificate", async () => {
-  const client = start(await authority.issue({ commonName: "short", until: 3 }), "otelcol", "short");
+  const client = start(await authority.issue({ commonName: "short", until: 600 }), "otelcol", "short");
   await eventually("the row", async () => (await rowOf(client.instanceUid))?.["connected"] === true);
-  await eventually("the end", () => !client.connected, 8_000);
+  aheadMs = 601_000;
+  await eventually("the end", () => !client.connected);
 });
 
-it("a handshake that stops in the middle is cut and disturbs nobody", async () => {
-  const limits = { headersTimeout: 300, connectionsCheckingInterval: 100 };
-  const server = createListenerServer((_, response) => response.end("ok"), await serverCertificate(), limits);
-  server.listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  const { connect } = await import("node:net");
+it("handshakes that stop in the middle disturb nobody", async () => {
+  const { port } = opamp.http.address() as AddressInfo;
   const silent = Array.from({ length: 50 }, () => connect(port, "127.0.0.1"));
-  const ends = silent.map((socket) =>
-    once(
-      socket.on("error", () => undefined),
-      "close",
-    ),
-  );
-  const status = await new Promise((resolve, reject) => {
-    const asked = request({ port, host: "127.0.0.1", ca: authority.ca, agent: false }, (response) => {
-      response.resume();
-      resolve(response.statusCode);
-    });
-    asked.on("error", reject).end();
-  });
-  expect(status).toBe(200);
-  await Promise.all(ends);
+  await Promise.all(silent.map((socket) => once(socket, "connect")));
+  expect(await knock({ authorization: `Bearer ${token}` })).toBe(101);
+  for (const socket of silent) socket.destroy();
+});
+
+it("a handshake that stops in the middle is cut", async () => {
+  const server = createListenerServer(() => undefined, await serverCertificate(), { headersTimeout: 100 });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const silent = connect((server.address() as AddressInfo).port, "127.0.0.1").on("error", () => undefined);
+  await eventually("the cut", () => silent.closed);
   server.close();
 });

@@ -121,7 +121,7 @@ export async function createTestNode(
       monotonicMs: () => clock.ms,
       trashGraceMs: 600_000,
       reconcileEveryMs: 3_600_000,
-      diskTimeoutMs: options.diskTimeoutMs ?? 5_000,
+      diskTimeoutMs: options.diskTimeoutMs ?? 60_000,
       slots: options.slots ?? 16,
       scrub: {
         every: { light: DAY_MS, deep: 7 * DAY_MS },

@@ -279,11 +279,11 @@ export class TestHost {
         },
       },
       policy: { allowDowngrade: false, allowedUrlPrefixes: [server.prefix] },
-      limits: { maxArchiveBytes: CONTRACT_DEFAULTS.maxArchiveBytes, idleTimeoutMs: 2_000, keepVersions: 2 },
+      limits: { maxArchiveBytes: CONTRACT_DEFAULTS.maxArchiveBytes, idleTimeoutMs: 60_000, keepVersions: 2 },
       preflight: {
         validate: undefined,
         lastRemoteConfig: join(this.storageDir, "last_recv_remote_config.dat"),
-        timeoutMs: 5_000,
+        timeoutMs: 60_000,
       },
       spoolDir: join(this.stateDir, "spool"),
       ...over,

@@ -153,8 +153,7 @@ async function executionOf(): Promise<Size> {
   const bytes = proto.temporal.api.history.v1.History.encode(history).finish().length;
   return { events: events.length, bytes, largest: Math.max(...messages), mostAtOnce };
 }
-const closed = (expected: string[]) =>
-  expect.poll(() => world.closed, { timeout: 20_000, interval: 50 }).toEqual(expected);
+const closed = (expected: string[]) => expect.poll(() => world.closed, { interval: 50 }).toEqual(expected);
 
 describe("replication", () => {
   beforeEach(() => work(replication, [QUEUES.observe, stagingQueue("h1")]));

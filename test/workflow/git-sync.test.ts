@@ -118,7 +118,7 @@ test("a commit is fetched, validated and applied, in this order, and the planner
   const planner = await startPlanner();
   const sync = await start();
   await eventually("the sync gets there", () => world.applied === "c1");
-  await expect.poll(() => planner.query(causes), { timeout: 20_000 }).toEqual(["snapshot c1"]);
+  await expect.poll(() => planner.query(causes)).toEqual(["snapshot c1"]);
   expect(world.calls).toEqual(["fetch again", "validate c1", "apply c1"]);
   expect(await sync.query(progress)).toMatchObject({ last: { state: "applied", commit: "c1", change: { added: 1 } } });
 });
@@ -150,9 +150,7 @@ test("a repository that cannot be read is recorded with its reason; when it is b
   world.away = "the repository could not be read: no answer within 60 s";
   const sync = await start();
   await eventually("the sync gets there", () => world.calls.includes(`failed: ${world.away}`));
-  await expect
-    .poll(() => sync.query(progress), { timeout: 20_000 })
-    .toMatchObject({ last: { state: "failed", message: world.away } });
+  await expect.poll(() => sync.query(progress)).toMatchObject({ last: { state: "failed", message: world.away } });
   world.away = null;
   await polls(1);
   await eventually("the sync gets there", () => world.applied === "c1");
