@@ -68,7 +68,8 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
       await untilServes(address, uiUrl, child, options.signal);
       return { address, uiUrl, program, child, stop: async () => void (await child.stop()) };
     } catch (error) {
-      const said = logTail(child, 40);
+      // All of it: a long stack trace may follow the cause.
+      const said = logTail(child, Infinity);
       await child.stop();
       if (attempt >= 3 || !/address already in use|can't set (ui )?port/i.test(said)) throw withOrigin(error, program);
       await options.ports.forget("temporal");
