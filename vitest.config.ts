@@ -55,6 +55,16 @@ export default defineConfig({
       },
       {
         test: {
+          name: "model",
+          ...SHARED_MODULES,
+          include: ["test/model/**/*.test.ts"],
+          testTimeout: 120_000,
+          hookTimeout: 120_000,
+          maxWorkers: 2,
+        },
+      },
+      {
+        test: {
           name: "e2e",
           include: ["test/e2e/**/*.test.ts"],
           testTimeout: 300_000,
