@@ -2,6 +2,7 @@
 import { periodInstants } from "../domain/gitops/freeze-period.ts";
 import { fleets, policyOf, type Objects } from "../domain/gitops/snapshot.ts";
 import type { Db } from "./database.ts";
+import { announceFreezes } from "./freeze-changes.ts";
 import { jsonb } from "./jsonb.ts";
 
 /** Call it in the transaction that applies the snapshot. */
@@ -14,7 +15,7 @@ export async function savePolicyFreezes(tx: Db, snapshot: Objects, now: Date): P
       return { fleet: fleet.name, policy: name, reason: period.reason, ...times };
     });
   });
-  await tx.query(
+  const { rowCount } = await tx.query(
     `with desired as (select distinct * from jsonb_to_recordset($1)
          as d(fleet text, policy text, reason text, starts_at timestamptz, ends_at timestamptz) where ends_at > $2),
        removed as (update freezes set ended = true where policy is not null and not ended
@@ -23,4 +24,5 @@ export async function savePolicyFreezes(tx: Db, snapshot: Objects, now: Date): P
      select * from desired except select fleet, policy, reason, starts_at, ends_at from freezes where not ended`,
     [jsonb(periods), now],
   );
+  if (rowCount !== 0) await announceFreezes(tx);
 }

@@ -153,7 +153,7 @@ test("delivery checks the freeze itself, before the rollout shows it", async () 
 
 test("a host finishes what it has begun, and a rollback passes", async () => {
   const [canary, other] = [await addHost("h0"), await addHost("h1")];
-  for (const host of [canary, other]) host.script = "silent";
+  for (const host of [canary, other]) host.script = { stopsAt: "downloading" };
   await at.commit(NEW, { policy: { maxConcurrent: 1 } });
   const begun = await world.until("one host has the offer", async () => [canary, other].find(packagesSent));
   await freezeFleet();

@@ -13,7 +13,7 @@ import { Causes, LeftBehind } from "../parts/causes.tsx";
 import { ControlDialog } from "../parts/control-dialog.tsx";
 import { Controls, offReason } from "../parts/controls.tsx";
 import { Copy } from "../parts/copy.tsx";
-import { useIsLive, useMe } from "../parts/frame.tsx";
+import { useIsLive, useMe } from "../parts/me.ts";
 import { PageHead } from "../parts/page-head.tsx";
 import { Phases } from "../parts/phases.tsx";
 import { AsOf, Read } from "../parts/read.tsx";

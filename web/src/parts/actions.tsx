@@ -3,7 +3,7 @@ import { useState, type ReactNode } from "react";
 import type { Me } from "../api-types.ts";
 import type { Key } from "../stream/topics.ts";
 import { ActionDialog } from "./action-dialog.tsx";
-import { useIsLive, useMe } from "./frame.tsx";
+import { useIsLive, useMe } from "./me.ts";
 import css from "./controls.module.css";
 
 export type Action = {
@@ -89,8 +89,16 @@ export function Actions({ label, actions }: { label: string; actions: readonly A
   );
 }
 
-/** One action as a button in a table's row or a heading; what came of it stands beside it. */
-export function ActionButton({ action, quiet = false }: { action: Action; quiet?: boolean }) {
+/** One action as a button in a table's row or a heading; what came of it stands beside it, unless it is `bare`. */
+export function ActionButton({
+  action,
+  quiet = false,
+  bare = false,
+}: {
+  action: Action;
+  quiet?: boolean;
+  bare?: boolean;
+}) {
   const me = useMe();
   const isLive = useIsLive();
   const [isOpen, setIsOpen] = useState(false);
@@ -111,12 +119,16 @@ export function ActionButton({ action, quiet = false }: { action: Action; quiet?
         {off === null ? "…" : ""}
       </button>
       {off !== null && (
-        <span className={css.why} id={`why-${action.name}`}>
+        <span className={bare ? "visually-hidden" : css.why} id={`why-${action.name}`}>
           {" "}
           {off}
         </span>
       )}{" "}
-      {said !== "" && <span role="status">{said}</span>}
+      {said !== "" && (
+        <span role="status" className={bare ? "visually-hidden" : undefined}>
+          {said}
+        </span>
+      )}
       {isOpen && <ActionDialog action={action} off={off} say={setSaid} close={() => setIsOpen(false)} />}
     </span>
   );

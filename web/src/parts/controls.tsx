@@ -1,5 +1,5 @@
 /** The six controls, always all of them in their order: what each would do, or why it is not possible now. */
-import { useMe, useIsLive } from "./frame.tsx";
+import { useMe, useIsLive } from "./me.ts";
 import type { Control, Me, Rollout } from "../api-types.ts";
 import { useSent } from "../sent.ts";
 import css from "./controls.module.css";

@@ -1,6 +1,6 @@
 /** What only some roles may read: the others are told so, and nothing is asked for in vain. */
 import type { ReactNode } from "react";
-import { useMe } from "./frame.tsx";
+import { useMe } from "./me.ts";
 
 /** `call` changes what is read here, and needs the same role. */
 export function ForRole({ call, what, children }: { call: string; what: string; children: ReactNode }) {

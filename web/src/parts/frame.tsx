@@ -14,13 +14,13 @@ import {
   ScrollText,
   Server,
 } from "lucide-react";
-import { createContext, useContext, useEffect, useRef } from "react";
+import { useEffect, useRef } from "react";
 import { Link, NavLink, Outlet, ScrollRestoration, useLocation } from "react-router";
 import { spoken } from "../announce.ts";
 import { problemOf, signOut } from "../api.ts";
 import type { Me } from "../api-types.ts";
 import { useNow } from "../clock.ts";
-import { isListening, live, queries, signedOut, startLive } from "../live.ts";
+import { isListening, queries, signedOut, startLive } from "../live.ts";
 import { SignIn } from "../pages/sign-in.tsx";
 import { useNarrow } from "../narrow.ts";
 import { readMe, readSystem } from "../reads.ts";
@@ -29,8 +29,10 @@ import { keysChoice, themeChoice, zoneChoice, type ThemeChoice } from "../settin
 import { useStore } from "../store.ts";
 import { zoneName } from "../time.ts";
 import { Banners } from "./banners.tsx";
+import { FreezeBanner, FreezeButton } from "./freezes.tsx";
 import { KeyHelp } from "./key-help.tsx";
 import { LiveState } from "./live-state.tsx";
+import { WhoAsks } from "./me.ts";
 import { CouldNotRead } from "./read.tsx";
 import { Search } from "./search.tsx";
 import css from "./frame.module.css";
@@ -49,14 +51,6 @@ const RAIL = [
   { to: "/tokens", title: "Tokens", Icon: KeyRound },
   { to: "/system", title: "System", Icon: Cog },
 ] as const;
-
-const WhoAsks = createContext<Me | undefined>(undefined);
-/** Who is signed in; only below `Frame`. */
-export function useMe(): Me {
-  const me = useContext(WhoAsks);
-  if (me === undefined) throw new Error("useMe is for pages inside the frame");
-  return me;
-}
 
 export function Frame() {
   const me = useQuery(readMe);
@@ -106,6 +100,7 @@ function Framed({ me }: { me: Me }) {
         {!narrow && <Search hasKey />}
         <LiveState />
         <div className={css.end}>
+          {!narrow && <FreezeButton />}
           <ZoneSwitch />
           <Person me={me} />
         </div>
@@ -114,6 +109,7 @@ function Framed({ me }: { me: Me }) {
         <Pages />
       </nav>
       <div className={css.body}>
+        <FreezeBanner />
         <Banners />
         <main id="main" tabIndex={-1} className={css.main}>
           {ready && <Outlet />}
@@ -165,6 +161,7 @@ function MenuButton() {
       </button>
       <div id="menu" popover="auto" ref={menu} className={css.menu}>
         {narrow && <Search />}
+        {narrow && <FreezeButton />}
         <nav aria-label="Menu">
           <Pages />
         </nav>
@@ -269,6 +266,3 @@ function Spoken() {
     </p>
   );
 }
-
-/** Whether the server can be reached: controls are off while it cannot. */
-export const useIsLive = (): boolean => useStore(live).is !== "lost";

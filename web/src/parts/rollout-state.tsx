@@ -40,6 +40,7 @@ export function RolloutState({ rollout }: { rollout: Rollout }) {
           </Fact>
         )}
         <Holds rollout={rollout} />
+        <Freezes rollout={rollout} />
         {rollout.endedBy !== null && (
           <Fact term="Ended by">
             {rollout.endedBy.by}, <Since at={rollout.endedBy.at} />
@@ -80,6 +81,13 @@ const Holds = ({ rollout }: { rollout: Rollout }) =>
     <Fact key={hold} term={`Held (${hold})`}>
       by {by}, <Since at={at} />
       {reason === "" ? "" : `: ${reason}`}
+    </Fact>
+  ));
+
+const Freezes = ({ rollout }: { rollout: Rollout }) =>
+  rollout.freezes.map((it) => (
+    <Fact key={JSON.stringify(it)} term="Frozen">
+      by {it.by ?? `policy ${it.policy}`}: “{it.reason}”. To lift it, {it.lift}
     </Fact>
   ));
 

@@ -9,7 +9,7 @@ import { labelsInWords, liveFirst, tokenState } from "../token-words.ts";
 import { ActionButton } from "./actions.tsx";
 import { Again } from "./again.tsx";
 import { DataTable, type Column } from "./data-table.tsx";
-import { useMe } from "./frame.tsx";
+import { useMe } from "./me.ts";
 import { Read } from "./read.tsx";
 import { Section } from "./section.tsx";
 import { Badge } from "./status.tsx";

@@ -21,6 +21,7 @@ const RULES: readonly { topic: RegExp; reads: (match: RegExpExecArray) => Key[] 
   { topic: /^agents$/, reads: () => [["agents"], ["fleets"], ["system"]] },
   { topic: /^gitops$/, reads: () => [["gitops"], ["system"], ["fleets"]] },
   { topic: /^(artifacts|depots)$/, reads: () => [["rollouts"], ["rollout"]] },
+  { topic: /^freezes$/, reads: () => [["freezes"], ["rollout"], ["targets"], ["target"], ["agents"]] },
   { topic: /^notices$/, reads: () => [["notices"]] },
   { topic: /^(rollout|fleet):|^(agents|gitops|depots|notices)$/, reads: () => [["overview"]] },
   { topic: /^depots$/, reads: () => [["artifacts"], ["releases"], ["retention"], ["depots"], ["replication"]] },
