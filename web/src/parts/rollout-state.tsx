@@ -58,12 +58,7 @@ export function RolloutState({ rollout }: { rollout: Rollout }) {
             {rollout.window.shift === null ? "" : ` (${rollout.window.shift})`}
           </Fact>
         )}
-        {rollout.noWayBack.map(({ code, count, hosts }) => (
-          <Fact key={code} term="No way back">
-            {number(count)}: {code} ({hosts.slice(0, 3).join(", ")}
-            {count > 3 ? " …" : ""})
-          </Fact>
-        ))}
+        <NoWayBack rollout={rollout} />
       </dl>
     </section>
   );
@@ -88,6 +83,14 @@ const Freezes = ({ rollout }: { rollout: Rollout }) =>
   rollout.freezes.map((it) => (
     <Fact key={JSON.stringify(it)} term="Frozen">
       by {it.by ?? `policy ${it.policy}`}: “{it.reason}”. To lift it, {it.lift}
+    </Fact>
+  ));
+
+const NoWayBack = ({ rollout }: { rollout: Rollout }) =>
+  rollout.noWayBack.map(({ code, count, hosts }) => (
+    <Fact key={code} term="No way back">
+      {number(count)}: {code} ({hosts.slice(0, 3).join(", ")}
+      {count > 3 ? " …" : ""})
     </Fact>
   ));
 
