@@ -16,6 +16,7 @@ import { supersedeRollout } from "../store/plan-write.ts";
 import { lockFleet } from "../store/rollouts.ts";
 import { readOpenAttempts } from "../store/stray-targets.ts";
 import { putConfigs, readPlanAgents, writeUnassigned } from "../store/wanted.ts";
+import { carryFreezes } from "./carry-freezes.ts";
 import { createProvenSnapshots, readFleetInputs, type InputContext } from "./plan-input.ts";
 import { endLeaving } from "./plan-leaving.ts";
 import { noteMissing, renderAll, type FleetWork } from "./plan-render.ts";
@@ -40,6 +41,7 @@ export async function planAll(
   const opened = await readOpenAttempts(pool);
   const agents = await readPlanAgents(pool);
   const assigned = assignAgents(snapshot, agents);
+  await carryFreezes(pool, snapshot, assigned, deps.now());
   const successors = findSuccessors(agents);
   const { work, configs } = await renderAll(snapshot, await readChoices(pool), agents, assigned, beat);
   await putConfigs(pool, configs);

@@ -5,11 +5,12 @@ import { freezeList, freezesLifted } from "../../src/domain/rest/freeze.ts";
 import { rolloutDetail } from "../../src/domain/rest/rollout.ts";
 import { listAudit } from "../../src/store/audit-read.ts";
 import { transaction } from "../../src/store/database.ts";
-import { carryFreeze, setFreeze } from "../../src/store/freeze-changes.ts";
+import { setFreeze } from "../../src/store/freeze-changes.ts";
 import { readFrozen } from "../../src/store/freezes.ts";
 import { readDatabaseMetrics } from "../../src/store/metrics.ts";
 import { listNotifications } from "../../src/store/notifications.ts";
 import { gateOf, lockOpenOffer } from "../../src/store/offers-delivery.ts";
+import { readRollout } from "../../src/store/rollouts.ts";
 import { readWindowGate } from "../../src/store/window-gate.ts";
 import { createChoiceWorld, type ChoiceWorld } from "../support/choice-world.ts";
 import { mentioning } from "../support/mentioning.ts";
@@ -22,7 +23,7 @@ let worker: { stop(): Promise<void> };
 beforeAll(async () => {
   at = await createChoiceWorld();
   ({ world } = at);
-  for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
+  for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
   worker = await world.startWorker();
 });
 afterAll(() => at.close());
@@ -208,11 +209,17 @@ test("a policy's period stops a running rollout, and only a commit ends it early
 });
 
 test("a renamed fleet stays frozen, and unfreezing the new name lifts the old one too", async () => {
-  await at.commit({ target: "0.160.0" });
+  const host = await addHost("h0");
+  await at.commit(NEW);
+  await world.state(1, "succeeded");
   await freezeFleet();
   const name = `${world.fleet}-renamed`;
-  await at.commit(NEW, { name });
-  await transaction(world.pool, (tx) => carryFreeze(tx, world.fleet, name));
+  await at.commit({ target: "0.162.0" }, { name });
+  await world.until(
+    "its rollout waits",
+    async () => (await readRollout(world.pool, name, 1))?.state === "waiting_window",
+  );
+  expect(packagesSent(host)).toBe(1);
   expect(await readFrozen(world.pool, name, new Date())).toMatchObject({ freezes: [{ by: BY, fleet: name }] });
   await myrctl("unfreeze", "--fleet", name);
   expect(await get("/freezes")).toEqual({ items: [] });
