@@ -63,6 +63,8 @@ beforeEach(() => {
 });
 afterAll(async () => {
   await rm(folder, { recursive: true });
+  // A connection that the client opened and never used does not count as idle.
+  api.app.server.closeAllConnections();
   await api.close();
   await database.drop();
 });
