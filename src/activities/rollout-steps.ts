@@ -14,6 +14,8 @@ import { mustView, type RolloutDeps } from "./rollout-deps.ts";
 import { createAlarm } from "./wake.ts";
 
 export type RolloutRef = { fleet: string; n: number };
+/** `run`: the run of the rollout for which the end was decided. */
+type EndInput = RolloutRef & { outcome: FinalState; because: string | null; run?: number | undefined };
 
 export function createStepActivities(deps: RolloutDeps) {
   const { pool, now } = deps;
@@ -80,19 +82,23 @@ export function createStepActivities(deps: RolloutDeps) {
      * Ends the rollout. An abort first takes back what hosts have not stopped their supervisor for; hosts past the stop are
      * recorded to their end by the planner's watch. Safe to repeat.
      */
-    async endRollout({ fleet, n, outcome, because }: RolloutRef & { outcome: FinalState; because: string | null }) {
-      await transaction(pool, async (tx) => {
-        if (outcome === "aborted") {
+    async endRollout({ fleet, n, outcome, because, run }: EndInput): Promise<RolloutView> {
+      if (isOutdated(await readRollout(pool, fleet, n), outcome, run)) return load({ fleet, n });
+      if (outcome === "aborted")
+        await transaction(pool, async (tx) => {
           const row = await readRollout(tx, fleet, n, "update");
           if (row !== undefined) await withdrawBeforeStop(tx, row, "aborted", now());
-        }
-      });
+        });
       await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, outcome, because, now()));
       await pokeReconcile(deps.client, `rollout ${fleet}/${n} ended`);
       return load({ fleet, n });
     },
   };
 }
+
+/** A reset workflow can repeat the end of an earlier run, which must not end the reopened rollout. */
+const isOutdated = (row: RolloutRow | undefined, outcome: FinalState, run: number | undefined): boolean =>
+  run !== undefined && (run !== row?.run || (outcome === "aborted" && row.ending !== "abort"));
 
 /** The clock that ended the wait is Temporal's, and may be ahead of this one. */
 const SKEW_MS = 60_000;

@@ -13,7 +13,7 @@ import { isFinalState, type Ending, type RolloutState } from "../domain/rollout/
 import { appendAudit } from "./audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
-import { requestIdOf } from "./rollout-requests.ts";
+import { answerKey, requestIdOf } from "./rollout-requests.ts";
 import { refreshState } from "./rollout-state.ts";
 import { lockFleet, MAY_RETRY, readControlView, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 import { unsend } from "./unsend.ts";
@@ -26,7 +26,9 @@ export type ControlCall = ControlAsk & {
   key: string;
   /** What a message to Temporal says of its sender. */
   claimed?: string | undefined;
-  /** Why the message cannot be read: it is refused as it came, never in part. */
+  /** Names of fields in the message that are not ours. */
+  extraKeys?: string[] | undefined;
+  /** Why the message is refused as a whole, whatever the rollout's state. */
   unreadable?: string | undefined;
 };
 export type Applied =
@@ -68,11 +70,12 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
 
 const actionOf = ({ control }: ControlCall): string => `rollout.${control}`;
 /** A key is one person's and one action's: somebody else's key is another. */
-const keyOf = (call: ControlCall): string => `control:${call.fleet}/${call.n}/${call.control}/${requestIdOf(call)}`;
+const keyOf = (call: ControlCall): string => answerKey(call, requestIdOf(call));
 /** As keys were written before principals were part of them. */
-const oldKeyOf = (call: ControlCall): string => `control:${call.fleet}/${call.n}/${call.control}/${call.key}`;
-const detailOf = ({ wave, reason, via }: ControlCall): Record<string, unknown> => ({
+const oldKeyOf = (call: ControlCall): string => answerKey(call, call.key);
+const detailOf = ({ wave, reason, via, extraKeys }: ControlCall): Record<string, unknown> => ({
   via,
+  ...(extraKeys === undefined ? {} : { extraKeys }),
   ...(wave === undefined ? {} : { wave }),
   ...(reason === undefined || reason === "" ? {} : { reason }),
 });

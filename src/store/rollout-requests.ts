@@ -28,6 +28,10 @@ export const requestIdOf = ({ fleet, n, control, principal, key }: ControlCall):
     .digest("hex")
     .slice(0, 32);
 
+/** Where the answer to a request is stored in `idempotency`. Those rows never expire: a reset may come at any time. */
+export const answerKey = ({ fleet, n, control }: ControlCall, requestId: string): string =>
+  `control:${fleet}/${n}/${control}/${requestId}`;
+
 /** Writes what was asked; the same call again is the same row. Returns its id. */
 export async function writeRequest(db: Db, call: ControlCall, now: Date): Promise<string> {
   const { fleet, n, control, principal, key, wave, reason } = call;

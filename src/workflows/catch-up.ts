@@ -13,7 +13,15 @@ import {
 import type { RolloutActivities } from "../activities/rollouts.ts";
 import { HOLDS, isHeld } from "../domain/rollout/holds.ts";
 import { QUEUES } from "./messages.ts";
-import { RETRY, openBook, pauseCancelled, readBook, settleMessages, type Book } from "./rollout-book.ts";
+import {
+  CONTINUE_AFTER_SIGNALS,
+  RETRY,
+  openBook,
+  pauseCancelled,
+  readBook,
+  settleMessages,
+  type Book,
+} from "./rollout-book.ts";
 import { BATCH, BATCH_TIMEOUT, isLong } from "./wave.ts";
 
 export type CatchUpInput = { fleet: string };
@@ -48,17 +56,17 @@ async function drive(book: Book, fleet: string): Promise<void> {
     const view = await readBook(book);
     if (view.ending === "abort")
       await short.endRollout.executeWithOptions({ summary: "end: aborted" }, [
-        { fleet, n: 0, outcome: "aborted", because: null },
+        { fleet, n: 0, outcome: "aborted", because: null, run: view.run },
       ]);
-    else if (isHeld(view.holds) && view.inFlight === 0) await condition(() => book.stale);
+    else if (isHeld(view.holds) && view.inFlight === 0) await condition(() => book.stale || book.isFlooded);
     else if ((await round(fleet, HOLDS.filter((hold) => view.holds[hold] !== undefined).join(","))) === "again")
       book.stale = true;
-    if (!book.stale) {
+    if (!book.stale && !book.isFlooded) {
       await settleMessages();
       // A message that came last may have brought new work.
       if (!book.stale) return;
     }
-    if (isLong() || book.signals >= 200) {
+    if (isLong() || book.signals >= CONTINUE_AFTER_SIGNALS) {
       await settleMessages();
       await continueAsNew<typeof catchUp>({ fleet });
     }

@@ -3,6 +3,7 @@
  * signals, updates, queries, search attributes. Names are permanent (docs/contract.md, "Temporal").
  */
 import { defineQuery, defineSignal, defineUpdate } from "@temporalio/workflow";
+import type { SignalKind } from "../domain/rollout/trace-signals.ts";
 
 export const QUEUES = {
   /** Workflows and short activities. */
@@ -80,5 +81,11 @@ export const supersede = defineSignal<[{ commit: string }]>("supersede");
 
 /** Rows of a rollout changed besides its workflow: a wave or the planner asks it to read them again. */
 export const refresh = defineSignal<[{ cause: string }]>("refresh");
+
+/** How the workflow of a rollout or a catch-up treats a signal of this name. */
+export function signalKindOf(name: string): SignalKind {
+  if (CONTROLS.some((control) => control === name)) return "signal";
+  return name === refresh.name || name === supersede.name ? "wake" : "unknown";
+}
 
 export const progress = defineQuery<unknown>("progress");

@@ -5,10 +5,13 @@
 import {
   allHandlersFinished,
   ApplicationFailure,
+  CancellationScope,
   condition,
   currentUpdateInfo,
+  patched,
   proxyActivities,
   setCurrentDetails,
+  setDefaultSignalHandler,
   setHandler,
   upsertSearchAttributes,
   uuid4,
@@ -19,16 +22,19 @@ import type { RolloutActivities } from "../activities/rollouts.ts";
 import { describeNext } from "../domain/rollout/describe-next.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
 import { readControlRequest } from "../domain/rollout/read-control-request.ts";
+import { signalKey } from "../domain/rollout/trace-signals.ts";
 import {
   CONTROLS,
   controlSignals,
   controlUpdates,
   progress,
   refresh,
+  signalKindOf,
   supersede,
   type Control,
   type ControlAnswer,
 } from "./messages.ts";
+import { createUnknownSignalHandler } from "./unknown-signals.ts";
 
 type SentControl = Parameters<RolloutActivities["applyControl"]>[0];
 export type View = Awaited<ReturnType<RolloutActivities["loadRollout"]>>;
@@ -41,7 +47,12 @@ export type Book = {
   stale: boolean;
   /** Signals of this run: continued as new before the server's limit. */
   signals: number;
+  /** Unknown signals filled the run: a waiting loop must wake up to continue as new. */
+  isFlooded: boolean;
 };
+
+/** The server refuses the 10,001st signal. */
+export const CONTINUE_AFTER_SIGNALS = 200;
 
 /** Everything is tried for ever, but a row that does not exist. */
 export const RETRY: RetryPolicy = { nonRetryableErrorTypes: ["not_found"], maximumInterval: "10s" };
@@ -52,46 +63,62 @@ const { applyControl, loadRollout } = proxyActivities<RolloutActivities>({
 
 /** Opens the book and answers messages from now on. Call it before anything is awaited: signals may be waiting. */
 export function openBook(fleet: string, n: number): Book {
-  const book: Book = { fleet, n, view: null, stale: true, signals: 0 };
+  const book: Book = { fleet, n, view: null, stale: true, signals: 0, isFlooded: false };
+  const isOrdered = patched("ordered-signals");
   let tail: Promise<unknown> = Promise.resolve();
-  /** One control after the other, in the order in which they arrived. */
+  /** One control after the other, in the order in which they arrived. Cancelling the workflow drops none of them. */
   const inOrder = <T>(work: () => Promise<T>): Promise<T> => {
-    const mine = tail.then(work, work);
+    const run = isOrdered ? (): Promise<T> => CancellationScope.nonCancellable(work) : work;
+    const mine = tail.then(run, run);
     tail = mine;
     return mine;
   };
-  for (const control of CONTROLS) {
-    setHandler(controlSignals[control], async (request) => {
-      book.signals += 1;
-      const key = `signal/${workflowInfo().runId}/${book.signals}`;
-      await inOrder(() => bySignal(book, control, request, key));
-    });
-    setHandler(controlUpdates[control], (request) => inOrder(() => byUpdate(book, control, request)), {
-      validator: (request) => checkRequest(book, control, request),
-    });
-  }
+  let ordinal = 0;
+  const onControl = async (control: Control, request: unknown): Promise<void> => {
+    book.signals += 1;
+    ordinal += 1;
+    const key = signalKey("signal", workflowInfo().runId, ordinal);
+    await inOrder(() => bySignal(book, control, request, key));
+  };
+  const onUnknown = createUnknownSignalHandler(book, () => {
+    book.signals += 1;
+    book.isFlooded = book.signals >= CONTINUE_AFTER_SIGNALS;
+  });
+  const onAny = (name: string, request?: unknown): Promise<void> =>
+    signalKindOf(name) === "signal" ? onControl(name as Control, request) : onUnknown(name, request);
   const markStale = (): void => {
     book.stale = true;
   };
   setHandler(refresh, markStale);
   setHandler(supersede, markStale);
+  // Named handlers get the signals that wait at the start name by name: `resume, pause` would become `pause, resume`.
+  if (isOrdered) setDefaultSignalHandler(onAny);
+  for (const control of CONTROLS) {
+    setHandler(controlSignals[control], (request) => onControl(control, request));
+    setHandler(controlUpdates[control], (request) => inOrder(() => byUpdate(book, control, request)), {
+      validator: (request) => checkRequest(book, control, request),
+    });
+  }
+  if (!isOrdered) setDefaultSignalHandler(onAny);
   setHandler(progress, () => book.view);
   return book;
 }
 
 /** A raw signal cannot be answered: one that does not fit is ignored, and audited as refused by the activity. */
 async function bySignal(book: Book, control: Control, sent: unknown, key: string): Promise<void> {
-  const { by, wave, reason, unreadable } = readControlRequest(sent);
+  const { by, wave, reason, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     fleet: book.fleet,
     n: book.n,
     control,
     key,
+    originalRun: workflowInfo().originalExecutionRunId,
     principal: "temporal-signal",
     claimed: by,
     via: "signal",
     wave,
     reason,
+    extraKeys,
     unreadable,
   };
   const { view } = await applyControl.executeWithOptions({ summary: `${control} by signal${asWho(by)}` }, [call]);
@@ -100,17 +127,19 @@ async function bySignal(book: Book, control: Control, sent: unknown, key: string
 
 /** The activity asks the row that the update names who this is: what the update says itself proves nothing. */
 async function byUpdate(book: Book, control: Control, sent: unknown): Promise<ControlAnswer> {
-  const { by, wave, reason, request, unreadable } = readControlRequest(sent);
+  const { by, wave, reason, request, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     fleet: book.fleet,
     n: book.n,
     control,
     key: currentUpdateInfo()?.id ?? "",
+    originalRun: workflowInfo().originalExecutionRunId,
     principal: "temporal-update",
     claimed: by,
     via: "update",
     wave,
     reason,
+    extraKeys,
     unreadable,
     request,
   };

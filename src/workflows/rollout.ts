@@ -23,6 +23,7 @@ import { isFinalState, isOver, type FinalState } from "../domain/rollout/phases.
 import { QUEUES, WORKFLOW_IDS } from "./messages.ts";
 import {
   abortCancelled,
+  CONTINUE_AFTER_SIGNALS,
   openBook,
   pauseCancelled,
   readBook,
@@ -40,9 +41,6 @@ export type RolloutInput = {
   continueAfter?: number;
 };
 export type RolloutResult = { state: FinalState };
-
-/** The server refuses the 10,001st signal. */
-const CONTINUE_AFTER_SIGNALS = 200;
 
 /** The clock that rows are read by may be behind this one: it is asked again then, and not in a loop. */
 const LEAST_WAIT_MS = 1_000;
@@ -224,7 +222,7 @@ async function wait(book: Book, next: Extract<Next, { do: "wait" }>): Promise<vo
     await step(book, short.noteWindow.executeWithOptions({ summary: "outside all windows" }, [{ fleet, n }]));
     return;
   }
-  const isChanged = (): boolean => book.stale;
+  const isChanged = (): boolean => book.stale || book.isFlooded;
   if (next.untilMs === null || next.untilMs >= Number.MAX_SAFE_INTEGER) return condition(isChanged);
   const waitMs = Math.max(LEAST_WAIT_MS, next.untilMs - Date.now());
   const hasChanged = await condition(isChanged, waitMs, { summary: `waits for: ${next.what}` });
@@ -237,6 +235,8 @@ async function wait(book: Book, next: Extract<Next, { do: "wait" }>): Promise<vo
 
 async function end(book: Book, outcome: FinalState, because: string | null): Promise<void> {
   const { fleet, n } = book;
-  const ended = short.endRollout.executeWithOptions({ summary: `end: ${outcome}` }, [{ fleet, n, outcome, because }]);
+  const ended = short.endRollout.executeWithOptions({ summary: `end: ${outcome}` }, [
+    { fleet, n, outcome, because, run: book.view?.run },
+  ]);
   await step(book, ended);
 }

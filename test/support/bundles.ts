@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { bundleWorkflowCode, DefaultLogger } from "@temporalio/worker";
-import { sourcesHash } from "../../src/bin/roles/workflow-bundle.ts";
+import { SIGNAL_GUARD, sourcesHash } from "../../src/bin/roles/workflow-bundle.ts";
 
 export type Bundle = { codePath: string };
 
@@ -23,7 +23,11 @@ async function build(workflowsPath: string): Promise<Bundle> {
   const hash = createHash("sha256").update(await sourcesHash());
   const codePath = join(FOLDER, `${hash.update(await readFile(workflowsPath)).digest("hex")}.js`);
   if (existsSync(codePath)) return { codePath };
-  const { code } = await bundleWorkflowCode({ workflowsPath, logger: new DefaultLogger("ERROR") });
+  const { code } = await bundleWorkflowCode({
+    workflowsPath,
+    workflowInterceptorModules: [SIGNAL_GUARD],
+    logger: new DefaultLogger("ERROR"),
+  });
   await mkdir(FOLDER, { recursive: true });
   await writeFile(`${codePath}.${process.pid}`, code);
   await rename(`${codePath}.${process.pid}`, codePath);

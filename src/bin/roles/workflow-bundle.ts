@@ -13,10 +13,13 @@ const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Whatever a workflow may load: see the arrows. */
 const SOURCES = ["src/workflows", "src/domain"];
 
+/** Changes how workflows behave, so every bundle needs it. */
+export const SIGNAL_GUARD = join(ROOT, "src/workflows/signal-guard.ts");
+
 /** What goes into the bundle. */
 export const BUNDLED = {
   workflowsPath: join(ROOT, "src/workflows/index.ts"),
-  workflowInterceptorModules: [join(ROOT, "src/workflows/report-end.ts")],
+  workflowInterceptorModules: [join(ROOT, "src/workflows/report-end.ts"), SIGNAL_GUARD],
 };
 
 type Log = { info(fields: object, message: string): void; warn(fields: object, message: string): void };

@@ -8,6 +8,8 @@ export type ReadRequest = {
   wave?: string;
   /** Row that the API wrote. */
   request?: string;
+  /** Names of the other fields, for the audit log. Their values may be secrets and are never read. */
+  extraKeys?: string[];
   /** Why it cannot be obeyed. */
   unreadable?: string;
 };
@@ -15,7 +17,14 @@ export type ReadRequest = {
 const MAX_LENGTHS = { by: 320, reason: 2_000, wave: 63, request: 64 } as const;
 type Field = keyof typeof MAX_LENGTHS;
 
-/** Nothing at all is a message without fields. Fields that are not ours are passed over, as texts of later releases. */
+const MAX_EXTRA_KEYS = 20;
+const MAX_DIGITS = 4;
+
+/** A sender's name for a signal or a field, as the audit log keeps it. A name that looks like a token or a URL is hidden. */
+export const recordedName = (name: string): string =>
+  /^[\w .-]{1,40}$/.test(name) && name.replaceAll(/\D/g, "").length <= MAX_DIGITS ? name : "(hidden)";
+
+/** Nothing at all is a message without fields. Other fields are accepted: alerting systems add their own. */
 export function readControlRequest(sent: unknown): ReadRequest {
   if (sent === undefined || sent === null) return {};
   if (typeof sent !== "object" || Array.isArray(sent)) return { unreadable: "it must be an object of short texts" };
@@ -26,5 +35,8 @@ export function readControlRequest(sent: unknown): ReadRequest {
     if (typeof value === "string" && value.length <= max) read[field] = value;
     else read.unreadable = `${field} must be a text of at most ${max} characters`;
   }
+  const extra = Object.keys(sent).filter((key) => !Object.hasOwn(MAX_LENGTHS, key));
+  if (extra.length > 0) read.extraKeys = extra.slice(0, MAX_EXTRA_KEYS).map(recordedName);
+  if (extra.length > MAX_EXTRA_KEYS) read.extraKeys?.push(`(${extra.length - MAX_EXTRA_KEYS} more)`);
   return read;
 }
