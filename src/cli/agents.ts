@@ -16,7 +16,7 @@ type ListOptions = {
   limit: string;
 };
 
-/** `myrctl agents list|show|explain|config|restart|resync`. */
+/** `myrctl agents list|show|explain|config|restart|resync|delete`. */
 export function addAgents(program: Command, context: Context): void {
   const agents = program.command("agents").description("what the agents report, should have and are offered");
   agents

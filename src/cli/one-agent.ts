@@ -1,4 +1,4 @@
-/** `myrctl agents show|config|restart|resync`: one agent. */
+/** `myrctl agents show|config|restart|resync|delete`: one agent. */
 import { InvalidArgumentError, type Command } from "commander";
 import { answered, type Schemas } from "../client/client.ts";
 import type { Context } from "./command.ts";
@@ -57,6 +57,26 @@ export function addOneAgent(agents: Command, context: Context): void {
         const it = await answered(api.POST(`/api/v1/agents/{uid}/${kind}`, { params: { path: { uid } }, body }));
         context.show(it, () => `${it.hostName}: ${kind} sent${sentText(it.configHash)}`);
       });
+  agents
+    .command("delete")
+    .argument("<uid>", "of the agent", uidArgument)
+    .description("delete an agent and free its rollout slot; if it connects again, it is a new agent")
+    .requiredOption("--reason <text>", "why, for the audit log")
+    .option("--force", "also while its host is connected and being updated")
+    .action(async (uid: string, body: { reason: string; force?: boolean }) => deleteAgent(context, uid, body));
+}
+
+async function deleteAgent(context: Context, uid: string, body: { reason: string; force?: boolean }): Promise<void> {
+  const api = await context.api();
+  const params = { path: { uid } };
+  const { kind, link } = await answered(api.GET("/api/v1/agents/{uid}", { params }));
+  const it = await answered(api.DELETE("/api/v1/agents/{uid}", { params, body }));
+  const other = kind === "updater" ? "collector" : "updater";
+  const rest =
+    link.state === "linked" && link.uid !== null
+      ? `\nIf the host is gone, delete its ${other} too: myrctl agents delete ${link.uid} --reason TEXT`
+      : "";
+  context.show(it, () => `${it.hostName}: ${kind} ${uid} deleted${rest}`);
 }
 
 const COMMANDS = [

@@ -1,13 +1,14 @@
 /** Agents that are gone: deleted by a person, or away for longer than anybody waits. */
 import { CHANNELS } from "../domain/channels.ts";
 import { notify, type Db } from "./database.ts";
-import { endTargetsOf } from "./stray-targets.ts";
+import { endAttemptInFlight, endTargetsOf } from "./stray-targets.ts";
 
 export type Deletion = { hostName: string; outcome: "deleted" | "in_flight" };
 
 /**
- * Removes an agent; whichever process holds its connection ends it. What was planned for it ends as `cancelled` in the same
- * transaction. `in_flight`: an update of it has begun and it was left alone; undefined: there is none.
+ * Removes an agent; whichever process holds its connection ends it. Its targets end as `cancelled` in the same transaction,
+ * and so does the attempt that a deleted updater was running. `in_flight`: its host may still be working on an attempt,
+ * and nothing was deleted. Undefined: there is no such agent.
  */
 export async function deleteAgent(
   tx: Db,
@@ -17,8 +18,12 @@ export async function deleteAgent(
 ): Promise<Deletion | undefined> {
   const found = await readName(tx, uid);
   if (found === undefined) return undefined;
-  if (!force && (await hasOpenAttempt(tx, uid, found.collector)))
-    return { hostName: found.hostName, outcome: "in_flight" };
+  const host = found.collector ?? uid;
+  const flight = await readFlight(tx, host, uid);
+  if (flight?.isAlive === true && !force) return { hostName: found.hostName, outcome: "in_flight" };
+  // A collector that is still there goes on with an attempt that does not depend on this updater.
+  if (flight !== undefined && host !== uid && (flight.isRecipient || !flight.isAlive))
+    await endAttemptInFlight(tx, host, "its updater was deleted", now);
   await endTargetsOf(tx, [uid], "the agent was deleted", now);
   const row = await readName(tx, uid, "for update");
   if (row === undefined) return undefined;
@@ -35,13 +40,24 @@ async function readName(tx: Db, uid: string, lock: "" | "for update" = "") {
   return rows[0];
 }
 
-/** Of the host itself, or of the collector that an updater manages. One that waits for its turn has not begun. */
-async function hasOpenAttempt(tx: Db, uid: string, collector: string | null): Promise<boolean> {
-  const { rowCount } = await tx.query(
-    "select from attempts where host = any($1::uuid[]) and finished_at is null and phase <> 'pending' limit 1",
-    [[uid, collector].filter((id) => id !== null)],
+type Flight = {
+  /** The collector or an updater of it is connected, or an executor's job has the host. A collector is down during a swap. */
+  isAlive: boolean;
+  /** The attempt's open offer is addressed to the agent that is to be deleted. */
+  isRecipient: boolean;
+};
+
+/** Undefined when the host has no attempt in flight. One that waits for its turn has not begun. */
+async function readFlight(tx: Db, host: string, uid: string): Promise<Flight | undefined> {
+  const { rows } = await tx.query<Flight>(
+    `select exists (select from agents where connected and (uid = $1 or collector_uid = $1 and link = 'linked'))
+          or j.id is not null as "isAlive", coalesce(o.recipient = $2 and o.job is null, false) as "isRecipient"
+       from attempts a left join offers o on o.host = a.host and o.closed_at is null
+         left join executor_jobs j on j.id = o.job and j.ended_at is null
+      where a.host = $1 and a.finished_at is null and a.phase <> 'pending' limit 1`,
+    [host, uid],
   );
-  return (rowCount ?? 0) > 0;
+  return rows[0];
 }
 
 /** Who an attempt in flight belongs to has a deadline: it is forgotten when that is over. */

@@ -101,8 +101,28 @@ export async function markMoved(tx: Db, row: RolloutRow, leaving: readonly Leavi
  * and controls lock fleet, rollout, agent in this order. Attempts in flight are ended too.
  */
 export async function endTargetsOf(tx: Db, hosts: readonly string[], message: string, now: Date): Promise<void> {
+  await cancelAsDeleted(tx, hosts, "true", message, now);
+  // Nobody else can answer a withdrawal to a deleted updater, and an open offer blocks every other offer to its host.
+  await tx.query(
+    `update offers set closed_at = $2, close_reason = $3
+      where closed_at is null and (host = any($1::uuid[]) or recipient = any($1::uuid[]) and attempt is null)`,
+    [hosts, now, message],
+  );
+}
+
+/** Frees the slot of a host that stays known. Its targets that have not begun are left as they are. */
+export const endAttemptInFlight = (tx: Db, host: string, message: string, now: Date): Promise<void> =>
+  cancelAsDeleted(tx, [host], "phase <> 'pending'", message, now);
+
+async function cancelAsDeleted(
+  tx: Db,
+  hosts: readonly string[],
+  which: "true" | "phase <> 'pending'",
+  message: string,
+  now: Date,
+): Promise<void> {
   const { rows } = await tx.query<{ fleet: string; n: number }>(
-    `select distinct fleet, n from attempts where host = any($1::uuid[]) and finished_at is null order by fleet, n`,
+    `select distinct fleet, n from attempts where host = any($1::uuid[]) and finished_at is null and ${which} order by fleet, n`,
     [hosts],
   );
   for (const { fleet, n } of rows) {
@@ -110,14 +130,10 @@ export async function endTargetsOf(tx: Db, hosts: readonly string[], message: st
     if (row === undefined) continue;
     const { rowCount } = await tx.query(
       `update attempts set phase = 'cancelled', code = 'deleted', error = $4, since = $5, finished_at = $5
-        where fleet = $1 and n = $2 and host = any($3::uuid[]) and finished_at is null`,
+        where fleet = $1 and n = $2 and host = any($3::uuid[]) and finished_at is null and ${which}`,
       [fleet, n, hosts, message, now],
     );
     await closeOffersOf(tx, fleet, n, hosts, now);
     if ((rowCount ?? 0) > 0) await show(tx, row);
   }
-  await tx.query(
-    "update offers set closed_at = $2, close_reason = $3 where host = any($1::uuid[]) and closed_at is null",
-    [hosts, now, message],
-  );
 }

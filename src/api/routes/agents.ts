@@ -79,7 +79,7 @@ export const agentRoutes =
       schema: {
         tags,
         summary:
-          "Forget an agent: its connection ends, and if it comes back it is a new one. Needs a reason; while an update of it runs also force",
+          "Delete an agent and free its rollout slot. Needs a reason, and force if its host is connected and being updated. If it returns, it is a new agent",
         params,
         body: rest.deleteBody,
         response: { ...problems, 200: rest.deleted },
@@ -142,7 +142,10 @@ async function remove(
     const row = await deleteAgent(tx, id, force, deps.now());
     if (row === undefined) throw failure("not_found", { what: `agent ${id}` });
     if (row.outcome === "in_flight")
-      throw failure("control_conflict", { control: "delete", because: `an update of ${row.hostName} is in flight` });
+      throw failure("control_conflict", {
+        control: "delete",
+        because: `an update of ${row.hostName} is in flight and the host may still finish it; wait, or delete with force`,
+      });
     const detail = { reason, hostName: row.hostName, ...(force && { force }) };
     await appendAudit(
       tx,

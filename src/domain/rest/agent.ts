@@ -178,7 +178,7 @@ export const agentQuery = pageQuery.extend({
 export const deleteBody = z
   .strictObject({
     reason: reason.optional(),
-    force: z.boolean().optional().describe("also while an update of it is in flight"),
+    force: z.boolean().optional().describe("also while its host is connected and being updated"),
   })
   .nullish();
 export const deleted = z.object({ uid, hostName: z.string() });

@@ -38,8 +38,15 @@ const forget = (agent: AgentDetail): Action => ({
   call: "DELETE /agents/{uid}",
   reason: "required",
   isGrave: true,
+  fields: (
+    <label className="check">
+      <input type="checkbox" name="force" /> also while its host is connected and being updated
+    </label>
+  ),
+  command: (form) => `myrctl agents delete ${agent.uid}${reasonFlag(form)}${form.has("force") ? " --force" : ""}`,
   send: async (form, key) => {
-    await sendChange("DELETE", `/agents/${encodeURIComponent(agent.uid)}`, reasonOf(form), key);
+    const body = { ...reasonOf(form), ...(form.has("force") && { force: true }) };
+    await sendChange("DELETE", `/agents/${encodeURIComponent(agent.uid)}`, body, key);
     return "deleted";
   },
 });
