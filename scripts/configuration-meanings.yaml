@@ -53,6 +53,7 @@ myriarchd:
   auth.oidc.scopes: "what is asked for; add what makes your provider send groups, often `groups`"
   auth.oidc.nameClaim: "the claim that is the principal's name, in approvals and the audit log. It must tell people apart: one that people may change themselves does not. An address that the provider calls not verified is refused"
   auth.oidc.roleClaim: "the claim that `roles` looks at: a text or a list; dots lead into objects (`realm_access.roles`)"
+  auth.oidc.requiredForTwoPerson: "whether only people signed in through the identity provider count for `two_person` approvals ([details](operating.md#people))"
   auth.oidc.roles.viewer: "values of that claim that make a viewer; `*`: everybody whom the provider lets sign in"
   auth.oidc.roles.operator: "the same for operators"
   auth.oidc.roles.admin: "the same for admins; of several the highest role counts"

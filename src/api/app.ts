@@ -12,6 +12,7 @@ import type { ServerSettings } from "../domain/config/server-config.ts";
 import type { RecordWork } from "../domain/trace.ts";
 import { auditHead } from "../store/audit-read.ts";
 import type { Pool } from "../store/database.ts";
+import { withdrawTokenApprovals } from "../store/withdraw-approvals.ts";
 import { auditRefusals } from "./audit-refusals.ts";
 import { authenticate, guard, LIMITS, type Limits } from "./auth.ts";
 import type { EventHub } from "./event-hub.ts";
@@ -125,6 +126,7 @@ export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
     secure,
     limits: deps.limits ?? LIMITS,
   };
+  if (deps.identity?.rules.requiredForTwoPerson === true) await withdrawTokenApprovals(deps.pool, deps.now());
   guard(app, auth);
   refuseStrangeRequests(app);
   await app.register(apiV1(deps, auth), { prefix: "/api/v1" });

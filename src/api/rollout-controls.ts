@@ -12,7 +12,7 @@ import {
 } from "@temporalio/client";
 import { ApplicationFailure } from "@temporalio/common";
 import { failure, isFailure, type Failure } from "../domain/errors.ts";
-import { judgeControl, needsReason } from "../domain/rollout/judge-control.ts";
+import { judgeControl, needsReason, type SignIn } from "../domain/rollout/judge-control.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
 import { audit } from "../store/audit.ts";
 import { applyControl, recallControl, type Applied, type ControlCall } from "../store/controls.ts";
@@ -43,6 +43,7 @@ export type RolloutControls = {
     input: ControlInput,
     principal: string,
     idempotencyKey: string,
+    signIn?: SignIn,
   ): Promise<ControlResult>;
 };
 export type ControlDeps = {
@@ -58,8 +59,8 @@ const START_AGAIN_MS = 200;
 
 export function createRolloutControls(deps: ControlDeps): RolloutControls {
   return {
-    control: async (fleet, n, control, { reason, wave }, principal, key) => {
-      const call: ControlCall = { fleet, n, control, reason, wave, principal, key, via: "api" };
+    control: async (fleet, n, control, { reason, wave }, principal, key, signIn) => {
+      const call: ControlCall = { fleet, n, control, reason, wave, principal, key, signIn, via: "api" };
       const before = await recallControl(deps.pool, call);
       if (before === undefined) await refuseEarly(deps, call);
       if (control === "pause" || control === "abort") return holdFirst(deps, call);

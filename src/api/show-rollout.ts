@@ -6,6 +6,7 @@ import { allowDown, type Share } from "../domain/gitops/share.ts";
 import { controlButtons } from "../domain/rollout/control-view.ts";
 import { affectedHosts, type EffectFacts } from "../domain/rollout/describe-effect.ts";
 import { groupCauses } from "../domain/rollout/explain-groups.ts";
+import type { SignIn } from "../domain/rollout/judge-control.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
 import { broughtBy, waitsForOf } from "../domain/rollout/standing.ts";
 import { previewCounts, previewWaves, type MemberCounts } from "../domain/rollout/waves.ts";
@@ -71,11 +72,11 @@ const temporalUrl = (workflowId: string, { uiUrl, namespace }: TemporalLinks): s
     : `${uiUrl}/namespaces/${encodeURIComponent(namespace)}/workflows/${encodeURIComponent(workflowId)}`;
 
 /** `principal`: the controls are judged as if that person pressed them. */
-export type ShownFor = { pool: Pool; temporalLinks: TemporalLinks; now: Date; principal: string };
+export type ShownFor = { pool: Pool; temporalLinks: TemporalLinks; now: Date; principal: string; signIn: SignIn };
 
 export async function showDetail(
   it: RolloutDetail,
-  { pool, temporalLinks, now, principal }: ShownFor,
+  { pool, temporalLinks, now, principal, signIn }: ShownFor,
 ): Promise<Detail> {
   const [ends, noWayBack, byWave, window, slots, from, origin, frozen] = await Promise.all([
     readEnds(pool, it.fleet, it.n),
@@ -89,7 +90,7 @@ export async function showDetail(
   ]);
   const expected = await expectedSizes(pool, it, byWave);
   const facts = effectFacts(it, byWave, expected);
-  const buttons = controlButtons(it.control, facts, principal);
+  const buttons = controlButtons(it.control, facts, principal, signIn);
   return {
     ...showSummary(it, temporalLinks),
     policy: it.policy.name,

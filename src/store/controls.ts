@@ -4,6 +4,7 @@
  */
 import { describeHolds, clearedHolds, type HoldEntry, type Holds } from "../domain/rollout/holds.ts";
 import {
+  countedApprovals,
   judgeControl,
   type ApprovalEntry,
   type ControlAsk,
@@ -141,7 +142,9 @@ const EFFECTS: Record<ControlName, Effect> = {
     const wave = waves.find(({ state }) => state === "waiting_approval");
     if (wave === undefined) return;
     const entry: ApprovalEntry = { principal: call.principal, at: now.toISOString(), reason: call.reason ?? "" };
-    const approvals = { ...row.approvals, [wave.k]: [...(row.approvals[String(wave.k)] ?? []), entry] };
+    if (call.signIn?.isOidc === true) entry.isOidc = true;
+    const earlier = countedApprovals(wave.approval, row.approvals[String(wave.k)] ?? [], call.signIn);
+    const approvals = { ...row.approvals, [wave.k]: [...earlier, entry] };
     await tx.query("update rollouts set approvals = $3 where fleet = $1 and n = $2", [
       row.fleet,
       row.n,

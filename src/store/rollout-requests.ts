@@ -3,7 +3,7 @@
  * row; a message to Temporal that names none is automation and acts for nobody, whatever it claims.
  */
 import { createHash } from "node:crypto";
-import type { ControlVia } from "../domain/rollout/judge-control.ts";
+import type { ControlVia, SignIn } from "../domain/rollout/judge-control.ts";
 import type { ControlCall } from "./controls.ts";
 import type { Db } from "./database.ts";
 
@@ -34,12 +34,12 @@ export const answerKey = ({ fleet, n, control }: ControlCall, requestId: string)
 
 /** Writes what was asked; the same call again is the same row. Returns its id. */
 export async function writeRequest(db: Db, call: ControlCall, now: Date): Promise<string> {
-  const { fleet, n, control, principal, key, wave, reason } = call;
+  const { fleet, n, control, principal, key, wave, reason, signIn } = call;
   const id = requestIdOf(call);
   await db.query(
-    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9) on conflict (id) do nothing`,
-    [id, fleet, n, control, key, principal, wave ?? null, reason ?? null, now],
+    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) on conflict (id) do nothing`,
+    [id, fleet, n, control, key, principal, wave ?? null, reason ?? null, now, signIn ?? null],
   );
   await db.query("delete from control_requests where at < $1", [new Date(now.getTime() - KEPT_DAYS * 86_400_000)]);
   return id;
@@ -50,7 +50,13 @@ export async function identify(db: Db, { request, ...sent }: SentControl): Promi
   const { fleet, n, control } = sent;
   const asked = request === undefined ? undefined : await readRequest(db, request);
   if (asked?.fleet === fleet && asked.n === n && asked.control === control)
-    return { ...asked, wave: asked.wave ?? undefined, reason: asked.reason ?? undefined, via: "api" };
+    return {
+      ...asked,
+      wave: asked.wave ?? undefined,
+      reason: asked.reason ?? undefined,
+      signIn: asked.signIn ?? undefined,
+      via: "api",
+    };
   // A worker of the release before called its updates `api` and put the principal where only a claim can be.
   const via = sent.via === "api" ? "update" : sent.via;
   const claimed = sent.claimed ?? (sent.via === "api" ? sent.principal : undefined);
@@ -60,11 +66,12 @@ export async function identify(db: Db, { request, ...sent }: SentControl): Promi
 type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal"> & {
   wave: string | null;
   reason: string | null;
+  signIn: SignIn | null;
 };
 
 async function readRequest(db: Db, id: string): Promise<Asked | undefined> {
   const { rows } = await db.query<Asked>(
-    "select fleet, n, control, key, principal, wave, reason from control_requests where id = $1",
+    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn" from control_requests where id = $1`,
     [id],
   );
   return rows[0];

@@ -72,9 +72,9 @@ export async function createTestApi(options: Options = {}): Promise<TestApi> {
   const listener = await createListener({ url: database.url, channels: Object.values(CHANNELS), onError });
   const now = options.now ?? ((): Date => clock.now);
   const hub = await createEventHub({ pool, listener, now, onError });
-  const control: ApiDeps["controls"]["control"] = async (fleet, n, control, input, principal, key) => {
+  const control: ApiDeps["controls"]["control"] = async (fleet, n, control, input, principal, key, signIn) => {
     calls.push({ fleet, n, control, input, principal, key });
-    return answer(fleet, n, control, input, principal, key);
+    return answer(fleet, n, control, input, principal, key, signIn);
   };
   const app = await buildApi({
     settings: {

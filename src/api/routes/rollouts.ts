@@ -3,21 +3,35 @@ import { randomUUID } from "node:crypto";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../domain/errors.ts";
+import type { SignInRules } from "../../domain/people/judge-sign-in.ts";
 import { problems } from "../../domain/rest/problem.ts";
 import * as rest from "../../domain/rest/rollout.ts";
+import type { SignIn } from "../../domain/rollout/judge-control.ts";
 import type { Pool } from "../../store/database.ts";
 import { getRollout, listRollouts, listTargets, type RolloutDetail } from "../../store/rollouts.ts";
 import { readTargetOffers } from "../../store/target-offers.ts";
-import { principalOf } from "../auth.ts";
+import { principalOf, type Principal } from "../auth.ts";
 import { readCursor, writeCursor } from "../cursor.ts";
 import type { RolloutControls } from "../rollout-controls.ts";
 import { showDetail, showSummary, type TemporalLinks } from "../show-rollout.ts";
 import { readExplainedRollout, showTarget, showTargetDetail } from "../show-target.ts";
 
-export type RolloutRouteDeps = { pool: Pool; controls: RolloutControls; temporalLinks: TemporalLinks; now: () => Date };
+export type RolloutRouteDeps = {
+  pool: Pool;
+  controls: RolloutControls;
+  temporalLinks: TemporalLinks;
+  now: () => Date;
+  identity?: { rules: SignInRules } | undefined;
+};
 const tags = ["rollouts"];
 const place = z.object({ createdUs: z.string().regex(/^\d{1,17}$/), fleet: z.string(), n: z.int().max(2_147_483_647) });
 const KEY = z.string().min(1).max(200);
+
+/** A token never counts as a sign-in, nor does a session opened with one: an admin chooses a token's owner. */
+const signInOf = ({ session }: Principal, { identity }: RolloutRouteDeps): SignIn => ({
+  isOidc: session?.via === "oidc",
+  isOidcRequired: identity?.rules.requiredForTwoPerson === true,
+});
 
 export const rolloutRoutes =
   (deps: RolloutRouteDeps): FastifyPluginAsyncZod =>
@@ -54,7 +68,8 @@ export const rolloutRoutes =
       },
       handler: async (request) => {
         const it = await must(deps.pool, request.params);
-        return showDetail(it, { ...deps, now: deps.now(), principal: principalOf(request).name });
+        const who = principalOf(request);
+        return showDetail(it, { ...deps, now: deps.now(), principal: who.name, signIn: signInOf(who, deps) });
       },
     });
     targetsRoute(app, deps);
@@ -133,7 +148,8 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       request.subject = { fleet, n };
       const key = request.headers["idempotency-key"] ?? randomUUID();
       const input = { reason: request.body?.reason, wave: request.body?.wave };
-      const result = await deps.controls.control(fleet, n, control, input, principalOf(request).name, key);
+      const who = principalOf(request);
+      const result = await deps.controls.control(fleet, n, control, input, who.name, key, signInOf(who, deps));
       return reply.code(result.status).send(result.answer);
     },
   });

@@ -25,6 +25,8 @@ export function judgeOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">): Ju
   if (issuer === undefined) {
     if (clientId !== undefined || clientSecretFile !== undefined || clientSecretEnv !== undefined)
       error([], "needs issuer: the URL of the identity provider");
+    if (it.requiredForTwoPerson)
+      error(["requiredForTwoPerson"], "needs auth.oidc.issuer: without it nobody could approve a two_person wave");
     if (!apiTokens) {
       const message = "nobody can use the API or the page: there is no sign-in by OIDC either";
       judged.push({ path: ["auth", "apiTokens"], message, severity: "warning" });

@@ -184,6 +184,7 @@ describe("the server's configuration", () => {
       scopes: ["openid", "profile", "email"],
       nameClaim: "email",
       roleClaim: "groups",
+      requiredForTwoPerson: false,
       roles: { viewer: ["staff"], operator: [], admin: [] },
     });
   });

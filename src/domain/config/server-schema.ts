@@ -103,6 +103,7 @@ export const serverSchema = z.strictObject({
       scopes: z.array(text).default(["openid", "profile", "email"]),
       nameClaim: text.default("email"),
       roleClaim: text.default("groups"),
+      requiredForTwoPerson: z.boolean().default(false),
       roles: section({
         viewer: z.array(text).default([]),
         operator: z.array(text).default([]),

@@ -8,6 +8,8 @@ export type SignInRules = {
   roleClaim: string;
   /** Values of that claim for each role; `*`: everybody whom the provider lets sign in. */
   roles: Readonly<Record<Role, readonly string[]>>;
+  /** Only people who signed in this way count for `two_person`. */
+  requiredForTwoPerson?: boolean;
 };
 type Claims = Readonly<Record<string, unknown>>;
 export type SignInVerdict =

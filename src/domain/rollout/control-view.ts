@@ -9,6 +9,7 @@ import {
   type ApprovalEntry,
   type ControlName,
   type ControlView,
+  type SignIn,
 } from "./judge-control.ts";
 import type { Ending, RolloutState, WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
@@ -54,9 +55,14 @@ export type ControlButton = {
 };
 
 /** All controls with what speaks against them, for pages and myrctl. Judged as `principal` at the API would be. */
-export const controlButtons = (view: ControlView, facts: EffectFacts, principal = ""): ControlButton[] =>
+export const controlButtons = (
+  view: ControlView,
+  facts: EffectFacts,
+  principal = "",
+  signIn?: SignIn,
+): ControlButton[] =>
   (Object.keys(CONTROL_EFFECTS) as ControlName[]).map((name) => {
-    const verdict = judgeControl(view, { control: name, principal, reason: "shown", via: "api" });
+    const verdict = judgeControl(view, { control: name, principal, reason: "shown", via: "api", signIn });
     const because = verdict.do === "refuse" ? verdict.because : verdict.do === "nothing" ? verdict.message : null;
     return {
       name,

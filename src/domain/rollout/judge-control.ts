@@ -9,7 +9,10 @@ import type { Approval } from "./policy.ts";
 /** `api`: an authenticated person. The others are messages to Temporal, whose sender nobody has proven. */
 export type ControlVia = "api" | "signal" | "update" | "cancel";
 export type ControlName = "pause" | "resume" | "abort" | "approve" | "retry" | "rollback";
-export type ApprovalEntry = { principal: string; at: string; reason: string };
+/** `isOidc`: given in a session that the identity provider opened. Release 0.1.0 did not record it. */
+export type ApprovalEntry = { principal: string; at: string; reason: string; isOidc?: true };
+/** How the caller signed in, and whether `auth.oidc.requiredForTwoPerson` is on. */
+export type SignIn = { isOidc: boolean; isOidcRequired: boolean };
 /** What the judgement needs of a rollout. */
 export type ControlView = {
   kind: "change" | "catch_up";
@@ -37,6 +40,7 @@ export type ControlAsk = {
   reason?: string | undefined;
   principal: string;
   via: ControlVia;
+  signIn?: SignIn | undefined;
 };
 export type Verdict =
   | { do: "apply" }
@@ -97,7 +101,7 @@ const JUDGES: Record<ControlName, Judge> = {
 
 function judgeApproval(
   { waiting, passed, ending, chosenBy = null }: ControlView,
-  { wave, principal, via }: ControlAsk,
+  { wave, principal, via, signIn }: ControlAsk,
 ): Verdict {
   if (ending !== null) return conflict(`it is ending (${ending})`);
   if (wave !== undefined && wave !== waiting?.name) {
@@ -107,10 +111,24 @@ function judgeApproval(
   if (waiting === null) return conflict("no wave waits for an approval");
   if (waiting.approval !== "two_person") return APPLY;
   if (via !== "api") return conflict("this wave needs two persons, and a message to Temporal is none: use the API");
+  if (signIn?.isOidcRequired === true && !signIn.isOidc)
+    return conflict(
+      "only people signed in through the identity provider count for this two_person wave, and API tokens do not; sign in to the web UI and approve there",
+    );
   if (principal === chosenBy) return conflict(`${principal} chose this version: two other persons approve it`);
-  const mine = waiting.approvals.some((entry) => entry.principal === principal);
+  const mine = countedApprovals(waiting.approval, waiting.approvals, signIn).some(
+    (entry) => entry.principal === principal,
+  );
   return mine ? nothing("a second person must approve") : APPLY;
 }
+
+/** The approvals that count. Others were given before `auth.oidc.requiredForTwoPerson` was switched on. */
+export const countedApprovals = (
+  approval: Approval,
+  entries: readonly ApprovalEntry[],
+  rule?: Pick<SignIn, "isOidcRequired">,
+): ApprovalEntry[] =>
+  entries.filter(({ isOidc }) => isOidc === true || approval !== "two_person" || rule?.isOidcRequired !== true);
 
 /** Does this wave have every approval that it needs? */
 export const isApproved = (approval: Approval, entries: readonly ApprovalEntry[]): boolean =>
