@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { systemClock } from "../clock.ts";
 import { commandOf, environmentOf } from "../host/unit-account.ts";
+import { environmentFilesOf, parseUnitProperties } from "../host/unit-properties.ts";
 import { runProgram } from "../run-program.ts";
 import { Refused } from "./refused.ts";
 
@@ -32,15 +33,11 @@ export async function systemctl(...args: string[]): Promise<string> {
 }
 
 export async function readUnit(name: string): Promise<Unit> {
-  const lines = (await systemctl("show", name)).split("\n");
-  const values = (key: string): string[] =>
-    lines.filter((line) => line.startsWith(`${key}=`)).map((line) => line.slice(key.length + 1));
-  const property = (key: string): string => values(key)[0] ?? "";
-  const files = values("EnvironmentFiles").map((value) => value.replace(/ \(ignore_errors=\w+\)$/, ""));
-  const texts = await Promise.all(files.map(async (file) => await readFile(file, "utf8").catch(() => "")));
-  const environment = await environmentOf(
-    new Map(["Environment", "EnvironmentFiles"].map((key) => [key, values(key).join("\n")])),
-  );
+  const shown = parseUnitProperties(await systemctl("show", name));
+  const property = (key: string): string => shown.get(key) ?? "";
+  const files = environmentFilesOf(shown);
+  const texts = await Promise.all(files.map(async ({ file }) => await readFile(file, "utf8").catch(() => "")));
+  const environment = await environmentOf(shown);
   return {
     name,
     loadState: property("LoadState"),

@@ -10,6 +10,7 @@ import type { ProgramResult } from "../run-program.ts";
 import { endLeftovers, isCollectorOf, listProcesses } from "./processes.ts";
 import type { Log, ServiceManager } from "./service.ts";
 import { ACCOUNT_PROPERTIES, unitAccount } from "./unit-account.ts";
+import { parseUnitProperties } from "./unit-properties.ts";
 
 export type RunCommand = (file: string, args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 export type SystemdOptions = {
@@ -52,14 +53,7 @@ class Systemctl {
   /** Properties by name; one with several values has a line for each. */
   async show(...names: string[]): Promise<Map<string, string>> {
     const { output } = await this.call(["show", this.options.service, ...names.flatMap((name) => ["-p", name])]);
-    const shown = new Map<string, string>();
-    for (const line of output.split("\n")) {
-      const at = line.indexOf("=");
-      const [name, value] = [line.slice(0, at), line.slice(at + 1)];
-      const before = shown.get(name);
-      shown.set(name, before === undefined ? value : `${before}\n${value}`);
-    }
-    return shown;
+    return parseUnitProperties(output);
   }
 
   async mainPid(): Promise<number | undefined> {

@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 import { parseEnvironment, readEnvironmentFile } from "./environment.ts";
 import { lookUpAccount } from "./process.ts";
 import type { ServiceAccount } from "./service.ts";
+import { environmentFilesOf } from "./unit-properties.ts";
 
 export const ACCOUNT_PROPERTIES = [
   "User",
@@ -80,14 +81,12 @@ export async function environmentOf(shown: Shown): Promise<Record<string, string
   const words = (shown.get("Environment") ?? "").match(/"(?:[^"\\]|\\.)*"|\S+/g) ?? [];
   const lines = words.map((word) => (word.startsWith('"') ? word.slice(1, -1).replaceAll(/\\(.)/g, "$1") : word));
   let environment = parseEnvironment(lines.join("\n"));
-  for (const line of (shown.get("EnvironmentFiles") ?? "").split("\n")) {
-    const [, file, optional] = /^(.+) \(ignore_errors=(yes|no)\)$/.exec(line) ?? [];
-    if (file === undefined) continue;
+  for (const { file, isOptional } of environmentFilesOf(shown)) {
     const read = await readEnvironmentFile(file).catch((error: NodeJS.ErrnoException) => {
       if (error.code === undefined) throw error;
       return undefined;
     });
-    if (read === undefined && optional === "no") return undefined;
+    if (read === undefined && !isOptional) return undefined;
     environment = { ...environment, ...read };
   }
   return environment;
