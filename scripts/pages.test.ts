@@ -93,3 +93,33 @@ test.each([
 ])("the mistake is found in %j", (text) => {
   expect(mistakesOf("README.md", text)).toHaveLength(1);
 });
+
+/** Mistakes in the myrctl commands of a source file's messages. A command ends at a quote or a punctuation mark. */
+function adviceMistakesOf(source: string): string[] {
+  const text = source.replaceAll(/^\s*(?:\/\/|\/?\*).*$/gm, "").replaceAll(/\$\{[^{}`]*\}/g, "$VALUE");
+  return Array.from(text.matchAll(/\bmyrctl ([^`"\\;,)\n]+)/g), ([, line = ""]) => line.trim()).flatMap((line) => {
+    const isWhole = line.includes("$VALUE");
+    // The server, not the parser, asks for this reason.
+    if (/\b(?:abort|rollback) \$/.test(line) && !line.includes("--reason")) return [`myrctl ${line}: needs --reason`];
+    return judgeCommand({ program: "myrctl", args: line.split(" "), isWhole });
+  });
+}
+
+test("the commands that explain, errors and notifications advise are accepted", () => {
+  const sources = globSync("src/{domain,api,store,activities}/**/*.ts", { cwd: root })
+    .filter((path) => !path.endsWith(".test.ts"))
+    .map(read)
+    .filter((source) => source.includes("myrctl "));
+  expect(sources.length).toBeGreaterThan(5);
+  expect(sources.flatMap(adviceMistakesOf)).toEqual([]);
+});
+
+test.each([
+  "`myrctl rollouts resume|abort ${fleet}/${n}`",
+  "`myrctl rollouts ${control} ${fleet}/${n}`",
+  "`myrctl rollouts abort ${fleet}/${n}`",
+  "`first myrctl agents delete ${uid}, then wait`",
+  '"see `myrctl depot status`"',
+])("the mistake is found in the advice %j", (source) => {
+  expect(adviceMistakesOf(source)).toHaveLength(1);
+});

@@ -176,7 +176,7 @@ function ofWanted(it: HostFacts): HostExplained {
       says: `${hostName} was sent what Git wants and runs something else: ${namesText(drift)}`,
       next: null,
       waitsFor: "person",
-      todo: `myrctl agents config ${uid} --diff shows both; myrctl agents resync ${uid} sends it again`,
+      todo: `\`myrctl agents config ${uid} --diff\` shows both; \`myrctl agents resync ${uid}\` sends it again`,
     };
   return { verdict: "in_sync", says: gapText(it), ...quiet };
 }

@@ -77,10 +77,10 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
 function liftingOf(holds: readonly Hold[], { fleet, n, kind }: ExplainRollout): string {
   if (holds.includes("revoked"))
     return "choose another version in Git, or unrevoke the release; resume alone does not help";
-  const controls = kind === "catch_up" ? "resume|abort" : "resume|abort|rollback";
-  const reason = holds.includes("threshold") ? " --reason …" : "";
+  const reason = holds.includes("threshold") ? " --reason TEXT" : "";
+  const rollback = kind === "catch_up" ? "" : `, or myrctl rollouts rollback ${fleet}/${n} --reason TEXT`;
   const again = holds.includes("approval_timeout") ? "; resume asks for the approval again" : "";
-  return `myrctl rollouts ${controls} ${fleet}/${n}${reason}${again}`;
+  return `myrctl rollouts resume ${fleet}/${n}${reason}, or myrctl rollouts abort ${fleet}/${n} --reason TEXT${rollback}${again}`;
 }
 
 function ofFreeze({ rollout: { frozen = null }, host }: Situation): Cause {
