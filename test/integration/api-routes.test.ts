@@ -321,9 +321,10 @@ describe("deleting an agent", () => {
   const remove = (uid: string, payload: object) =>
     api.app.inject({ method: "DELETE", url: `/api/v1/agents/${uid}`, headers: api.as.admin, payload });
 
-  it("needs a reason, and that no update of it runs", async () => {
+  it("needs a reason, and force while it is connected and being updated", async () => {
     expect((await remove(HOSTS.core, {})).json()).toMatchObject({ code: "reason_required" });
     await api.database.pool.query("update attempts set phase = 'offered' where host = $1", [HOSTS.core]);
+    await api.database.pool.query("update agents set connected = true where uid = $1", [HOSTS.core]);
     expect((await remove(HOSTS.core, { reason: "old" })).json()).toMatchObject({ code: "control_conflict" });
   });
   it("forgets it and is audited with the reason", async () => {

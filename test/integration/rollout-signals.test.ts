@@ -231,7 +231,9 @@ describe("a reset [V21]", () => {
     await world.state(1, "succeeded");
     n = 0;
     (await world.hosts.add("late")).script = { stopsAt: "installing" };
-    await world.until("it installs", async () => (await world.targets(0)).some(({ attempts }) => attempts.at(-1)?.phase === "installing"));
+    await world.until("it installs", async () =>
+      (await world.targets(0)).some(({ attempts }) => attempts.at(-1)?.phase === "installing"),
+    );
     await send("pause", "resume");
     await world.control("pause", {}, 0);
     await reset();
