@@ -4,7 +4,7 @@ import { carrierOf, UPDATER, type CarrierKind, type FleetExecutor } from "../dom
 import { goalOf, openingOf, partsOf, CONFIG_STATUS, type Goal } from "../domain/rollout/attempt-facts.ts";
 import { acceptsHandover, isPaired, isStaleHalf } from "../domain/rollout/config-handover.ts";
 import { failure } from "../domain/errors.ts";
-import { heldBy, isHeld } from "../domain/rollout/holds.ts";
+import { isHeld, isResumable } from "../domain/rollout/holds.ts";
 import { refuseOffer } from "../domain/rollout/judge-offer.ts";
 import { BEFORE_STOP, isFinalState, type Direction, type Part } from "../domain/rollout/phases.ts";
 import { isWithdrawable } from "../domain/rollout/judge-handover.ts";
@@ -14,14 +14,15 @@ import { applyMoves, readInFlight, type Move } from "../store/attempts.ts";
 import type { Db } from "../store/database.ts";
 import { noteExecutorProblem, readExecutor } from "../store/executor-jobs.ts";
 import { openOffers, type NewOffer } from "../store/offers.ts";
-import { readSlots, refreshState } from "../store/rollout-state.ts";
-import { lockFleet, readRollout, type RolloutRow } from "../store/rollouts.ts";
+import { openBackAttempts } from "../store/rollback-targets.ts";
+import { changeRollout, readSlots } from "../store/rollout-state.ts";
+import { lockFleet, type RolloutRow } from "../store/rollouts.ts";
 import {
   beginAttempts,
   cancelPending,
-  openBackAttempts,
   postpone,
   readCandidates,
+  splitFirstConfigs,
   type Begin,
   type Cancellation,
   type Candidate,
@@ -45,31 +46,63 @@ export async function offerBatch(
 ): Promise<Offered> {
   // The cap is the fleet's: its rollout and its catch-up count their slots one after the other.
   await lockFleet(tx, at.fleet);
-  const row = await readRollout(tx, at.fleet, at.n, "update");
-  if (row === undefined || isFinalState(row.state)) return { opened: 0, cancelled: 0 };
-  if (at.direction === "back") {
-    await withdrawBeforeStop(tx, row, "rolled back", now);
-    await openBackAttempts(tx, at.fleet, at.n, now);
-  }
-  if (!mayOffer(row, at.direction, await readWindowGate(tx, row, now))) return { opened: 0, cancelled: 0 };
-  const { cap, inFlight } = await readSlots(tx, row);
-  const room = Math.min(limit, cap - inFlight, row.policy.spacingMs > 0 ? 1 : limit);
-  if (room <= 0) return { opened: 0, cancelled: 0 };
-  const candidates = await readCandidates(tx, { ...at, now, limit: room });
-  const { executor, carrier } = await chooseCarrier(tx, at, candidates, now, whyUnusable);
-  const sorted = sortOut(row, at.direction, candidates, carrier);
-  const cancelled = await cancelPending(tx, at.fleet, at.n, sorted.cancel, now);
-  const opened = await begin(tx, row, at.direction, sorted.begin, executor, now);
-  const later = new Date(now.getTime() + postponeMs);
-  await postpone(tx, at.fleet, at.n, [...sorted.later, ...opened.impossible], later);
-  if (opened.begun + cancelled > 0) await refreshState(tx, at.fleet, at.n, now);
-  return { opened: opened.begun, cancelled };
+  const offered: Offered = { opened: 0, cancelled: 0 };
+  await changeRollout(tx, at, now, async (row) => {
+    if (isFinalState(row.state)) return false;
+    if (at.direction === "back") {
+      await withdrawBeforeStop(tx, row, "rolled back", now);
+      await openBackAttempts(tx, at.fleet, at.n, now);
+    }
+    const may = mayOffer(row, at.direction, await readWindowGate(tx, row, now));
+    if (may === "none") return false;
+    const { cap, inFlight } = await readSlots(tx, row);
+    const room = Math.min(limit, cap - inFlight, row.policy.spacingMs > 0 ? 1 : limit);
+    if (room <= 0) return false;
+    const read = await readCandidates(tx, { ...at, now, limit: room, isFirstOnly: may === "first_configs" });
+    const { executor, carrier, isNews } = await chooseCarrier(tx, at, read, whyUnusable);
+    const candidates = await separateFirstConfigs(tx, row, read, may === "all" ? carrier : undefined);
+    const sorted = sortOut(row, at.direction, candidates, carrier);
+    offered.cancelled = await cancelPending(tx, at.fleet, at.n, sorted.cancel, now);
+    const { begun, impossible } = await begin(tx, row, at.direction, sorted.begin, executor, now);
+    await postpone(tx, at.fleet, at.n, [...sorted.later, ...impossible], new Date(now.getTime() + postponeMs));
+    offered.opened = begun;
+    return isNews || begun + offered.cancelled > 0;
+  });
+  return offered;
 }
 
 /** A hold stops forward offers and a rollback's; only a revoked release does not stop going back. */
-export function mayOffer(row: RolloutRow, direction: Direction, gate: WindowGate): boolean {
-  if (direction === "back") return row.ending === "rollback" && heldBy(row.holds).every((hold) => hold === "revoked");
-  return row.ending === null && !isHeld(row.holds) && gate.open;
+export function mayOffer(row: RolloutRow, direction: Direction, gate: WindowGate): "all" | "first_configs" | "none" {
+  if (direction === "back") return row.ending === "rollback" && !isResumable(row.holds) ? "all" : "none";
+  if (row.ending !== null || isHeld(row.holds)) return "none";
+  if (gate.open) return "all";
+  return row.kind === "catch_up" ? "first_configs" : "none";
+}
+
+/**
+ * A first configuration goes with its version where that can be offered now, and otherwise alone: the next plan brings the
+ * version. Only one that needs the new build waits for it. `carrier` undefined: a window or a freeze stops versions.
+ */
+async function separateFirstConfigs(
+  tx: Db,
+  row: RolloutRow,
+  candidates: readonly Candidate[],
+  carrier: CarrierKind | undefined,
+): Promise<Candidate[]> {
+  const split = { alone: [] as string[], together: [] as string[] };
+  const offerable = candidates.flatMap((candidate): Candidate[] => {
+    if (!candidate.isFirstConfig || !movesVersion(candidate)) return [candidate];
+    const isPossible =
+      carrier !== undefined &&
+      IS_READY[carrier](candidate) &&
+      refusalOf(row, "forward", candidate, carrier) === undefined;
+    const isAlone = !isPossible && (candidate.missing ?? []).length === 0;
+    split[isAlone ? "alone" : "together"].push(candidate.host);
+    if (isAlone) return [{ ...candidate, target: { ...candidate.target, toVersion: null } }];
+    return carrier === undefined ? [] : [candidate];
+  });
+  await splitFirstConfigs(tx, row.fleet, split);
+  return offerable;
 }
 
 /** Who carries out the versions among them; an executor that cannot be used is noted on the rollout. */
@@ -77,15 +110,13 @@ async function chooseCarrier(
   tx: Db,
   { fleet, n }: OfferScope,
   candidates: readonly Candidate[],
-  now: Date,
   whyUnusable: ExecutorGate["whyUnusable"],
-): Promise<{ executor: FleetExecutor; carrier: CarrierKind }> {
-  if (!candidates.some(movesVersion)) return { executor: UPDATER, carrier: "updater" };
+): Promise<{ executor: FleetExecutor; carrier: CarrierKind; isNews: boolean }> {
+  if (!candidates.some(movesVersion)) return { executor: UPDATER, carrier: "updater", isNews: false };
   const executor = await readExecutor(tx, fleet, n);
   const problem = await whyUnusable(executor);
   const isNews = await noteExecutorProblem(tx, fleet, n, problem === null ? null : problemText(executor, problem));
-  if (isNews) await refreshState(tx, fleet, n, now);
-  return { executor, carrier: problem === null ? carrierOf(executor).kind : "none" };
+  return { executor, carrier: problem === null ? carrierOf(executor).kind : "none", isNews };
 }
 
 /** As the rollout shows it. */

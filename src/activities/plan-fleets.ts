@@ -46,9 +46,12 @@ export async function planAll(
   const { work, configs } = await renderAll(snapshot, await readChoices(pool), agents, assigned, beat);
   await putConfigs(pool, configs);
   await noteMissing(work, (pairings) => readMissing(pool, pairings));
-  await endLeaving(deps, opened, { assigned, successors });
   const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [] };
-  const context = { commit: snapshot.commit, successors, proven, assigned, report };
+  // First: a rollout that has lost its targets to another fleet could otherwise end as a success.
+  await endOrphans(deps, work, report);
+  await endLeaving(deps, opened, { assigned, successors });
+  const fleets = new Set(work.map(({ fleet }) => fleet.name));
+  const context = { commit: snapshot.commit, successors, proven, fleets, configs, assigned, report };
   await planChunks(deps, chunksOf(work), context, beat);
   const unassigned = agents.filter((agent) => assigned.get(agent.uid)?.fleet === null);
   await writeUnassigned(
@@ -56,7 +59,6 @@ export async function planAll(
     unassigned.map(({ uid }) => ({ host: uid, reason: assigned.get(uid)?.reason ?? "" })),
     snapshot.commit,
   );
-  await endOrphans(deps, work, report);
   return report;
 }
 

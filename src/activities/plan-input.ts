@@ -2,19 +2,14 @@
 import { shareBlueprints, type Objects } from "../domain/gitops/snapshot.ts";
 import type { ActiveRollout, PlanHost, PlanInput, WantedState } from "../domain/rollout/plan.ts";
 import type { Db } from "../store/database.ts";
-import {
-  buildText,
-  readChanges,
-  readHistories,
-  readOfferable,
-  type FleetChanges,
-  type HostHistory,
-} from "../store/plan-read.ts";
+import { buildText, readHistories, readOfferable, type HostHistory } from "../store/plan-read.ts";
+import { readOrigins, type Origin } from "../store/plan-history.ts";
 import type { FleetRow } from "../store/rollouts.ts";
 import { readSnapshotOf, type Wanted } from "../store/wanted.ts";
+import { readFleetHistories, readSettings, type FleetHistory } from "./plan-history.ts";
 import { createProven, hex, type Configs, type FleetWork, type Rendered } from "./plan-render.ts";
 
-export type FleetInput = {
+export type FleetInput = Pick<FleetHistory, "replaces" | "previous"> & {
   work: FleetWork;
   row: FleetRow;
   plan: PlanInput;
@@ -28,6 +23,10 @@ export type InputContext = {
   commit: string;
   successors: ReadonlyMap<string, string>;
   proven: ProvenSnapshots;
+  /** Names of all fleets of the commit. */
+  fleets: ReadonlySet<string>;
+  /** Every desired configuration. */
+  configs: Configs;
   /** Fleets whose choice was dropped with nothing planned since: why. */
   drops: ReadonlyMap<string, string>;
   now: Date;
@@ -40,30 +39,43 @@ export async function readFleetInputs(
   works: readonly FleetWork[],
   context: InputContext,
 ): Promise<FleetInput[]> {
-  const changes = await readChanges(
-    db,
-    works.map(({ fleet }) => fleet.name),
-  );
-  const active = [...changes].flatMap(([fleet, one]) => (one.active === null ? [] : [{ fleet, n: one.active.n }]));
   const uids = works.flatMap(({ hosts }) => hosts.map(({ agent }) => agent.uid));
-  const historyOf = await readHistories(db, uids, active, context.now);
+  const historyOf = await readHistories(db, uids, context.now);
+  const asked = works.map(({ fleet, hosts, choice }) => {
+    const row = mustFind(rows, fleet.name);
+    const isSeen = row.seenCommit === context.commit && row.seenChoice === (choice?.id ?? null);
+    return { row, isSeen, formerFleets: hosts.map(({ agent }) => historyOf(agent.uid).formerFleet) };
+  });
+  const histories = await readFleetHistories(db, asked, context.fleets);
+  // While a rollout simply runs, nobody asks what its targets ran before.
+  const running = asked.flatMap(({ row, isSeen }) => {
+    const { active } = mustFind(histories, row.name);
+    const isRunning = active?.ending === null && isSeen && row.changeKey === row.plannedKey;
+    return isRunning ? [{ fleet: row.name, n: active.n }] : [];
+  });
+  const origins = await readOrigins(db, uids, running);
   const offerable = await readOfferable(db);
   const inputs: FleetInput[] = [];
   for (const work of works) {
-    const row = rows.get(work.fleet.name);
-    if (row === undefined) throw new Error(`the row of fleet ${work.fleet.name} is gone`);
+    const history = mustFind(histories, work.fleet.name);
+    const { row, active, replaces, previous } = history;
     const states = await readProven(db, row, work, context);
-    const { active, newest } = changes.get(work.fleet.name) ?? NO_CHANGE;
-    const plan = toPlanInput({ row, work, active, newest, states, historyOf, offerable }, context);
-    inputs.push({ work, row, plan, active, configs: states.configs, wantedOf: (uid) => historyOf(uid).wanted });
+    const plan = toPlanInput({ history, work, states, historyOf, offerable, origins }, context);
+    const wantedOf = (uid: string): Wanted | null => historyOf(uid).wanted;
+    inputs.push({ work, row, plan, active, replaces, previous, configs: states.configs, wantedOf });
   }
   return inputs;
 }
 
-const NO_CHANGE: FleetChanges = { active: null, newest: null };
+function mustFind<T>(byFleet: ReadonlyMap<string, T>, name: string): T {
+  const found = byFleet.get(name);
+  if (found === undefined) throw new Error(`the row of fleet ${name} is gone`);
+  return found;
+}
 
-type Facts = FleetChanges & {
-  row: FleetRow;
+type Facts = {
+  history: FleetHistory;
+  origins: ReadonlyMap<string, Origin>;
   work: FleetWork;
   states: Proven;
   historyOf: (uid: string) => HostHistory;
@@ -71,10 +83,11 @@ type Facts = FleetChanges & {
 };
 
 function toPlanInput(
-  { row, work: { fleet, hosts, wants, choice }, active, newest, states, historyOf, offerable }: Facts,
-  { commit, successors, drops }: InputContext,
+  { history: { row, ...history }, work: { fleet, hosts, wants, choice }, states, historyOf, offerable, origins }: Facts,
+  { commit, successors, drops, configs }: InputContext,
 ): PlanInput {
   return {
+    ...history,
     fleet: fleet.name,
     commit,
     choice: choice?.id ?? null,
@@ -82,13 +95,16 @@ function toPlanInput(
     allowDowngrade: wants?.allowDowngrade ?? false,
     hosts: hosts.map((host) => {
       const { uid, serviceName, version, os, arch } = host.agent;
-      const canReturn = offerable.has(buildText({ distribution: serviceName, version, os, arch }));
-      const facts = { isTarget: historyOf(uid).targetIn.includes(fleet.name), canReturn };
-      return toPlanHost(host, historyOf(uid), { ...facts, supersededBy: successors.get(uid) ?? null });
+      const hasArchive = (of: string): boolean =>
+        offerable.has(buildText({ distribution: serviceName, version: of, os, arch }));
+      const facts = { isTarget: historyOf(uid).targetIn.includes(fleet.name), canReturn: hasArchive(version) };
+      const planHost = toPlanHost(host, historyOf(uid), { ...facts, supersededBy: successors.get(uid) ?? null });
+      return { ...planHost, hasArchive, origin: origins.get(uid) ?? null };
     }),
     state: row,
-    active,
-    newest,
+    version: wants?.version ?? null,
+    settingsOf: (config) => readSettings(configs.get(config)),
+    hasProvenRun: row.baseline?.hasRun ?? false,
     proven: states.of,
     order: (uid) => hex(`${fleet.name}/${uid}`),
     keyOf: hex,
@@ -111,6 +127,7 @@ function toPlanHost(
     isIncompatible: missing.length > 0,
     before: wanted === null ? null : { version: wanted.version, config: wanted.config },
     is: { version: agent.version, config: agent.appliedConfig, hasConfig: agent.hasConfig },
+    isConnected: agent.live ?? true,
     matches,
     unhealthy: agent.unhealthy,
     stepDown,
@@ -126,25 +143,26 @@ function toPlanHost(
   };
 }
 
-/** `of` null: nothing has succeeded yet. */
+/** `of` null: the fleet has no baseline. */
 type Proven = { of: ((uid: string) => WantedState | null) | null; configs: Configs };
 
-/** What the commit of the last success wants of each host. */
+/** The last known good state of each host. */
 async function readProven(
   db: Db,
-  row: FleetRow,
+  { baseline }: FleetRow,
   { fleet, hosts, wants }: FleetWork,
   { commit, proven }: InputContext,
 ): Promise<Proven> {
-  if (row.provenCommit === null) return { of: null, configs: new Map() };
-  // The commit in force is the proven one: it is rendered already.
-  if (row.provenCommit === commit && row.provenVersion === (wants?.version ?? null)) {
-    const wants = new Map(hosts.map(({ agent, want }) => [agent.uid, want]));
-    return { of: (uid) => wants.get(uid) ?? null, configs: new Map() };
+  if (baseline === null) return { of: null, configs: new Map() };
+  const { version, renderVersion } = baseline;
+  // The baseline is the applied commit, which is rendered already.
+  if (baseline.commit === commit && baseline.fleet === fleet.name && renderVersion === (wants?.version ?? null)) {
+    const states = new Map(hosts.map(({ agent, want }) => [agent.uid, { ...want, version }]));
+    return { of: (uid) => states.get(uid) ?? null, configs: new Map() };
   }
-  const snapshot = await proven(db, row.provenCommit);
+  const snapshot = await proven(db, baseline.commit);
   if (snapshot === undefined) return { of: () => null, configs: new Map() };
-  return createProven(snapshot, fleet.name, row.provenVersion, hosts);
+  return createProven(snapshot, baseline, hosts);
 }
 
 /** Snapshots that were proven, or are about to be; undefined when it is not kept any more. */

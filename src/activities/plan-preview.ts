@@ -62,6 +62,8 @@ async function previewAll(tx: Db, { commit, objects }: PreviewRevision, now: Dat
     commit: commit ?? UNCOMMITTED,
     successors: findSuccessors(agents),
     proven: createProvenSnapshots(),
+    fleets: new Set(work.map(({ fleet }) => fleet.name)),
+    configs,
     drops: new Map([...(await readOpenDrops(tx)), ...marks.map(({ fleet, drop }) => [fleet, dropText(drop)] as const)]),
     now,
   };

@@ -10,6 +10,7 @@ import { findObject, fleets, policyOf, type Objects } from "../domain/gitops/sna
 import type { WantedState } from "../domain/rollout/plan.ts";
 import { freezePolicy, type FrozenPolicy } from "../domain/rollout/policy.ts";
 import { pairingKey, type Pairing } from "../store/agent-components.ts";
+import type { Baseline } from "../store/rollouts.ts";
 import type { PlanAgent } from "../store/wanted.ts";
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest();
@@ -126,8 +127,7 @@ export type ProvenStates = {
 /** What another snapshot wants of these hosts of a fleet: the state that catch-up goes to while a change is under way or held. */
 export function createProven(
   proven: Objects,
-  name: string,
-  provenVersion: string | null,
+  { fleet: name, version, renderVersion }: Baseline,
   hosts: readonly Rendered[],
 ): ProvenStates {
   const fleet = findObject(proven, "Fleet", name);
@@ -143,8 +143,8 @@ export function createProven(
       identify ??= identifier(proven, [...agents.values()]);
       const agent = agents.get(uid);
       if (agent === undefined) return null;
-      const { config } = renderInto(configs, proven, fleet, agent, provenVersion, identify(agent));
-      return { version: provenVersion, config };
+      const { config } = renderInto(configs, proven, fleet, agent, renderVersion, identify(agent));
+      return { version, config };
     },
   };
 }

@@ -1,6 +1,10 @@
 /** Writes what was decided of some fleets, in the caller's transaction, which has locked their rows. */
+import { isDeepStrictEqual } from "node:util";
 import type { Assignment } from "../domain/fleet/assign.ts";
+import { isHeld, withoutHold } from "../domain/rollout/holds.ts";
 import type { FleetPlan } from "../domain/rollout/plan.ts";
+import { keepBake } from "../domain/rollout/plan-change.ts";
+import { revertPolicy } from "../domain/rollout/policy.ts";
 import { appendAudits, type AuditEntry } from "../store/audit.ts";
 import { closeDrops, tellChoice } from "../store/choices.ts";
 import type { Db } from "../store/database.ts";
@@ -17,8 +21,9 @@ import {
 } from "../store/plan-write.ts";
 import { readRestoreHolds } from "../store/restore.ts";
 import { endRolloutRow } from "../store/rollout-end.ts";
-import type { HeldChange } from "../store/rollouts.ts";
+import { readRollout, type Baseline, type HeldChange } from "../store/rollouts.ts";
 import { isWanted, putConfigs, writeWanted, type Wanted } from "../store/wanted.ts";
+import { withdrawBeforeStop } from "./offering.ts";
 import type { FleetInput } from "./plan-input.ts";
 
 export type PlannedFleet = FleetInput & { decided: FleetPlan };
@@ -55,6 +60,8 @@ export async function writePlans(
     if (action.do !== "supersede") continue;
     const { name } = one.work.fleet;
     entries.push(...(await supersedeRollout(tx, name, action.n, causeOf(one, commit), now)));
+    const reverted = action.isRevert ? await readRollout(tx, name, action.n) : undefined;
+    if (reverted !== undefined) await withdrawBeforeStop(tx, reverted, "the change was reverted", now);
     superseded.push(`${name}/${action.n}`);
   }
   // Last: whoever appends waits for this transaction from here on, and may hold a rollout that is needed above.
@@ -90,11 +97,14 @@ const commonOf = ({ work: { fleet, policy, wants } }: PlannedFleet, commit: stri
 function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
   const { action, changeKey } = one.decided;
   if (action.do !== "create") return [];
-  const { targets, leftOut } = action;
+  const { targets, leftOut, isRevert, holds, stops } = action;
   const { choice } = one.work;
   // Of a rollout that moves no version nobody has chosen one.
   const chosen = choice !== null && targets.some(({ toVersion }) => toVersion !== null) ? choice : null;
-  return [{ ...commonOf(one, commit), n: one.row.nextN, wantedKey: changeKey, targets, leftOut, chosen }];
+  const { policy } = one.work;
+  const gated = isRevert ? { policy: revertPolicy(policy), targets } : keepBake(policy, targets, one.previous);
+  const change = { ...gated, wantedKey: changeKey, leftOut, chosen, isRevert, holds, stops };
+  return [{ ...commonOf(one, commit), n: one.row.nextN, ...change }];
 }
 
 /** Who wants something else: the commit, or whoever chose or took back a version since. */
@@ -114,11 +124,18 @@ async function writeStragglers(tx: Db, one: PlannedFleet, { commit, now }: Write
   const { joiners, catchUp, obsolete } = one.decided;
   await dropWaiting(tx, one.work.fleet.name, obsolete, now);
   if (one.active !== null) await joinRollout(tx, one.work.fleet.name, one.active.n, joiners, now);
-  if (catchUp.length > 0) await planCatchUp(tx, { ...commonOf(one, commit), targets: catchUp }, now);
+  const former = one.replaces === null ? undefined : await readRollout(tx, one.replaces.name, 0);
+  const holds = former?.finishedAt === null ? withoutHold(former.holds, "revoked") : {};
+  if (catchUp.length === 0 && !isHeld(holds)) return;
+  const common = commonOf(one, commit);
+  // Revoking the release of an open change must not stop a catch-up that leads elsewhere.
+  const version = one.decided.stage === "good" ? common.version : (one.row.baseline?.version ?? null);
+  await planCatchUp(tx, { ...common, version, holds, targets: catchUp }, now);
 }
 
 /** None when the row says all of it already. */
-function decisionOf({ work, row, decided }: PlannedFleet, { commit, now }: WriteContext): FleetDecision[] {
+function decisionOf(one: PlannedFleet, { commit, now }: WriteContext): FleetDecision[] {
+  const { work, row, decided, replaces } = one;
   const { action, changeKey, settles } = decided;
   const choice = work.choice?.id ?? null;
   const isPlanned = action.do === "create" || settles;
@@ -127,7 +144,30 @@ function decisionOf({ work, row, decided }: PlannedFleet, { commit, now }: Write
   const isSaid = hold === null || (hold.wantedKey === row.held?.wantedKey && hold.because === row.held.because);
   const isSeen = row.seenCommit === commit && row.seenChoice === choice && isSaid;
   const isWritten = isSeen && !isNew && (!isPlanned || row.plannedKey === changeKey);
-  return isWritten ? [] : [{ fleet: work.fleet.name, commit, choice, changeKey, isPlanned, isNew, hold }];
+  const baseline = baselineOf(one, commit);
+  if (isWritten && isDeepStrictEqual(baseline, row.baseline)) return [];
+  const keepsAbort = replaces !== null && replaces.catchUpAbortedKey === replaces.changeKey;
+  const { predecessors, plannedKey } = row;
+  const kept = {
+    baseline,
+    predecessors,
+    plannedKey,
+    catchUpAbortedKey: keepsAbort ? changeKey : row.catchUpAbortedKey,
+  };
+  return [{ fleet: work.fleet.name, commit, choice, changeKey, isPlanned, isNew, hold, ...kept }];
+}
+
+function baselineOf({ work, row: { baseline }, decided: { good } }: PlannedFleet, commit: string): Baseline | null {
+  if (good === null) return baseline;
+  const renderVersion = work.wants?.version ?? null;
+  const isSame = baseline?.commit === commit && baseline.renderVersion === renderVersion;
+  return {
+    fleet: work.fleet.name,
+    commit,
+    version: good.hasVersion ? renderVersion : (baseline?.version ?? null),
+    renderVersion,
+    hasRun: good.hasRun || (isSame && baseline.hasRun),
+  };
 }
 
 /** People are told once of each hold; pages whenever what it says has changed. */

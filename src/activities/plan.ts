@@ -8,9 +8,11 @@ import type { Snapshot } from "../domain/gitops/snapshot.ts";
 import { announceDue } from "../store/announce.ts";
 import { appendAudit } from "../store/audit.ts";
 import { transaction, type Db } from "../store/database.ts";
+import { rolloutsWithRegressions } from "../store/evidence.ts";
 import { readSnapshot } from "../store/gitops.ts";
 import { closeWithdrawals } from "../store/offers.ts";
 import { openRollouts, stragglers } from "../store/open-rollouts.ts";
+import { changeRollout } from "../store/rollout-state.ts";
 import { planFingerprint } from "../store/wanted.ts";
 import { createFirstInstalls } from "./first-installs.ts";
 import { followFreezes } from "./follow-freezes.ts";
@@ -18,7 +20,7 @@ import { planAll, type PlanReport } from "./plan-fleets.ts";
 import { createProvenSnapshots, type ProvenSnapshots } from "./plan-input.ts";
 import { fetchForWaiting } from "./prepare-artifacts.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
-import { settleRollout } from "./settle.ts";
+import { checkRegressions, settleRollout } from "./settle.ts";
 import { startRollout, tellChanged, wakeCatchUp } from "./start-workflows.ts";
 import { timingsOf } from "./timings.ts";
 import { createAlarm } from "./wake.ts";
@@ -77,18 +79,23 @@ export function createPlanActivities(deps: RolloutDeps) {
 
     /**
      * Waits until planning could come to another result. Meanwhile it records hosts to their end whose rollout has ended
-     * before them (aborted past the stop), closes withdrawals that are over, advances first installs, follows freezes, and
+     * before them (aborted past the stop), counts regressions of updated hosts, closes withdrawals that are over, advances first installs, follows freezes, and
      * tells pages what is owed to them. Heartbeats.
      * What agents did within `restMs` is planned afterwards; a poke (Git, a version choice) waits for nothing.
      */
     async watchFleets(input: { fingerprint: string; quantumMs: number; restMs?: number }): Promise<Watched> {
       const startedMs = now().getTime();
       const alarm = createAlarm(deps, { [CHANNELS.agents]: () => true, [CHANNELS.rollouts]: () => true });
+      let sweepMs = startedMs;
       let lookMs = startedMs + (input.restMs ?? 0);
       try {
         for (;;) {
           const at = now();
           await settleStragglers(deps, at);
+          if (at.getTime() >= sweepMs) {
+            sweepMs = at.getTime() + fingerprintMs;
+            await sweepRegressions(deps, at);
+          }
           await closeWithdrawals(pool, at);
           await followFreezes(deps, () => Context.current().heartbeat());
           await firstInstalls.advanceIfDue();
@@ -137,4 +144,12 @@ async function auditRestart({ pool, now }: RolloutDeps, object: string): Promise
 
 async function settleStragglers({ pool }: RolloutDeps, at: Date): Promise<void> {
   for (const { fleet, n } of await stragglers(pool)) await settleRollout(pool, fleet, n, at);
+}
+
+/** A rollout that waits for an approval, a window or a person watches no host itself. */
+async function sweepRegressions({ pool, client }: RolloutDeps, at: Date): Promise<void> {
+  for (const name of await rolloutsWithRegressions(pool)) {
+    await transaction(pool, (tx) => changeRollout(tx, name, at, (row) => checkRegressions(tx, row, at)));
+    await tellChanged(client, { ...name, kind: "change" }, "regression");
+  }
 }

@@ -8,7 +8,7 @@ import { noteExecutorProblem, readExecutor } from "../store/executor-jobs.ts";
 import { readRevokedHolds } from "../store/plan-create.ts";
 import { judgeArtifacts, noteArtifacts } from "../store/needed-artifacts.ts";
 import { hasFailedSince, missingArtifacts, rolloutPlatforms } from "../store/rollout-artifacts.ts";
-import { refreshState } from "../store/rollout-state.ts";
+import { changeRollout } from "../store/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../store/rollouts.ts";
 import { problemText } from "./offering.ts";
 import { whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
@@ -71,7 +71,7 @@ async function isExecutorUsable(deps: RolloutDeps, { fleet, n }: RolloutRow): Pr
   const problem = await whyUnusable(deps)(executor);
   await transaction(deps.pool, async (tx) => {
     const because = problem === null ? null : problemText(executor, problem);
-    if (await noteExecutorProblem(tx, fleet, n, because)) await refreshState(tx, fleet, n, deps.now());
+    if (await noteExecutorProblem(tx, fleet, n, because)) await changeRollout(tx, { fleet, n }, deps.now());
   });
   return problem === null;
 }
@@ -86,8 +86,7 @@ async function holdRevoked({ pool, now }: RolloutDeps, fleet: string, n: number)
     if (row === undefined || isFinalState(row.state)) return true;
     const [holds] = (await readRevokedHolds(tx, [row])).values();
     if (holds === undefined) return false;
-    await setHolds(tx, row, { ...row.holds, ...holds });
-    await refreshState(tx, fleet, n, now());
+    await changeRollout(tx, row, now(), () => setHolds(tx, row, { ...row.holds, ...holds }));
     return true;
   });
 }

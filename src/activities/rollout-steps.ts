@@ -4,7 +4,7 @@ import { CHANNELS } from "../domain/channels.ts";
 import { appendAudit } from "../store/audit.ts";
 import { setHolds } from "../store/controls.ts";
 import { transaction, type Db } from "../store/database.ts";
-import { markPrepared, readView, refreshState, type RolloutView } from "../store/rollout-state.ts";
+import { changeRollout, markPrepared, readView, type RolloutView } from "../store/rollout-state.ts";
 import { endRolloutRow } from "../store/rollout-end.ts";
 import { readControlView, readRollout, readWaves, type RolloutRow } from "../store/rollouts.ts";
 import { prepareArtifacts, type Prepared } from "./prepare-artifacts.ts";
@@ -51,30 +51,27 @@ export function createStepActivities(deps: RolloutDeps) {
      * counts: nothing is held then.
      */
     async expireApproval({ fleet, n }: RolloutRef): Promise<RolloutView> {
-      await transaction(pool, async (tx) => {
-        const row = await readRollout(tx, fleet, n, "update");
-        if (row === undefined || row.finishedAt !== null || row.holds.approval_timeout !== undefined) return;
-        const wave = await waitingFor(tx, row, now());
-        if (wave === undefined) return;
-        const entry = { at: now().toISOString(), by: "system", reason: `nobody approved wave ${wave} in time` };
-        await setHolds(tx, row, { ...row.holds, approval_timeout: entry });
-        const object = `rollout/${fleet}/${n}`;
-        await appendAudit(
-          tx,
-          { principal: "system", action: "rollout.approval_timeout", object, outcome: "accepted" },
-          now(),
-        );
-        await refreshState(tx, fleet, n, now());
-      });
+      await transaction(pool, (tx) =>
+        changeRollout(tx, { fleet, n }, now(), async (row) => {
+          if (row.finishedAt !== null || row.holds.approval_timeout !== undefined) return;
+          const wave = await waitingFor(tx, row, now());
+          if (wave === undefined) return;
+          const entry = { at: now().toISOString(), by: "system", reason: `nobody approved wave ${wave} in time` };
+          await setHolds(tx, row, { ...row.holds, approval_timeout: entry });
+          const object = `rollout/${fleet}/${n}`;
+          await appendAudit(
+            tx,
+            { principal: "system", action: "rollout.approval_timeout", object, outcome: "accepted" },
+            now(),
+          );
+        }),
+      );
       return load({ fleet, n });
     },
 
     /** The window that the state tells of has opened or closed. */
     async noteWindow({ fleet, n }: RolloutRef): Promise<RolloutView> {
-      await transaction(pool, async (tx) => {
-        await readRollout(tx, fleet, n, "update");
-        await refreshState(tx, fleet, n, now());
-      });
+      await transaction(pool, (tx) => changeRollout(tx, { fleet, n }, now()));
       return load({ fleet, n });
     },
 

@@ -11,8 +11,9 @@ import { applyMoves, readInFlight, type InFlight, type Move } from "../store/att
 import { appendAudit } from "../store/audit.ts";
 import { setEnding, setHolds } from "../store/controls.ts";
 import { transaction, type Db, type Pool } from "../store/database.ts";
+import { markRegressed } from "../store/evidence.ts";
 import { noteThreshold } from "../store/notify-rollout.ts";
-import { judgeTallies, refreshState } from "../store/rollout-state.ts";
+import { changeRollout, judgeTallies } from "../store/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../store/rollouts.ts";
 import { unsend } from "../store/unsend.ts";
 
@@ -40,26 +41,26 @@ export async function settleRollout(pool: Pool, fleet: string, n: number, now: D
 const judgeOne = ({ target, facts, offer, collector, updater }: InFlight, policy: FrozenPolicy, now: Date) =>
   judgeAttempt({ target, attempt: facts, offer, collector, updater, timing: policy, nowMs: now.getTime() });
 
-async function writeMoves(tx: Db, { fleet, n }: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
-  const row = await readRollout(tx, fleet, n, "update");
-  if (row === undefined) return [];
-  const applied = await applyMoves(tx, fleet, n, moves, now);
-  const visible = applied.filter(({ from, to }) => to.phase !== from.facts.phase || to.progress === true);
-  const failed = applied.filter(({ to }) => to.phase === "failed" || to.phase === "rolled_back");
-  if (failed.length > 0) await checkThreshold(tx, row, new Set(failed.map(({ from }) => from.wave)), now);
-  if (visible.length > 0) await refreshState(tx, fleet, n, now);
+async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
+  let applied: Move[] = [];
+  await changeRollout(tx, name, now, async (row) => {
+    applied = await applyMoves(tx, row.fleet, row.n, moves, now);
+    const failed = applied.filter(({ to }) => to.phase === "failed" || to.phase === "rolled_back");
+    if (failed.length > 0) await checkThreshold(tx, row, new Set(failed.map(({ from }) => from.wave)), now);
+    return applied.some(({ from, to }) => to.phase !== from.facts.phase || to.progress === true);
+  });
   return applied;
 }
 
+/** Counts updated hosts that became unhealthy. Returns whether that stopped the rollout, which the caller has locked. */
+export async function checkRegressions(tx: Db, row: RolloutRow, now: Date): Promise<boolean> {
+  if (row.kind === "catch_up" || row.ending !== null) return false;
+  return checkThreshold(tx, row, await markRegressed(tx, row, now), now);
+}
+
 /** Holds or ends the rollout when a wave of these, or all of it, has more failures than its policy allows. */
-export async function checkThreshold(
-  tx: Db,
-  row: RolloutRow,
-  waves: ReadonlySet<number | null>,
-  now: Date,
-): Promise<boolean> {
-  if (isFinalState(row.state) || row.ending === "abort" || row.ending === "supersede") return false;
-  if (row.holds.threshold !== undefined) return false;
+async function checkThreshold(tx: Db, row: RolloutRow, waves: ReadonlySet<number | null>, now: Date): Promise<boolean> {
+  if (isFinalState(row.state) || row.ending === "abort" || row.holds.threshold !== undefined) return false;
   for (const k of waves) {
     const verdict = await judgeTallies(tx, row, k);
     if (!verdict.broken) continue;
@@ -70,8 +71,8 @@ export async function checkThreshold(
 }
 
 async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date): Promise<void> {
-  // Going back, and catching up, have nothing to return to: they wait for a person.
-  const action = row.ending === "rollback" || row.kind === "catch_up" ? "pause" : row.policy.onThreshold;
+  // A rollback and a catch-up have nothing to return to, and a superseded rollout leaves the decision to its successor.
+  const action = row.ending !== null || row.kind === "catch_up" ? "pause" : row.policy.onThreshold;
   const entry = { at: now.toISOString(), by: "system", reason };
   if (action === "pause") await setHolds(tx, row, { ...row.holds, threshold: entry });
   else await setEnding(tx, row, action, entry);
@@ -81,7 +82,6 @@ async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date): Prom
   const detail = { reason, action };
   await appendAudit(tx, { principal: "system", action: "rollout.threshold", object, outcome: "accepted", detail }, now);
   await noteThreshold(tx, row, { reason, action }, now);
-  await refreshState(tx, row.fleet, row.n, now);
 }
 
 function nextMoment(inFlight: readonly InFlight[], policy: FrozenPolicy, nowMs: number): number | null {

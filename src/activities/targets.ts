@@ -3,17 +3,19 @@
  * Never one activity or signal per host (docs/adr/0005).
  */
 import { carrierOf } from "../domain/executor/executors.ts";
-import { heldBy, isHeld } from "../domain/rollout/holds.ts";
+import { isHeld } from "../domain/rollout/holds.ts";
 import { refuseOffer } from "../domain/rollout/judge-offer.ts";
 import { isApproved } from "../domain/rollout/judge-control.ts";
 import { goalOf } from "../domain/rollout/attempt-facts.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
+import { passGates } from "../domain/rollout/policy.ts";
 import { pickWave } from "../domain/rollout/waves.ts";
 import type { Db } from "../store/database.ts";
 import { transaction } from "../store/database.ts";
+import { readEvidence } from "../store/evidence.ts";
 import { judgeArtifacts, noteArtifacts } from "../store/needed-artifacts.ts";
 import { readExecutor } from "../store/executor-jobs.ts";
-import { readView, refreshState, setWave, type RolloutView } from "../store/rollout-state.ts";
+import { changeRollout, readView, setGates, setWave, type RolloutView } from "../store/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../store/rollouts.ts";
 import {
   assignWave,
@@ -24,6 +26,8 @@ import {
   type Cancellation,
 } from "../store/targets.ts";
 import { watchWave, type Seen, type WatchInput } from "./watch-wave.ts";
+import { checkRegressions } from "./settle.ts";
+import { needsEvidence } from "./wave-decisions.ts";
 import { areArtifactsReady } from "./prepare-artifacts.ts";
 import { offerBatch, type Offered, type OfferScope } from "./offering.ts";
 import { mustView, whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
@@ -39,7 +43,7 @@ export function createTargetActivities(deps: RolloutDeps) {
      */
     async openWave({ fleet, n, k }: WaveRef): Promise<RolloutView> {
       if (!(await lacksArtifacts(deps, { fleet, n, k }, now())))
-        await transaction(pool, (tx) => startWave(tx, { fleet, n, k }, now()));
+        await transaction(pool, (tx) => changeRollout(tx, { fleet, n }, now(), (row) => startWave(tx, row, k, now())));
       return mustView(await readView(pool, fleet, n, now()), fleet, n);
     },
 
@@ -68,29 +72,40 @@ async function lacksArtifacts(deps: RolloutDeps, { fleet, n, k }: WaveRef, now: 
   return !isReady;
 }
 
-async function startWave(tx: Db, { fleet, n, k }: WaveRef, now: Date): Promise<void> {
-  const row = await readRollout(tx, fleet, n, "update");
-  if (row === undefined || isFinalState(row.state) || row.ending !== null || heldBy(row.holds).length > 0) return;
+async function startWave(tx: Db, row: RolloutRow, k: number, now: Date): Promise<void> {
+  const { fleet, n } = row;
+  if (isFinalState(row.state) || row.ending !== null || isHeld(row.holds)) return;
   const waves = await readWaves(tx, fleet, n);
   const wave = waves.find((one) => one.k === k);
   if (wave === undefined || (wave.state !== "pending" && wave.state !== "waiting_approval")) return;
-  const isLast = k === waves.at(-1)?.k;
-  const { hosts, refused } = await chooseHosts(tx, row, wave, isLast);
-  const again = await countWave(tx, { fleet, n, k, direction: "forward", now });
-  const size = hosts.length + (again.phases.pending ?? 0);
-  if (size > 0 && !isApproved(wave.approval, row.approvals[String(k)] ?? [])) {
-    await setWave(tx, fleet, n, k, "waiting_approval", now, size);
-  } else {
-    if (isLast) await cancelPending(tx, fleet, n, refused, now);
-    await assignWave(tx, fleet, n, k, hosts);
-    await setWave(tx, fleet, n, k, size === 0 ? "skipped" : "running", now, size);
-  }
-  await refreshState(tx, fleet, n, now);
+  if (await checkRegressions(tx, row, now)) return;
+  const next = waves.find((one) => one.k > k);
+  const { hosts, refused } = await chooseHosts(tx, row, wave, next === undefined);
+  const { phases } = await countWave(tx, { fleet, n, k, direction: "forward", now });
+  // After a retry a wave may have only hosts that it updated before. It still owes its bake.
+  const updated = Object.values(phases).reduce((sum, count) => sum + count, 0) - (phases.cancelled ?? 0);
+  const size = hosts.length + (phases.pending ?? 0) || updated;
+  const before = waves.findLast((one) => one.k < k && one.state === "ended");
+  if (size > 0 && before !== undefined && (await hasLostEvidence(tx, row, before)))
+    return setWave(tx, fleet, n, before.k, "baking", now);
+  if (size > 0 && !isApproved(wave.approval, row.approvals[String(k)] ?? []))
+    return setWave(tx, fleet, n, k, "waiting_approval", now, size);
+  if (next === undefined) await cancelPending(tx, fleet, n, refused, now);
+  else if (size === 0) await setGates(tx, row, next.k, passGates(wave, next));
+  await assignWave(tx, fleet, n, k, hosts);
+  await setWave(tx, fleet, n, k, size === 0 ? "skipped" : "running", now, size);
+}
+
+/** Its hosts went offline or became unhealthy after it had ended. Watching it again holds the rollout. */
+async function hasLostEvidence(tx: Db, row: RolloutRow, wave: WaveRow): Promise<boolean> {
+  const { healthy, isLost } = await readEvidence(tx, row, wave.k);
+  return needsEvidence(row, wave) && healthy === 0 && !isLost;
 }
 
 /**
  * Who the wave takes: targets that cannot be offered count for no share. They are passed over, so that a canary is a host
- * that can be updated, and cancelled with their code when the last wave starts.
+ * that can be updated, and cancelled with their code when the last wave starts. A wave whose selector matches only such
+ * targets takes them, and so holds the rollout instead of being skipped.
  */
 async function chooseHosts(
   tx: Db,
@@ -108,8 +123,8 @@ async function chooseHosts(
     return refusal === undefined ? [] : [{ host: candidate.host, ...refusal }];
   });
   const out = new Set(refused.map((one) => one.host));
-  const members = (await readMembers(tx, fleet, n)).map((member) =>
-    out.has(member.host) ? { ...member, state: "out" as const } : member,
-  );
-  return { hosts: pickWave({ k, upTo, selects, last }, members), refused };
+  const all = await readMembers(tx, fleet, n);
+  const members = all.map((member) => (out.has(member.host) ? { ...member, state: "out" as const } : member));
+  const isUnusable = selects && !last && !members.some(({ state, matches }) => state !== "out" && matches.includes(k));
+  return { hosts: pickWave({ k, upTo, selects, last }, isUnusable ? all : members), refused };
 }

@@ -4,21 +4,22 @@
  */
 import { CHANNELS } from "../domain/channels.ts";
 import { heldBy, type Holds } from "../domain/rollout/holds.ts";
-import { isFinalPhase, isFinalState, isInFlight, type Direction, type Phase } from "../domain/rollout/phases.ts";
+import { isFinalState, isInFlight, type Direction, type Phase } from "../domain/rollout/phases.ts";
 import type { WindowGate } from "../domain/rollout/window-gate.ts";
 import { announceDue } from "../store/announce.ts";
 import { transaction, type Db } from "../store/database.ts";
-import { lastOfferAt, markRegressed } from "../store/observations.ts";
+import { lastOfferAt } from "../store/observations.ts";
 import { judgeArtifacts, noteArtifacts } from "../store/needed-artifacts.ts";
-import { endRound, readSlots, refreshState, setWave } from "../store/rollout-state.ts";
-import { setHolds } from "../store/controls.ts";
-import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../store/rollouts.ts";
-import { countWave, openBackAttempts, type WaveCounts } from "../store/targets.ts";
+import { changeRollout, endRound, readSlots } from "../store/rollout-state.ts";
+import { openBackAttempts } from "../store/rollback-targets.ts";
+import { readRollout, type RolloutRow } from "../store/rollouts.ts";
+import { countWave, type WaveCounts } from "../store/targets.ts";
 import { readWindowGate } from "../store/window-gate.ts";
 import { mayOffer } from "./offering.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
-import { checkThreshold, settleRollout } from "./settle.ts";
+import { settleRollout } from "./settle.ts";
 import { createAlarm } from "./wake.ts";
+import { advanceWave, holdForOffline, readDecision, type Decided } from "./wave-decisions.ts";
 
 export type WatchInput = {
   fleet: string;
@@ -104,22 +105,20 @@ async function lookAt({ pool }: RolloutDeps, input: WatchInput, now: Date): Prom
   const counts = await countWave(pool, { fleet, n, k, direction, now });
   if (await isEnding(pool, row, direction)) return over("ending", counts.phases);
   if (holdsText(row.holds) !== input.holds) return over("holds", counts.phases);
-  const wave = k === null ? undefined : (await readWaves(pool, fleet, n)).find((one) => one.k === k);
-  const left = judgeLeft(row, wave, counts, now);
-  if (left.do === "hold") {
-    await transaction(pool, (tx) => holdForOffline(tx, row, counts.offline, now));
-    return { counts: counts.phases, nextMs: now.getTime() };
-  }
-  if (left.do === "end" && (direction === "forward" || !(await hasForwardInFlight(pool, row)))) {
-    const baked = await bakeOrEnd(pool, row, wave, now);
-    if (baked === null) return over("done", counts.phases);
-    return { counts: counts.phases, nextMs: baked };
+  const decided = await readDecision(pool, row, k, counts, now);
+  const { decision } = decided;
+  if (decision.do === "wait") return { counts: counts.phases, nextMs: decision.untilMs };
+  if (decision.do !== "offer") {
+    const isDone = await carryOut(pool, row, decided, now);
+    return isDone
+      ? over("done", counts.phases)
+      : { counts: counts.phases, nextMs: decided.wave ? now.getTime() : null };
   }
   const gate = await readWindowGate(pool, row, now);
   await noteWindow(pool, row, gate, counts.phases.pending ?? 0, now);
   const free = await freeSlots(pool, row, direction, counts, gate, now);
   if (free.can) return over("slots_free", counts.phases);
-  return { counts: counts.phases, nextMs: soonest(free.nextMs, left.nextMs, counts.nextBeforeMs) };
+  return { counts: counts.phases, nextMs: soonest(free.nextMs, decision.untilMs, counts.nextBeforeMs) };
 }
 
 /** The direction that is watched has come to its end, for another reason than being done. */
@@ -134,63 +133,22 @@ async function hasForwardInFlight(db: Db, { fleet, n }: RolloutRow): Promise<boo
   return Object.keys(phases).some((phase) => isInFlight(phase as Phase));
 }
 
-type Left = { do: "go_on" | "end" | "hold"; nextMs: number | null };
-
-/** Is anything left to do? Hosts that are not connected are left behind, or waited for, as the policy says. */
-function judgeLeft(row: RolloutRow, wave: WaveRow | undefined, counts: WaveCounts, now: Date): Left {
-  const open = Object.entries(counts.phases).filter(([phase]) => !isFinalPhase(phase as Phase));
-  if (open.length === 0) return { do: "end", nextMs: null };
-  const pending = counts.phases.pending ?? 0;
-  if (open.some(([phase]) => phase !== "pending") || pending > counts.offline) return { do: "go_on", nextMs: null };
-  // Catch-up waits for nobody: its workflow starts again when a host is back.
-  if (row.kind === "catch_up") return { do: "end", nextMs: null };
-  const { action, afterMs } = row.policy.offline;
-  if (afterMs === null || row.holds.operator !== undefined) return { do: "go_on", nextMs: null };
-  const sinceMs = (wave === undefined ? row.failuresFrom : wave.startedAt)?.getTime() ?? now.getTime();
-  if (now.getTime() < sinceMs + afterMs) return { do: "go_on", nextMs: sinceMs + afterMs };
-  return { do: action === "skip" ? "end" : "hold", nextMs: null };
-}
-
-async function holdForOffline(tx: Db, row: RolloutRow, offline: number, now: Date): Promise<void> {
-  const locked = await readRollout(tx, row.fleet, row.n, "update");
-  if (locked === undefined || locked.holds.operator !== undefined) return;
-  const reason = `${offline} hosts did not come back in time`;
-  await setHolds(tx, locked, { ...locked.holds, operator: { at: now.toISOString(), by: "system", reason } });
-  await refreshState(tx, row.fleet, row.n, now);
-}
-
-/** Ends the wave, or lets it bake first: then the moment to look again. */
-async function bakeOrEnd(
-  pool: RolloutDeps["pool"],
-  row: RolloutRow,
-  wave: WaveRow | undefined,
-  now: Date,
-): Promise<number | null> {
-  if (row.kind === "catch_up") {
-    await endRound(pool, row, now);
-    // Nobody needs an archive any more who could be given one.
-    await transaction(pool, (tx) => noteArtifacts(tx, row, null, now));
-    return null;
+/** Returns whether nothing is left to watch. */
+async function carryOut(pool: RolloutDeps["pool"], row: RolloutRow, decided: Decided, now: Date): Promise<boolean> {
+  const { decision, wave, facts } = decided;
+  if (wave !== undefined) return advanceWave(pool, row, wave.k, now);
+  if (decision.do === "hold_offline") {
+    await transaction(pool, (tx) =>
+      changeRollout(tx, row, now, (locked) => holdForOffline(tx, locked, facts.offline, now)),
+    );
+    return false;
   }
-  if (wave === undefined) return null;
-  const { fleet, n } = row;
-  const { k, bakeMs, bakeUntil } = wave;
-  const isBaked = bakeMs === 0 || (bakeUntil !== null && now >= bakeUntil);
-  const isOver = await transaction(pool, async (tx) => {
-    const locked = await readRollout(tx, fleet, n, "update");
-    if (locked === undefined || isFinalState(locked.state)) return true;
-    // A retry or a host that joined may have brought it targets since they were counted.
-    if (judgeLeft(locked, wave, await countWave(tx, { fleet, n, k, direction: "forward", now }), now).do !== "end")
-      return false;
-    if (wave.state === "baking" && (await markRegressed(tx, fleet, n, k, now)) > 0)
-      await checkThreshold(tx, locked, new Set([k]), now);
-    if (!isBaked && wave.state === "baking") return true;
-    await setWave(tx, fleet, n, k, isBaked ? "ended" : "baking", now);
-    await refreshState(tx, fleet, n, now);
-    return true;
-  });
-  if (!isOver) return now.getTime();
-  return isBaked ? null : (bakeUntil?.getTime() ?? now.getTime() + bakeMs);
+  // A rollback also returns the hosts that are still on their way forward.
+  if (row.kind === "change") return row.ending !== "rollback" || !(await hasForwardInFlight(pool, row));
+  await endRound(pool, row, now);
+  // Nobody needs an archive any more who could be given one.
+  await transaction(pool, (tx) => noteArtifacts(tx, row, null, now));
+  return true;
 }
 
 /** A window that opened or closed while the wave ran shows in the state, and that none is long enough for who waits. */
@@ -204,10 +162,7 @@ async function noteWindow(
   if (row.ending !== null || heldBy(row.holds).length > 0) return;
   const isShown = (row.state === "waiting_window") === !gate.open;
   if (!gate.open && gate.why === "never_fits" ? waiting === 0 : isShown) return;
-  await transaction(pool, async (tx) => {
-    await readRollout(tx, row.fleet, row.n, "update");
-    await refreshState(tx, row.fleet, row.n, now);
-  });
+  await transaction(pool, (tx) => changeRollout(tx, row, now));
 }
 
 type Free = { can: boolean; nextMs: number | null };
@@ -221,8 +176,8 @@ async function freeSlots(
   gate: WindowGate,
   now: Date,
 ): Promise<Free> {
-  if (!mayOffer(row, direction, gate)) return { can: false, nextMs: gate.open ? gate.untilMs : gate.opensMs };
-  if (counts.ready === 0) return { can: false, nextMs: null };
+  const ready = { all: counts.ready, first_configs: counts.readyFirst, none: 0 }[mayOffer(row, direction, gate)];
+  if (ready === 0) return { can: false, nextMs: gate.open ? gate.untilMs : gate.opensMs };
   const { cap, inFlight } = await readSlots(db, row);
   if (row.policy.spacingMs > 0) {
     const last = await lastOfferAt(db, row.fleet, row.n);
@@ -230,5 +185,5 @@ async function freeSlots(
     if (now.getTime() < nextMs) return { can: false, nextMs };
     return { can: cap > inFlight, nextMs: null };
   }
-  return { can: cap - inFlight >= Math.min(Math.ceil(cap / 10), counts.ready), nextMs: null };
+  return { can: cap - inFlight >= Math.min(Math.ceil(cap / 10), ready), nextMs: null };
 }

@@ -22,6 +22,7 @@ export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
   wave: it.wave,
   waves: it.waves,
   healthWaitMs: it.policy.healthWaitMs,
+  canRollBack: it.control.updated > 0 && !it.isRevert && it.ending === null,
   artifacts: it.artifacts,
 });
 

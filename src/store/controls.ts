@@ -2,7 +2,14 @@
  * One control in one transaction: judged on the locked row, applied, audited, announced, and its answer kept under the
  * idempotency key. API and worker both come here, so a pause holds whether or not a worker lives.
  */
-import { describeHolds, clearedHolds, type HoldEntry, type Holds } from "../domain/rollout/holds.ts";
+import {
+  describeHolds,
+  clearedHolds,
+  isHeld,
+  needsReasonToResume,
+  type HoldEntry,
+  type Holds,
+} from "../domain/rollout/holds.ts";
 import {
   countedApprovals,
   judgeControl,
@@ -10,13 +17,23 @@ import {
   type ControlAsk,
   type ControlName,
 } from "../domain/rollout/judge-control.ts";
-import { isFinalState, type Ending, type RolloutState } from "../domain/rollout/phases.ts";
+import { isFinalPhase, isFinalState, type Ending, type Phase, type RolloutState } from "../domain/rollout/phases.ts";
 import { appendAudit } from "./audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
+import { readEvidence, waiveEvidence } from "./evidence.ts";
 import { jsonb } from "./jsonb.ts";
 import { answerKey, requestIdOf } from "./rollout-requests.ts";
-import { refreshState } from "./rollout-state.ts";
-import { lockFleet, MAY_RETRY, readControlView, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
+import { changeRollout } from "./rollout-state.ts";
+import {
+  IS_CHANGED,
+  lockFleet,
+  MAY_RETRY,
+  readControlView,
+  readRollout,
+  readWaves,
+  type RolloutRow,
+} from "./rollouts.ts";
+import { countWave } from "./targets.ts";
 import { unsend } from "./unsend.ts";
 import { measureAnew } from "./window-gate.ts";
 
@@ -43,7 +60,11 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     const before = await recall(tx, call);
     if (before !== undefined) return before;
     // Planner, end of a rollout and this take their locks in one order: fleet, then rollout.
-    if (control === "retry" || control === "rollback") await lockFleet(tx, fleet);
+    if (control === "retry" || control === "rollback") {
+      await lockFleet(tx, fleet);
+      // Reopening changes the catch-up too, and offer delivery locks a fleet's rollouts in the order of their numbers.
+      await readRollout(tx, fleet, 0, "update");
+    }
     const row = await readRollout(tx, fleet, n, "update");
     if (row === undefined) return refuse(tx, call, "not_found", `rollout ${fleet}/${n} does not exist`, now);
     if (call.unreadable !== undefined) return refuse(tx, call, "control_conflict", call.unreadable, now);
@@ -51,8 +72,7 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     const verdict = judgeControl(await readControlView(tx, row, waves), call);
     if (verdict.do === "refuse") return refuse(tx, call, verdict.code, verdict.because, now);
     const reopened = verdict.do === "apply" && isFinalState(row.state);
-    if (verdict.do === "apply") await EFFECTS[control](tx, row, call, now);
-    if (verdict.do === "apply") await refreshState(tx, fleet, n, now);
+    if (verdict.do === "apply") await changeRollout(tx, row, now, () => EFFECTS[control](tx, row, call, now));
     const after = (await readRollout(tx, fleet, n)) ?? row;
     const changed = verdict.do === "apply";
     const message = verdict.do === "nothing" ? verdict.message : describe(control, row.holds, after);
@@ -124,6 +144,8 @@ const EFFECTS: Record<ControlName, Effect> = {
     await unsend(tx, row, now);
   },
   resume: async (tx, row, _call, now) => {
+    await liftStops(tx, row);
+    await acceptMissingEvidence(tx, row, now);
     await measureAnew(tx, row, now);
     await setHolds(tx, row, clearedHolds(row.holds), row.holds.threshold === undefined ? undefined : now);
     if (row.holds.approval_timeout !== undefined)
@@ -153,18 +175,45 @@ const EFFECTS: Record<ControlName, Effect> = {
   },
   retry: async (tx, row, _call, now) => {
     await measureAnew(tx, row, now);
-    await setHolds(tx, row, clearedHolds(row.holds), now);
-    if (isFinalState(row.state)) await reopen(tx, row);
+    await liftStops(tx, row);
+    // Retrying a host while the rollout runs forgives no failure.
+    const isStopped = isHeld(row.holds) || isFinalState(row.state) || row.kind === "catch_up";
+    await setHolds(tx, row, clearedHolds(row.holds), isStopped ? now : undefined);
+    if (isFinalState(row.state)) await reopen(tx, row, now);
     await retryTargets(tx, row, now);
   },
   rollback: async (tx, row, call, now) => {
     await setHolds(tx, row, clearedHolds(row.holds), now);
     await unsend(tx, row, now);
     const entry = entryOf(call, now);
-    if (isFinalState(row.state)) await reopen(tx, row, { ending: "rollback", entry });
+    if (isFinalState(row.state)) await reopen(tx, row, now, { ending: "rollback", entry });
     else await setEnding(tx, row, "rollback", entry);
   },
 };
+
+/** Continuing a rollout that carries a stopped change lifts that stop for later rollouts too. */
+const liftStops = (tx: Db, { fleet, n }: RolloutRow): Promise<unknown> =>
+  tx.query(
+    `update rollouts set earlier_stops = jsonb_path_query_array(earlier_stops, '$[*] ? (@.isCarried == false)')
+      where fleet = $1 and n = $2 and earlier_stops <> '[]'`,
+    [fleet, n],
+  );
+
+/** One resume with a reason overrides both a threshold and the lack of a healthy host that the same failures caused. */
+async function acceptMissingEvidence(tx: Db, row: RolloutRow, now: Date): Promise<void> {
+  if (row.kind === "catch_up" || row.ending !== null || !needsReasonToResume(row.holds)) return;
+  const waves = await readWaves(tx, row.fleet, row.n);
+  const wave =
+    waves.find(({ state }) => state === "running" || state === "baking") ??
+    waves.findLast(({ state }) => state === "ended");
+  if (wave === undefined) return;
+  if (row.holds.no_evidence === undefined) {
+    const { phases } = await countWave(tx, { ...row, k: wave.k, direction: "forward", now });
+    const isOpen = wave.state === "running" && (Object.keys(phases) as Phase[]).some((phase) => !isFinalPhase(phase));
+    if (isOpen || (await readEvidence(tx, row, wave.k)).healthy > 0) return;
+  }
+  await waiveEvidence(tx, row, wave.k);
+}
 
 const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
   at: now.toISOString(),
@@ -190,7 +239,7 @@ export const setEnding = (tx: Db, row: RolloutRow, ending: Ending, entry: HoldEn
   ]);
 
 /** A finished rollout runs again, as the next run of the same workflow id. Its hold on the change is lifted. */
-async function reopen(tx: Db, row: RolloutRow, back?: { ending: Ending; entry: HoldEntry }): Promise<void> {
+async function reopen(tx: Db, row: RolloutRow, now: Date, back?: { ending: Ending; entry: HoldEntry }): Promise<void> {
   const ending = back?.ending ?? null;
   await tx.query(
     `update rollouts set run = run + 1, state = case when $3::text is null then 'preparing' else 'rolling_back' end,
@@ -200,11 +249,28 @@ async function reopen(tx: Db, row: RolloutRow, back?: { ending: Ending; entry: H
     [row.fleet, row.n, ending, back === undefined ? null : jsonb(back.entry)],
   );
   if (ending === null)
-    await tx.query("update waves set asked_at = null, bake_until = null where fleet = $1 and n = $2", [
-      row.fleet,
-      row.n,
-    ]);
+    await tx.query(
+      "update waves set asked_at = null, bake_until = null, evidence_waived = false where fleet = $1 and n = $2",
+      [row.fleet, row.n],
+    );
   await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [row.fleet, row.n]);
+  if (row.kind === "change" && row.state === "succeeded") await withdrawSuccess(tx, row, now);
+}
+
+/** Its change is no longer known to be good: the baseline before it counts again, and catch-up must not spread it. */
+async function withdrawSuccess(tx: Db, { fleet, n }: RolloutRow, now: Date): Promise<void> {
+  await tx.query(
+    "update fleets set baseline = (select baseline from rollouts where fleet = $1 and n = $2) where name = $1",
+    [fleet, n],
+  );
+  await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
+    await unsend(tx, catchUp, now, "superseded");
+    await tx.query(
+      `update attempts set phase = 'cancelled', code = 'superseded', error = '', since = $2, finished_at = $2
+        where fleet = $1 and n = 0 and phase = 'pending' and finished_at is null`,
+      [fleet, now],
+    );
+  });
 }
 
 /**
@@ -216,7 +282,7 @@ async function retryTargets(tx: Db, row: RolloutRow, now: Date): Promise<void> {
   const wave = ended ? null : await currentWave(tx, row);
   await tx.query(
     `with again as (
-       update targets t set attempt = t.attempt + 1, wave = coalesce($4, t.wave)
+       update targets t set attempt = t.attempt + 1, wave = coalesce($4, t.wave), was_changed = t.n > 0 and ${IS_CHANGED}
          from attempts a
         where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
           and a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}

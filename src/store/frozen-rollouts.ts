@@ -1,8 +1,8 @@
 /** Brings the state of open rollouts in line with freezes that began or ended. Sending offers does not depend on this. */
 import { transaction, type Db, type Pool } from "./database.ts";
 import { announceFreezes } from "./freeze-changes.ts";
-import { refreshState } from "./rollout-state.ts";
-import { readRollout, type RolloutRow } from "./rollouts.ts";
+import { changeRollout } from "./rollout-state.ts";
+import type { RolloutRow } from "./rollouts.ts";
 
 export type OpenRolloutName = Pick<RolloutRow, "fleet" | "n" | "kind">;
 /** `ended`: its time is over or it was lifted. `expired`: the end is not recorded yet. */
@@ -38,7 +38,4 @@ export async function openRolloutsOf(db: Db, fleets: readonly (string | null)[])
 
 /** Derives the state of one rollout again. Under a freeze that also withdraws its unsent offers. */
 export const refreshRollout = (pool: Pool, { fleet, n }: OpenRolloutName, now: Date): Promise<void> =>
-  transaction(pool, async (tx) => {
-    const row = await readRollout(tx, fleet, n, "update");
-    if (row?.finishedAt === null) await refreshState(tx, fleet, n, now);
-  });
+  transaction(pool, (tx) => changeRollout(tx, { fleet, n }, now, async (row) => row.finishedAt === null));

@@ -84,7 +84,7 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
     name: "myriarch_rollout_waiting_since_timestamp_seconds",
     help:
       "Since when a rollout of a fleet waits for a person, by reason: approval, operator (paused), threshold, " +
-      "approval_timeout, revoked, window (none is long enough), other; absent when none does",
+      "approval_timeout, revoked, no_evidence, earlier_stop, window (none is long enough), other; absent when none does",
     labels: ["fleet", "reason"],
     rows: `select array[fleet, reason], extract(epoch from min(since)) from (
         select fleet, 'approval' as reason, coalesce((select min(w.asked_at) from waves w

@@ -3,7 +3,7 @@ import { describeStands, type ArtifactsNote, type ArtifactStand } from "../domai
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import type { Db } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
-import { refreshState } from "./rollout-state.ts";
+import { changeRollout } from "./rollout-state.ts";
 
 /** Of targets that have not ended and get another version than they run, one row for each release and platform. */
 async function readStands(db: Db, fleet: string, n: number): Promise<ArtifactStand[]> {
@@ -52,12 +52,13 @@ export async function noteArtifacts(
 ): Promise<void> {
   const isSaid = JSON.stringify(note) === JSON.stringify(row.artifacts && pick(row.artifacts));
   if (isSaid && !unprepared) return;
-  await tx.query(
-    `update rollouts set artifacts = $3, prepared_at = case when $4 then null else prepared_at end
+  await changeRollout(tx, row, now, () =>
+    tx.query(
+      `update rollouts set artifacts = $3, prepared_at = case when $4 then null else prepared_at end
       where fleet = $1 and n = $2 and finished_at is null`,
-    [row.fleet, row.n, note === null ? null : jsonb(note), unprepared],
+      [row.fleet, row.n, note === null ? null : jsonb(note), unprepared],
+    ),
   );
-  await refreshState(tx, row.fleet, row.n, now);
 }
 
 /** In one order, as it is written: the database keeps its own. */

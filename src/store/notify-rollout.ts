@@ -43,6 +43,12 @@ export async function noteThreshold(
   await noteNotification(tx, { key, kind: "threshold_reached", at, data });
 }
 
+/** The rollout waits for a person although nobody paused it and no threshold is exceeded. */
+export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at: Date): Promise<void> {
+  const key = `rollout_paused:${nameOf({ fleet, n })}:${at.toISOString()}`;
+  await noteNotification(tx, { key, kind: "rollout_paused", at, data: { fleet, n, reason } });
+}
+
 /** What a newer change replaced is told by that one. */
 const ENDS = {
   succeeded: "rollout_succeeded",

@@ -8,7 +8,7 @@ export type OpenRollout = {
   kind: "change" | "catch_up";
   commit: string;
   version: string | null;
-  /** Aborted, or superseded with nothing in flight: it ends as soon as its workflow looks at its rows. */
+  /** Aborted, superseded with nothing in flight, or with a rollback that has not begun: its workflow must read its rows. */
   isOver: boolean;
   /** It waits for a window that is open by now: it woke before the clock was put forward. */
   isDue: boolean;
@@ -20,7 +20,8 @@ export type OpenRollout = {
 export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
   const { rows } = await db.query<OpenRollout>(
     `select r.fleet, r.n, r.kind, r.commit, r.version, r.run,
-        coalesce(r.ending = 'abort' or r.ending = 'supersede' and not exists (select from attempts a
+        coalesce(r.ending = 'abort' or r.ending = 'rollback' and not exists (select from attempts a
+          where a.fleet = r.fleet and a.n = r.n and a.direction = 'back') or r.ending = 'supersede' and not exists (select from attempts a
           where a.fleet = r.fleet and a.n = r.n and a.finished_at is null and a.phase <> 'pending'), false) as "isOver",
         r.state = 'waiting_window' and coalesce(r.next_at <= $1, false) as "isDue",
         r.kind = 'change' and r.prepared_at is not null and r.ending is null as "isBegun"

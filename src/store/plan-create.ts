@@ -1,14 +1,16 @@
 /** New rollouts of many fleets, each with its waves, targets and those left out: one statement for each kind of row. */
 import { CHANNELS } from "../domain/channels.ts";
 import { deriveState, type Derived } from "../domain/rollout/derive-state.ts";
-import type { Holds } from "../domain/rollout/holds.ts";
+import { isHeld, type Holds } from "../domain/rollout/holds.ts";
 import type { LeftOut, PlanTarget } from "../domain/rollout/plan.ts";
 import type { FrozenPolicy } from "../domain/rollout/policy.ts";
+import type { Stop } from "../domain/rollout/stops.ts";
 import { windowsAt } from "../domain/rollout/windows.ts";
 import type { AuditEntry } from "./audit.ts";
 import type { Db } from "./database.ts";
 import { appendEvents } from "./events.ts";
 import { jsonb } from "./jsonb.ts";
+import { notePaused } from "./notify-rollout.ts";
 import { readRestoreHolds } from "./restore.ts";
 import { tellStatistics } from "./statistics.ts";
 
@@ -25,6 +27,10 @@ export type NewRollout = {
   targets: readonly PlanTarget[];
   /** Who would get it and may not: named on the rollout's page, ended before it begins. */
   leftOut: readonly LeftOut[];
+  isRevert?: boolean;
+  /** Inherited from earlier stops. */
+  holds?: Holds;
+  stops?: readonly Stop[];
 };
 
 /**
@@ -36,16 +42,19 @@ export async function createRollouts(tx: Db, rollouts: readonly NewRollout[], no
   const held = await readRevokedHolds(tx, rollouts);
   const restoring = await readRestoreHolds(tx);
   const begun = rollouts.map((it) => {
-    const holds = { ...restoring, ...held.get(`${it.distribution} ${it.version}`) };
-    return { ...it, holds, derived: beginState(it, holds, now) };
+    const holds = { ...restoring, ...it.holds, ...held.get(`${it.distribution} ${it.version}`) };
+    return { ...it, holds, isInheriting: isHeld(it.holds ?? {}), derived: beginState(it, holds, now) };
   });
   await insertRollouts(tx, begun, now);
   await insertWaves(tx, rollouts);
   const all = rollouts.flatMap(({ fleet, n, targets }) => targets.map((target, ord) => ({ ...target, fleet, n, ord })));
   await insertTargets(tx, all, { joined: false, wave: null, now });
   await insertLeftOut(tx, rollouts, now);
-  await tx.query("update fleets set next_n = next_n + 1 where name = any($1)", [rollouts.map(({ fleet }) => fleet)]);
+  await tx.query("update fleets set next_n = next_n + 1, predecessors = '[]' where name = any($1)", [
+    rollouts.map(({ fleet }) => fleet),
+  ]);
   await announceAll(tx, begun);
+  for (const it of begun) if (it.isInheriting) await notePaused(tx, it, it.derived.reason, now);
   return rollouts.map(toAudit);
 }
 
@@ -101,12 +110,13 @@ async function insertRollouts(tx: Db, begun: readonly Begun[], now: Date): Promi
   }));
   await tx.query(
     `insert into rollouts (fleet, n, kind, wanted_key, commit, distribution, version, policy, size, created_at, holds, state,
-       reason, next_what, next_at, chosen_by, chosen_reason, chosen_at)
+       reason, next_what, next_at, chosen_by, chosen_reason, chosen_at, is_revert, earlier_stops, baseline)
      select r.fleet, r.n, 'change', r."wantedKey", r.commit, r.distribution, r.version, r.policy, r.size, $2, r.holds, r.state,
-         r.reason, r."nextWhat", r."nextAt", r."chosenBy", r."chosenReason", r."chosenAt"
+         r.reason, r."nextWhat", r."nextAt", r."chosenBy", r."chosenReason", r."chosenAt",
+         coalesce(r."isRevert", false), coalesce(r.stops, '[]'), (select baseline from fleets where name = r.fleet)
        from jsonb_to_recordset($1) as r(fleet text, n int, "wantedKey" text, commit text, distribution text, version text,
          policy jsonb, size int, holds jsonb, state text, reason text, "nextWhat" text, "nextAt" timestamptz, "chosenBy" text,
-         "chosenReason" text, "chosenAt" timestamptz)`,
+         "chosenReason" text, "chosenAt" timestamptz, "isRevert" boolean, stops jsonb)`,
     [jsonb(rows), now],
   );
 }
@@ -138,11 +148,13 @@ export async function insertTargets(
   await tx.query(
     `with t as (
        insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
-         way_back, unhealthy_before, matches, joined)
+         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed)
        select t.fleet, t.n, t.host, t."hostName", t.ord, $3, t."fromVersion", decode(t."fromConfig", 'hex'), t."toVersion",
-         decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2
+         decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2, t."backVersion",
+         decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false)
          from jsonb_to_recordset($1) as t(fleet text, n int, host uuid, "hostName" text, ord int, "fromVersion" text,
-           "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[])
+           "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[],
+           "backVersion" text, "backConfig" text, "wasChanged" boolean)
        on conflict do nothing returning fleet, n, host, attempt)
      insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
      select fleet, n, host, attempt, 'forward', $3, $4, $4 from t`,

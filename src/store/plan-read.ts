@@ -3,7 +3,6 @@
  * hundred fleets costs the database as many statements as a plan of one.
  */
 import type { Phase } from "../domain/rollout/phases.ts";
-import type { ActiveRollout } from "../domain/rollout/plan.ts";
 import type { TriedChange } from "../domain/rollout/plan-target.ts";
 import type { Db } from "./database.ts";
 import { FLEET_COLUMNS, NEW_FLEET, type FleetRow } from "./rollouts.ts";
@@ -51,38 +50,11 @@ export async function readFleetRows(db: Db, names: readonly string[]): Promise<M
   return new Map(names.map((name) => [name, known.get(name) ?? { ...NEW_FLEET, name }]));
 }
 
-export type FleetChanges = {
-  active: ActiveRollout | null;
-  /** Whatever became of it. */
-  newest: { wantedKey: string; state: string } | null;
-};
-type ChangeRow = ActiveRollout & { fleet: string; state: string; isActive: boolean };
-
-/** The active and the newest change of each fleet that ever had one. */
-export async function readChanges(db: Db, names: readonly string[]): Promise<Map<string, FleetChanges>> {
-  const { rows } = await db.query<ChangeRow>(
-    `select r.fleet, r.n, r.wanted_key as "wantedKey", r.ending, r.policy->>'onNewChange' as "onNewChange", r.state,
-        r.state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded') as "isActive"
-       from unnest($1::text[]) as f(name) join rollouts r on r.fleet = f.name
-      where r.kind = 'change' and (r.n = (select max(n) from rollouts m where m.fleet = f.name and m.kind = 'change')
-         or r.state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded'))
-      order by r.fleet, r.n`,
-    [names],
-  );
-  const changes = new Map<string, FleetChanges>();
-  for (const { fleet, state, isActive, ...row } of rows) {
-    const one = changes.get(fleet) ?? { active: null, newest: null };
-    // in the order of n: the last one is the newest
-    one.newest = { wantedKey: row.wantedKey, state };
-    if (isActive) one.active = row;
-    changes.set(fleet, one);
-  }
-  return changes;
-}
-
 export type HostHistory = {
   /** What was written of it last; null for a host that no plan has seen. */
   wanted: Wanted | null;
+  /** The fleet that it was in last. */
+  formerFleet: string | null;
   openIn: "none" | "catch_up" | "rollout";
   /** Towards what its catch-up waits that has not begun. */
   waiting: TriedChange | null;
@@ -99,6 +71,7 @@ export type HostHistory = {
 };
 export const NO_HISTORY: HostHistory = {
   wanted: null,
+  formerFleet: null,
   openIn: "none",
   waiting: null,
   targetIn: [],
@@ -120,28 +93,29 @@ const LASTING_REFUSALS = [
 const UPDATER_REFUSALS = ["updater_missing", "updater_mismatch"];
 const REFUSED_MS = 10 * 60_000;
 
-/** What was planned for these hosts, and what the engine did with them before. `active`: rollouts that may have them. */
+/** What was planned for these hosts, and what the engine did with them before. */
 export async function readHistories(
   db: Db,
   hosts: readonly string[],
-  active: readonly { fleet: string; n: number }[],
   now: Date,
 ): Promise<(host: string) => HostHistory> {
   const histories = new Map<string, HostHistory>();
   const note = (host: string, facts: Partial<HostHistory>): void => {
     histories.set(host, { ...(histories.get(host) ?? NO_HISTORY), ...facts });
   };
-  for (const wanted of await readWanted(db, hosts)) note(wanted.host, { wanted });
+  for (const { formerFleet, ...wanted } of await readWanted(db, hosts)) note(wanted.host, { wanted, formerFleet });
   for (const { host, ...open } of await readOpen(db, hosts)) note(host, open);
   for (const { host, ...facts } of await readEnded(db, hosts, now)) note(host, facts);
   for (const { host, stepDown } of await readStepsDown(db, hosts)) note(host, { stepDown });
-  for (const { host, fleets } of await readTargetsOf(db, hosts, active)) note(host, { targetIn: fleets });
+  for (const { host, fleets } of await readTargetsOf(db, hosts)) note(host, { targetIn: fleets });
   return (host) => histories.get(host) ?? NO_HISTORY;
 }
 
-async function readWanted(db: Db, hosts: readonly string[]): Promise<Wanted[]> {
-  const { rows } = await db.query<Omit<Wanted, "left"> & { leftCode: string | null; leftNote: string }>(
-    `select host, fleet, fleet_reason as reason, distribution, version, encode(config_hash, 'hex') as config,
+type Former = Pick<HostHistory, "formerFleet">;
+
+async function readWanted(db: Db, hosts: readonly string[]): Promise<(Wanted & Former)[]> {
+  const { rows } = await db.query<Omit<Wanted, "left"> & Former & { leftCode: string | null; leftNote: string }>(
+    `select host, fleet, coalesce(fleet, former_fleet) as "formerFleet", fleet_reason as reason, distribution, version, encode(config_hash, 'hex') as config,
         render_error as "renderError", commit, left_code as "leftCode", left_note as "leftNote"
        from wanted where host = any($1::uuid[])`,
     [hosts],
@@ -210,17 +184,12 @@ async function readStepsDown(db: Db, hosts: readonly string[]): Promise<{ host: 
   return rows;
 }
 
-async function readTargetsOf(
-  db: Db,
-  hosts: readonly string[],
-  active: readonly { fleet: string; n: number }[],
-): Promise<{ host: string; fleets: string[] }[]> {
-  if (active.length === 0) return [];
+async function readTargetsOf(db: Db, hosts: readonly string[]): Promise<{ host: string; fleets: string[] }[]> {
   const { rows } = await db.query<{ host: string; fleets: string[] }>(
-    `select t.host, array_agg(t.fleet) as fleets from unnest($2::text[], $3::int[]) as r(fleet, n)
-       join targets t using (fleet, n)
-      where t.host = any($1::uuid[]) group by t.host`,
-    [hosts, active.map(({ fleet }) => fleet), active.map(({ n }) => n)],
+    `select t.host, array_agg(t.fleet) as fleets from rollouts r join targets t using (fleet, n)
+      where r.kind = 'change' and r.state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded')
+        and t.host = any($1::uuid[]) group by t.host`,
+    [hosts],
   );
   return rows;
 }

@@ -11,10 +11,10 @@ import { notify, type Db } from "./database.ts";
 import { appendEvent } from "./events.ts";
 import { openNotice } from "./notices.ts";
 import { noteNotification } from "./notifications.ts";
-import { refreshState } from "./rollout-state.ts";
+import { changeRollout } from "./rollout-state.ts";
 import { lockRelease } from "./pins.ts";
 import { usersOf, type ReleaseUser } from "./release-users.ts";
-import { lockFleet, readRollout } from "./rollouts.ts";
+import { lockFleet } from "./rollouts.ts";
 import { unsend } from "./unsend.ts";
 import { unwantRelease } from "./wanted-set.ts";
 
@@ -96,12 +96,12 @@ async function changeHolds(
   );
   for (const { fleet, n } of rows) {
     await lockFleet(tx, fleet);
-    const row = await readRollout(tx, fleet, n, "update");
-    if (row === undefined || isFinalState(row.state)) continue; // it ended before its row was ours
-    const holds = change(row.holds);
-    await setHolds(tx, row, holds);
-    if (holds.revoked !== undefined) await unsend(tx, row, now);
-    await refreshState(tx, fleet, n, now);
+    await changeRollout(tx, { fleet, n }, now, async (row) => {
+      if (isFinalState(row.state)) return; // it ended before its row was ours
+      const holds = change(row.holds);
+      await setHolds(tx, row, holds);
+      if (holds.revoked !== undefined) await unsend(tx, row, now);
+    });
   }
   return rows;
 }

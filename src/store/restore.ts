@@ -9,7 +9,7 @@ import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
 import { appendAudit } from "./audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
-import { refreshState } from "./rollout-state.ts";
+import { changeRollout } from "./rollout-state.ts";
 
 /** Tells the pauses of a restore from those of people. */
 const BY = "after-restore";
@@ -44,7 +44,7 @@ export async function beginRestore(pool: Pool, depotGeneration: number, now: Dat
     await tx.query("update releases set unneeded_since = null");
     await tx.query("delete from sessions");
     const open = await tx.query<Name>("select fleet, n from rollouts where finished_at is null order by fleet, n");
-    for (const { fleet, n } of open.rows) await refreshState(tx, fleet, n, now);
+    for (const name of open.rows) await changeRollout(tx, name, now);
     await appendAudit(tx, { ...AUDITED, action: "restore.begin", detail: { paused: open.rows.length } }, now);
     return open.rows.map(nameOf);
   });
@@ -107,7 +107,7 @@ export async function finishRestore(pool: Pool, now: Date): Promise<string[]> {
         returning fleet, n`,
       [BY],
     );
-    for (const { fleet, n } of idle.rows) await refreshState(tx, fleet, n, now);
+    for (const name of idle.rows) await changeRollout(tx, name, now);
     const { rows } = await tx.query<Name>(
       "select fleet, n from rollouts where finished_at is null and holds->'operator'->>'by' = $1 order by fleet, n",
       [BY],

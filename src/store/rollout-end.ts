@@ -1,6 +1,7 @@
 /** The end of a rollout: targets not begun are closed, the change is held or proven, and pages learn why. */
 import { jsonb } from "./jsonb.ts";
 import type { HeldChange } from "./rollouts.ts";
+import { isResumable } from "../domain/rollout/holds.ts";
 import type { FinalState } from "../domain/rollout/phases.ts";
 import { appendAudit } from "./audit.ts";
 import type { Db } from "./database.ts";
@@ -15,7 +16,7 @@ const CANCELS: Partial<Record<FinalState, string>> = {
   rolled_back: "rolled_back",
 };
 
-/** Ends the rollout. Nothing happens when it has ended already, or goes back meanwhile. `because` is shown, if the outcome does not speak for itself. */
+/** Ends the rollout. Nothing happens when it has ended already, or a control came first. `because` is shown, if the outcome does not speak for itself. */
 export async function endRolloutRow(
   tx: Db,
   fleet: string,
@@ -27,8 +28,7 @@ export async function endRolloutRow(
   const owner = await lockFleet(tx, fleet);
   const row = await readRollout(tx, fleet, n, "update");
   if (row === undefined || row.finishedAt !== null) return;
-  // Decided before somebody asked for the way back: what was promised to that person is done instead.
-  if (row.ending === "rollback" && (outcome === "succeeded" || outcome === "failed")) return;
+  if (isOvertaken(row, outcome)) return;
   const code = CANCELS[outcome];
   if (code !== undefined) await cancelWaiting(tx, row, code, now);
   await tx.query(
@@ -48,6 +48,7 @@ export async function endRolloutRow(
   if (row.kind === "catch_up" && outcome === "aborted")
     await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
   await proveNewest(tx, fleet);
+  if (outcome === "succeeded") await makeBaseline(tx, row);
   const object = `rollout/${fleet}/${n}`;
   await appendAudit(
     tx,
@@ -56,6 +57,13 @@ export async function endRolloutRow(
   );
   await noteRolloutEnd(tx, row, outcome, reason, now);
   await announce(tx, fleet, n, outcome);
+}
+
+/** Somebody paused, aborted or rolled back after this end was decided: what was promised to that person is done instead. */
+function isOvertaken({ ending, holds }: RolloutRow, outcome: FinalState): boolean {
+  if (outcome === "aborted" || outcome === "rolled_back") return false;
+  if (ending === "rollback" || ending === "abort") return true;
+  return outcome === "succeeded" && isResumable(holds);
 }
 
 async function cancelWaiting(tx: Db, { fleet, n }: RolloutRow, code: string, now: Date): Promise<void> {
@@ -117,5 +125,13 @@ async function proveNewest(tx: Db, fleet: string): Promise<void> {
          where fleet = $1 and kind = 'change' and state = 'succeeded' order by n desc limit 1)
       where name = $1`,
     [fleet],
+  );
+}
+
+async function makeBaseline(tx: Db, { fleet, n, commit, version }: RolloutRow): Promise<void> {
+  await tx.query(
+    `update fleets set baseline = $3::jsonb || jsonb_build_object('hasRun',
+         exists (select from attempts where fleet = $1 and n = $2 and phase = 'succeeded')) where name = $1`,
+    [fleet, n, jsonb({ fleet, commit, version, renderVersion: version })],
   );
 }

@@ -8,13 +8,23 @@ import { deriveState, type StateFacts } from "../domain/rollout/derive-state.ts"
 import type { HoldEntry } from "../domain/rollout/holds.ts";
 import type { ControlView } from "../domain/rollout/judge-control.ts";
 import type { PhaseCounts, RolloutState, WaveState } from "../domain/rollout/phases.ts";
+import type { Gates } from "../domain/rollout/policy.ts";
 import { judgeThreshold, type ThresholdVerdict } from "../domain/rollout/threshold.ts";
 import type { WindowGate } from "../domain/rollout/window-gate.ts";
 import { closedReason, openingText } from "../domain/rollout/window-text.ts";
 import { announce } from "./announce.ts";
 import type { Db } from "./database.ts";
+import { countRegressed } from "./evidence.ts";
 import { noteApprovalNeeded } from "./notify-rollout.ts";
-import { getRollout, readRollout, readWaves, type RolloutRow, type WaveRow, type WaveView } from "./rollouts.ts";
+import {
+  getRollout,
+  readRollout,
+  readWaves,
+  type RolloutName,
+  type RolloutRow,
+  type WaveRow,
+  type WaveView,
+} from "./rollouts.ts";
 import { unsend } from "./unsend.ts";
 import { holdWhenNothingFits, readWindowGate } from "./window-gate.ts";
 
@@ -89,8 +99,21 @@ const viewOfWave = ({ k, name, approval, state, bakeMs, size, counts }: WaveView
 const withoutZeros = (counts: PhaseCounts): Partial<PhaseCounts> =>
   Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 
-/** Derives state, reason and next again from the rows, and announces the rollout. Call it after every change. */
-export async function refreshState(tx: Db, fleet: string, n: number, now: Date): Promise<void> {
+/**
+ * The way to change a rollout: locks its row, runs `change`, then derives its state again and announces it. A change that
+ * returns false has changed nothing. Lock the fleet first where it is needed too.
+ */
+export async function changeRollout(
+  tx: Db,
+  { fleet, n }: RolloutName,
+  now: Date,
+  change?: (row: RolloutRow) => Promise<unknown>,
+): Promise<void> {
+  const row = await readRollout(tx, fleet, n, "update");
+  if (row !== undefined && (await change?.(row)) !== false) await refreshState(tx, fleet, n, now);
+}
+
+async function refreshState(tx: Db, fleet: string, n: number, now: Date): Promise<void> {
   const row = await readRollout(tx, fleet, n);
   if (row === undefined) return;
   const waves = await readWaves(tx, fleet, n);
@@ -104,6 +127,7 @@ export async function refreshState(tx: Db, fleet: string, n: number, now: Date):
     prepared: row.preparedAt !== null,
     waves: waves.map(toFacts),
     note: row.artifacts,
+    regressed: waves.some(({ state }) => state === "waiting_approval") ? await countRegressed(tx, row) : 0,
     ...(await limits(tx, row, gate, now)),
   });
   const wave = waves.find(({ state }) => state === "running" || state === "baking" || state === "waiting_approval");
@@ -157,12 +181,23 @@ async function hasInFlight(tx: Db, { fleet, n }: RolloutRow): Promise<boolean> {
 
 /** Marks the artifacts as ready. */
 export async function markPrepared(tx: Db, fleet: string, n: number, now: Date): Promise<void> {
-  await tx.query("update rollouts set prepared_at = coalesce(prepared_at, $3) where fleet = $1 and n = $2", [
+  await changeRollout(tx, { fleet, n }, now, () =>
+    tx.query("update rollouts set prepared_at = coalesce(prepared_at, $3) where fleet = $1 and n = $2", [
+      fleet,
+      n,
+      now,
+    ]),
+  );
+}
+
+export async function setGates(tx: Db, { fleet, n }: RolloutName, k: number, gates: Gates): Promise<void> {
+  await tx.query("update waves set approval = $4, bake_ms = $5 where fleet = $1 and n = $2 and k = $3", [
     fleet,
     n,
-    now,
+    k,
+    gates.approval,
+    gates.bakeMs,
   ]);
-  await refreshState(tx, fleet, n, now);
 }
 
 export async function setWave(

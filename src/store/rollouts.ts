@@ -1,7 +1,7 @@
 /** Rollouts as pages, myrctl and workflows read them: state, waves, counts per phase, targets with their attempts. */
 import type { ArtifactsNote } from "../domain/artifact/describe-stands.ts";
 import type { Share } from "../domain/gitops/share.ts";
-import { controlViewOf } from "../domain/rollout/control-view.ts";
+import { controlViewOf, type ControlFacts } from "../domain/rollout/control-view.ts";
 import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
 import type { ApprovalEntry, ControlView } from "../domain/rollout/judge-control.ts";
 import {
@@ -19,6 +19,7 @@ import type { ShownHandover } from "../domain/rollout/explain-situation.ts";
 import type { StepReport } from "../domain/update/health-report.ts";
 import type { Db } from "./database.ts";
 
+export type RolloutName = { fleet: string; n: number };
 export type RolloutRow = {
   fleet: string;
   n: number;
@@ -48,6 +49,8 @@ export type RolloutRow = {
   policy: FrozenPolicy;
   /** Approvals by wave number. */
   approvals: Record<string, ApprovalEntry[]>;
+  /** It returns hosts to the last known good state. */
+  isRevert: boolean;
   run: number;
   size: number;
   /** k of the wave that it is in. */
@@ -74,6 +77,8 @@ export type WaveRow = {
   size: number | null;
   upTo: Share | null;
   selects: boolean;
+  /** A person let the rollout continue although no host of this wave was healthy. */
+  isEvidenceWaived: boolean;
   /** An approval is waited for since. */
   askedAt: Date | null;
   bakeUntil: Date | null;
@@ -134,7 +139,7 @@ export type TargetView = {
 const ROLLOUT = `r.fleet, r.n, r.kind, r.wanted_key as "wantedKey", r.commit, r.distribution, r.version, r.rev::float8 as rev, r.state, r.state_at as "stateAt", r.reason,
   case when r.next_what is null then null else jsonb_build_object('what', r.next_what) end as next, r.next_at as "nextAt",
   r.holds, r.ending, r.ended_by as "endedBy", r.chosen_by as "chosenBy", r.chosen_reason as "chosenReason", r.chosen_at as "chosenAt",
-  r.policy, r.approvals, r.run, r.size, r.wave, (select v.name from waves v where (v.fleet, v.n, v.k) = (r.fleet, r.n, r.wave)) as "waveName",
+  r.policy, r.approvals, r.is_revert as "isRevert", r.run, r.size, r.wave, (select v.name from waves v where (v.fleet, v.n, v.k) = (r.fleet, r.n, r.wave)) as "waveName",
   (select count(*)::int from waves v where (v.fleet, v.n) = (r.fleet, r.n)) as "waveCount", r.prepared_at as "preparedAt", r.executor_problem as "executorProblem", nullif(r.failures_from, '-infinity') as "failuresFrom", r.artifacts,
   r.created_at as "createdAt", r.started_at as "startedAt", r.finished_at as "finishedAt"`;
 
@@ -161,7 +166,7 @@ export async function readRollout(
 
 export async function readWaves(db: Db, fleet: string, n: number): Promise<WaveRow[]> {
   const { rows } = await db.query<Omit<WaveRow, "bakeMs"> & { bakeMs: bigint }>(
-    `select k, name, approval, bake_ms as "bakeMs", state, size, up_to as "upTo", selects,
+    `select k, name, approval, bake_ms as "bakeMs", state, size, up_to as "upTo", selects, evidence_waived as "isEvidenceWaived",
         asked_at as "askedAt", bake_until as "bakeUntil", started_at as "startedAt", finished_at as "finishedAt"
        from waves where fleet = $1 and n = $2 order by k`,
     [fleet, n],
@@ -246,27 +251,30 @@ function summary(row: RolloutRow, all: Counts): RolloutSummary {
 export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'deleted', 'downgrade_not_allowed', 'render_failed')
   and exists (select from agents h where h.uid = a.host)
   and (t.n > 0 or exists (select from wanted w join fleets f on f.name = w.fleet where w.host = t.host and w.fleet = t.fleet
-    and (t.to_version is null or t.to_version = w.version or (f.held is not null and t.to_version = f.proven_version))
+    and (t.to_version is null or t.to_version = w.version or (f.held is not null and t.to_version = f.baseline->>'version'))
     and (t.to_config_hash is null or t.to_config_hash = w.config_hash or f.held is not null)))`;
+
+/** Targets whose host may have the change, or an unfinished earlier one. `a`: the current attempt, `t`: its target. */
+export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succeeded'
+  else t.was_changed or a.offered_at is not null and a.phase not in ('rolled_back', 'cancelled') end`;
 
 /** What controls are judged by. */
 export async function readControlView(db: Db, row: RolloutRow, waves?: readonly WaveRow[]): Promise<ControlView> {
-  const { rows } = await db.query<{ updated: number; unsuccessful: number; newest: boolean; returning: number }>(
+  const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert">>>(
     `select
        (select count(*)::int from targets t join attempts a using (fleet, n, host, attempt)
-         where t.fleet = $1 and t.n = $2 and a.offered_at is not null
-           and not (a.direction = 'back' and a.phase = 'succeeded')
-           and a.phase not in ('rolled_back', 'cancelled')) as updated,
+         where t.fleet = $1 and t.n = $2 and ${IS_CHANGED}) as updated,
        (select count(*)::int from targets t join attempts a using (fleet, n, host, attempt)
          where t.fleet = $1 and t.n = $2 and a.finished_at is not null
            and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as unsuccessful,
        (select count(*)::int from attempts where fleet = $1 and n = $2 and direction = 'back' and finished_at is null
            and phase <> 'pending') as returning,
-       $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest`,
-    [row.fleet, row.n],
+       $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest,
+       $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent"`,
+    [row.fleet, row.n, row.wantedKey],
   );
   const facts = rows[0] ?? { updated: 0, unsuccessful: 0, newest: false, returning: 0 };
-  return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), facts);
+  return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), { ...facts, isRevert: row.isRevert });
 }
 
 type FlatTarget = Omit<TargetView, "attempts"> & { attempts: (AttemptView & Record<string, unknown>)[] };
@@ -347,13 +355,27 @@ export type FleetRow = {
   /** The version choice that was compared last. */
   seenChoice: string | null;
   catchUpAbortedKey: string | null;
+  baseline: Baseline | null;
+  /** The newest rollouts of the fleets that its hosts came from. Empty once it has a rollout of its own. */
+  predecessors: RolloutName[];
+};
+/** The last known good state: what a commit gives a fleet, under the name that the fleet had then. */
+export type Baseline = {
+  fleet: string;
+  commit: string;
+  /** Null: only the configuration is known to be good. */
+  version: string | null;
+  /** The version that the configuration is rendered for. */
+  renderVersion: string | null;
+  /** Some host has run the configuration. */
+  hasRun: boolean;
 };
 /** The change that is not planned again until someone changes their mind. `n` null: no rollout, a version choice was dropped. */
 export type HeldChange = { n: number | null; wantedKey: string; because: string; at: string };
 
 export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN",
   change_key as "changeKey", planned_key as "plannedKey", seen_commit as "seenCommit", seen_choice::text as "seenChoice",
-  catch_up_aborted_key as "catchUpAbortedKey"`;
+  catch_up_aborted_key as "catchUpAbortedKey", baseline, predecessors`;
 
 export async function readFleets(db: Db): Promise<FleetRow[]> {
   return (await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets order by name`)).rows;
@@ -374,6 +396,8 @@ export const NEW_FLEET: Omit<FleetRow, "name"> = {
   seenCommit: null,
   seenChoice: null,
   catchUpAbortedKey: null,
+  baseline: null,
+  predecessors: [],
 };
 
 /** The row of a fleet, made if there is none, locked for the transaction: one planner at a time for each fleet. */

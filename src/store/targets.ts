@@ -25,12 +25,13 @@ export type Candidate = OfferHost & {
   updaterConnected: boolean;
   /** It is in this fleet still. */
   isMember: boolean;
+  isFirstConfig: boolean;
   target: TargetChange;
 };
 
 /** Targets whose current attempt waits, with everything that decides whether it can be offered. `$1` fleet, `$2` n. */
 const CANDIDATES = `
-  select t.host, a.attempt, a.wave, t.ord, t.way_back as "wayBack", c.host_name as "hostName",
+  select t.host, a.attempt, a.wave, t.ord, t.way_back as "wayBack", t.first_config as "isFirstConfig", c.host_name as "hostName",
     c.service_name as "serviceName", c.os, c.arch, c.capabilities, c.version, c.connected,
     missing_components(case when a.direction = 'back' then t.from_config_hash else t.to_config_hash end, c.credential,
       c.components_hash) as missing, encode(c.remote_config_hash, 'hex') as config, c.remote_config_status as "configStatus",
@@ -51,7 +52,7 @@ const CANDIDATES = `
 
 /** The same targets with no more than it takes to count and choose: read on every look at a wave. */
 const WAITING = `
-  select t.host, t.ord, a.wave, c.connected, a.not_before,
+  select t.host, t.ord, t.first_config, a.wave, c.connected, a.not_before,
     t.to_version is not null and c.version is distinct from case when a.direction = 'back' then t.from_version else t.to_version end
       and coalesce((c.service_name, case when a.direction = 'back' then t.from_version else t.to_version end, c.os, c.arch)
         in (select distribution, version, os, arch from lost_artifacts), false) as lost
@@ -86,18 +87,26 @@ type RawCandidate = Omit<Candidate, "updater" | "artifactState"> & {
 /** The next targets to offer, at most `limit`. Forward in the order of the plan; back the newest wave first. */
 export async function readCandidates(
   db: Db,
-  at: { fleet: string; n: number; k: number | null; direction: Direction; now: Date; limit: number },
+  at: {
+    fleet: string;
+    n: number;
+    k: number | null;
+    direction: Direction;
+    now: Date;
+    limit: number;
+    isFirstOnly?: boolean;
+  },
 ): Promise<Candidate[]> {
   const order = at.direction === "back" ? "x.wave desc nulls last, x.ord desc" : "x.ord";
   const { rows } = await db.query<RawCandidate>(
     `with chosen as materialized (
        select x.host from (${WAITING} and a.direction = $4 and ($5::int is null or a.wave = $5)) x
-        where ${READY} order by ${order} limit $6)
+        where ${READY} and (x.first_config or not $7) order by x.first_config desc, ${order} limit $6)
      select x.*, f.state as "artifactState" from (${CANDIDATES} and t.host in (select host from chosen)) x
        left join artifacts f on f.distribution = x."serviceName" and f.version = x.goal_version and f.os = x.os and f.arch = x.arch
          and f.state <> 'removed' and revoked_hold(f.distribution, f.version) is null
       order by ${order}`,
-    [at.fleet, at.n, at.now, at.direction, at.k, at.limit],
+    [at.fleet, at.n, at.now, at.direction, at.k, at.limit, at.isFirstOnly ?? false],
   );
   return rows.map(({ updater, ...row }) => ({
     ...row,
@@ -190,6 +199,20 @@ export async function postpone(tx: Db, fleet: string, n: number, hosts: readonly
   );
 }
 
+/** Of first configurations that come with a version: `alone` lose the version, `together` no longer pass windows and freezes. */
+export async function splitFirstConfigs(
+  tx: Db,
+  fleet: string,
+  { alone, together }: Record<"alone" | "together", readonly string[]>,
+): Promise<void> {
+  if (alone.length + together.length === 0) return;
+  await tx.query(
+    `update targets set first_config = host = any($2::uuid[]), to_version = case when host = any($3::uuid[]) then to_version end
+      where fleet = $1 and n = 0 and host = any($2::uuid[] || $3::uuid[])`,
+    [fleet, alone, together],
+  );
+}
+
 export type Begin = {
   host: string;
   attempt: number;
@@ -232,6 +255,8 @@ export type WaveCounts = {
   phases: Partial<Record<Phase, number>>;
   /** Waiting and possible to offer now. */
   ready: number;
+  /** Of those: first configurations, which no window or freeze delays. */
+  readyFirst: number;
   /** Waiting for a host that is not connected. */
   offline: number;
   /** When the next backoff is over. */
@@ -248,38 +273,19 @@ export async function countWave(
       where t.fleet = $1 and t.n = $2 and a.direction = $3 and ($4::int is null or a.wave = $4) group by 1`,
     [at.fleet, at.n, at.direction, at.k],
   );
-  const waiting = await db.query<{ ready: number; offline: number; next: Date | null }>(
-    `select count(*) filter (where ${READY})::int as ready, count(*) filter (where not x.connected)::int as offline,
+  const waiting = await db.query<{ ready: number; readyFirst: number; offline: number; next: Date | null }>(
+    `select count(*) filter (where ${READY})::int as ready,
+        count(*) filter (where x.first_config and ${READY})::int as "readyFirst", count(*) filter (where not x.connected)::int as offline,
         min(x.not_before) filter (where x.not_before > $3) as next
        from (${WAITING} and a.direction = $4 and ($5::int is null or a.wave = $5)) x`,
     values,
   );
-  const { ready = 0, offline = 0, next = null } = waiting.rows[0] ?? {};
+  const { ready = 0, readyFirst = 0, offline = 0, next = null } = waiting.rows[0] ?? {};
   return {
     phases: Object.fromEntries(phases.rows.map((row) => [row.phase, row.count])),
     ready,
+    readyFirst,
     offline,
     nextBeforeMs: next?.getTime() ?? null,
   };
-}
-
-/**
- * For a rollback: every target that this rollout changed and that has ended gets an attempt back to its from-state.
- * Those still in flight follow when they have ended. Returns how many were opened.
- */
-export async function openBackAttempts(tx: Db, fleet: string, n: number, now: Date): Promise<number> {
-  const { rowCount } = await tx.query(
-    `with changed as (
-       update targets t set attempt = t.attempt + 1 from attempts a, agents c
-        where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
-          and a.direction = 'forward' and a.finished_at is not null and a.offered_at is not null and c.uid = t.host
-          and (a.phase = 'succeeded' or (t.to_version is not null and c.version = t.to_version)
-            or (t.to_config_hash is not null and c.remote_config_hash = t.to_config_hash))
-          and t.host not in (select host from offers where closed_at is null)
-        returning t.host, t.attempt, coalesce(a.wave, t.wave) as wave)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
-     select $1, $2, host, attempt, 'back', wave, $3, $3 from changed`,
-    [fleet, n, now],
-  );
-  return rowCount ?? 0;
 }

@@ -46,7 +46,8 @@ export async function fleetMembers(db: Db, fleets: readonly string[]): Promise<{
 export async function planFingerprint(db: Db): Promise<string> {
   const { rows } = await db.query<{ print: string }>(
     `select (select generation::text from gitops_state) || ':' ||
-        (select count(*)::text from attempts where finished_at is null and (n = 0 or code = 'moved')) || ':' || coalesce((select
+        (select count(*)::text from attempts where finished_at is null and (n = 0 or code = 'moved')) || ':' ||
+        (select count(*)::text from rollouts where finished_at is null and (holds <> '{}' or ending is not null)) || ':' || coalesce((select
         count(*)::text || ':' || sum(hashtextextended(concat_ws('|', uid, kind, host_name, service_name, os, arch, credential,
           credential_labels, attributes, remote_config_hash is null, connected, components_hash), 0))::text
         from agents where kind = 'collector'), '') || ':' || (select count(*)::text from component_sets) || ':' ||
@@ -150,7 +151,7 @@ export async function writeUnassigned(
   await db.query(
     `insert into wanted (host, fleet, fleet_reason, commit)
      select w.host, null, w.reason, $2 from jsonb_to_recordset($1) as w(host uuid, reason text) join agents a on a.uid = w.host
-     on conflict (host) do update set fleet = null, fleet_reason = excluded.fleet_reason, left_code = null, left_note = ''
+     on conflict (host) do update set former_fleet = coalesce(wanted.fleet, wanted.former_fleet), fleet = null, fleet_reason = excluded.fleet_reason, left_code = null, left_note = ''
       where (wanted.fleet, wanted.fleet_reason, wanted.left_code) is distinct from (null, excluded.fleet_reason, null)`,
     [jsonb(rows), commit],
   );

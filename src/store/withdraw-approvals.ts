@@ -3,7 +3,7 @@ import { countedApprovals } from "../domain/rollout/judge-control.ts";
 import { appendAudit } from "./audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
-import { refreshState } from "./rollout-state.ts";
+import { changeRollout } from "./rollout-state.ts";
 import { readRollout, readWaves } from "./rollouts.ts";
 
 type Wave = { fleet: string; n: number; k: number };
@@ -26,7 +26,7 @@ async function withdraw(tx: Db, { fleet, n, k }: Wave, now: Date): Promise<void>
   if (kept.length === given.length) return;
   const approvals = jsonb({ ...row.approvals, [k]: kept });
   await tx.query("update rollouts set approvals = $3 where fleet = $1 and n = $2", [fleet, n, approvals]);
-  await refreshState(tx, fleet, n, now);
+  await changeRollout(tx, { fleet, n }, now);
   const approvers = given.filter((entry) => !kept.includes(entry)).map(({ principal }) => principal);
   const detail = { wave: wave.name, approvers, reason: BECAUSE };
   const action = "rollout.withdraw_approval";

@@ -48,6 +48,7 @@ const LEAST_WAIT_MS = 1_000;
 /** Before it, a cancellation ended the workflow and left its rows to be started again. */
 const CANCEL = "cancel-aborts";
 const HELD_END = "threshold-holds-the-end";
+const PAUSED_END = "pause-holds-the-end";
 
 const short = proxyActivities<RolloutActivities>({ startToCloseTimeout: "1m", retry: RETRY });
 const long = proxyActivities<RolloutActivities>({
@@ -119,11 +120,12 @@ async function drive(book: Book, input: RolloutInput): Promise<RolloutResult> {
   }
 }
 
-/** A rollout of 0.1.0 whose last wave was over its threshold ended there. */
+/** Older rollouts ended after their last wave although a threshold or a pause held them. */
 function nextOf(view: View): ReturnType<typeof decide> {
   const next = decide(view);
   const isEnd = next.do === "wait" && view.waves.every(({ state }) => isOver(state));
-  return isEnd && !patched(HELD_END) ? { do: "end", outcome: outcomeOf(view) } : next;
+  const patch = view.holds.threshold === undefined ? PAUSED_END : HELD_END;
+  return isEnd && !patched(patch) ? { do: "end", outcome: outcomeOf(view) } : next;
 }
 
 /** Takes the rollout as an activity returns it; rows that a message changed meanwhile are read again. */

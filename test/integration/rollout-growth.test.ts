@@ -12,14 +12,8 @@ import { lockOpenOffers, markAllSent } from "../../src/store/offers-delivery.ts"
 import { openRollouts } from "../../src/store/open-rollouts.ts";
 import { endRolloutRow } from "../../src/store/rollout-end.ts";
 import { getRollout, listTargets } from "../../src/store/rollouts.ts";
-import {
-  assignWave,
-  countWave,
-  openBackAttempts,
-  readCandidates,
-  readMembers,
-  readUnassigned,
-} from "../../src/store/targets.ts";
+import { openBackAttempts } from "../../src/store/rollback-targets.ts";
+import { assignWave, countWave, readCandidates, readMembers, readUnassigned } from "../../src/store/targets.ts";
 import { unsend } from "../../src/store/unsend.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { applySnapshot, objectsFor } from "../support/rollout-world.ts";

@@ -11,6 +11,7 @@ export const SAMPLES: NotificationData = {
   invalid_revision: { commit: COMMIT, errors: 2, first: "fleets/edge.yaml:3: unknown_field: spec.selctor" },
   approval_needed: { fleet: "edge", n: 3, wave: "canary", people: 2, until: ENDS_AT },
   threshold_reached: { fleet: "edge", n: 3, reason: "2 of 8 failed", action: "pause" },
+  rollout_paused: { fleet: "edge", n: 7, reason: "wave canary has no updated host that is healthy and connected" },
   rollout_succeeded: { ...end, version: null },
   rollout_failed: end,
   rollout_rolled_back: end,

@@ -36,6 +36,11 @@ const RULES: Rules = {
     todo: `\`myrctl rollouts show ${fleet}/${n}\` groups the failures by cause. ${AFTER_THRESHOLD[action]}`,
     path: rolloutPath({ fleet, n }),
   }),
+  rollout_paused: ({ fleet, n, reason }) => ({
+    title: `Rollout ${n} of fleet ${fleet} is paused: ${reason}`,
+    todo: `Check it with \`myrctl rollouts show ${fleet}/${n}\`, then resume or abort it.`,
+    path: rolloutPath({ fleet, n }),
+  }),
   rollout_succeeded: (end) => ended(end, "succeeded", "Nothing has to be done; failed hosts, if any, are named there."),
   rollout_failed: (end) => ended(end, "failed", WHY_AND_AGAIN),
   rollout_rolled_back: (end) => ended(end, "was rolled back", WHY_AND_AGAIN),

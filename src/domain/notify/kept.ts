@@ -12,6 +12,7 @@ const ENDS: Readonly<Record<NotificationKind, "by_itself" | "while">> = {
   invalid_revision: "while",
   approval_needed: "by_itself",
   threshold_reached: "by_itself",
+  rollout_paused: "by_itself",
   rollout_succeeded: "by_itself",
   rollout_failed: "by_itself",
   rollout_rolled_back: "by_itself",

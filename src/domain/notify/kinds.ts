@@ -10,6 +10,7 @@ export type NotificationData = {
   invalid_revision: { commit: string; errors: number; first: string | null };
   approval_needed: { fleet: string; n: number; wave: string; people: 1 | 2; until: string | null };
   threshold_reached: { fleet: string; n: number; reason: string; action: "pause" | "abort" | "rollback" };
+  rollout_paused: { fleet: string; n: number; reason: string };
   rollout_succeeded: RolloutEnd;
   rollout_failed: RolloutEnd;
   rollout_rolled_back: RolloutEnd;
@@ -41,6 +42,7 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   invalid_revision: "a commit was refused; the revision before it stays in force",
   approval_needed: "a wave waits for somebody who approves it",
   threshold_reached: "a rollout had more failures than its policy allows, and was paused, aborted or rolled back",
+  rollout_paused: "a wave has no healthy host, or a rollout starts paused because of an earlier stop",
   rollout_succeeded: "every wave of a rollout ended within its thresholds",
   rollout_failed: "a rollout ended and no host was updated",
   rollout_rolled_back: "a rollout ended with its hosts back at the state before",

@@ -223,7 +223,7 @@ export const targetQuery = pageQuery.extend({
 export const controlBody = z
   .strictObject({ reason: reason.optional(), wave: z.string().min(1).max(63).optional() })
   .nullish()
-  .describe("reason is required for abort, rollback, and resume after a threshold");
+  .describe("reason is required for abort, rollback, and resume after a threshold or a wave without a healthy host");
 export const controlAnswer = z.object({
   changed: z.boolean(),
   state: z.string(),

@@ -23,9 +23,12 @@ type Rollout = {
   chosenBy?: string | null;
 };
 type Wave = { k: number; name: string; approval: Approval; state: WaveState };
-type Facts = { updated: number; unsuccessful: number; newest: boolean; returning?: number };
+export type ControlFacts = Pick<
+  ControlView,
+  "updated" | "unsuccessful" | "newest" | "returning" | "isCurrent" | "isRevert"
+>;
 
-export function controlViewOf(rollout: Rollout, waves: readonly Wave[], facts: Facts): ControlView {
+export function controlViewOf(rollout: Rollout, waves: readonly Wave[], facts: ControlFacts): ControlView {
   const { kind, state, holds, ending, approvals, chosenBy = null } = rollout;
   const of = (wave: Wave): ApprovalEntry[] => approvals[String(wave.k)] ?? [];
   const waiting = waves.find((wave) => wave.state === "waiting_approval" && !isApproved(wave.approval, of(wave)));

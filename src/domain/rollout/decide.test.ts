@@ -80,8 +80,13 @@ describe("what comes next", () => {
       { do: "end", outcome: "failed" },
     ],
     [
-      "all waves ended while a person held it: nothing is left to hold",
+      "all waves ended under a pause: a success would release the change to catch-up",
       { waves: [wave(0, "ended")], succeeded: 1, holds: { operator: hold } },
+      { do: "wait", for: "hold" },
+    ],
+    [
+      "every target was merely offline",
+      { waves: [wave(0, "ended")], counts: { pending: 3 } },
       { do: "end", outcome: "succeeded" },
     ],
     [

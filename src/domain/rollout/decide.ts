@@ -2,9 +2,17 @@
  * What a rollout does next: one answer for the loop of the workflow, for its query and for the sentence on the page.
  * Reads rows only, so a workflow that was lost goes on from them.
  */
-import { describeHolds, isHeld, type Holds } from "./holds.ts";
+import { describeHolds, isHeld, isResumable, type Holds } from "./holds.ts";
 import { isApproved, type ApprovalEntry } from "./judge-control.ts";
-import { isFinalState, isOver, type Ending, type FinalState, type RolloutState, type WaveState } from "./phases.ts";
+import {
+  isFinalState,
+  isOver,
+  type Ending,
+  type FinalState,
+  type PhaseCounts,
+  type RolloutState,
+  type WaveState,
+} from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
 export type DecideView = {
@@ -18,6 +26,7 @@ export type DecideView = {
   /** Attempts between `offered` and the end of their health wait, of this rollout. */
   inFlight: number;
   succeeded: number;
+  counts?: Partial<PhaseCounts>;
   approvalDeadlineMs: number | null;
   /** Outside all maintenance windows until then. */
   windowOpensMs: number | null;
@@ -31,38 +40,70 @@ export type Next =
   | { do: "run_wave"; k: number }
   | { do: "wait"; for: "hold" | "approval" | "window"; what: string; untilMs: number | null };
 
+export type StepWave = Pick<DecideView["waves"][number], "k" | "name" | "approval" | "state">;
+export type StepFacts<W> = Pick<DecideView, "holds" | "ending" | "prepared" | "approvals"> & {
+  waves: readonly W[];
+  isOutsideWindow: boolean;
+};
+export type Step<W> =
+  | { at: Ending | "finish" | "prepare" | "hold" }
+  | { at: "run_wave" | "approval" | "window" | "open_wave"; wave: W };
+
+/** Where an open rollout is. Both its next action and its displayed state follow from this. */
+export function stepOf<W extends StepWave>(facts: StepFacts<W>): Step<W> {
+  if (facts.ending !== null) return { at: facts.ending };
+  const wave = facts.waves.find(({ state }) => !isOver(state));
+  if (wave === undefined) return { at: "finish" };
+  // A wave that has begun is watched also while it is held: what a host has begun it finishes.
+  if (wave.state === "running" || wave.state === "baking") return { at: "run_wave", wave };
+  if (!facts.prepared) return { at: "prepare" };
+  if (isHeld(facts.holds)) return { at: "hold" };
+  if (wave.state === "waiting_approval" && !isApproved(wave.approval, facts.approvals[String(wave.k)] ?? []))
+    return { at: "approval", wave };
+  return { at: facts.isOutsideWindow ? "window" : "open_wave", wave };
+}
+
 /** The next action. `ended` is a row that is final already: nothing is left to do. */
 export function decide(view: DecideView): Next | { do: "ended"; outcome: FinalState } {
   if (isFinalState(view.state)) return { do: "ended", outcome: view.state };
-  if (view.ending === "abort") return { do: "end", outcome: "aborted" };
-  if (view.ending === "rollback") return { do: "roll_back" };
-  if (view.ending === "supersede") return view.inFlight > 0 ? { do: "drain" } : { do: "end", outcome: "superseded" };
-  const wave = view.waves.find(({ state }) => !isOver(state));
-  if (wave === undefined) return endsOverThreshold(view) ? waitHeld(view) : { do: "end", outcome: outcomeOf(view) };
-  // A wave that has begun is watched also while it is held: what a host has begun it finishes.
-  if (wave.state === "running" || wave.state === "baking") return { do: "run_wave", k: wave.k };
-  if (!view.prepared) return { do: "prepare" };
-  if (isHeld(view.holds)) return waitHeld(view);
-  if (wave.state === "waiting_approval" && !isApproved(wave.approval, view.approvals[String(wave.k)] ?? []))
-    return {
-      do: "wait",
-      for: "approval",
-      what: `approval of wave ${wave.name}`,
-      untilMs: view.approvalDeadlineMs,
-    };
-  if (view.windowOpensMs !== null)
-    return { do: "wait", for: "window", what: "the maintenance window opens", untilMs: view.windowOpensMs };
-  return { do: "open_wave", k: wave.k };
+  const step = stepOf({ ...view, isOutsideWindow: view.windowOpensMs !== null });
+  const held: Next = { do: "wait", for: "hold", what: describeHolds(view.holds), untilMs: null };
+  switch (step.at) {
+    case "abort":
+      return { do: "end", outcome: "aborted" };
+    case "rollback":
+      return { do: "roll_back" };
+    case "supersede":
+      return view.inFlight > 0 ? { do: "drain" } : { do: "end", outcome: "superseded" };
+    case "finish":
+      // A success would release the change to catch-up, so a paused rollout waits.
+      return isResumable(view.holds) && outcomeOf(view) === "succeeded"
+        ? held
+        : { do: "end", outcome: outcomeOf(view) };
+    case "prepare":
+      return { do: "prepare" };
+    case "hold":
+      return held;
+    case "approval":
+      return {
+        do: "wait",
+        for: "approval",
+        what: `approval of wave ${step.wave.name}`,
+        untilMs: view.approvalDeadlineMs,
+      };
+    case "window":
+      return { do: "wait", for: "window", what: "the maintenance window opens", untilMs: view.windowOpensMs };
+    case "run_wave":
+    case "open_wave":
+      break;
+  }
+  return { do: step.at, k: step.wave.k };
 }
 
-const waitHeld = ({ holds }: DecideView): Next => ({
-  do: "wait",
-  for: "hold",
-  what: describeHolds(holds),
-  untilMs: null,
-});
-export const outcomeOf = ({ succeeded }: DecideView): FinalState => (succeeded > 0 ? "succeeded" : "failed");
-
-/** `succeeded` is within the thresholds (design/rollouts, "States"): over one, a person says whether it is enough. */
-const endsOverThreshold = (view: DecideView): boolean =>
-  view.holds.threshold !== undefined && outcomeOf(view) === "succeeded";
+/** Without a success it has failed, unless it has no targets or its hosts were merely offline: catch-up takes those. */
+export function outcomeOf({ succeeded, counts }: Pick<DecideView, "succeeded" | "counts">): FinalState {
+  if (succeeded > 0) return "succeeded";
+  if (counts === undefined) return "failed";
+  const { pending = 0, failed = 0, rolled_back = 0, cancelled = 0 } = counts;
+  return failed + rolled_back === 0 && (pending > 0 || cancelled === 0) ? "succeeded" : "failed";
+}

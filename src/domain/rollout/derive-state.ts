@@ -1,8 +1,9 @@
-/** State, reason and next of a rollout, derived from its rows in one place: no two writers can disagree (rollouts, "States"). */
+/** State, reason and next of a rollout, derived from its rows in one place: no two writers can disagree. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import { stepOf } from "./decide.ts";
 import { describeHolds, isHeld, type Holds } from "./holds.ts";
-import { isApproved, type ApprovalEntry } from "./judge-control.ts";
-import { isFinalState, isOver, type Ending, type RolloutState, type WaveState } from "./phases.ts";
+import type { ApprovalEntry } from "./judge-control.ts";
+import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
 export type StateFacts = {
@@ -30,44 +31,48 @@ export type StateFacts = {
   closedSays?: { why: string; opening: string };
   /** What keeps it from its artifacts, or how few copies they have. */
   note?: ArtifactsNote | null;
+  /** Updated hosts that became unhealthy afterwards. */
+  regressed?: number;
 };
 export type Derived = { state: RolloutState; reason: string; next: { what: string; atMs: number | null } | null };
 
 export function deriveState(facts: StateFacts): Derived {
   if (isFinalState(facts.state)) return { state: facts.state, reason: facts.reason, next: null };
-  if (facts.ending === "rollback") return rollingBack(facts);
-  const wave = facts.waves.find(({ state }) => !isOver(state));
-  if (facts.ending !== null) return ending(facts);
-  if (isHeld(facts.holds))
-    return {
-      state: "paused",
-      reason: describeHolds(facts.holds),
-      next: { what: "a person resumes, aborts or rolls back", atMs: null },
-    };
+  const step = stepOf({ ...facts, isOutsideWindow: facts.closedUntilMs !== undefined });
+  if (step.at === "rollback") return rollingBack(facts);
+  if (step.at === "abort" || step.at === "supersede") return ending(facts);
+  // Under a hold it may still prepare, or watch hosts in flight, but it offers nothing.
+  if (isHeld(facts.holds)) return paused(facts);
   if (!facts.prepared) return preparing(facts);
-  if (wave === undefined)
+  if (!("wave" in step))
     return { state: "running", reason: "every wave has ended", next: { what: "the rollout ends", atMs: null } };
-  const isWaiting =
-    wave.state === "waiting_approval" && !isApproved(wave.approval, facts.approvals[String(wave.k)] ?? []);
-  if (isWaiting) {
-    const atMs =
-      facts.approvalTimeoutMs === null || wave.askedMs === null ? null : wave.askedMs + facts.approvalTimeoutMs;
-    const what =
-      atMs === null ? `a person approves wave ${wave.name}` : `a person approves wave ${wave.name}, or it pauses`;
-    return { state: "waiting_approval", reason: `wave ${wave.name} needs an approval`, next: { what, atMs } };
-  }
+  const { wave } = step;
+  if (step.at === "approval") return waitingForApproval(facts, wave);
   if (wave.state === "baking")
     return {
       state: "baking",
       reason: `wave ${wave.name} bakes`,
       next: { what: `the bake of wave ${wave.name} ends`, atMs: wave.bakeUntilMs },
     };
-  if (facts.closedUntilMs !== undefined) {
-    const { why = "outside all maintenance windows", opening = "the maintenance window opens" } =
-      facts.closedSays ?? {};
-    return { state: "waiting_window", reason: why, next: { what: opening, atMs: facts.closedUntilMs } };
-  }
-  return running(facts, wave.name);
+  if (facts.closedUntilMs === undefined) return running(facts, wave.name);
+  const { why = "outside all maintenance windows", opening = "the maintenance window opens" } = facts.closedSays ?? {};
+  return { state: "waiting_window", reason: why, next: { what: opening, atMs: facts.closedUntilMs } };
+}
+
+function paused({ holds }: StateFacts): Derived {
+  const returns = holds.no_evidence === undefined ? "" : "a host of the wave becomes healthy, or ";
+  const what = `${returns}a person resumes, aborts or rolls back`;
+  return { state: "paused", reason: describeHolds(holds), next: { what, atMs: null } };
+}
+
+function waitingForApproval(
+  { approvalTimeoutMs, regressed = 0 }: StateFacts,
+  { name, askedMs }: StateFacts["waves"][number],
+): Derived {
+  const atMs = approvalTimeoutMs === null || askedMs === null ? null : askedMs + approvalTimeoutMs;
+  const what = `a person approves wave ${name}${atMs === null ? "" : ", or it pauses"}`;
+  const warning = regressed === 0 ? "" : `; ${regressed} of the updated hosts became unhealthy`;
+  return { state: "waiting_approval", reason: `wave ${name} needs an approval${warning}`, next: { what, atMs } };
 }
 
 /** It is looked at again every few seconds. */

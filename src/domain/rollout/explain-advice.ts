@@ -48,6 +48,7 @@ export const TARGET_CODES = [
   "tried_before",
   "refused_before",
   "catch_up_aborted",
+  "awaiting_first_host",
   "held",
   "updater_missing",
   "updater_mismatch",
@@ -153,6 +154,12 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     next: null,
     waitsFor: "person",
     todo: "retry the catch-up, or commit another change",
+  },
+  awaiting_first_host: {
+    says: "no host of the fleet has run this configuration yet, so one host tries it first",
+    next: "this host gets the configuration when the first host is healthy with it",
+    waitsFor: "server",
+    todo: null,
   },
   held: {
     says: "the fleet's change is held",

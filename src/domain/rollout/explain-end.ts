@@ -17,7 +17,7 @@ function describeSuccess(at: Situation): Explained {
   const { attempt, rollout, host } = at;
   if (attempt.failureClass === "regressed")
     return {
-      what: `it reached ${goalText(at)} and became unhealthy while its wave baked: it counts as a failure and keeps what it has`,
+      what: `it reached ${goalText(at)} and became unhealthy afterwards: it counts as a failure and keeps what it has`,
       next: null,
       waitsFor: "person",
       todo: TO_DO.regressed,

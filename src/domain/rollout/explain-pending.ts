@@ -3,7 +3,7 @@ import { BRING_BACK } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
 import { instantText, isoText } from "./explain-time.ts";
 import { frozenText, liftAllText } from "./freeze.ts";
-import { describeHolds, heldBy, type Hold, type Holds } from "./holds.ts";
+import { describeHolds, heldBy, needsReasonToResume, type Hold, type Holds } from "./holds.ts";
 import { isFinalState, isOver, type WaveState } from "./phases.ts";
 
 type Cause = Explained | undefined;
@@ -74,11 +74,12 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
 }
 
 /** What lifts these holds. */
-function liftingOf(holds: readonly Hold[], { fleet, n, kind }: ExplainRollout): string {
+function liftingOf(holds: readonly Hold[], { fleet, n, kind, canRollBack = true, ...rollout }: ExplainRollout): string {
   if (holds.includes("revoked"))
     return "choose another version in Git, or unrevoke the release; resume alone does not help";
-  const reason = holds.includes("threshold") ? " --reason TEXT" : "";
-  const rollback = kind === "catch_up" ? "" : `, or myrctl rollouts rollback ${fleet}/${n} --reason TEXT`;
+  const reason = needsReasonToResume(rollout.holds) ? " --reason TEXT" : "";
+  const rollback =
+    kind === "catch_up" || !canRollBack ? "" : `, or myrctl rollouts rollback ${fleet}/${n} --reason TEXT`;
   const again = holds.includes("approval_timeout") ? "; resume asks for the approval again" : "";
   return `myrctl rollouts resume ${fleet}/${n}${reason}, or myrctl rollouts abort ${fleet}/${n} --reason TEXT${rollback}${again}`;
 }

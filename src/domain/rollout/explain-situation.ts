@@ -29,6 +29,8 @@ export type ExplainRollout = {
   wave: number | null;
   waves: readonly { k: number; name: string; state: WaveState }[];
   healthWaitMs: number;
+  /** False: `rollback` would be refused. */
+  canRollBack?: boolean;
   /** What keeps it from its artifacts. */
   artifacts?: ArtifactsNote | null;
   /** The freeze that stops its new offers. */

@@ -2,7 +2,7 @@
  * Which control is possible now, and what it would do (rollouts, "Controls"). One judgement for the API, for the
  * workflow's validators, for raw signals and for the buttons of the page: none of them can disagree.
  */
-import { clearedHolds, heldBy, isHeld, type Holds } from "./holds.ts";
+import { isHeld, isResumable, needsReasonToResume, type Holds } from "./holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
@@ -33,6 +33,9 @@ export type ControlView = {
   unsuccessful: number;
   /** Targets on their way back, of a rollback that was aborted: what they have begun they finish. */
   returning?: number;
+  /** False: Git no longer asks for its change. */
+  isCurrent?: boolean;
+  isRevert?: boolean;
 };
 export type ControlAsk = {
   control: ControlName;
@@ -66,9 +69,20 @@ function judgeFinal(view: ControlView, { control }: ControlAsk): Verdict {
   // They would end where they came from, and the rollout would say that it succeeded.
   if (control === "retry" && returning > 0)
     return conflict(`${returning} hosts are still on their way back; retry when they have ended`);
-  if (control === "retry") return view.unsuccessful > 0 ? APPLY : conflict("every target has succeeded");
-  if (view.state === "rolled_back") return conflict("it was rolled back already");
-  return view.updated > 0 ? APPLY : conflict("no target was updated");
+  if (control === "retry") return judgeFinalRetry(view);
+  return view.state === "rolled_back" ? conflict("it was rolled back already") : judgeRollback(view);
+}
+
+/** Retrying is also how a person unblocks a change, so it needs no failed target then. */
+function judgeFinalRetry({ kind, state, unsuccessful, isCurrent = true }: ControlView): Verdict {
+  if (!isCurrent) return conflict("Git no longer asks for this change");
+  const isBlocked = kind === "change" && state !== "succeeded";
+  return unsuccessful > 0 || isBlocked ? APPLY : conflict("every target has succeeded");
+}
+
+function judgeRollback({ updated, isRevert = false }: ControlView): Verdict {
+  if (isRevert) return conflict("this rollout is a revert: it returns hosts to the last known good state already");
+  return updated > 0 ? APPLY : conflict("no target was updated");
 }
 
 const NOTHING_BEHIND = "catch-up brings hosts to the proven state; there is nothing to return to";
@@ -77,25 +91,27 @@ const JUDGES: Record<ControlName, Judge> = {
   pause: ({ holds }) => (holds.operator === undefined ? APPLY : nothing("it is paused already")),
   resume: ({ holds }, { reason = "" }) => {
     if (!isHeld(holds)) return nothing("it is not paused");
-    if (heldBy(clearedHolds(holds)).length === heldBy(holds).length) return nothing("a revoked release holds it");
-    if (holds.threshold !== undefined && reason.trim() === "")
-      return { do: "refuse", code: "reason_required", because: "resume after a threshold" };
+    if (!isResumable(holds)) return nothing("a revoked release holds it");
+    if (needsReasonToResume(holds) && reason.trim() === "")
+      return {
+        do: "refuse",
+        code: "reason_required",
+        because: "resume after a threshold or a wave without a healthy host",
+      };
     return APPLY;
   },
   abort: ({ ending }) => (ending === "abort" ? nothing("it is being aborted") : APPLY),
   approve: judgeApproval,
-  retry: ({ kind, holds, ending, unsuccessful }) => {
+  retry: ({ ending, unsuccessful }) => {
     if (ending !== null) return conflict(`it is ending (${ending})`);
-    // A standing catch-up has no end to wait for: hosts that it gave up are tried again while it brings others.
-    if (kind === "change" && !isHeld(holds))
-      return conflict("retry is possible while it is paused or after it has ended");
     return unsuccessful > 0 ? APPLY : nothing("no target has failed");
   },
-  rollback: ({ ending, updated, kind }) => {
+  rollback: (view) => {
+    const { ending, kind } = view;
     if (kind === "catch_up") return conflict(NOTHING_BEHIND);
     if (ending === "rollback") return nothing("it is rolling back already");
     if (ending === "abort") return conflict("it is being aborted");
-    return updated > 0 ? APPLY : conflict("no target was updated");
+    return judgeRollback(view);
   },
 };
 
@@ -134,9 +150,9 @@ export const countedApprovals = (
 export const isApproved = (approval: Approval, entries: readonly ApprovalEntry[]): boolean =>
   approval === "none" || entries.length >= (approval === "two_person" ? 2 : 1);
 
-/** Controls that need a reason (API). Resume needs one only after a threshold. */
+/** Controls that need a reason (API). Resume needs one only to override a failure. */
 export const needsReason = (control: ControlName, holds: Holds): boolean =>
-  control === "abort" || control === "rollback" || (control === "resume" && holds.threshold !== undefined);
+  control === "abort" || control === "rollback" || (control === "resume" && needsReasonToResume(holds));
 
 export const CONTROL_EFFECTS: Record<ControlName, string> = {
   pause: "no new offers; what a host has begun it finishes",
@@ -145,5 +161,5 @@ export const CONTROL_EFFECTS: Record<ControlName, string> = {
     "stops for good: offers not past the host's stop are withdrawn, targets not begun are cancelled, the change is held",
   approve: "the waiting wave may start",
   retry: "targets that did not succeed are offered again, health wait from zero",
-  rollback: "everything this rollout changed returns to its state before, newest wave first",
+  rollback: "changed hosts return to the last known good state, newest wave first",
 };

@@ -40,7 +40,7 @@ describe("a choice is a change like a commit's", () => {
   test("the same version with another reason changes nothing, unless the change is held", () => {
     const state = { changeKey: "k7", plannedKey: "k7", seenCommit: "c1", seenChoice: "7" };
     const hosts = [host("a", { before: wants("0.163.0") })];
-    for (const ended of ["succeeded", "superseded", "running"])
+    for (const ended of ["succeeded", "running"])
       expect(planFleet(input({ choice: "8", state, hosts, newest: { wantedKey: "k7", state: ended } })).changeKey).toBe(
         "k7",
       );

@@ -231,10 +231,13 @@ describe("plans", () => {
   test("stable spread: a host that joins or leaves changes nobody else's place", () => {
     fc.assert(
       fc.property(anyInput, fc.nat(), (input, choice) => {
-        const first = { ...input, state: { changeKey: null, plannedKey: null, seenCommit: null }, active: null };
+        const state = { changeKey: null, plannedKey: null, seenCommit: null };
+        // Whether a change is a revert, and whether an unconfigured host takes part, depends on the other hosts.
+        const hosts = input.hosts.filter(({ is }) => is.hasConfig);
+        const first = { ...input, hosts, state, active: null, newest: null };
         const all = planFleet(first);
-        const leaver = input.hosts[choice % Math.max(1, input.hosts.length)]?.uid;
-        const without = planFleet({ ...first, hosts: input.hosts.filter(({ uid }) => uid !== leaver) });
+        const leaver = hosts[choice % Math.max(1, hosts.length)]?.uid;
+        const without = planFleet({ ...first, hosts: hosts.filter(({ uid }) => uid !== leaver) });
         const of = (plan: ReturnType<typeof planFleet>): string[] =>
           plan.action.do === "create" ? uids(plan.action.targets) : [];
         expect(of(without)).toEqual(of(all).filter((uid) => uid !== leaver));

@@ -50,6 +50,11 @@ export type PlanHost = {
   openIn: "none" | "catch_up" | "rollout";
   /** It is a target of the active rollout. */
   isTarget: boolean;
+  isConnected?: boolean;
+  /** What it ran before the unfinished rollouts that have it as a target, in the parts that they change. */
+  origin?: (WantedState & { wasChanged: boolean }) | null;
+  /** Whether the server has a signed archive of this version for it. */
+  hasArchive?: (version: string) => boolean;
 };
 export type PlanTarget = {
   host: string;
@@ -61,6 +66,12 @@ export type PlanTarget = {
   wayBack: string;
   unhealthyBefore: string[];
   matches: number[];
+  /** Where a rollback returns the host, if that is not where it comes from. */
+  backVersion?: string;
+  backConfig?: string;
+  /** An unfinished earlier rollout has changed the host. */
+  wasChanged?: true;
+  isFirstConfig?: true;
 };
 /** Why a host that is not as Git wants it is left as it is. */
 export type LeaveCode =
@@ -71,6 +82,7 @@ export type LeaveCode =
   | "tried_before"
   | "refused_before"
   | "catch_up_aborted"
+  | "awaiting_first_host"
   | "held";
 export type LeftOut = { host: string; hostName: string; code: LeaveCode; message: string };
 
@@ -93,10 +105,15 @@ export function targetOf(host: PlanHost, want: WantedState): PlanTarget | undefi
   };
 }
 
-/** Without `allowDowngrade` a target goes down only to where its last success came from (gitops-schema, Fleet). */
-export function isDowngradeAllowed(allowDowngrade: boolean, host: PlanHost, target: PlanTarget): boolean {
-  if (allowDowngrade || target.toVersion === null || host.is.version === "") return true;
-  return compareVersions(target.toVersion, host.is.version) >= 0 || target.toVersion === host.stepDown;
+/** Without `allowDowngrade` a host goes down only to where its last success, or an unfinished change, took it from. */
+export function isDowngradeAllowed(
+  allowDowngrade: boolean,
+  host: PlanHost,
+  { toVersion }: Pick<PlanTarget, "toVersion">,
+): boolean {
+  if (allowDowngrade || toVersion === null || host.is.version === "") return true;
+  if (host.origin?.wasChanged === true && toVersion === host.origin.version) return true;
+  return compareVersions(toVersion, host.is.version) >= 0 || toVersion === host.stepDown;
 }
 
 const isSameGoal = (tried: TriedChange, target: PlanTarget): boolean =>

@@ -57,20 +57,21 @@ describe("a host whose catch-up was refused", () => {
 });
 
 describe("held: a change is planned once", () => {
-  test.each(["aborted", "failed", "rolled_back", "succeeded", "superseded"])(
-    "whatever became of it: %s [V14]",
-    (state) => {
-      const at = input({
-        state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
-        newest: { wantedKey: NEW, state },
-      });
-      expect(planFleet(at).action).toMatchObject({ do: "nothing" });
-      expect(
-        planFleet({ ...at, commit: "c3", hosts: [host("a", { before: { version: "0.162.0", config: "bb" } })] }).action
-          .do,
-      ).toBe("nothing");
-    },
-  );
+  test.each(["aborted", "failed", "rolled_back", "succeeded"])("whatever became of it: %s [V14]", (state) => {
+    const at = input({
+      state: { changeKey: NEW, plannedKey: NEW, seenCommit: "c2" },
+      newest: { wantedKey: NEW, state },
+    });
+    expect(planFleet(at).action).toMatchObject({ do: "nothing" });
+    expect(
+      planFleet({ ...at, commit: "c3", hosts: [host("a", { before: { version: "0.162.0", config: "bb" } })] }).action
+        .do,
+    ).toBe("nothing");
+  });
+  test("unless its rollout was cancelled while the fleet was missing from Git", () => {
+    const state = { changeKey: "k1", plannedKey: "k1", seenCommit: "c2" };
+    expect(planFleet(input({ state, newest: { wantedKey: "k1", state: "superseded" } })).action.do).toBe("create");
+  });
   test("while held, catch-up goes towards the proven state, never the held one [V16]", () => {
     const at = input({
       hosts: [host("back", { is: { version: "0.160.0", config: "bb", hasConfig: true } }), host("there")],
@@ -120,7 +121,7 @@ describe("held: a change is planned once", () => {
 describe("while a rollout is active", () => {
   const active = { n: 3, wantedKey: "k1", ending: null, onNewChange: "supersede" as const };
   test("a newer change supersedes it, and waits until it has ended [V2]", () => {
-    expect(planFleet(input({ active })).action).toEqual({ do: "supersede", n: 3 });
+    expect(planFleet(input({ active })).action).toEqual({ do: "supersede", n: 3, isRevert: false });
     const ending = planFleet(input({ active: { ...active, ending: "supersede" } }));
     expect(ending).toMatchObject({
       action: { do: "nothing", because: "rollout 3 ends first" },

@@ -68,6 +68,24 @@ export function freezePolicy(name: string, spec: RolloutPolicy["spec"]): FrozenP
   };
 }
 
+/** A revert is as fast as a rollback: one wave, no approval, no window, and a person decides after too many failures. */
+export const revertPolicy = (policy: FrozenPolicy): FrozenPolicy => ({
+  ...policy,
+  waves: [restWave([])],
+  windows: [],
+  onThreshold: "pause",
+  onNewChange: "supersede",
+});
+
+export type Gates = Pick<FrozenWave, "approval" | "bakeMs">;
+const STRICTNESS: Record<Approval, number> = { none: 0, required: 1, two_person: 2 };
+
+/** The gates of the wave after an empty one: the stricter approval and the longer bake of the two. */
+export const passGates = (empty: Gates, next: Gates): Gates => ({
+  approval: STRICTNESS[empty.approval] > STRICTNESS[next.approval] ? empty.approval : next.approval,
+  bakeMs: Math.max(empty.bakeMs, next.bakeMs),
+});
+
 const takesTheRest = (wave: FrozenWave | undefined): boolean =>
   wave !== undefined &&
   wave.selector === null &&

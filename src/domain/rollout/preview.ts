@@ -7,11 +7,10 @@ import { takeUp, type Share } from "../gitops/share.ts";
 import { compareVersions } from "../update/version.ts";
 import { NOTHING_MEASURED } from "./estimate-host.ts";
 import { estimateWaves } from "./estimate.ts";
-import type { HoldEntry } from "./holds.ts";
+import { describeHolds, isHeld, type HoldEntry } from "./holds.ts";
 import { refuseOffer, type OfferHost, type Refusal } from "./judge-offer.ts";
-import { planFleet, type FleetPlan, type LeftOut, type PlanInput, type PlanTarget } from "./plan.ts";
-import { isHeldChange } from "./plan-stragglers.ts";
-import type { Approval, FrozenPolicy } from "./policy.ts";
+import { isHeldChange, planFleet, type FleetPlan, type LeftOut, type PlanInput, type PlanTarget } from "./plan.ts";
+import { passGates, revertPolicy, type Approval, type FrozenPolicy } from "./policy.ts";
 import { assignWaves, type Member, type WaveRule } from "./waves.ts";
 import { showWindow, type WindowShown } from "./window-text.ts";
 
@@ -74,10 +73,11 @@ export type FleetPreview = {
   revoked: HoldEntry | null;
 };
 
-export function previewFleet(input: PreviewInput): FleetPreview {
-  const now = planFleet(input.plan);
-  const { outcome, because, follows } = judgeOutcome(input.plan, now, input.held);
-  const targets = follows.action.do === "create" ? follows.action.targets : [];
+export function previewFleet(asked: PreviewInput): FleetPreview {
+  const now = planFleet(asked.plan);
+  const { outcome, because, follows } = judgeOutcome(asked.plan, now, asked.held);
+  const { targets = [], holds = {}, isRevert = false } = follows.action.do === "create" ? follows.action : {};
+  const input = isRevert ? { ...asked, policy: revertPolicy(asked.policy) } : asked;
   const refused = targets.flatMap((target) => {
     const why = whyNotOffered(input, target);
     return why === undefined ? [] : [{ host: target.host, hostName: target.hostName, ...why }];
@@ -91,7 +91,7 @@ export function previewFleet(input: PreviewInput): FleetPreview {
     version: input.version,
     policy: input.policy.name,
     outcome,
-    because,
+    because: isHeld(holds) ? `${because}; the rollout starts paused (${describeHolds(holds)})` : because,
     targets,
     up: moves.length - down,
     down,
@@ -129,17 +129,18 @@ function judgeOutcome(
   if (action.do === "create")
     return { outcome: "rollout", because: "the commit changes what hosts should have", follows: now };
   const isNew = now.changeKey !== plan.state.plannedKey;
-  if (plan.active !== null && isNew) {
+  const first = plan.active?.n ?? plan.awaits ?? null;
+  if (first !== null && isNew) {
     const after = planFleet({
       ...plan,
       active: null,
+      awaits: null,
       hosts: plan.hosts.map((host) => ({ ...host, isTarget: false, openIn: "none" })),
     });
-    const n = plan.active.n;
     const then = after.hold === null ? "this follows" : `the change is held: ${after.hold}`;
     return action.do === "supersede"
-      ? { outcome: "supersedes", because: `rollout ${n} takes no new host, then ${then}`, follows: after }
-      : { outcome: "waits", because: `rollout ${n} ends first`, follows: after };
+      ? { outcome: "supersedes", because: `rollout ${first} takes no new host, then ${then}`, follows: after }
+      : { outcome: "waits", because: `rollout ${first} ends first`, follows: after };
   }
   const because = action.do === "nothing" ? action.because : "";
   if (now.hold !== null) return { outcome: "held", because, follows: now };
@@ -183,9 +184,13 @@ function wavesOf(
     state: out.has(host) ? "out" : "free",
   }));
   const picked = assignWaves(rules, members);
-  const sizes = policy.waves.map(({ bakeMs }, k) => ({ bakeMs, size: picked[k]?.length ?? 0 }));
+  const sizes = policy.waves.map((wave, k) => ({ ...wave, size: picked[k]?.length ?? 0 }));
+  for (const [k, wave] of sizes.entries()) {
+    const next = sizes[k + 1];
+    if (wave.size === 0 && next !== undefined) Object.assign(next, passGates(wave, next));
+  }
   const times = revoked === null ? estimateWaves(policy, sizes, cap, nowMs) : [];
-  return policy.waves.map(({ name, approval, bakeMs }, k) => {
+  return sizes.map(({ name, approval, bakeMs }, k) => {
     const hosts = picked[k] ?? [];
     const offline = hosts.filter((host) => hostOf(host)?.connected === false).length;
     const { startsMs = null, endsMs = null } = times[k] ?? {};

@@ -1,0 +1,40 @@
+/** Which settings a configuration change touched, and whether a later configuration still has that change. */
+
+/** Digests of the values by path. Values themselves are never kept. */
+export type Settings = ReadonlyMap<string, string>;
+/** `was` and `is` null: the setting is absent. */
+export type SettingChange = { path: string; was: string | null; is: string | null };
+
+/** List items count by value, so that adding another item does not look like a fix. Their order has a path of its own. */
+export function settingsOf(tree: unknown, digest: (text: string) => string): Settings {
+  const settings = new Map<string, string>();
+  const visit = (node: unknown, path: string): void => {
+    if (Array.isArray(node)) {
+      settings.set(`${path}${ORDER}`, digest(JSON.stringify(node)));
+      for (const item of node) settings.set(`${path}[${digest(JSON.stringify(item))}]`, "item");
+    } else if (typeof node === "object" && node !== null) {
+      settings.set(path, "map");
+      for (const [key, value] of Object.entries(node)) visit(value, `${path}/${JSON.stringify(key)}`);
+    } else settings.set(path, node === null ? "map" : digest(JSON.stringify(node)));
+  };
+  visit(tree, "");
+  return settings;
+}
+const ORDER = "[]";
+
+export function changesBetween(before: Settings, after: Settings): SettingChange[] {
+  const changes = [...new Set([...before.keys(), ...after.keys()])]
+    .map((path): SettingChange => ({ path, was: before.get(path) ?? null, is: after.get(path) ?? null }))
+    .filter(({ was, is }) => was !== is);
+  const hasItemChange = (order: string): boolean =>
+    changes.some(({ path }) => path !== order && path.startsWith(order.slice(0, -1)));
+  return changes.filter(({ path }) => !path.endsWith(ORDER) || !hasItemChange(path));
+}
+
+/** Every changed setting still has its changed value. */
+export const keepsAll = (changes: readonly SettingChange[], now: Settings): boolean =>
+  changes.length > 0 && changes.every(({ path, is }) => (now.get(path) ?? null) === is);
+
+/** For another host than the one that was compared, whose values may differ: no changed setting has its old value again. */
+export const restoresNone = (changes: readonly SettingChange[], now: Settings): boolean =>
+  changes.length > 0 && changes.every(({ path, was }) => (now.get(path) ?? null) !== was);

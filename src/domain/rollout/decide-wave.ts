@@ -1,0 +1,61 @@
+/** What a wave that has begun does next: wait for its hosts, hold, bake or end. Times in ms since 1970. */
+import type { Holds } from "./holds.ts";
+import { isInFlight, type Phase, type WaveState } from "./phases.ts";
+import type { FrozenPolicy } from "./policy.ts";
+
+export type WaveFacts = {
+  /** Null: a catch-up, a rollback or a drain, which have no bake and need no evidence. */
+  wave: { state: WaveState; bakeMs: number; bakeUntilMs: number | null; needsEvidence: boolean } | null;
+  isCatchUp: boolean;
+  phases: Partial<Record<Phase, number>>;
+  /** Pending targets whose host is not connected. */
+  offline: number;
+  /** Targets that succeeded, and are healthy and connected now. */
+  healthy: number;
+  /** Nothing of the rollout has succeeded or is left to try, so it ends as failed. */
+  isLost: boolean;
+  holds: Holds;
+  policy: FrozenPolicy["offline"];
+  startedMs: number;
+  nowMs: number;
+};
+export type WaveDecision =
+  /** `untilMs`: decide again then at the latest. */
+  | { do: "offer" | "wait"; untilMs: number | null }
+  | { do: "hold_offline" | "hold_no_evidence" | "lift_no_evidence" | "bake" | "end" };
+
+export function decideWave(facts: WaveFacts): WaveDecision {
+  const { wave, phases, offline, healthy, holds, nowMs } = facts;
+  const isWorking =
+    (phases.pending ?? 0) > offline || (Object.keys(phases) as Phase[]).some((phase) => isInFlight(phase));
+  if (holds.no_evidence !== undefined && wave !== null)
+    return isWorking || healthy > 0 ? { do: "lift_no_evidence" } : { do: "wait", untilMs: null };
+  if (isWorking) return { do: "offer", untilMs: null };
+  const waiting = offline > 0 ? waitForOffline(facts) : undefined;
+  if (waiting !== undefined) return waiting;
+  if (wave === null || facts.isLost) return { do: "end" };
+  if (wave.needsEvidence && healthy === 0) return { do: "hold_no_evidence" };
+  if (wave.bakeMs === 0 || (wave.bakeUntilMs !== null && nowMs >= wave.bakeUntilMs)) return { do: "end" };
+  return wave.state === "baking" ? { do: "wait", untilMs: wave.bakeUntilMs } : { do: "bake" };
+}
+
+/** Undefined: the wave goes on without its offline hosts. */
+function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFacts): WaveDecision | undefined {
+  // Catch-up waits for nobody: its workflow starts again when a host is back.
+  if (isCatchUp) return undefined;
+  if (policy.afterMs === null || holds.operator !== undefined) return { do: "offer", untilMs: null };
+  const untilMs = startedMs + policy.afterMs;
+  if (nowMs < untilMs) return { do: "offer", untilMs };
+  return policy.action === "skip" ? undefined : { do: "hold_offline" };
+}
+
+export function describeNoEvidence(name: string, { phases, offline }: Pick<WaveFacts, "phases" | "offline">): string {
+  const counts: [number, string][] = [
+    [offline, "offline"],
+    [phases.succeeded ?? 0, "updated but now offline or unhealthy"],
+    [(phases.failed ?? 0) + (phases.rolled_back ?? 0), "failed"],
+    [phases.cancelled ?? 0, "could not be updated"],
+  ];
+  const parts = counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
+  return `wave ${name} has no updated host that is healthy and connected (${parts.join(", ")})`;
+}

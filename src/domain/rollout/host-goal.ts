@@ -1,0 +1,95 @@
+/** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
+import type { PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
+
+/** What became of the fleet's desired state. */
+export type Stage =
+  /** Its rollout succeeded, none was needed, or it is a revert. */
+  | "good"
+  | "rolling_out"
+  /** An older rollout has to end before it is planned. */
+  | "queued"
+  /** Its rollout was aborted or has failed. */
+  | "stopped"
+  | "rolled_back"
+  /** A dropped version choice would need a downgrade that the fleet does not allow. */
+  | "choice_dropped";
+export type FleetGoal = {
+  stage: Stage;
+  /** The last known good state of a host; null: there is none. */
+  baseline: (uid: string) => WantedState | null;
+  /** Some host has run the baseline's configuration. */
+  hasBaselineRun: () => boolean;
+  /** What the open change does to configurations. */
+  config: "unchanged" | "changed" | "stopped";
+};
+export type HostGoal = { state: WantedState; by: "rollout" | "catch_up" | "first_config" };
+
+/** Null: the host stays as it is. */
+export function goalOfHost(fleet: FleetGoal, host: PlanHost): HostGoal | null {
+  const state = stateOf(fleet, host);
+  const config = host.is.hasConfig ? null : firstConfigOf(fleet, host);
+  const isRollingOut = fleet.stage === "rolling_out";
+  if (config !== null)
+    return { state: { version: isRollingOut ? null : (state?.version ?? null), config }, by: "first_config" };
+  return state && { state, by: isRollingOut ? "rollout" : "catch_up" };
+}
+
+function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
+  const { want, is, origin = null } = host;
+  if (fleet.stage === "good" || fleet.stage === "rolling_out") return want;
+  if (fleet.stage === "queued") return null;
+  if (fleet.stage === "rolled_back") return rollbackTargetOf(fleet, host);
+  const good = fleet.baseline(host.uid);
+  if (good === null) return null;
+  // Git no longer allows the last known good version.
+  if (fleet.stage === "choice_dropped")
+    return { ...good, version: good.version === want.version ? good.version : null };
+  // An abort moves nothing: neither its targets, nor a host that has the change already.
+  if (origin !== null) return null;
+  return {
+    version: is.version === want.version ? null : good.version,
+    config: is.config === want.config ? null : good.config,
+  };
+}
+
+/** What the unchanged hosts run. Null: only a stopped configuration is known. */
+function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, host: PlanHost): string | null {
+  if (stage === "good" || config === "unchanged") return host.want.config;
+  return config === "stopped" || hasBaselineRun() ? (baseline(host.uid)?.config ?? null) : host.want.config;
+}
+
+/** The last known good state, or else what the host ran before the unfinished changes. */
+export function rollbackTargetOf(
+  { baseline, hasBaselineRun }: Pick<FleetGoal, "baseline" | "hasBaselineRun">,
+  { uid, is, origin = null }: PlanHost,
+): WantedState {
+  const good = baseline(uid);
+  return {
+    version: good?.version ?? origin?.version ?? (is.version === "" ? null : is.version),
+    config: (good !== null && hasBaselineRun() ? good.config : null) ?? origin?.config ?? is.config,
+  };
+}
+
+export function withRollbackTarget(
+  baseline: Pick<FleetGoal, "baseline" | "hasBaselineRun">,
+  host: PlanHost,
+  target: PlanTarget,
+): PlanTarget {
+  const { version, config } = rollbackTargetOf(baseline, host);
+  const wasChanged = host.origin?.wasChanged === true;
+  const returnsVersion = version !== null && version !== host.is.version && (wasChanged || target.toVersion !== null);
+  const returnsConfig = config !== null && config !== host.is.config && (wasChanged || target.toConfig !== null);
+  return {
+    ...target,
+    ...(returnsVersion && {
+      backVersion: version,
+      wayBack: host.hasArchive?.(version) === false ? "no_way_back" : "yes",
+    }),
+    ...(returnsConfig && { backConfig: config }),
+    ...(wasChanged && { wasChanged }),
+  };
+}
+
+/** The host has applied this configuration, and no attempt is still checking it or has failed. */
+export const runsConfig = ({ is, openIn, hasFailed }: PlanHost, config: string | null): boolean =>
+  config !== null && is.config === config && openIn !== "catch_up" && !hasFailed;

@@ -1,0 +1,115 @@
+/** The rollout that a new change needs: its targets, whether it is a revert, and the stops that it inherits. */
+import type { Holds } from "./holds.ts";
+import { goalOfHost, rollbackTargetOf, withRollbackTarget, type FleetGoal } from "./host-goal.ts";
+import type { PlanInput } from "./plan.ts";
+import {
+  inOrder,
+  isDowngradeAllowed,
+  leave,
+  leaveAsDowngrade,
+  targetOf,
+  type LeftOut,
+  type PlanHost,
+  type PlanTarget,
+} from "./plan-target.ts";
+import type { FrozenPolicy, FrozenWave } from "./policy.ts";
+import { carries, inheritedHolds, type Stop } from "./stops.ts";
+
+export type Change = {
+  targets: PlanTarget[];
+  leftOut: LeftOut[];
+  /** It returns to the last known good state from a change that did not succeed. */
+  isRevert: boolean;
+  /** It starts with these. */
+  holds: Holds;
+  stops: Stop[];
+  config: FleetGoal["config"];
+};
+export type Baseline = Pick<FleetGoal, "baseline" | "hasBaselineRun">;
+
+/** Every stop that nobody has lifted, marked where the desired state carries it. */
+export function markStops({ stops = [], hosts, version = null, settingsOf = () => new Map() }: PlanInput): Stop[] {
+  return stops.map((stop) => ({ ...stop, isCarried: carries(stop, hosts, version, settingsOf) }));
+}
+
+export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]): Change {
+  const hosts = input.hosts.filter(({ supersededBy = null }) => supersededBy === null);
+  const isCarried = stops.some((stop) => stop.isCarried === true);
+  const isUnfinished = input.newest !== null && input.newest.state !== "succeeded";
+  const isRevert = isUnfinished && !isCarried && hosts.every((host) => wantsRollbackTarget(baseline, host));
+  const leftOut: LeftOut[] = [];
+  const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
+    some.flatMap((host) => targetOrLeave(input, baseline, host, leftOut) ?? []);
+  // A revert skips the gates, so it takes only the changed hosts. Others that differ catch up.
+  const changed = targetsOf(hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host))));
+  const isStopped = stops.some((stop) => stop.isCarried === true && stop.configs.length > 0);
+  const changesConfig = changed.some(({ toConfig, backConfig }) => toConfig !== null || backConfig !== undefined);
+  const config = isStopped ? "stopped" : changesConfig ? "changed" : "unchanged";
+  // A new host that first gets another configuration joins afterwards.
+  const fleet: FleetGoal = { ...baseline, stage: "rolling_out", config };
+  const isDue = (host: PlanHost): boolean =>
+    isRevert ? wasChanged(host) : goalOfHost(fleet, host)?.state.config === host.want.config;
+  const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
+  const targets = inOrder([...changed, ...fresh], input.order);
+  return {
+    // Hosts that an earlier rollout changed go first: their health and their bake are checked again before any other host.
+    targets: [...targets.filter((one) => one.wasChanged === true), ...targets.filter((one) => one.wasChanged !== true)],
+    leftOut: inOrder(leftOut, input.order),
+    isRevert,
+    holds: isRevert ? {} : inheritedHolds(stops, input.pause ?? null),
+    stops,
+    config,
+  };
+}
+
+const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === true;
+
+function wantsRollbackTarget(baseline: Baseline, host: PlanHost): boolean {
+  const { version, config } = rollbackTargetOf(baseline, host);
+  const { want } = host;
+  return (want.version ?? version) === version && (config === null || (want.config ?? config) === config);
+}
+
+function targetOrLeave(
+  { allowDowngrade }: PlanInput,
+  baseline: Baseline,
+  host: PlanHost,
+  leftOut: LeftOut[],
+): PlanTarget | undefined {
+  // The first configuration is catch-up's: a rollout changes what an agent has.
+  const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
+  const target = targetOf(host, want);
+  if (target !== undefined && !isDowngradeAllowed(allowDowngrade, host, target)) {
+    leftOut.push(leaveAsDowngrade(host, target));
+    return undefined;
+  }
+  if (host.renderError !== null) leftOut.push(leave(host, "render_failed", host.renderError));
+  if (target !== undefined) return withRollbackTarget(baseline, host, target);
+  if (!wasChanged(host)) return undefined;
+  // It has the change already. As a target it is watched, and a rollback returns it.
+  const back = rollbackTargetOf(baseline, host);
+  const is = { version: back.version ?? "", config: back.config, hasConfig: true };
+  const carried = targetOf({ ...host, is }, want);
+  return carried && withRollbackTarget(baseline, host, carried);
+}
+
+/**
+ * Under the same waves the changed hosts go first and bake again. A commit that also changes the waves must not cut the
+ * unfinished bake short, so those hosts get a wave of their own with the rest of it.
+ */
+export function keepBake(
+  policy: FrozenPolicy,
+  targets: PlanTarget[],
+  previous: { waves: FrozenWave[]; unfinishedBakeMs: number } | null,
+): { policy: FrozenPolicy; targets: PlanTarget[] } {
+  const count = targets.filter((target) => target.wasChanged === true).length;
+  const shape = (waves: FrozenWave[]): string => JSON.stringify(waves.map(({ upTo, bakeMs }) => [upTo, bakeMs]));
+  if (previous === null || previous.unfinishedBakeMs === 0 || count === 0) return { policy, targets };
+  if (shape(previous.waves) === shape(policy.waves)) return { policy, targets };
+  const bakeMs = Math.ceil(previous.unfinishedBakeMs);
+  const first: FrozenWave = { name: "unfinished bake", upTo: { count }, selector: null, approval: "none", bakeMs };
+  return {
+    policy: { ...policy, waves: [first, ...policy.waves] },
+    targets: targets.map((target) => ({ ...target, matches: target.matches.map((k) => k + 1) })),
+  };
+}
