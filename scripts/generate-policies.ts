@@ -35,10 +35,10 @@ const table = (head: string[], rows: (string | number)[][]): string =>
 function sizes(): string {
   const rows = [3, 10, 11, HOSTS, 1000].map((hosts) => {
     const { waves, maxConcurrent } = preview(hosts);
-    const isAsked = waves.some(({ size, approval }) => size > 0 && approval !== "none");
-    return [hosts, ...waves.map(({ size }) => size), maxConcurrent, isAsked ? "yes" : "**no**"];
+    const asking = waves.find(({ size, approval }) => size > 0 && approval !== "none");
+    return [hosts, ...waves.map(({ size }) => size), maxConcurrent, asking?.name ?? "**none**"];
   });
-  return table(["hosts", ...policy.waves.map(({ name }) => name), "at once", "approval asked"], rows);
+  return table(["hosts", ...policy.waves.map(({ name }) => name), "at once", "approval before"], rows);
 }
 
 function chart(at: DateTime): string {

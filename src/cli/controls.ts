@@ -13,7 +13,10 @@ export function addControls(parent: Command, context: Context): void {
       .command(control)
       .argument("<rollout>", "FLEET/N")
       .description(HELP[control])
-      .option("--reason <text>", "why; required for abort, rollback, and resume after a threshold")
+      .option(
+        "--reason <text>",
+        "why; required for abort, rollback, and resume after a threshold or a wave without a healthy host",
+      )
       .option("--wave <name>", "only if this wave waits (approve)")
       .option("--idempotency-key <key>", "sending it again with the same key does nothing new")
       .action(async (name: string, options: ControlOptions) => send(context, control, name, options));
@@ -26,7 +29,7 @@ const HELP: Record<ControlName, string> = {
   pause: "no new offers; what a host has begun it finishes",
   resume: "clear the holds and go on",
   retry: "offer the targets that did not succeed again",
-  rollback: "return everything that it changed, newest wave first",
+  rollback: "return changed hosts to the last known good state, newest wave first",
   abort: "end it: withdraw what can be taken back, hold the change",
 };
 

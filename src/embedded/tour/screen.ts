@@ -70,9 +70,7 @@ function rolloutLines(it: Rollout): string[] {
       .join("   ")}`,
   ];
   if (it.next) lines.push(`  next   ${it.next.what}${it.next.at ? ` at ${it.next.at}` : ""}`);
-  const todo = whatToDo(it);
-  if (todo) lines.push(`  you    ${todo}`);
-  return lines;
+  return [...lines, ...whatToDo(it).map((command, i) => `  ${i === 0 ? "you" : "or "}    ${command}`)];
 }
 
 function waveLine(wave: Rollout["waves"][number]): string {
@@ -86,9 +84,11 @@ function waveLine(wave: Rollout["waves"][number]): string {
   return `  ${wave.name.padEnd(10)} ${bar} ${String(ok).padStart(4)}/${wave.size ?? "?"}  ${wave.state}${bad > 0 ? `, ${bad} failed` : ""}`;
 }
 
-function whatToDo(it: Rollout): string | undefined {
+function whatToDo(it: Rollout): string[] {
   const wave = it.waves.find(({ state }) => state === "waiting_approval");
-  if (wave) return `npx myrctl rollouts approve ${it.fleet}/${it.n} --wave ${wave.name}`;
-  if (it.state === "paused") return `npx myrctl rollouts resume|abort|rollback ${it.fleet}/${it.n} --reason "…"`;
-  return undefined;
+  if (wave) return [`npx myrctl rollouts approve ${it.fleet}/${it.n} --wave ${wave.name}`];
+  if (it.state !== "paused") return [];
+  return ["resume", "abort", "rollback"].map(
+    (control) => `npx myrctl rollouts ${control} ${it.fleet}/${it.n} --reason "…"`,
+  );
 }

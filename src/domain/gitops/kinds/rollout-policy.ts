@@ -26,9 +26,15 @@ const wave = z
     }),
     selector: selector.optional().meta({ description: "The wave takes only targets that match." }),
     approval: z.enum(["none", "required", "two_person"]).default("none").meta({
-      description: "Whether the wave waits until one person, or two different ones, approve it.",
+      description:
+        "Whether the wave waits until one person, or two different ones, approve it. An empty wave passes its approval to the next wave that has hosts.",
     }),
-    bake: duration.optional().meta({ description: "How long the next wave waits after this one has ended." }),
+    bake: duration
+      .optional()
+      .meta({
+        description:
+          "How long the next wave waits after this one has ended. An empty wave passes its bake to the next wave that has hosts.",
+      }),
   })
   .meta({
     description: "A part of the targets. Whatever the waves leave forms a last one, `rest`.",
@@ -118,7 +124,7 @@ const offline = z
   .strictObject({
     action: z.enum(["skip", "wait"]).default("skip").meta({
       description:
-        "`skip`: after `after` the wave ends without targets that are not connected; they are updated when they come back. `wait`: the wave waits for them.",
+        "`skip`: after `after` the wave ends without targets that are not connected; they are updated when they come back. If no host of the wave is updated and healthy, the rollout pauses instead. `wait`: the wave waits for them.",
     }),
     after: duration.optional().meta({
       description: "For `skip` 1h when absent. For `wait`: when the rollout pauses; absent: it waits for ever.",
@@ -156,11 +162,11 @@ export const rolloutPolicySpec = z
     offline,
     onNewChange: z.enum(["supersede", "queue"]).default("supersede").meta({
       description:
-        "What a newer change of the fleet does to a running rollout: replace it, or wait until it ends (only the newest waits).",
+        "What a newer change of the fleet does to a running rollout: replace it, or wait until it ends (only the newest waits). A revert to the last known good state never waits.",
     }),
     maintenanceWindows: z.array(window).default([]).meta({
       description:
-        "Outside of all windows no new offer is made; targets that have begun finish. Windows that overlap merge. None: always open.",
+        "Outside of all windows no new offer is made, except for rollbacks, reverts and first configurations; targets that have begun finish. Windows that overlap merge. None: always open.",
     }),
     freezes: z.array(freeze).max(100).optional().meta({
       description:
