@@ -29,12 +29,10 @@ const wave = z
       description:
         "Whether the wave waits until one person, or two different ones, approve it. An empty wave passes its approval to the next wave that has hosts.",
     }),
-    bake: duration
-      .optional()
-      .meta({
-        description:
-          "How long the next wave waits after this one has ended. An empty wave passes its bake to the next wave that has hosts.",
-      }),
+    bake: duration.optional().meta({
+      description:
+        "How long the next wave waits after this one has ended. An empty wave passes its bake to the next wave that has hosts.",
+    }),
   })
   .meta({
     description: "A part of the targets. Whatever the waves leave forms a last one, `rest`.",
