@@ -5,7 +5,7 @@ import { appendAudits, type AuditEntry } from "../store/audit.ts";
 import { transaction, type Pool } from "../store/database.ts";
 import { carryFreeze } from "../store/freeze-changes.ts";
 import { readFreezes } from "../store/freezes.ts";
-import { fleetMembers } from "../store/wanted.ts";
+import { formerMembers } from "../store/wanted.ts";
 
 /** Call it before the fleets are planned, while the hosts are still recorded under the old name. */
 export async function carryFreezes(
@@ -17,9 +17,7 @@ export async function carryFreezes(
   const frozen = new Set((await readFreezes(pool, now)).flatMap(({ fleet }) => fleet ?? []));
   for (const from of frozen) {
     if (findObject(snapshot, "Fleet", from) !== undefined) continue;
-    const successors = new Set(
-      (await fleetMembers(pool, [from])).flatMap(({ host }) => assigned.get(host)?.fleet ?? []),
-    );
+    const successors = new Set((await formerMembers(pool, from)).flatMap((host) => assigned.get(host)?.fleet ?? []));
     await transaction(pool, async (tx) => {
       const entries: AuditEntry[] = [];
       for (const to of successors) entries.push(...(await carryFreeze(tx, from, to)));

@@ -4,7 +4,7 @@ import { parse } from "yaml";
 import { changesBetween, settingsOf, type Settings } from "../domain/rollout/config-changes.ts";
 import { isFinalState } from "../domain/rollout/phases.ts";
 import type { NewestRollout, PlanInput } from "../domain/rollout/plan.ts";
-import { stopCauseOf, type Stop } from "../domain/rollout/stops.ts";
+import { stopCauseOf, type RolloutChange, type Stop } from "../domain/rollout/stops.ts";
 import type { Db } from "../store/database.ts";
 import { readConfigPairs, readEarlier, readNewest, type EarlierRollout } from "../store/plan-history.ts";
 import { readFleetRows } from "../store/plan-read.ts";
@@ -12,14 +12,12 @@ import type { FleetRow, RolloutName } from "../store/rollouts.ts";
 
 /** `formerFleets`: of each of its hosts, the fleet that it was in last. */
 export type AskedFleet = { row: FleetRow; formerFleets: readonly (string | null)[]; isSeen: boolean };
-export type FleetHistory = Pick<PlanInput, "active" | "newest" | "stops" | "pause" | "awaits"> & {
+export type FleetHistory = Pick<PlanInput, "active" | "newest" | "stops" | "bakes" | "pause" | "awaits"> & {
   /** With what it takes over from its predecessors. */
   row: FleetRow;
   isRenamed: boolean;
   /** The fleet that it replaces with this commit. */
   replaces: FleetRow | null;
-  /** The rollout that a new one follows. */
-  previous: EarlierRollout | null;
 };
 
 export async function readFleetHistories(
@@ -51,8 +49,8 @@ export async function readFleetHistories(
     histories.set(row.name, {
       ...fleet,
       ...summarize(row, earlier.get(`${row.name}/${numbers.get(row.name) ?? 0}`), last, inGit),
-      previous: last[0] ?? null,
       stops: mayChange ? await readStops(db, last) : [],
+      bakes: mayChange ? await readBakes(db, last) : [],
     });
   }
   return histories;
@@ -98,16 +96,34 @@ async function readStops(db: Db, last: readonly EarlierRollout[]): Promise<Stop[
     stops.push(...rollout.earlierStops);
     const cause = stopCauseOf(rollout);
     if (cause === null) continue;
-    const pairs = rollout.changesConfig ? await readConfigPairs(db, rollout) : [];
-    const all = pairs.map(({ host, before, after }) => ({
-      host,
-      changes: changesBetween(readSettings(before), readSettings(after)),
-    }));
-    const configs = [...new Map(all.toReversed().map((one) => [JSON.stringify(one.changes), one])).values()];
-    const { fleet, n, changedVersion: version } = rollout;
-    if (version !== null || configs.length > 0) stops.push({ ...cause, rollout: `${fleet}/${n}`, version, configs });
+    const change = await readChange(db, rollout);
+    if (change.version !== null || change.configs.length > 0)
+      stops.push({ ...cause, ...change, rollout: `${rollout.fleet}/${rollout.n}` });
   }
   return stops.slice(-KEPT_STOPS);
+}
+
+async function readBakes(db: Db, last: readonly EarlierRollout[]): Promise<NonNullable<PlanInput["bakes"]>> {
+  const bakes = [];
+  for (const rollout of last) {
+    const { bakeUntil, inheritedBakeUntil } = rollout;
+    if (bakeUntil !== null) bakes.push({ until: bakeUntil.toISOString(), of: await readChange(db, rollout) });
+    if (inheritedBakeUntil !== null) bakes.push({ until: inheritedBakeUntil.toISOString(), of: null });
+  }
+  return bakes;
+}
+
+async function readChange(db: Db, rollout: EarlierRollout): Promise<RolloutChange> {
+  const pairs = rollout.changesConfig ? await readConfigPairs(db, rollout) : [];
+  const all = pairs.map(({ hosts, before, after }) => ({
+    hosts,
+    changes: changesBetween(readSettings(before), readSettings(after)),
+  }));
+  const configs = [...Map.groupBy(all, ({ changes }) => JSON.stringify(changes)).values()].map((same) => ({
+    hosts: same.flatMap(({ hosts }) => hosts),
+    changes: same[0]?.changes ?? [],
+  }));
+  return { version: rollout.changedVersion, configs };
 }
 
 const digest = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 16);

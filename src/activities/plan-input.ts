@@ -9,7 +9,7 @@ import { readSnapshotOf, type Wanted } from "../store/wanted.ts";
 import { readFleetHistories, readSettings, type FleetHistory } from "./plan-history.ts";
 import { createProven, hex, type Configs, type FleetWork, type Rendered } from "./plan-render.ts";
 
-export type FleetInput = Pick<FleetHistory, "replaces" | "previous"> & {
+export type FleetInput = Pick<FleetHistory, "replaces"> & {
   work: FleetWork;
   row: FleetRow;
   plan: PlanInput;
@@ -58,11 +58,11 @@ export async function readFleetInputs(
   const inputs: FleetInput[] = [];
   for (const work of works) {
     const history = mustFind(histories, work.fleet.name);
-    const { row, active, replaces, previous } = history;
+    const { row, active, replaces } = history;
     const states = await readProven(db, row, work, context);
     const plan = toPlanInput({ history, work, states, historyOf, offerable, origins }, context);
     const wantedOf = (uid: string): Wanted | null => historyOf(uid).wanted;
-    inputs.push({ work, row, plan, active, replaces, previous, configs: states.configs, wantedOf });
+    inputs.push({ work, row, plan, active, replaces, configs: states.configs, wantedOf });
   }
   return inputs;
 }

@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { Assignment } from "../domain/fleet/assign.ts";
 import { isHeld, withoutHold } from "../domain/rollout/holds.ts";
 import type { FleetPlan } from "../domain/rollout/plan.ts";
-import { keepBake } from "../domain/rollout/plan-change.ts";
 import { revertPolicy } from "../domain/rollout/policy.ts";
 import { appendAudits, type AuditEntry } from "../store/audit.ts";
 import { closeDrops, tellChoice } from "../store/choices.ts";
@@ -101,9 +100,8 @@ function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
   const { choice } = one.work;
   // Of a rollout that moves no version nobody has chosen one.
   const chosen = choice !== null && targets.some(({ toVersion }) => toVersion !== null) ? choice : null;
-  const { policy } = one.work;
-  const gated = isRevert ? { policy: revertPolicy(policy), targets } : keepBake(policy, targets, one.previous);
-  const change = { ...gated, wantedKey: changeKey, leftOut, chosen, isRevert, holds, stops };
+  const policy = isRevert ? revertPolicy(one.work.policy) : one.work.policy;
+  const change = { wantedKey: changeKey, targets, leftOut, chosen, policy, isRevert, holds, stops };
   return [{ ...commonOf(one, commit), n: one.row.nextN, ...change }];
 }
 

@@ -38,7 +38,7 @@ export async function readDecision(
     holds: row.holds,
     // A revert waits for no offline host: catch-up returns it to the same state.
     policy: row.isRevert ? { action: "skip", afterMs: 0 } : row.policy.offline,
-    startedMs: ((wave === undefined ? row.failuresFrom : wave.startedAt) ?? now).getTime(),
+    startedMs: ((wave === undefined ? row.failuresFrom : wave.waitsFrom) ?? now).getTime(),
     nowMs: now.getTime(),
   };
   return { decision: decideWave(facts), facts, wave };

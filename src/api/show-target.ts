@@ -5,6 +5,7 @@ import type { attempt, target, targetDetail } from "../domain/rest/rollout.ts";
 import type { Explained, ExplainRollout } from "../domain/rollout/explain-situation.ts";
 import { explainTarget } from "../domain/rollout/explain-target.ts";
 import type { Db } from "../store/database.ts";
+import { judgeControl } from "../domain/rollout/judge-control.ts";
 import type { AttemptView, RolloutDetail, TargetView } from "../store/rollouts.ts";
 import type { TargetOffer } from "../store/target-offers.ts";
 import { readRolloutFreeze } from "../store/window-gate.ts";
@@ -22,7 +23,7 @@ export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
   wave: it.wave,
   waves: it.waves,
   healthWaitMs: it.policy.healthWaitMs,
-  canRollBack: it.control.updated > 0 && !it.isRevert && it.ending === null,
+  canRollBack: judgeControl(it.control, { control: "rollback", principal: "", via: "api" }).do === "apply",
   artifacts: it.artifacts,
 });
 

@@ -148,6 +148,12 @@ const EFFECTS: Record<ControlName, Effect> = {
     await acceptMissingEvidence(tx, row, now);
     await measureAnew(tx, row, now);
     await setHolds(tx, row, clearedHolds(row.holds), row.holds.threshold === undefined ? undefined : now);
+    if (row.holds.operator?.by === "system")
+      await tx.query("update waves set resumed_at = $3 where fleet = $1 and n = $2 and state = 'running'", [
+        row.fleet,
+        row.n,
+        now,
+      ]);
     if (row.holds.approval_timeout !== undefined)
       await tx.query("update waves set asked_at = $3 where fleet = $1 and n = $2 and state = 'waiting_approval'", [
         row.fleet,

@@ -148,16 +148,16 @@ export async function insertTargets(
   await tx.query(
     `with t as (
        insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
-         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed)
+         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until)
        select t.fleet, t.n, t.host, t."hostName", t.ord, $3, t."fromVersion", decode(t."fromConfig", 'hex'), t."toVersion",
          decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2, t."backVersion",
-         decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false)
+         decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false), t."bakeUntil"
          from jsonb_to_recordset($1) as t(fleet text, n int, host uuid, "hostName" text, ord int, "fromVersion" text,
            "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[],
-           "backVersion" text, "backConfig" text, "wasChanged" boolean)
-       on conflict do nothing returning fleet, n, host, attempt)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
-     select fleet, n, host, attempt, 'forward', $3, $4, $4 from t`,
+           "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz)
+       on conflict do nothing returning fleet, n, host, attempt, bake_until)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before)
+     select fleet, n, host, attempt, 'forward', $3, $4, $4, bake_until from t`,
     [jsonb(targets), at.joined, at.wave, at.now],
   );
   await tellStatistics(tx, targets.length);

@@ -2,7 +2,6 @@
 import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
 import type { Ending, RolloutState } from "../domain/rollout/phases.ts";
 import type { WantedState } from "../domain/rollout/plan.ts";
-import type { FrozenPolicy } from "../domain/rollout/policy.ts";
 import type { Stop } from "../domain/rollout/stops.ts";
 import type { Db } from "./database.ts";
 import type { RolloutName } from "./rollouts.ts";
@@ -19,9 +18,9 @@ export type EarlierRollout = RolloutName & {
   /** The version that it brings; null: it changes none, or has succeeded. */
   changedVersion: string | null;
   changesConfig: boolean;
-  waves: FrozenPolicy["waves"];
-  /** What was left of the bake of the wave that it ended in. */
-  unfinishedBakeMs: number;
+  /** When the bake of the wave that it ended in would have ended, and the bake that it took over itself. */
+  bakeUntil: Date | null;
+  inheritedBakeUntil: Date | null;
 };
 
 /** A target may have a part of the change already, from an unfinished earlier rollout. Then only its rollback target says so. */
@@ -37,10 +36,11 @@ export async function readEarlier(db: Db, names: readonly RolloutName[]): Promis
     `select r.fleet, r.n, r.wanted_key as "wantedKey", r.state, r.holds, r.ending, r.ended_by as "endedBy",
         r.policy->>'onNewChange' as "onNewChange", r.is_revert as "isRevert", r.earlier_stops as "earlierStops",
         case when ${hasTarget(changes("version"))} then nullif(r.version, r.baseline->>'version') end as "changedVersion",
-        ${hasTarget(changes("config_hash"))} as "changesConfig", r.policy->'waves' as waves,
-        (select coalesce(max(greatest(0, coalesce(extract(epoch from w.bake_until - w.finished_at) * 1000, w.bake_ms))), 0)::float8
-           from waves w where w.fleet = r.fleet and w.n = r.n and w.state = 'cancelled' and w.started_at is not null)
-          as "unfinishedBakeMs"
+        ${hasTarget(changes("config_hash"))} as "changesConfig",
+        (select max(coalesce(w.bake_until, w.finished_at + w.bake_ms * interval '1 ms')) from waves w
+          where w.fleet = r.fleet and w.n = r.n and w.state = 'cancelled' and w.started_at is not null and w.bake_ms > 0) as "bakeUntil",
+        case when r.state in ('superseded', 'aborted') then
+          (select max(t.bake_until) from targets t where t.fleet = r.fleet and t.n = r.n) end as "inheritedBakeUntil"
        from unnest($1::text[], $2::int[]) as x(fleet, n) join rollouts r using (fleet, n)`,
     [names.map(({ fleet }) => fleet), names.map(({ n }) => n)],
   );
@@ -59,16 +59,15 @@ export async function readNewest(db: Db, fleets: readonly string[]): Promise<Map
 
 /** Hosts whose configurations stand for those of a whole rollout. */
 const SAMPLE = 20;
-export type ConfigPair = { host: string; before: Buffer | null; after: Buffer };
+export type ConfigPair = { hosts: string[]; before: Buffer | null; after: Buffer };
 
 /** Distinct configuration changes of a rollout, in the order of its plan. */
 export async function readConfigPairs(db: Db, { fleet, n }: RolloutName): Promise<ConfigPair[]> {
   const { rows } = await db.query<ConfigPair>(
-    `select p.host, b.body as before, a.body as after
-       from (select * from (select distinct on (1, 2) coalesce(t.back_config_hash, t.from_config_hash) as before,
-                 coalesce(t.to_config_hash, t.from_config_hash) as after, t.host, t.ord
-               from targets t where t.fleet = $1 and t.n = $2 and ${changes("config_hash")} order by 1, 2, t.ord) d
-             order by ord limit $3) p
+    `select p.hosts, b.body as before, a.body as after
+       from (select coalesce(t.back_config_hash, t.from_config_hash) as before, coalesce(t.to_config_hash, t.from_config_hash) as after,
+               (array_agg(t.host::text order by t.ord))[:$3] as hosts, min(t.ord) as ord
+             from targets t where t.fleet = $1 and t.n = $2 and ${changes("config_hash")} group by 1, 2 order by ord limit $3) p
          join configs a on a.hash = p.after left join configs b on b.hash = p.before order by p.ord`,
     [fleet, n, SAMPLE],
   );

@@ -79,6 +79,8 @@ export type WaveRow = {
   selects: boolean;
   /** A person let the rollout continue although no host of this wave was healthy. */
   isEvidenceWaived: boolean;
+  /** It waits for its offline hosts since. */
+  waitsFrom: Date | null;
   /** An approval is waited for since. */
   askedAt: Date | null;
   bakeUntil: Date | null;
@@ -124,6 +126,8 @@ export type TargetView = {
   toConfig: string | null;
   wayBack: string;
   firstConfig?: boolean;
+  /** Its attempt waits for the unfinished bake of an earlier rollout. */
+  awaitsBake?: boolean;
   connected: boolean;
   /** Null: its agent is gone. */
   lastSeenAt: Date | null;
@@ -167,6 +171,7 @@ export async function readRollout(
 export async function readWaves(db: Db, fleet: string, n: number): Promise<WaveRow[]> {
   const { rows } = await db.query<Omit<WaveRow, "bakeMs"> & { bakeMs: bigint }>(
     `select k, name, approval, bake_ms as "bakeMs", state, size, up_to as "upTo", selects, evidence_waived as "isEvidenceWaived",
+        coalesce(resumed_at, started_at) as "waitsFrom",
         asked_at as "askedAt", bake_until as "bakeUntil", started_at as "startedAt", finished_at as "finishedAt"
        from waves where fleet = $1 and n = $2 order by k`,
     [fleet, n],
@@ -295,6 +300,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
     `select t.host, t.host_name as "hostName", t.ord, cur.wave, t.from_version as "fromVersion",
         encode(t.from_config_hash, 'hex') as "fromConfig", t.to_version as "toVersion",
         encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack", t.first_config as "firstConfig",
+        coalesce(cur.not_before = t.bake_until, false) as "awaitsBake",
         coalesce(g.connected, false) as connected, coalesce(g.version, '') as version,
         coalesce(g.healthy, false) as healthy, g.last_seen_at as "lastSeenAt", cur.finished_at is null and exists (select from lost_artifacts l
           where l.distribution = g.service_name and l.os = g.os and l.arch = g.arch and l.version <> g.version

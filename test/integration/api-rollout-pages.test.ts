@@ -126,7 +126,7 @@ describe("controls", () => {
     expect(says.get("retry")).toEqual(mentioning(30));
     expect(says.get("retry")).toContain("2026-11-29T02:19:00");
     expect(says.get("rollback")).toMatchInlineSnapshot(
-      `"174 hosts back (everything this rollout changed returns to its state before, newest wave first)"`,
+      `"174 hosts back (changed hosts return to the last known good state, newest wave first)"`,
     );
     expect(says.get("approve")).toEqual(mentioning("rest", 210));
     expect(waves[1]).toMatchObject({ name: "rest", expected: 210, counts: expect.any(Object) });

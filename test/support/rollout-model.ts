@@ -1,5 +1,5 @@
 /**
- * The reference model of the controls: what rollouts.md says, in a few lines and without any code of the engine. It sees what
+ * The reference model of the controls: in a few lines and without any code of the engine. It sees what
  * happens (controls that were sent, waves that end, hosts that report) and says what each control must be answered.
  */
 export const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback"] as const;
@@ -48,7 +48,8 @@ export const isFinal = (state: string): boolean => FINAL.includes(state);
 /** The table of the controls. */
 export function expected(control: Control, at: Seen, hasReason: boolean): Expected {
   if (isFinal(at.state)) {
-    if (control === "retry") return at.unsuccessful > 0 && at.returning === 0 ? "apply" : "refuse";
+    if (control === "retry")
+      return (at.unsuccessful > 0 || at.state !== "succeeded") && at.returning === 0 ? "apply" : "refuse";
     if (control === "rollback") return at.state !== "rolled_back" && at.updated > 0 ? "apply" : "refuse";
     return "refuse";
   }
@@ -64,7 +65,7 @@ export function expected(control: Control, at: Seen, hasReason: boolean): Expect
     case "approve":
       return at.ending === null && at.waits ? "apply" : "refuse";
     case "retry":
-      if (at.ending !== null || !held) return "refuse";
+      if (at.ending !== null) return "refuse";
       return at.unsuccessful > 0 ? "apply" : "nothing";
     case "rollback":
     default:
@@ -89,7 +90,7 @@ export function mustHold(control: Control, before: Seen, after: Seen): string | 
         "nothing else begins to wait",
       );
     case "retry":
-      return wrong(after.ending === null && !isFinal(after.state), "it runs again");
+      return wrong(after.ending === null && (!isFinal(after.state) || before.unsuccessful === 0), "it runs again");
     case "rollback":
     default:
       return wrong(

@@ -48,7 +48,9 @@ export function chooseRelease(fleet: FleetFacts): Chosen {
       `Fleet ${name} is updated by executor ${executor.name}, which installs no first collector.`,
     );
   // An unplanned commit looks like a settled one, and its version would skip the waves.
-  if (!fleet.isCompared) return nothing("pending", `The newest change of fleet ${name} has not been planned yet.`);
+  // Under a former name a rollout may still have to end, and its stop is not known here yet.
+  if (!fleet.isCompared || (fleet.newest === null && fleet.held === null && fleet.changeKey !== fleet.plannedKey))
+    return nothing("pending", `The newest change of fleet ${name} has not been planned yet.`);
   const good = lastKnownGood(fleet, desired);
   const release = good ?? desired;
   const because = whyFleetStops(fleet) ?? whyRolloutStops(fleet, release.version, good !== null);

@@ -116,7 +116,7 @@ function rollingBack({ holds, executorProblem = null }: StateFacts): Derived {
       }
     : {
         state: "rolling_back",
-        reason: "every updated host returns to its state before",
+        reason: "changed hosts return to the last known good state",
         next: { what: "hosts report", atMs: null },
       };
 }

@@ -17,7 +17,7 @@ export const TO_DO: Record<FailureClass, string> = {
     "read the updater's log on the host: the new binary did not run there, or it refuses the host's configuration",
   disk_full: "free space where the updater keeps its versions and state, then retry",
   install: "read the updater's log on the host, then retry",
-  health: "read the collector's log on the host; roll back, or mend it with the next change",
+  health: "read the collector's log on the host, then commit a fix or revert the change",
   rollback_failed:
     "go to this host first, its collector may not run: `myriarch-updater status` there says where it stopped",
   timeout: "see that the host, its supervisor and its updater run and are connected, then retry",
@@ -26,7 +26,7 @@ export const TO_DO: Record<FailureClass, string> = {
   withdrawn: "nothing: it was taken back before the host stopped its supervisor; retry offers it again",
   configuration: "read the error: the collector refused the configuration; mend the object in Git",
   incompatible: "take the components out of the configuration in Git, or choose a build that has them",
-  regressed: "read the collector's log on the host; roll back, or mend it with the next change",
+  regressed: "read the collector's log on the host, then commit a fix or revert the change",
 };
 
 /** Preflight refused a change of version and configuration on a host whose updater has no configuration handover. */

@@ -144,8 +144,15 @@ function ofOffline({ host, attempt, rollout }: Situation): Cause {
 }
 
 /** With a text it is the host's own backoff, without one the server waits for an artifact or the updater. */
-function ofBackoff({ attempt: { notBeforeMs, error }, nowMs }: Situation): Cause {
+function ofBackoff({ attempt: { notBeforeMs, error }, target, nowMs }: Situation): Cause {
   if (notBeforeMs === null || notBeforeMs <= nowMs) return undefined;
+  if (target.awaitsBake === true)
+    return {
+      what: "the previous rollout had not finished baking this change",
+      next: { what: "the bake ends", atMs: notBeforeMs },
+      waitsFor: "server",
+      todo: null,
+    };
   const what =
     error === ""
       ? "its artifact is not ready, or its updater is not connected"

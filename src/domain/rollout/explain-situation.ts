@@ -53,6 +53,7 @@ export type Situation = {
     toVersion: string | null;
     fromConfig: string | null;
     toConfig: string | null;
+    awaitsBake?: boolean;
     /** Windows and freezes do not delay it. */
     firstConfig?: boolean;
   };

@@ -27,7 +27,23 @@ type Row = Record<ControlName, Verdict["do"]>;
 const TABLE: Record<string, [ControlView, Row]> = {
   running: [
     view(),
-    { pause: "apply", resume: "nothing", abort: "apply", approve: "refuse", retry: "refuse", rollback: "apply" },
+    { pause: "apply", resume: "nothing", abort: "apply", approve: "refuse", retry: "apply", rollback: "apply" },
+  ],
+  "a revert": [
+    view({ isRevert: true }),
+    { pause: "apply", resume: "nothing", abort: "apply", approve: "refuse", retry: "apply", rollback: "refuse" },
+  ],
+  "paused for lack of evidence, without a reason": [
+    view({ state: "paused", holds: { no_evidence: hold } }),
+    { pause: "apply", resume: "refuse", abort: "apply", approve: "refuse", retry: "apply", rollback: "apply" },
+  ],
+  "aborted after every target had succeeded": [
+    view({ state: "aborted", unsuccessful: 0 }),
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "apply", rollback: "apply" },
+  ],
+  "aborted, and reverted in Git since": [
+    view({ state: "aborted", isCurrent: false }),
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "apply" },
   ],
   "paused by an operator": [
     view({ state: "paused", holds: { operator: hold } }),
@@ -47,7 +63,7 @@ const TABLE: Record<string, [ControlView, Row]> = {
   ],
   "waiting for an approval": [
     view({ state: "waiting_approval", waiting: { name: "half", approval: "required", approvals: [] } }),
-    { pause: "apply", resume: "nothing", abort: "apply", approve: "apply", retry: "refuse", rollback: "apply" },
+    { pause: "apply", resume: "nothing", abort: "apply", approve: "apply", retry: "apply", rollback: "apply" },
   ],
   "rolling back": [
     view({ state: "rolling_back", ending: "rollback" }),

@@ -12,7 +12,6 @@ import {
   type PlanHost,
   type PlanTarget,
 } from "./plan-target.ts";
-import type { FrozenPolicy, FrozenWave } from "./policy.ts";
 import { carries, inheritedHolds, type Stop } from "./stops.ts";
 
 export type Change = {
@@ -51,9 +50,11 @@ export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]):
     isRevert ? wasChanged(host) : goalOfHost(fleet, host)?.state.config === host.want.config;
   const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
   const targets = inOrder([...changed, ...fresh], input.order);
+  const first = targets.filter((one) => one.wasChanged === true);
+  const others = targets.filter((one) => one.wasChanged !== true);
   return {
     // Hosts that an earlier rollout changed go first: their health and their bake are checked again before any other host.
-    targets: [...targets.filter((one) => one.wasChanged === true), ...targets.filter((one) => one.wasChanged !== true)],
+    targets: [...first, ...(first.length === 0 ? others : withBake(input, others))],
     leftOut: inOrder(leftOut, input.order),
     isRevert,
     holds: isRevert ? {} : inheritedHolds(stops, input.pause ?? null),
@@ -93,23 +94,13 @@ function targetOrLeave(
   return carried && withRollbackTarget(baseline, host, carried);
 }
 
-/**
- * Under the same waves the changed hosts go first and bake again. A commit that also changes the waves must not cut the
- * unfinished bake short, so those hosts get a wave of their own with the rest of it.
- */
-export function keepBake(
-  policy: FrozenPolicy,
-  targets: PlanTarget[],
-  previous: { waves: FrozenWave[]; unfinishedBakeMs: number } | null,
-): { policy: FrozenPolicy; targets: PlanTarget[] } {
-  const count = targets.filter((target) => target.wasChanged === true).length;
-  const shape = (waves: FrozenWave[]): string => JSON.stringify(waves.map(({ upTo, bakeMs }) => [upTo, bakeMs]));
-  if (previous === null || previous.unfinishedBakeMs === 0 || count === 0) return { policy, targets };
-  if (shape(previous.waves) === shape(policy.waves)) return { policy, targets };
-  const bakeMs = Math.ceil(previous.unfinishedBakeMs);
-  const first: FrozenWave = { name: "unfinished bake", upTo: { count }, selector: null, approval: "none", bakeMs };
-  return {
-    policy: { ...policy, waves: [first, ...policy.waves] },
-    targets: targets.map((target) => ({ ...target, matches: target.matches.map((k) => k + 1) })),
-  };
+/** Further hosts wait until an interrupted bake of what the change still carries would have ended. */
+function withBake(input: PlanInput, targets: PlanTarget[]): PlanTarget[] {
+  const { bakes = [], hosts, version = null, settingsOf = () => new Map() } = input;
+  const carried = bakes.filter(({ of }) => of === null || carries(of, hosts, version, settingsOf));
+  const bakeUntil = carried
+    .map(({ until }) => until)
+    .toSorted()
+    .at(-1);
+  return bakeUntil === undefined ? targets : targets.map((target) => ({ ...target, bakeUntil }));
 }

@@ -79,8 +79,7 @@ function isObsolete({ fleet, allowDowngrade, planned }: Context, host: PlanHost,
   if (waiting === null) return false;
   if (goal === null) return fleet.stage !== "queued";
   // Catch-up must not bring what the new rollout's waves are to bring.
-  if (goal.by === "rollout" && planned !== undefined && (waiting.toVersion !== null || fleet.config !== "unchanged"))
-    return true;
+  if (goal.by === "rollout" && planned !== undefined) return true;
   const fits = (to: string | null, now: string | null): boolean => to === null || to === now;
   if (!fits(waiting.toVersion, goal.state.version) || !fits(waiting.toConfig, goal.state.config)) return true;
   return !isDowngradeAllowed(allowDowngrade, host, waiting);

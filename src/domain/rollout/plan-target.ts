@@ -72,6 +72,8 @@ export type PlanTarget = {
   /** An unfinished earlier rollout has changed the host. */
   wasChanged?: true;
   isFirstConfig?: true;
+  /** RFC 3339: it is not offered before. */
+  bakeUntil?: string;
 };
 /** Why a host that is not as Git wants it is left as it is. */
 export type LeaveCode =

@@ -221,8 +221,11 @@ describe("a catch-up that has not begun", () => {
   });
   test("with the configuration that is wanted still goes on beside the rollout; with another it is dropped", () => {
     const of = (toConfig: string) =>
-      planFleet(input({ hosts: [waits({ toVersion: null, toConfig }, { is: { ...old, config: null } }), host("b")] }))
-        .obsolete;
+      planFleet(
+        input({
+          hosts: [waits({ toVersion: null, toConfig }, { is: { ...old, config: null, hasConfig: false } }), host("b")],
+        }),
+      ).obsolete;
     expect(of("bb")).toEqual([]);
     expect(of("aa")).toEqual(["a"]);
   });

@@ -11,7 +11,7 @@ import { HELD_STATES, type Ending } from "./phases.ts";
 import { markStops, planChange, type Baseline, type Change } from "./plan-change.ts";
 import { planStragglers } from "./plan-stragglers.ts";
 import { leave, type LeftOut, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
-import type { ReadSettings, Stop } from "./stops.ts";
+import type { ReadSettings, RolloutChange, Stop } from "./stops.ts";
 
 export type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
 export type ActiveRollout = {
@@ -54,6 +54,8 @@ export type PlanInput = {
   version?: string | null;
   /** Stops that nobody has lifted, oldest first. */
   stops?: readonly Stop[];
+  /** Bakes that were interrupted. `of` null: one that the last rollout had taken over itself. */
+  bakes?: readonly { until: string; of: RolloutChange | null }[];
   /** A person's pause of the rollout that a new change replaces. */
   pause?: HoldEntry | null;
   settingsOf?: ReadSettings;

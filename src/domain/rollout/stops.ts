@@ -5,16 +5,19 @@ import type { Ending, RolloutState } from "./phases.ts";
 
 export type StopKind = "pause" | "abort" | "rollback" | "threshold" | "no_evidence";
 export type StopCause = HoldEntry & { kind: StopKind };
-export type Stop = StopCause & {
-  /** `fleet/n`. */
-  rollout: string;
+export type RolloutChange = {
   /** Null: the rollout changed no version. */
   version: string | null;
-  /** Each distinct configuration change, with a host that was to get it. */
-  configs: { host: string; changes: SettingChange[] }[];
-  /** The rollout that keeps this record carries the stopped change: resuming it lifts the stop. */
-  isCarried?: boolean;
+  /** Each distinct configuration change, with some hosts that were to get it. */
+  configs: { hosts: string[]; changes: SettingChange[] }[];
 };
+export type Stop = StopCause &
+  RolloutChange & {
+    /** `fleet/n`. */
+    rollout: string;
+    /** The rollout that keeps this record carries the stopped change: resuming it lifts the stop. */
+    isCarried?: boolean;
+  };
 type Stoppable = { state: RolloutState; holds: Holds; ending: Ending | null; endedBy: HoldEntry | null };
 
 /** The engine also pauses, for offline hosts, short windows and restores. Those say nothing against the change. */
@@ -34,11 +37,16 @@ export function stopCauseOf({ state, holds, ending, endedBy }: Stoppable): StopC
 type Desired = { uid: string; want: { version: string | null; config: string | null } };
 
 /** Whether the desired state still has the stopped version, or the stopped configuration change untouched. */
-export function carries(stop: Stop, hosts: readonly Desired[], version: string | null, read: ReadSettings): boolean {
+export function carries(
+  stop: RolloutChange,
+  hosts: readonly Desired[],
+  version: string | null,
+  read: ReadSettings,
+): boolean {
   if (stop.version !== null && stop.version === version) return true;
   const rendered = hosts.filter(({ want }) => want.config !== null);
-  return stop.configs.some(({ host, changes }) => {
-    const same = rendered.find(({ uid }) => uid === host);
+  return stop.configs.some(({ hosts: known, changes }) => {
+    const same = rendered.find(({ uid }) => known.includes(uid));
     const config = (same ?? rendered[0])?.want.config ?? null;
     if (config === null) return true;
     return (same === undefined ? restoresNone : keepsAll)(changes, read(config));

@@ -26,3 +26,7 @@ alter table targets add column back_version text, add column back_config_hash by
 alter table targets add column was_changed boolean not null default false;
 -- A person let the rollout continue although no host of this wave is healthy and connected.
 alter table waves add column evidence_waived boolean not null default false;
+-- The host is not offered the change before an earlier rollout's unfinished bake of it would have ended.
+alter table targets add column bake_until timestamptz;
+-- A resume lets the wave wait for its offline hosts once more, from then on.
+alter table waves add column resumed_at timestamptz;

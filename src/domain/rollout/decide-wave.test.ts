@@ -1,0 +1,44 @@
+import { expect, test } from "vitest";
+import { decideWave, type WaveFacts } from "./decide-wave.ts";
+
+const HOUR = 3_600_000;
+const wave = { state: "running", bakeMs: 0, bakeUntilMs: null, needsEvidence: true } as const;
+const baking = { ...wave, state: "baking", bakeMs: HOUR, bakeUntilMs: HOUR } as const;
+const entry = { at: "", by: "system", reason: "" };
+const offline = { phases: { pending: 1 }, offline: 1, healthy: 0 };
+const facts: WaveFacts = {
+  wave,
+  isCatchUp: false,
+  phases: { succeeded: 1 },
+  offline: 0,
+  healthy: 1,
+  isLost: false,
+  holds: {},
+  policy: { action: "skip", afterMs: HOUR },
+  startedMs: 0,
+  nowMs: 1,
+};
+
+test.each<[string, Partial<WaveFacts>, object]>([
+  ["a connected host is pending", { phases: { pending: 2 }, offline: 1 }, { do: "offer", untilMs: null }],
+  ["a host is in flight", { phases: { health_wait: 1 } }, { do: "offer" }],
+  ["every host has succeeded", {}, { do: "end" }],
+  ["a bake follows", { wave: { ...wave, bakeMs: HOUR } }, { do: "bake" }],
+  ["it bakes", { wave: baking }, { do: "wait", untilMs: HOUR }],
+  ["the bake is over", { wave: baking, nowMs: HOUR }, { do: "end" }],
+  ["the canary dies during the bake", { wave: baking, healthy: 0 }, { do: "hold_no_evidence" }],
+  ["the canary is offline", offline, { do: "offer", untilMs: HOUR }],
+  ["the canary stays offline", { ...offline, nowMs: HOUR }, { do: "hold_no_evidence" }],
+  ["another host stays offline", { ...offline, healthy: 1, nowMs: HOUR }, { do: "end" }],
+  ["the policy waits for it", { ...offline, policy: { action: "wait", afterMs: 1 } }, { do: "hold_offline" }],
+  ["nobody is skipped during a pause", { ...offline, nowMs: HOUR, holds: { operator: entry } }, { do: "offer" }],
+  ["the canary cannot be updated", { phases: { cancelled: 1 }, healthy: 0 }, { do: "hold_no_evidence" }],
+  ["a person overrode it", { healthy: 0, wave: { ...wave, needsEvidence: false } }, { do: "end" }],
+  ["the whole rollout has failed", { phases: { failed: 1 }, healthy: 0, isLost: true }, { do: "end" }],
+  ["it is still held", { ...offline, holds: { no_evidence: entry } }, { do: "wait", untilMs: null }],
+  ["the canary returns", { ...offline, offline: 0, holds: { no_evidence: entry } }, { do: "lift_no_evidence" }],
+  ["the canary recovers", { holds: { no_evidence: entry } }, { do: "lift_no_evidence" }],
+  ["catch-up waits for nobody", { ...offline, wave: null, isCatchUp: true }, { do: "end" }],
+])("%s", (_name, change, decision) => {
+  expect(decideWave({ ...facts, ...change })).toMatchObject(decision);
+});
