@@ -7,12 +7,13 @@ import { complaintsOf, isBeginning, type Expected, type Pause, type Round } from
 import { compareRows, rolloutsOf } from "./compare.ts";
 import { control } from "./operator.ts";
 import { expectedOf, planRound, VERSIONS, waveEndsOf, type Goal, type HostState, type Plan } from "./plan.ts";
-import { sleep, type Run } from "./run.ts";
+import { createQueue, sleep, type Queue, type Run } from "./run.ts";
 import { FLEET, HEALTH_WAIT_MS, SICK, writeGoal, type Stage } from "./stage.ts";
 
 /** Beyond the time that the rollout needs without any fault. */
 const PATIENCE_MS = 240_000;
 const SHOWN = 12;
+const POLL_MS = 1_000;
 
 const NO_FAULTS: SystemPlan = { faults: [], outage: undefined };
 
@@ -34,8 +35,11 @@ export async function runRound(stage: Stage, seed: number, note: Run["note"]): P
 
   // Alone: what must hold in an outage cannot be told while other things are killed.
   if (outage !== undefined) await endure(run, outage);
+  // An override must not lift a pause that the checker counts on.
+  const oneAtATime = createQueue();
   const breaking = Promise.all([
-    pauseAndResume(run, plan, n),
+    pauseAndResume(run, plan, n, oneAtATime),
+    overrideFailedWaves(run, n, oneAtATime),
     killAll(run, plan),
     ...faults.map((fault) => inflict(run, fault)),
   ]);
@@ -95,20 +99,43 @@ async function killAll({ stage, note, signal }: Run, { kills }: Plan): Promise<v
 }
 
 /** Pauses that were answered. Whatever became of the asking for one, it is resumed. */
-async function pauseAndResume({ stage, note, signal }: Run, { pauses }: Plan, n: number): Promise<Pause[]> {
+async function pauseAndResume(
+  { stage, note, signal }: Run,
+  { pauses }: Plan,
+  n: number,
+  oneAtATime: Queue,
+): Promise<Pause[]> {
   const startedAt = performance.now();
   const answered: Pause[] = [];
   for (const { atMs, forMs } of pauses) {
     await sleep(startedAt + atMs - performance.now(), signal);
-    const paused = await control(stage, n, "pause", signal);
-    if (paused?.outcome !== "taken") return answered;
-    note("paused");
-    await sleep(forMs, signal);
-    answered.push({ answeredAt: paused.at, resumedAt: performance.now() });
-    await control(stage, n, "resume", signal);
-    note("resumed");
+    await oneAtATime(async () => {
+      const paused = await control(stage, n, "pause", signal);
+      if (paused?.outcome !== "taken") return;
+      note("paused");
+      await sleep(forMs, signal);
+      answered.push({ answeredAt: paused.at, resumedAt: performance.now() });
+      await control(stage, n, "resume", signal);
+      note("resumed");
+    });
   }
   return answered;
+}
+
+/**
+ * Resumes a rollout that is held because every host of its wave failed: the canary may be a sick host, or one that was hit.
+ * Any other hold for lack of evidence must lift by itself.
+ */
+async function overrideFailedWaves({ stage, note, signal }: Run, n: number, oneAtATime: Queue): Promise<void> {
+  for (; !signal.aborted; await sleep(POLL_MS, signal)) {
+    const rollout = await stage.api.rollout(FLEET, n).catch(() => undefined);
+    if (rollout === undefined || Object.keys(rollout.holds).join() !== "no_evidence") continue;
+    const wave = rollout.waves.find(({ state }) => state === "running");
+    if (wave === undefined || wave.counts.succeeded + wave.counts.pending > 0) continue;
+    await oneAtATime(async () => {
+      if ((await control(stage, n, "resume", signal))?.outcome === "taken") note("overrode a failed wave", wave.name);
+    });
+  }
 }
 
 /** The hosts' journal by itself, then the server's rows against it. */

@@ -17,3 +17,10 @@ export type Run = {
 /** Resolves early when `signal` is aborted. */
 export const sleep = (ms: number, signal: AbortSignal): Promise<unknown> =>
   delay(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
+
+/** Runs each task after the one before it has ended. */
+export type Queue = (task: () => Promise<void>) => Promise<void>;
+export function createQueue(): Queue {
+  let last = Promise.resolve();
+  return (task) => (last = last.then(task));
+}
