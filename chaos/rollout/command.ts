@@ -9,7 +9,8 @@ import { openStage, type Part } from "./stage.ts";
 
 export const ROLLOUT_USAGE = `chaos rollout|system [--rounds N] [--seed N --seconds S] [--hosts N] [--cap N] [--keep]
   each round rolls out a commit while API, worker, Temporal and PostgreSQL are killed and somebody pauses; round i has seed N + i
-  system adds three demo hosts, kills of depots, updaters and supervisors, a bad network, and outages of minutes
+  system adds three demo hosts, kills of depots, updaters and supervisors, a bad network, outages of minutes,
+  freezes and unrelated commits
   with --seconds no round begins after that time; --keep leaves the data folder with all logs`;
 
 const OPTIONS = {

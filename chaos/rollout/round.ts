@@ -1,9 +1,10 @@
 /** One commit, rolled out while everything is killed and somebody pauses; then hosts, journal and rows are held together. */
 import { demand } from "../breach.ts";
-import { aboutRealHost, spanOf, wasHit, type HostStory } from "../system/check.ts";
+import { aboutFreezes, aboutRealHost, spanOf, wasHit, type Freeze, type HostStory } from "../system/check.ts";
+import { commitUnrelated, freezeAndLift, readSentOffers } from "../system/colleagues.ts";
 import { endure, inflict } from "../system/faults.ts";
 import { planSystem, type SystemPlan } from "../system/plan.ts";
-import { complaintsOf, isBeginning, type Expected, type Pause, type Round } from "./check.ts";
+import { complaintsOf, isBeginning, spansOf, type Expected, type Pause, type Round } from "./check.ts";
 import { compareRows, rolloutsOf } from "./compare.ts";
 import { control } from "./operator.ts";
 import { expectedOf, planRound, VERSIONS, waveEndsOf, type Goal, type HostState, type Plan } from "./plan.ts";
@@ -15,12 +16,12 @@ const PATIENCE_MS = 240_000;
 const SHOWN = 12;
 const POLL_MS = 1_000;
 
-const NO_FAULTS: SystemPlan = { faults: [], outage: undefined };
+const NO_FAULTS: SystemPlan = { faults: [], outage: undefined, freezes: [], commitsAtMs: [] };
 
 /** Resolves with the number of hosts that began an update. Throws a `Breach` that says everything that does not hold. */
 export async function runRound(stage: Stage, seed: number, note: Run["note"]): Promise<number> {
   const plan = planRound(seed, stage.scale);
-  const { faults, outage } = stage.part === "system" ? planSystem(seed, plan.usualMs) : NO_FAULTS;
+  const { faults, outage, ...others } = stage.part === "system" ? planSystem(seed, plan.usualMs) : NO_FAULTS;
   const idle = stage.journal.splice(0).filter(isBeginning);
   demand(idle.length === 0, `between two rollouts ${idle.map(({ host, what }) => `${host} ${what}`).join(", ")}`);
   const goal = nextGoal(stage.goal, plan);
@@ -39,6 +40,8 @@ export async function runRound(stage: Stage, seed: number, note: Run["note"]): P
   const oneAtATime = createQueue();
   const breaking = Promise.all([
     pauseAndResume(run, plan, n, oneAtATime),
+    freezeAndLift(run, others.freezes),
+    commitUnrelated(run, others.commitsAtMs),
     overrideFailedWaves(run, n, oneAtATime),
     killAll(run, plan),
     ...faults.map((fault) => inflict(run, fault)),
@@ -51,10 +54,10 @@ export async function runRound(stage: Stage, seed: number, note: Run["note"]): P
     over.abort();
     await settled;
   }
-  const [pauses] = await breaking;
+  const [pauses, freezes] = await breaking;
   const stories = await storiesOf();
   for (const { host } of stories.filter(wasHit)) note("demo host hit after it had begun", host);
-  return examine(stage, n, expected, pauses, stories);
+  return examine(stage, n, expected, { pauses, freezes }, stories);
 }
 
 /** Notes what the demo hosts have now. The function that it gives waits until they are well, and tells what they went through. */
@@ -143,7 +146,7 @@ async function examine(
   stage: Stage,
   n: number,
   expected: Expected[],
-  pauses: Pause[],
+  { pauses, freezes }: { pauses: Pause[]; freezes: Freeze[] },
   stories: HostStory[],
 ): Promise<number> {
   const { goal, scale } = stage;
@@ -155,8 +158,17 @@ async function examine(
   await stage.until("every host is connected", async () => isBack());
   // What was killed in the last moment is not back yet.
   await stage.until("the server is ready", async () => (await fetch(`${stage.api.url}/readyz`)).ok);
+  const head = await stage.repository.head();
+  const applied = async () =>
+    (await stage.api.get<{ appliedCommit: string | null }>("/api/v1/gitops/status")).appliedCommit;
+  await stage.until("the last commit is applied", async () => (await applied()) === head);
   const journal = stage.journal.splice(0);
   const complaints = [...stories.flatMap((story) => aboutRealHost(story, goal)), ...complaintsOf(journal, round)];
+  const spans = spansOf(
+    Map.groupBy(journal, ({ host }) => host),
+    round,
+  );
+  complaints.push(...aboutFreezes(freezes, await readSentOffers(stage), spans));
   const failed = new Set(round.expected.filter(({ fails }) => fails).map(({ host }) => host));
   for (const event of journal)
     if (event.what === "config_ended" && event.applied && !failed.has(event.host))

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { aboutRealHost, spanOf, type HostStory, type LogLine } from "./check.ts";
+import { UNDER_WAY_MS } from "../rollout/check.ts";
+import { aboutFreezes, aboutRealHost, spanOf, type HostStory, type LogLine, type SentOffer } from "./check.ts";
 import { LINKS, planSystem } from "./plan.ts";
 
 const BEFORE = { version: "0.161.0", config: 0 };
@@ -47,6 +48,38 @@ describe("the checker of a demo host", () => {
   });
 });
 
+describe("the checker of freezes", () => {
+  const freezes = [{ answeredAt: 1_000, liftedAt: 9_000 }];
+  const sent = (at: number, change: Partial<SentOffer> = {}): SentOffer => ({
+    host: "a",
+    attempt: "1/1",
+    at,
+    isExempt: false,
+    ...change,
+  });
+
+  it.each<[string, SentOffer[], number]>([
+    ["offers before and after it", [sent(999), sent(9_000, { host: "b" })], 0],
+    ["a first configuration or a revert", [sent(5_000, { isExempt: true })], 0],
+    ["the second offer of an update that has begun", [sent(5_000), sent(900)], 0],
+    ["an offer just after the answer", [sent(1_010)], 1],
+    ["both offers of one update", [sent(2_000), sent(3_000)], 1],
+    ["another attempt of the same host", [sent(900), sent(5_000, { attempt: "1/2" })], 1],
+    ["the same attempt of another host", [sent(900), sent(5_000, { host: "b" })], 1],
+  ])("judges %s", (_, offers, complaints) => {
+    expect(aboutFreezes(freezes, offers, [])).toHaveLength(complaints);
+  });
+
+  it.each([
+    [1_000 + UNDER_WAY_MS, 0],
+    [1_001 + UNDER_WAY_MS, 1],
+    [8_999, 1],
+    [9_000, 0],
+  ])("judges a host that begins at %i ms, whatever the server recorded", (from, complaints) => {
+    expect(aboutFreezes(freezes, [], [{ host: "a", from, to: 20_000 }])).toHaveLength(complaints);
+  });
+});
+
 it("the same seed plans the same faults, and twenty rounds have every kind", () => {
   expect(planSystem(1, 30_000)).toEqual(planSystem(1, 30_000));
   const plans = Array.from({ length: 20 }, (_, i) => planSystem(i + 1, 30_000));
@@ -56,4 +89,7 @@ it("the same seed plans the same faults, and twenty rounds have every kind", () 
   const network = LINKS.flatMap((link) => [`cut ${link}`, `slow ${link}`]);
   expect(new Set(kinds)).toEqual(new Set(["kill depot", "updater", "supervisor", ...network]));
   expect(new Set(plans.flatMap(({ outage }) => outage?.of ?? []))).toEqual(new Set(["temporal", "postgres"]));
+  const scopes = plans.flatMap(({ freezes }) => freezes.map(({ scope }) => scope));
+  expect(new Set(scopes)).toEqual(new Set(["one fleet", "all fleets"]));
+  expect(new Set(plans.map(({ commitsAtMs }) => commitsAtMs.length))).toEqual(new Set([1, 2, 3]));
 });

@@ -1,10 +1,10 @@
 /**
  * Whether a demo host went through a rollout as it may, by the logs of its updater and its supervisor and by its disk.
  * A host on which nothing was killed reaches the goal. One that was hit in its update may end on the state before: the
- * contract closes an attempt that a restart cut off as failed.
+ * contract closes an attempt that a restart cut off as failed. Also whether freezes held.
  */
 import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
-import type { Span } from "../rollout/check.ts";
+import { UNDER_WAY_MS, type Span } from "../rollout/check.ts";
 import type { Goal } from "../rollout/plan.ts";
 
 /** A line of either log; `at` by the clock of `performance.now()`. */
@@ -59,4 +59,34 @@ export function spanOf(story: HostStory, healthWaitMs: number): Span[] {
   const from = lines.find(isBeginning)?.at;
   const to = (lines.findLast(isEnd)?.at ?? Infinity) + healthWaitMs;
   return from === undefined ? [] : [{ host, from, to: wasHit(story) ? Math.min(to, killedAt) : to }];
+}
+
+/** From the server's answer until it was asked to lift the freeze. */
+export type Freeze = { answeredAt: number; liftedAt: number };
+/** `isExempt`: a first configuration, or part of a revert. */
+export type SentOffer = { host: string; attempt: string; at: number; isExempt: boolean };
+
+/** The server's times are whole milliseconds of another clock. */
+const CLOCK_MS = 5;
+
+/**
+ * No update starts during a freeze: exactly so by the offers that the server recorded, and by what hosts began once the
+ * offers under way have arrived. The second offer of an update that has begun passes.
+ */
+export function aboutFreezes(
+  freezes: readonly Freeze[],
+  offers: readonly SentOffer[],
+  spans: readonly Span[],
+): string[] {
+  const forward = offers.filter(({ isExempt }) => !isExempt).toSorted((a, b) => a.at - b.at);
+  const updates = Map.groupBy(forward, ({ host, attempt }) => `${host} ${attempt}`);
+  const firsts = Array.from(updates.values()).flatMap((parts) => parts.slice(0, 1));
+  return freezes.flatMap(({ answeredAt, liftedAt }) => [
+    ...firsts
+      .filter(({ at }) => at > answeredAt + CLOCK_MS && at < liftedAt - CLOCK_MS)
+      .map(({ host, at }) => `${host} was sent an offer ${(at - answeredAt).toFixed(0)} ms into a freeze`),
+    ...spans
+      .filter(({ from }) => from > answeredAt + UNDER_WAY_MS && from < liftedAt)
+      .map(({ host, from }) => `${host} began an update ${(from - answeredAt).toFixed(0)} ms into a freeze`),
+  ]);
 }

@@ -16,7 +16,14 @@ export type Fault =
   | { do: "kill on host"; atMs: number; host: string; victim: HostVictim; inUpdate: boolean };
 /** It begins when that share of the hosts has begun. */
 export type Outage = { of: "temporal" | "postgres"; afterShare: number; forMs: number };
-export type SystemPlan = { faults: Fault[]; outage: Outage | undefined };
+export type PlannedFreeze = { atMs: number; forMs: number; scope: "one fleet" | "all fleets" };
+export type SystemPlan = {
+  faults: Fault[];
+  outage: Outage | undefined;
+  freezes: PlannedFreeze[];
+  /** When somebody commits what changes nothing for the hosts, in ascending order. */
+  commitsAtMs: number[];
+};
 
 /** By the last digit of the seed: any ten rounds in a row have both. */
 const OUTAGES: Readonly<Record<number, Outage["of"]>> = { 3: "temporal", 8: "postgres" };
@@ -48,5 +55,13 @@ export function planSystem(seed: number, usualMs: number): SystemPlan {
     ...REAL_HOSTS.filter(() => between(0, 2) > 0).map(onHost),
   ];
   const of = OUTAGES[seed % 10];
-  return { faults, outage: of && { of, afterShare: between(12, 30) / 100, forMs: between(120_000, 135_000) } };
+  const outage = of && { of, afterShare: between(12, 30) / 100, forMs: between(120_000, 135_000) };
+  const freezes = Array.from({ length: between(1, 2) }, (_, i) => ({
+    atMs: between(0, usualMs / 2) + i * usualMs,
+    // Long enough for the hosts in flight to finish, so that the next ones are due.
+    forMs: between(5_000, 10_000),
+    scope: pick(["one fleet", "all fleets"] as const),
+  }));
+  const commitsAtMs = Array.from({ length: between(1, 3) }, () => between(0, usualMs)).toSorted((a, b) => a - b);
+  return { faults, outage, freezes, commitsAtMs };
 }
