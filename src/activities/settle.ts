@@ -76,7 +76,9 @@ async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date): Prom
   const entry = { at: now.toISOString(), by: "system", reason };
   if (action === "pause") await setHolds(tx, row, { ...row.holds, threshold: entry });
   else await setEnding(tx, row, action, entry);
-  if (action === "rollback") await setHolds(tx, row, row.holds, now);
+  // These two hold further waves, and must not hold the rollback.
+  const { no_evidence: _evidence, approval_timeout: _approval, ...kept } = row.holds;
+  if (action === "rollback") await setHolds(tx, row, kept, now);
   await unsend(tx, row, now);
   const object = `rollout/${row.fleet}/${row.n}`;
   const detail = { reason, action };

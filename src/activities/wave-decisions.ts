@@ -51,7 +51,7 @@ export async function advanceWave(pool: Pool, name: RolloutName, k: number, now:
   let hasEnded = false;
   await transaction(pool, (tx) =>
     changeRollout(tx, name, now, async (row) => {
-      if (isFinalState(row.state) || (await checkRegressions(tx, row, now))) return;
+      if (isFinalState(row.state) || row.ending !== null || (await checkRegressions(tx, row, now))) return;
       const counts = await countWave(tx, { ...name, k, direction: "forward", now });
       const decided = await readDecision(tx, row, k, counts, now);
       await carryOut(tx, row, k, decided, now);

@@ -41,7 +41,10 @@ describe.skipIf(cannotBoot).concurrent("version and configuration in one commit"
     expect(await running(host)).toMatchObject({ version: FIRST, processors: ["resource"] });
     await host.deliverLog();
 
-    const together = await fleet.rollOut({ version: WITHOUT_RESOURCE });
+    // Each half was stopped before, so a person has to let the pair through.
+    const stopped = await fleet.rollOut({ version: WITHOUT_RESOURCE });
+    expect(Object.keys(stopped.rollout.holds)).toEqual(["earlier_stop"]);
+    const together = await fleet.control(stopped.rollout, "resume");
     expect(together.rollout.state).toBe("succeeded");
     expect(await running(host)).toMatchObject(NEW_PAIR);
     await host.deliverLog();

@@ -224,10 +224,11 @@ describe("beside changes", () => {
     late.script = "ok";
     await world.commit("0.162.0", { failureThreshold: { wave: 0 } });
     await world.state(2, "succeeded");
-    await settled("0.162.0", 2);
     expect((await world.control("retry", {}, 0)).answer.changed).toBe(false);
-    expect((await caught("late")).map(({ to, phase }) => [to, phase])).toEqual([["0.161.0", "failed"]]);
-    expect(late.version).toBe("0.162.0");
+    await world.control("resume", { reason: "it still needs its first configuration" }, 0);
+    await settled("0.162.0", 2);
+    const offered = world.hosts.sent.filter(({ host, kind }) => host === "late" && kind === "package");
+    expect(offered.map(({ version }) => version)).toEqual(["0.161.0", "0.162.0"]);
   });
 
   test("it shares the cap with a rollout that runs: what one has in flight the other leaves free [V37]", async () => {

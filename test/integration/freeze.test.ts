@@ -81,11 +81,14 @@ test("a freeze stops a fleet created later, says why everywhere, and unfreeze ne
     next: { what: mentioning("myrctl unfreeze"), at: null },
     freezes: [{ fleets: null, by: BY, reason: "incident 42", until: null }],
   });
-  expect(await get(`/agents/${host.uid}/explain`)).toMatchObject({
-    says: mentioning(BY, "incident 42"),
-    waitsFor: "person",
-    todo: mentioning("myrctl unfreeze"),
-  });
+  // Its first configuration passes the freeze; then the host waits for its version.
+  await expect
+    .poll(() => get(`/agents/${host.uid}/explain`))
+    .toMatchObject({
+      says: mentioning(BY, "incident 42"),
+      waitsFor: "person",
+      todo: mentioning("myrctl unfreeze"),
+    });
   expect(await myrctl("describe", "rollout", `${world.fleet}/1`)).toEqual(mentioning(BY, "incident 42", "unfreeze"));
   expect(await myrctl("freezes")).toEqual(mentioning(BY, "incident 42", "active"));
   expect(await latestAudit("freeze.set")).toMatchObject({ principal: BY, detail: { reason: "incident 42" } });

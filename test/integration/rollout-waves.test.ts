@@ -227,11 +227,12 @@ describe("changes", () => {
         return versions["0.160.0"] === 1 && versions["0.161.0"] === (name === "next" ? 2 : 3);
       });
     }
-    expect(await tries()).toEqual([refused]);
+    // Its first configuration does not wait for the version.
+    expect(await tries()).toEqual([{ phase: "succeeded", code: null }, refused]);
     const updater = world.hosts.list.find(({ name }) => name === "last")?.updater;
     await world.pool.query("update agents set collector_uid = $2 where uid = $1", [updater, bare.uid]);
     await world.hosts.add("reason", "0.160.0");
-    await world.until("it is tried again", async () => (await tries()).length > 1);
+    await world.until("it is tried again", async () => (await tries()).length > 2);
   });
 
   test("a wave bakes before it ends; who falls ill meanwhile counts as regressed", async () => {

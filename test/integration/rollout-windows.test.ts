@@ -74,7 +74,7 @@ describe("outside its windows a rollout", () => {
       waitsFor: "server",
       todo: null,
     });
-    expect(world.hosts.sent).toEqual([]);
+    expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toEqual([]);
     await moveWindow(1, OPEN());
     await world.state(1, "succeeded");
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 2 });

@@ -36,9 +36,8 @@ export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]):
   const isCarried = stops.some((stop) => stop.isCarried === true);
   const isUnfinished = input.newest !== null && input.newest.state !== "succeeded";
   const isRevert = isUnfinished && !isCarried && hosts.every((host) => wantsRollbackTarget(baseline, host));
-  const leftOut: LeftOut[] = [];
   const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
-    some.flatMap((host) => targetOrLeave(input, baseline, host, leftOut) ?? []);
+    some.flatMap((host) => changeTargetOf(input, baseline, host) ?? []);
   // A revert skips the gates, so it takes only the changed hosts. Others that differ catch up.
   const changed = targetsOf(hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host))));
   const isStopped = stops.some((stop) => stop.isCarried === true && stop.configs.length > 0);
@@ -55,12 +54,22 @@ export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]):
   return {
     // Hosts that an earlier rollout changed go first: their health and their bake are checked again before any other host.
     targets: [...first, ...(first.length === 0 ? others : withBake(input, others))],
-    leftOut: inOrder(leftOut, input.order),
+    leftOut: inOrder(leftOutOf(input), input.order),
     isRevert,
     holds: isRevert ? {} : inheritedHolds(stops, input.pause ?? null),
     stops,
     config,
   };
+}
+
+/** Hosts that cannot get the desired state, or all of it, whatever becomes of its rollout. */
+export const leftOutOf = ({ hosts, allowDowngrade }: PlanInput): LeftOut[] =>
+  hosts.flatMap((host) => ((host.supersededBy ?? null) === null ? (whyLeftOut(allowDowngrade, host) ?? []) : []));
+
+function whyLeftOut(allowDowngrade: boolean, host: PlanHost): LeftOut | undefined {
+  const target = targetOf(host, host.want);
+  if (target !== undefined && !isDowngradeAllowed(allowDowngrade, host, target)) return leaveAsDowngrade(host, target);
+  return host.renderError === null ? undefined : leave(host, "render_failed", host.renderError);
 }
 
 const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === true;
@@ -71,20 +80,11 @@ function wantsRollbackTarget(baseline: Baseline, host: PlanHost): boolean {
   return (want.version ?? version) === version && (config === null || (want.config ?? config) === config);
 }
 
-function targetOrLeave(
-  { allowDowngrade }: PlanInput,
-  baseline: Baseline,
-  host: PlanHost,
-  leftOut: LeftOut[],
-): PlanTarget | undefined {
+function changeTargetOf({ allowDowngrade }: PlanInput, baseline: Baseline, host: PlanHost): PlanTarget | undefined {
   // The first configuration is catch-up's: a rollout changes what an agent has.
   const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
   const target = targetOf(host, want);
-  if (target !== undefined && !isDowngradeAllowed(allowDowngrade, host, target)) {
-    leftOut.push(leaveAsDowngrade(host, target));
-    return undefined;
-  }
-  if (host.renderError !== null) leftOut.push(leave(host, "render_failed", host.renderError));
+  if (whyLeftOut(allowDowngrade, host)?.code === "downgrade_not_allowed") return undefined;
   if (target !== undefined) return withRollbackTarget(baseline, host, target);
   if (!wasChanged(host)) return undefined;
   // It has the change already. As a target it is watched, and a rollback returns it.

@@ -8,9 +8,9 @@
 import { isHeld, type HoldEntry } from "./holds.ts";
 import { runsConfig, type FleetGoal, type Stage } from "./host-goal.ts";
 import { HELD_STATES, type Ending } from "./phases.ts";
-import { markStops, planChange, type Baseline, type Change } from "./plan-change.ts";
+import { leftOutOf, markStops, planChange, type Baseline, type Change } from "./plan-change.ts";
 import { planStragglers } from "./plan-stragglers.ts";
-import { leave, type LeftOut, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
+import type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
 import type { ReadSettings, RolloutChange, Stop } from "./stops.ts";
 
 export type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
@@ -111,7 +111,7 @@ export function planFleet(input: PlanInput): FleetPlan {
     planned,
     isAborted: (input.state.catchUpAbortedKey ?? null) === changeKey,
   });
-  const left = change?.leftOut ?? unrendered(input);
+  const left = change?.leftOut ?? leftOutOf(input);
   const named = new Set(left.map(({ host }) => host));
   return {
     ...rest,
@@ -126,9 +126,6 @@ export function planFleet(input: PlanInput): FleetPlan {
     leftOut: [...left, ...rest.leftOut.filter(({ host }) => !named.has(host))],
   };
 }
-
-const unrendered = ({ hosts }: PlanInput): LeftOut[] =>
-  hosts.flatMap((host) => (host.renderError === null ? [] : [leave(host, "render_failed", host.renderError)]));
 
 /** A person who chooses the blocked version again has lifted its stop. */
 function unliftedStops(input: PlanInput): Stop[] {

@@ -33,6 +33,10 @@ export async function chooseVersion(tour: Tour, n: number): Promise<void> {
     const status = await api.put(`/api/v1/fleets/${FLEET}/version`, { version: "0.161.0", reason: "the tour chooses" });
     return status === 200 ? "" : `it was answered ${status}`;
   });
+  await facts.until(`rollout #${n} starts paused, because 0.161.0 was rolled back before`, async () => {
+    return (await api.rollout(FLEET, n)).holds.earlier_stop !== undefined;
+  });
+  await api.control(FLEET, n, "resume", { reason: "0.161.0 was not the problem" });
   await finish(tour, n, "succeeded");
   await facts.settles(`rollout #${n} says who chose, and left ${away} behind`, async () => {
     const { chosen, counts } = await api.rollout(FLEET, n);

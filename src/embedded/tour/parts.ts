@@ -56,8 +56,8 @@ export const waitForApproval = (tour: Tour, n: number): Promise<string> =>
   tour.facts.until(
     `rollout #${n}: the canary succeeded, the second wave waits for an approval`,
     async () => {
-      const { state, waves } = await tour.api.rollout(FLEET, n);
-      if (UNWANTED.includes(state)) throw new FactFailed(await describeRollout(tour, n));
+      const { state, waves, holds } = await tour.api.rollout(FLEET, n);
+      if (hasStopped({ state, holds })) throw new FactFailed(await describeRollout(tour, n));
       return state === "waiting_approval" && waves.find((wave) => wave.state === "waiting_approval")?.name;
     },
     { seen: () => describeRollout(tour, n) },
@@ -69,14 +69,15 @@ export const finish = (tour: Pick<Tour, "api" | "facts">, n: number, state: Roll
     `rollout #${n} ${state}`,
     async () => {
       const now = await tour.api.rollout(FLEET, n);
-      if (now.state !== state && UNWANTED.includes(now.state)) throw new FactFailed(await describeRollout(tour, n));
+      if (now.state !== state && hasStopped(now)) throw new FactFailed(await describeRollout(tour, n));
       return now.state === state;
     },
     { withinMs: 240_000, seen: () => describeRollout(tour, n) },
   );
 const UNWANTED: readonly Rollout["state"][] = ["paused", "failed", "aborted", "superseded", "rolled_back", "succeeded"];
-/** Paused or ended: waiting brings no progress. */
-export const hasStopped = ({ state }: Pick<Rollout, "state">): boolean => UNWANTED.includes(state);
+/** Paused or ended: waiting brings no progress. A hold for lack of evidence lifts when the hosts have reconnected. */
+export const hasStopped = ({ state, holds }: Pick<Rollout, "state" | "holds">): boolean =>
+  UNWANTED.includes(state) && !(state === "paused" && Object.keys(holds).join() === "no_evidence");
 
 export async function approveAndFinish(tour: Tour, n: number, state: Rollout["state"]): Promise<void> {
   const wave = await waitForApproval(tour, n);

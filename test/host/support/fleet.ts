@@ -34,7 +34,7 @@ export type Fleet = {
   /** `startRollout`, then `outcome`. */
   rollOut(desired: Desired): Promise<Outcome>;
   /** Retries or rolls back a rollout that has ended or paused, and waits for its next outcome. */
-  control(rollout: Rollout, action: "retry" | "rollback"): Promise<Outcome>;
+  control(rollout: Rollout, action: "resume" | "retry" | "rollback"): Promise<Outcome>;
 };
 
 /** OTLP over HTTP on port 4318, through these processors, to the test backend. `more` replaces whole sections. */
