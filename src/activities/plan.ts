@@ -35,7 +35,7 @@ const LONGEST_REST_MS = 30_000;
 export type Watched = { reason: "changed" | "quantum"; fingerprint: string };
 
 export function createPlanActivities(deps: RolloutDeps) {
-  const { pool, client, now, log } = deps;
+  const { pool, now, log } = deps;
   const { fingerprintMs, coalesceMs } = timingsOf(deps);
   const proven = createProvenSnapshots();
   const readInForce = createInForce(pool, proven);
@@ -62,25 +62,12 @@ export function createPlanActivities(deps: RolloutDeps) {
      * Starts the workflow of every open rollout that Temporal does not have, wakes those that are to end while they
      * wait, and starts fetches that late hosts need.
      */
-    async ensureWorkflows(): Promise<{ started: string[]; fetches: number }> {
-      const started: string[] = [];
-      for (const rollout of await openRollouts(pool, now())) {
-        const { fleet, n, kind } = rollout;
-        if (kind === "catch_up" && !isWoken(fleet, now().getTime())) await wakeCatchUp(client, fleet);
-        else if (await startRollout(client, rollout)) {
-          started.push(`${fleet}/${n}`);
-          if (rollout.isBegun) await auditRestart(deps, `rollout/${fleet}/${n}`);
-        } else if (rollout.isOver) await tellChanged(client, rollout, "ending");
-        else if (rollout.isDue) await tellChanged(client, rollout, "window");
-        Context.current().heartbeat();
-      }
-      return { started, fetches: await fetchForWaiting(deps) };
-    },
+    ensureWorkflows: () => ensureWorkflows(deps, isWoken),
 
     /**
      * Waits until planning could come to another result. Meanwhile it records hosts to their end whose rollout has ended
-     * before them (aborted past the stop), counts regressions of updated hosts, closes withdrawals that are over, advances first installs, follows freezes, and
-     * tells pages what is owed to them. Heartbeats.
+     * before them (aborted past the stop), counts regressions of updated hosts, closes withdrawals that are over,
+     * advances first installs, follows freezes, and tells pages what is owed to them. Heartbeats.
      * What agents did within `restMs` is planned afterwards; a poke (Git, a version choice) waits for nothing.
      */
     async watchFleets(input: { fingerprint: string; quantumMs: number; restMs?: number }): Promise<Watched> {
@@ -113,6 +100,25 @@ export function createPlanActivities(deps: RolloutDeps) {
       }
     },
   };
+}
+
+async function ensureWorkflows(
+  deps: RolloutDeps,
+  isWoken: ReturnType<typeof createWakes>,
+): Promise<{ started: string[]; fetches: number }> {
+  const { pool, client, now } = deps;
+  const started: string[] = [];
+  for (const rollout of await openRollouts(pool, now())) {
+    const { fleet, n, kind } = rollout;
+    if (kind === "catch_up" && !isWoken(fleet, now().getTime())) await wakeCatchUp(client, fleet);
+    else if (await startRollout(client, rollout)) {
+      started.push(`${fleet}/${n}`);
+      if (rollout.isBegun) await auditRestart(deps, `rollout/${fleet}/${n}`);
+    } else if (rollout.isOver) await tellChanged(client, rollout, "ending");
+    else if (rollout.isDue) await tellChanged(client, rollout, "window");
+    Context.current().heartbeat();
+  }
+  return { started, fetches: await fetchForWaiting(deps) };
 }
 
 /** Rendering remembers by object: a revision keeps its objects while it is in force, and afterwards as the proven one. */

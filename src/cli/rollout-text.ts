@@ -22,10 +22,7 @@ export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit)
     `state    ${it.state}: ${it.reason}`,
     `next     ${next}`,
     ...(it.window === null ? [] : [`window   ${windowText(it.window)}`]),
-    ...it.freezes.flatMap((one) => [
-      `frozen   ${freezeLine(one)}`,
-      `         to lift it, ${one.lift}`,
-    ]),
+    ...it.freezes.flatMap((one) => [`frozen   ${freezeLine(one)}`, `         to lift it, ${one.lift}`]),
     `targets  ${it.total}: ${counts.join(", ") || "none"}`,
     ...Object.entries(it.holds).map(
       ([hold, by]) => `held     ${hold} by ${by.by} since ${shortTime(by.at)}: ${by.reason || "no reason given"}`,

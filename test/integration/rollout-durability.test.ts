@@ -51,7 +51,10 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
   const paused = await world.control("pause", { reason: "the worker is away" });
   expect(paused).toMatchObject({ status: 202, answer: { changed: true, pending: true } });
   expect((await world.rollout(1)).state).toBe("paused");
-  await expect(world.control("resume")).rejects.toMatchObject({ status: 503, code: "control_unanswered" });
+  await expect(world.controls.control(world.fleet, 1, "resume", {}, "ada", "unanswered")).rejects.toMatchObject({
+    status: 503,
+    code: "control_unanswered",
+  });
 
   // The hosts finish while nobody looks.
   for (const host of world.hosts.list) host.script = "ok";

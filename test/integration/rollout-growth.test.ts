@@ -12,6 +12,7 @@ import { lockOpenOffers, markAllSent } from "../../src/store/offers-delivery.ts"
 import { openRollouts } from "../../src/store/open-rollouts.ts";
 import { endRolloutRow } from "../../src/store/rollout-end.ts";
 import { getRollout, listTargets } from "../../src/store/rollouts.ts";
+import { readEvidence, rolloutsWithRegressions } from "../../src/store/evidence.ts";
 import { openBackAttempts } from "../../src/store/rollback-targets.ts";
 import { assignWave, countWave, readCandidates, readMembers, readUnassigned } from "../../src/store/targets.ts";
 import { unsend } from "../../src/store/unsend.ts";
@@ -87,6 +88,8 @@ async function look(n: number, now: Date): Promise<void> {
   await settleRollout(pool, fleet, n, now);
   await countWave(pool, { fleet, n, k: 0, direction: "forward", now });
   await openRollouts(pool, now);
+  await rolloutsWithRegressions(pool);
+  await readEvidence(pool, { fleet, n }, 0);
   await getRollout(pool, fleet, n);
 }
 
@@ -115,6 +118,11 @@ async function offerAll(n: number, now: Date): Promise<void> {
 async function rollOut(n: number): Promise<void> {
   await applySnapshot(pool, String(n).repeat(40), objectsFor(fleet, VERSION, {}, {}, { sampling_initial: n }));
   await plan();
+  if (n === 0) {
+    // As if one host had run the first configuration already.
+    await database.pool.query(`update fleets set baseline = baseline || '{"hasRun": true}'`);
+    await plan();
+  }
   await readUnassigned(pool, fleet, n);
   await readMembers(pool, fleet, n);
   await assignWave(pool, fleet, n, 0, uids);

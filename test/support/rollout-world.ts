@@ -151,7 +151,16 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       await pokeReconcile(client, "commit");
       return commit;
     },
-    control: (control, input = {}, n = 1) => controls.control(world.fleet, n, control, input, "ada", randomUUID()),
+    control: (control, input = {}, n = 1) => {
+      const key = randomUUID();
+      // After a worker has stopped, Temporal may take longer than the deadline to hand its task to another.
+      return eventually(`an answer to ${control}`, () =>
+        controls.control(world.fleet, n, control, input, "ada", key).catch((error: unknown) => {
+          if ((error as { code?: string }).code !== "control_unanswered") throw error;
+          return undefined;
+        }),
+      );
+    },
     signal: async (control, input = {}, n = 1) => {
       await client.workflow.getHandle(`rollout/${world.fleet}/${n}`).signal(control, input);
     },

@@ -222,6 +222,8 @@ function ofLeft(it: HostFacts): Cause {
   if (it.left === null) return undefined;
   const { code, note } = it.left;
   const known = isTargetCode(code) ? textOfCode(code, note) : undefined;
+  if (code === "awaiting_first_host" && known !== undefined)
+    return { ...known, verdict: "waiting", says: `${gapText(it)}: ${known.says}` };
   return {
     verdict: "left",
     says: `${gapText(it)}: it is left as it is: ${note || known?.says || code} (${code})`,
