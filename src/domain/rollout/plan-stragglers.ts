@@ -16,6 +16,7 @@ import {
 export type Stragglers = {
   joiners: PlanTarget[];
   catchUp: PlanTarget[];
+  followers: number;
   /** Hosts whose pending catch-up leads to a state that is no longer their goal. */
   obsolete: string[];
   leftOut: LeftOut[];
@@ -30,7 +31,7 @@ type Context = {
 };
 
 export function planStragglers(input: PlanInput, context: Context): Stragglers {
-  const found: Stragglers = { joiners: [], catchUp: [], obsolete: [], leftOut: [] };
+  const found: Stragglers = { joiners: [], catchUp: [], followers: 0, obsolete: [], leftOut: [] };
   for (const host of input.hosts) {
     const goal = goalOfHost(context.fleet, host);
     if (isObsolete(context, host, goal)) found.obsolete.push(host.uid);
@@ -41,6 +42,7 @@ export function planStragglers(input: PlanInput, context: Context): Stragglers {
   return {
     joiners: inOrder(found.joiners, input.order),
     catchUp: catchUp.filter(({ host }) => !followers.has(host)),
+    followers: followers.size,
     obsolete: found.obsolete.toSorted(),
     leftOut: [
       ...found.leftOut,

@@ -84,6 +84,8 @@ export type FleetPlan = {
   /** Targets that join the last wave of the active rollout. */
   joiners: PlanTarget[];
   catchUp: PlanTarget[];
+  /** How many more catch up when one host has tried their first configuration. */
+  followers: number;
   /** Hosts whose catch-up waits for what they are not to have any more. */
   obsolete: string[];
   /** Every host that is not as Git wants it and that nothing moves by itself, with the reason. */

@@ -104,15 +104,13 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
     window: showWindow(input.policy, NOTHING_MEASURED, input.nowMs),
     withoutWayBack: targets.filter(({ wayBack }) => wayBack !== "yes"),
     refused,
-    leftOut: follows.leftOut.filter((host) => !isFollower(host)),
+    leftOut: follows.leftOut.filter(({ code }) => code !== "awaiting_first_host"),
     joiners: now.joiners.length,
-    catchUp: follows.catchUp.length + follows.leftOut.filter(isFollower).length,
+    catchUp: follows.catchUp.length + follows.followers,
     held: outcome !== "held" ? null : follows.hold === null ? input.held : { n: null, because: follows.hold },
     revoked: moves.length > 0 ? input.revoked : null,
   };
 }
-
-const isFollower = ({ code }: LeftOut): boolean => code === "awaiting_first_host";
 
 const isDown = ({ fromVersion, toVersion }: PlanTarget): boolean =>
   fromVersion !== null && toVersion !== null && compareVersions(toVersion, fromVersion) < 0;

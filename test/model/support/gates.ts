@@ -65,7 +65,8 @@ export class Gates {
     this.#checkEarlierWaves(rollout, k, where);
     for (const { parts, untilMs, of } of this.#unfinished) {
       const spreads = parts.some((part) => carries(receipt, part) && !carries(host, part));
-      if (spreads && of !== rollout && this.#world.clock.ms() < untilMs)
+      // The hosts of that bake may receive the change again, after a rollback.
+      if (spreads && !this.#of(of).receivers.has(host) && of !== rollout && this.#world.clock.ms() < untilMs)
         throw new Violation(6, "a successor cut a bake short", `${where}, while ${nameOf(of.shown)} would still bake`);
     }
   }
