@@ -49,11 +49,8 @@ export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]):
     isRevert ? wasChanged(host) : goalOfHost(fleet, host)?.state.config === host.want.config;
   const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
   const targets = inOrder([...changed, ...fresh], input.order);
-  const first = targets.filter((one) => one.wasChanged === true);
-  const others = targets.filter((one) => one.wasChanged !== true);
   return {
-    // Hosts that an earlier rollout changed go first: their health and their bake are checked again before any other host.
-    targets: [...first, ...(first.length === 0 ? others : withBake(input, others))],
+    targets: afterEarlierRollouts(input, targets),
     leftOut: inOrder(leftOutOf(input), input.order),
     isRevert,
     holds: isRevert ? {} : inheritedHolds(stops, input.pause ?? null),
@@ -94,13 +91,31 @@ function changeTargetOf({ allowDowngrade }: PlanInput, baseline: Baseline, host:
   return carried && withRollbackTarget(baseline, host, carried);
 }
 
-/** Further hosts wait until an interrupted bake of what the change still carries would have ended. */
-function withBake(input: PlanInput, targets: PlanTarget[]): PlanTarget[] {
-  const { bakes = [], hosts, version = null, settingsOf = () => new Map() } = input;
-  const carried = bakes.filter(({ of }) => of === null || carries(of, hosts, version, settingsOf));
-  const bakeUntil = carried
-    .map(({ until }) => until)
-    .toSorted()
-    .at(-1);
-  return bakeUntil === undefined ? targets : targets.map((target) => ({ ...target, bakeUntil }));
+/**
+ * Hosts that have the most of the change already go first, so that their health and their bake are checked before any other
+ * host gets it. A host that would gain a part whose bake was interrupted waits until that bake would have ended.
+ */
+function afterEarlierRollouts(input: PlanInput, targets: PlanTarget[]): PlanTarget[] {
+  if (!targets.some((target) => target.wasChanged === true)) return targets;
+  const { hosts, version = null, settingsOf = () => new Map() } = input;
+  const bakes = (input.bakes ?? []).filter(({ of }) => of === null || carries(of, hosts, version, settingsOf));
+  const atVersion = new Set(hosts.filter(({ is }) => is.version === version).map(({ uid }) => uid));
+  const rankOf = (target: PlanTarget): number =>
+    target.wasChanged === true ? 1 + Number(atVersion.has(target.host)) + Number(target.backConfig !== undefined) : 0;
+  return targets
+    .toSorted((a, b) => rankOf(b) - rankOf(a))
+    .map((target) => {
+      const gainsVersion = target.toVersion !== null && !atVersion.has(target.host);
+      const gainsConfig = target.toConfig !== null && target.backConfig === undefined;
+      const bakeUntil = bakes
+        .filter(({ of }) =>
+          of === null
+            ? target.wasChanged !== true
+            : (gainsVersion && of.version === version) || (gainsConfig && of.configs.length > 0),
+        )
+        .map(({ until }) => until)
+        .toSorted()
+        .at(-1);
+      return bakeUntil === undefined ? target : { ...target, bakeUntil };
+    });
 }

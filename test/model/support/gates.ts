@@ -117,7 +117,8 @@ export class Gates {
   #noteBakes(): void {
     for (const of of this.#history.rollouts.filter(({ shown }) => isOpen(shown) && shown.ending === null)) {
       const until = of.shown.waves.find(({ state }) => state === "baking")?.bakeUntil ?? null;
-      if (until === null) continue;
+      // After an override a wave may bake although no host has the change. Nothing is being observed then.
+      if (until === null || !this.#world.hosts.some((host) => this.#of(of).receivers.has(host))) continue;
       this.#reached.add("a commit came during a bake");
       this.#unfinished.push({ parts: this.#history.partsOf(of.commit), untilMs: Date.parse(until), of });
     }

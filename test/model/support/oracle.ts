@@ -199,7 +199,12 @@ export class Oracle {
     const { hosts, receipts, everyHost } = this.#world;
     if (history.head === undefined || !this.#isCatchUpFree()) return;
     const wasOffered = (host: Host): boolean => receipts.some((one) => one.host === host && one.config !== undefined);
-    const waiting = hosts.find((host) => host.isConnected && !wasOffered(host) && !this.#troubled.has(host.name));
+    // Catch-up may install the version that the configuration is written for first (docs/guarantees.md, "Limits").
+    const isInstalling = (host: Host): boolean =>
+      this.#world.catchUp?.targets.some((one) => one.host === host.name && !NOT_IN_FLIGHT.has(one.phase)) === true;
+    const waiting = hosts.find(
+      (host) => host.isConnected && !wasOffered(host) && !isInstalling(host) && !this.#troubled.has(host.name),
+    );
     if (waiting === undefined) return;
     const isTried = (host: Host): boolean => host.config !== null && host.isConnected && host.isHealthy;
     const hasFirstGone = everyHost.some(wasOffered);
