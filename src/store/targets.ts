@@ -67,6 +67,18 @@ const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.
     join agents c on lower(c.host_name) = lower(u.host_name) and c.credential = u.credential
   where o.n is null and o.closed_at is null`;
 
+const CATCH_UP_RUNS =
+  "exists (select from rollouts where fleet = $1 and n = 0 and finished_at is null and holds = '{}')";
+/**
+ * First configurations go before a rollout's offers, so that a canary proves its version with a configuration: while one
+ * host tries a first configuration for the others, and for a host whose own is about to be offered.
+ */
+const AFTER_FIRST_CONFIGS = `($2 = 0 or $4 = 'back' or not ${CATCH_UP_RUNS}
+  or not exists (select from wanted w join agents d on d.uid = w.host
+      where w.fleet = $1 and w.left_code = 'awaiting_first_host' and d.connected)
+    and x.host not in (select b.host from attempts b where b.fleet = $1 and b.n = 0 and b.phase = 'pending' and b.finished_at is null
+      and exists (select from targets u where (u.fleet, u.n, u.host) = (b.fleet, b.n, b.host) and u.first_config offset 0)))`;
+
 /**
  * Can be offered now: connected, its archive can be downloaded, backoff over, nothing else open for the host; and going back,
  * no newer wave is on its way. `$3` now, `$4` direction. Why `not in`: store/statistics.
@@ -74,7 +86,7 @@ const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.
 const READY = `x.connected and not x.lost and (x.not_before is null or x.not_before <= $3)
   and x.host not in (select host from offers where closed_at is null)
   and x.host not in (select host from attempts where finished_at is null and phase <> 'pending')
-  and x.host not in (${IN_FIRST_INSTALL})
+  and x.host not in (${IN_FIRST_INSTALL}) and ${AFTER_FIRST_CONFIGS}
   and ($4 = 'forward' or coalesce(x.wave, -1) >= (select max(coalesce(b.wave, -1)) from attempts b join agents d on d.uid = b.host
     where b.fleet = $1 and b.n = $2 and b.finished_at is null
       and (b.phase <> 'pending' or (b.direction = 'back' and d.connected))))`;

@@ -55,6 +55,11 @@ test("the health wait goes on unbroken over a kill of the server, compared with 
   await world.hosts.add("restless");
   for (const name of ["calm", "restless"]) await world.hosts.set(name, { unhealthy_components: ["exporter/otlp"] });
   const first = await world.spawnWorker();
+  // First configurations come one after the other, and would keep the two health waits apart.
+  await world.commit("0.160.0");
+  await world.until("both are configured", () =>
+    isPast("from attempts where fleet = $1 and n = 0 and phase = 'succeeded' having count(*) = 2"),
+  );
   await world.commit("0.161.0", { healthWait: "12s" });
   const waits = async () =>
     (

@@ -89,6 +89,11 @@ describe("an agent that is deleted", () => {
     await world.commit("0.161.0", GATED);
     await world.state(1, "waiting_approval");
     const gone = first(await waitingOnes(1));
+    await world.until("its first configuration is done", async () =>
+      (await world.targets(0)).some(
+        ({ hostName, attempts }) => hostName === gone && attempts.at(-1)?.phase === "succeeded",
+      ),
+    );
     await remove(gone);
     expect((await ends(1))[gone]).toEqual({ phase: "cancelled", code: "deleted" });
     await world.control("approve");

@@ -181,7 +181,7 @@ const ofSlot = (at: Situation): Explained => ({
   what:
     at.attempt.direction === "back"
       ? `it goes back to ${goalText(at)} when the waves after its own are back and a slot is free`
-      : "its wave has begun; it waits for a free slot (the policy's maxConcurrent and spacing)",
+      : "its wave has begun; it waits for a free slot (the policy's maxConcurrent and spacing), after any first configurations",
   next: { what: "it is offered when a host before it has ended", atMs: null },
   waitsFor: "server",
   todo: null,

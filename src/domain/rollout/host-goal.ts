@@ -55,7 +55,8 @@ function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
 /** What the unchanged hosts run. Null: only a stopped configuration is known. */
 function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, host: PlanHost): string | null {
   if (stage === "good" || config === "unchanged") return host.want.config;
-  return config === "stopped" || hasBaselineRun() ? (baseline(host.uid)?.config ?? null) : host.want.config;
+  if (hasBaselineRun()) return baseline(host.uid)?.config ?? null;
+  return config === "stopped" ? null : host.want.config;
 }
 
 /** The last known good state, or else what the host ran before the unfinished changes. */

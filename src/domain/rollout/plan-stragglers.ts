@@ -53,14 +53,17 @@ export function planStragglers(input: PlanInput, context: Context): Stragglers {
   };
 }
 
-/** Where no host has run a first configuration yet, one connected host goes first. Returns the hosts that wait for it. */
+/** Where no host has run a first configuration yet, the connected host with the first name goes first. Returns the hosts that wait for it. */
 function followersOf(
   hosts: readonly PlanHost[],
   fleet: FleetGoal,
   catchUp: readonly PlanTarget[],
   obsolete: ReadonlySet<string>,
 ): Set<string> {
-  const waiting = catchUp.filter(({ isFirstConfig }) => isFirstConfig === true).map(({ host }) => host);
+  const waiting = catchUp
+    .filter(({ isFirstConfig }) => isFirstConfig === true)
+    .toSorted((a, b) => Number(a.hostName > b.hostName) - Number(a.hostName < b.hostName))
+    .map(({ host }) => host);
   if (waiting.length === 0) return new Set();
   const firstOf = (host: PlanHost): string | null =>
     goalOfHost(fleet, { ...host, is: { ...host.is, hasConfig: false } })?.state.config ?? null;

@@ -47,6 +47,8 @@ export class History {
   readonly #commits = new Map<string, Commit>();
   readonly #rollouts = new Map<string, Rollout>();
   readonly #offeredConfig = new Set<Host>();
+  /** Commits that found a configured host. The configuration of any other one is not a change. */
+  readonly #afterFirstConfig = new Set<Commit>();
   readonly #hosts: () => readonly Host[];
 
   constructor(hosts: () => readonly Host[]) {
@@ -81,7 +83,7 @@ export class History {
   partsOf(commit: Commit): Part[] {
     const { version, config } = this.good;
     const keys = (["batch", "sampling"] as const).filter((key) => commit[key] !== config?.[key]);
-    const changesConfig = keys.length > 0 && (config !== null || this.#offeredConfig.size > 0);
+    const changesConfig = keys.length > 0 && (config !== null || this.#afterFirstConfig.has(commit));
     return [
       ...(commit.version === version ? [] : [{ version: commit.version }]),
       ...(changesConfig ? [Object.fromEntries(keys.map((key) => [key, commit[key]]))] : []),
@@ -103,7 +105,8 @@ export class History {
     if (event.is !== "answer") return;
     const { host, config = null } = event.receipt;
     if (config !== null) this.#offeredConfig.add(host);
-    // The first configuration that a host runs completes the baseline.
+    // The first configuration that a host runs completes the baseline, unless Git has replaced it in the meantime.
+    if (this.head === undefined || !isSameConfig(config, stateOf(this.head).config)) return;
     const baseline = this.#good[0]?.state;
     if (baseline?.config === null && !event.isRefused && event.receipt.offer.n === 0) baseline.config = config;
   }
@@ -113,6 +116,7 @@ export class History {
     const isChange = before?.fleet !== commit.fleet || !isSameState(stateOf(before), stateOf(commit));
     this.head = commit;
     this.#commits.set(id, commit);
+    if (this.#offeredConfig.size > 0) this.#afterFirstConfig.add(commit);
     if (!isChange || !isSameState(stateOf(commit), this.good)) return;
     this.isAborted = false;
     if (this.pause === "yes") this.pause = "maybe";
@@ -164,6 +168,11 @@ export class History {
       this.#stop(rollout, `${shown.ending} of ${nameOf(shown)}`);
       this.isAborted = shown.ending === "abort";
       if (this.pause === "yes") this.pause = "maybe";
+    }
+    // A hold for lack of evidence lifts when a host of the wave returns or recovers.
+    if (Object.keys(before.holds).join() === "no_evidence" && !isHeld(shown) && shown.ending === null) {
+      this.stops = this.stops.filter(({ why }) => !why.startsWith(`${nameOf(shown)}: `));
+      rollout.isStopped = false;
     }
     if (isHeld(shown) && !rollout.isStopped && isOpen(shown)) this.#stop(rollout, `${nameOf(shown)}: ${shown.reason}`);
     if (shown.state === "failed" && before.state !== "failed") this.doubtful.push(...this.partsOf(rollout.commit));

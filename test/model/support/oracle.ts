@@ -98,7 +98,8 @@ export class Oracle {
     }
     // A host that has begun a change of two parts finishes it.
     if ((attempt.first.version === undefined) !== (receipt.version === undefined)) return;
-    const isFirstConfig = offer.n === 0 && host.config === null && change.version === undefined;
+    const isFirstConfig =
+      offer.n === 0 && (host.config === null || this.history.good.config === null) && change.version === undefined;
     const isGood = this.#goodStates.some((good) => Object.keys(differenceOf(change, good)).length === 0);
     const [stop] = isGood ? [] : this.history.stopsOf(change);
     const isForward = offer.n > 0 && offer.direction === "forward";
