@@ -124,8 +124,9 @@ async function drive(book: Book, input: RolloutInput): Promise<RolloutResult> {
 function nextOf(view: View): ReturnType<typeof decide> {
   const next = decide(view);
   const isEnd = next.do === "wait" && view.waves.every(({ state }) => isOver(state));
-  const patch = view.holds.threshold === undefined ? PAUSED_END : HELD_END;
-  return isEnd && !patched(patch) ? { do: "end", outcome: outcomeOf(view) } : next;
+  if (!isEnd) return next;
+  const waits = view.holds.threshold === undefined ? patched(PAUSED_END) : patched(HELD_END);
+  return waits ? next : { do: "end", outcome: outcomeOf(view) };
 }
 
 /** Takes the rollout as an activity returns it; rows that a message changed meanwhile are read again. */

@@ -39,7 +39,7 @@ export function decideWave(facts: WaveFacts): WaveDecision {
   return wave.state === "baking" ? { do: "wait", untilMs: wave.bakeUntilMs } : { do: "bake" };
 }
 
-/** Undefined: the wave goes on without its offline hosts. */
+/** Undefined: the wave continues without its offline hosts. */
 function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFacts): WaveDecision | undefined {
   // Catch-up waits for nobody: its workflow starts again when a host is back.
   if (isCatchUp) return undefined;
