@@ -186,12 +186,18 @@ async function ask(deps: ControlDeps, call: ControlCall): Promise<ControlAnswer>
     ...(reason === undefined ? {} : { reason }),
     ...(wave === undefined ? {} : { wave }),
   };
-  try {
-    return await client.withDeadline(Date.now() + (deps.deadlineMs ?? DEADLINE_MS), () =>
-      client.workflow.getHandle(workflowId).executeUpdate(controlUpdates[control], { args: [request], updateId }),
-    );
-  } catch (error) {
-    throw unanswered(call, error);
+  const untilMs = Date.now() + (deps.deadlineMs ?? DEADLINE_MS);
+  for (;;) {
+    try {
+      return await client.withDeadline(untilMs, () =>
+        client.workflow.getHandle(workflowId).executeUpdate(controlUpdates[control], { args: [request], updateId }),
+      );
+    } catch (error) {
+      // A rollout that starts paused can be resumed a moment before the planner has started its workflow.
+      const isEarly = control === "resume" && error instanceof WorkflowNotFoundError;
+      if (!isEarly || Date.now() + START_AGAIN_MS >= untilMs) throw unanswered(call, error);
+      await new Promise((resolve) => setTimeout(resolve, START_AGAIN_MS));
+    }
   }
 }
 
