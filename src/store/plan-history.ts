@@ -74,7 +74,7 @@ export async function readConfigPairs(db: Db, { fleet, n }: RolloutName): Promis
   return rows;
 }
 
-export type Origin = WantedState & { wasChanged: boolean };
+export type Origin = WantedState & { wasChanged: boolean; brought: string[] };
 
 /**
  * What these hosts ran before the rollouts that have not succeeded and that no success has followed. A host that caught up
@@ -101,6 +101,7 @@ export async function readOrigins(
            filter (where t.to_version is not null))[1] as version,
          (array_agg(encode(coalesce(t.back_config_hash, t.from_config_hash), 'hex') order by t.created_at)
            filter (where t.to_config_hash is not null and t.n > 0))[1] as config,
+         array_remove(array_agg(t.to_version) || array_agg(encode(t.to_config_hash, 'hex')), null) as brought,
          bool_or(t.was_changed or exists (select from attempts a
            where (a.fleet, a.n, a.host) = (t.fleet, t.n, t.host) and a.offered_at is not null)) as "wasChanged"
        from found t where t.host in (select * from unnest($1::uuid[])) group by t.host`,

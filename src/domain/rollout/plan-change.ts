@@ -83,7 +83,9 @@ function changeTargetOf({ allowDowngrade }: PlanInput, baseline: Baseline, host:
   const target = targetOf(host, want);
   if (whyLeftOut(allowDowngrade, host)?.code === "downgrade_not_allowed") return undefined;
   if (target !== undefined) return withRollbackTarget(baseline, host, target);
-  if (!wasChanged(host)) return undefined;
+  // After a restore, a host may run what no known rollout brought.
+  const isBrought = host.origin?.brought.some((part) => part === host.is.version || part === host.is.config) === true;
+  if (!wasChanged(host) || !isBrought) return undefined;
   // It has the change already. As a target it is watched, and a rollback returns it.
   const back = rollbackTargetOf(baseline, host);
   const is = { version: back.version ?? "", config: back.config, hasConfig: true };

@@ -51,8 +51,11 @@ export type PlanHost = {
   /** It is a target of the active rollout. */
   isTarget: boolean;
   isConnected?: boolean;
-  /** What it ran before the unfinished rollouts that have it as a target, in the parts that they change. */
-  origin?: (WantedState & { wasChanged: boolean }) | null;
+  /**
+   * What it ran before the unfinished rollouts that have it as a target, in the parts that they change.
+   * `brought`: the versions and configurations that they were to give it.
+   */
+  origin?: (WantedState & { wasChanged: boolean; brought: readonly string[] }) | null;
   /** Whether the server has a signed archive of this version for it. */
   hasArchive?: (version: string) => boolean;
 };
