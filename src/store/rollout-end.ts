@@ -28,7 +28,8 @@ export async function endRolloutRow(
   const owner = await lockFleet(tx, fleet);
   const row = await readRollout(tx, fleet, n, "update");
   if (row === undefined || row.finishedAt !== null) return;
-  if (isOvertaken(row, outcome)) return;
+  // An end with a reason of its own, such as that of a restore, does not wait for a hold.
+  if (isOvertaken(because === null ? row : { ...row, holds: {} }, outcome)) return;
   const code = CANCELS[outcome];
   if (code !== undefined) await cancelWaiting(tx, row, code, now);
   await tx.query(

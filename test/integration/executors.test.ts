@@ -20,6 +20,7 @@ import { createWebReceiver, type WebReceiver } from "../support/receivers.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/rollout-world.ts";
 import { putArtifact } from "../support/row-hosts.ts";
 import { bundleOf } from "../support/bundles.ts";
+import { configureHosts } from "../support/configure-hosts.ts";
 import { killWorker } from "../support/kill-worker.ts";
 import { mentioning } from "../support/mentioning.ts";
 
@@ -135,6 +136,7 @@ async function commit(version: string, spec: unknown, policy: Record<string, unk
       spec: executor,
     },
   ];
+  await configureHosts(world.pool, objects);
   await applySnapshot(world.pool, commits.toString(16).padStart(40, "0"), objects);
   await pokeReconcile(world.client, "commit");
 }
@@ -253,7 +255,7 @@ describe("AWX", () => {
       job.status = "successful";
     };
     await ensureWorker();
-    await commit("0.161.0", awxSpec(), { targetTimeout: "3s" });
+    await commit("0.161.0", awxSpec(), { targetTimeout: "10s" });
     const attempt = await ended("h0");
     expect(attempt).toMatchObject({ phase: "failed", failureClass: "timeout" });
     expect(attempt.error).toEqual(mentioning(100, "other", "0.160.0"));
