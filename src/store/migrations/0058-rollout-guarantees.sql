@@ -10,7 +10,10 @@ create function pg_temp.baseline_before(of_fleet text, before_n int) returns jso
   select jsonb_build_object('fleet', fleet, 'commit', commit, 'version', version, 'renderVersion', version, 'hasRun', true)
     from rollouts where fleet = of_fleet and kind = 'change' and state = 'succeeded' and n < before_n order by n desc limit 1
 $$;
+-- Filling the new column is no change of the rollout, so its revision stays.
+alter table rollouts disable trigger rollout_change_noted;
 update rollouts r set baseline = pg_temp.baseline_before(fleet, n) from fleets f where f.name = r.fleet and r.n = f.next_n - 1 and r.n > 0;
+alter table rollouts enable trigger rollout_change_noted;
 update fleets set baseline = pg_temp.baseline_before(name, next_n);
 
 -- Stops of earlier rollouts that nobody has lifted.
