@@ -70,7 +70,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
     });
     await page.getByRole("link", { name: "demo #2" }).first().click({ timeout: ROLLOUT_MS });
     await state("paused");
-    await text(/\bcanary\b.*\bhealthy\b/).waitFor(); // a dialog that is open meanwhile asks to read that first
+    await text("no_evidence").waitFor(); // a dialog that is open meanwhile asks to read that first
     await text(/1 failure/).waitFor();
     await page
       .getByRole("region", { name: /^Failures/ })
