@@ -1,5 +1,5 @@
 /**
- * The arrows of docs/arrows.md: an import goes down its own column or along an arrow. Each rule's comment says why,
+ * The dependency rules (docs/internals/architecture.md): an import goes down its own column or along an arrow. Each rule's comment says why,
  * and what to do instead.
  */
 const only = (name, from, allowed, comment) => ({

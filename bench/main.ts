@@ -1,4 +1,4 @@
-/** `npm run bench [-- NAME…]`: each benchmark in a process of its own; a table for people, a JSON line per figure, RESULTS.md. */
+/** `npm run bench [-- NAME…]`: each benchmark in a process of its own; a table for people, a JSON line per figure, benchmarks.md. */
 import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
 import { cpus } from "node:os";
@@ -22,7 +22,7 @@ const NAMES = [
   "rollout",
 ] as const;
 const LIMIT_MS = 30 * 60_000;
-const RESULTS = fileURLToPath(new URL("./RESULTS.md", import.meta.url));
+const RESULTS = fileURLToPath(new URL("../docs/reference/benchmarks.md", import.meta.url));
 
 const asked = process.argv.slice(2);
 const unknown = asked.filter((name) => !NAMES.some((known) => known === name));
@@ -33,7 +33,7 @@ if (unknown.length > 0) {
 for (const name of NAMES.filter((known) => asked.length === 0 || asked.includes(known))) {
   // One that cannot run here (no Go, no Chromium) does not keep the others from it.
   await measure(name).catch((error: Error) => {
-    console.error(`${name} was not measured, and its section of RESULTS.md stays as it is: ${error.message}`);
+    console.error(`${name} was not measured, and its section of benchmarks.md stays as it is: ${error.message}`);
     process.exitCode = 1;
   });
 }
@@ -50,7 +50,7 @@ async function measure(name: string): Promise<void> {
   await keep(name, section);
 }
 
-/** Replaces one section of RESULTS.md and leaves the others. */
+/** Replaces one section of benchmarks.md and leaves the others. */
 async function keep(name: string, section: string): Promise<void> {
   const before = await readFile(RESULTS, "utf8").catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;

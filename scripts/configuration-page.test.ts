@@ -1,4 +1,4 @@
-/** docs/configuration.md and docs/updater-configuration.md have the keys of the code and no others, with the defaults of the code. */
+/** docs/reference/configuration.md and docs/reference/updater-configuration.md have the keys of the code and no others, with the defaults of the code. */
 import { readFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
 import { describe, expect, test } from "vitest";
@@ -9,7 +9,7 @@ import { overridablePaths } from "../src/domain/config/strict-yaml.ts";
 import { parseUpdaterConfig, type UpdaterSettings } from "../src/updater/config.ts";
 import { withTables } from "./generate-configuration.ts";
 
-const pageOf = (name: string): string => readFileSync(new URL(`../docs/${name}.md`, import.meta.url), "utf8");
+const pageOf = (name: string): string => readFileSync(new URL(`../docs/reference/${name}.md`, import.meta.url), "utf8");
 const page = pageOf("configuration");
 /** What lies on hosts has a page of its own. */
 const updaterPage = pageOf("updater-configuration");

@@ -1,4 +1,4 @@
-/** docs/container.md and deploy/container fit each other and the updater's configuration; no engine is needed to know that. */
+/** docs/operate/containers.md and deploy/container fit each other and the updater's configuration; no engine is needed to know that. */
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { parse } from "yaml";
@@ -7,7 +7,7 @@ import { z } from "zod";
 import { parseUpdaterConfig } from "../src/updater/config.ts";
 
 const read = (path: string): string => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
-const page = read("docs/container.md");
+const page = read("docs/operate/containers.md");
 const dockerfile = read("deploy/container/Dockerfile");
 const [composeText = "", kubernetesText = ""] = Array.from(
   page.matchAll(/```yaml\n(.+?)```/gs),

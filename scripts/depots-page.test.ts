@@ -1,4 +1,4 @@
-/** docs/depots.md tells of a configuration that holds, of metrics that exist, and of all of them. */
+/** docs/operate/depots.md tells of a configuration that holds, of metrics that exist, and of all of them. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { createTestNode } from "../test/support/depot.ts";
@@ -6,7 +6,7 @@ import { parseDepotConfig } from "../src/depot/config.ts";
 import { readMetrics } from "../src/depot/metrics.ts";
 import { ERRORS } from "../src/domain/errors.ts";
 
-const page = readFileSync(new URL("../docs/depots.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../docs/operate/depots.md", import.meta.url), "utf8");
 
 test("its configuration holds", () => {
   const [, text = ""] = /```yaml\n(.*?)```/s.exec(page) ?? [];

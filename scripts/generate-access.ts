@@ -1,9 +1,9 @@
-/** Writes docs/access.md from the table of who may call what. Run `node scripts/generate-access.ts` after adding a call. */
+/** Writes docs/reference/access.md from the table of who may call what. Run `node scripts/generate-access.ts` after adding a call. */
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall } from "../src/domain/rest/access.ts";
 
-export const ACCESS_PAGE = fileURLToPath(new URL("../docs/access.md", import.meta.url));
+export const ACCESS_PAGE = fileURLToPath(new URL("../docs/reference/access.md", import.meta.url));
 
 const HEAD = `# Who may do what
 

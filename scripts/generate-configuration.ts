@@ -1,11 +1,11 @@
-/** Rewrites the tables of docs/configuration.md. Run `node scripts/generate-configuration.ts` after changing a key. */
+/** Rewrites the tables of docs/reference/configuration.md. Run `node scripts/generate-configuration.ts` after changing a key. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { parse } from "yaml";
 import { z } from "zod";
 import { depotSchema } from "../src/depot/config.ts";
 import { serverSchema } from "../src/domain/config/server-schema.ts";
 
-const PAGE = new URL("../docs/configuration.md", import.meta.url);
+const PAGE = new URL("../docs/reference/configuration.md", import.meta.url);
 const MEANINGS = new URL("configuration-meanings.yaml", import.meta.url);
 const SCHEMAS = { myriarchd: serverSchema, "myriarch-depot": depotSchema };
 /** Optional in the schema because a variable may stand in for the file. */

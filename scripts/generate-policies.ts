@@ -1,4 +1,4 @@
-/** Fills the marked parts of docs/policies.md with what the planner makes of the starter policy. */
+/** Fills the marked parts of docs/guides/policies.md with what the planner makes of the starter policy. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { DateTime } from "luxon";
 import { parse } from "yaml";
@@ -8,7 +8,7 @@ import { previewFleet, type FleetPreview } from "../src/domain/rollout/preview.t
 import { judgeThreshold } from "../src/domain/rollout/threshold.ts";
 import { planHost, planInput } from "../test/support/planning.ts";
 
-export const POLICIES_PAGE = new URL("../docs/policies.md", import.meta.url);
+export const POLICIES_PAGE = new URL("../docs/guides/policies.md", import.meta.url);
 
 const source = readFileSync(new URL("../examples/starter/policies/careful.yaml", import.meta.url), "utf8");
 const policy = freezePolicy("careful", SPECS.RolloutPolicy.parse((parse(source) as { spec: unknown }).spec));

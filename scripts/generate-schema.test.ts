@@ -1,4 +1,4 @@
-/** docs/schema.md and the example's schema files say what the definitions say. After a change: node scripts/generate-schema.ts */
+/** docs/reference/schema.md and the example's schema files say what the definitions say. After a change: node scripts/generate-schema.ts */
 import { readdir, readFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { EXAMPLE_SCHEMAS, SCHEMA_PAGE } from "./generate-schema.ts";
 import { CODE_NOTES } from "./schema-codes.ts";
 import { schemaPage } from "./schema-page.ts";
 
-describe("docs/schema.md", () => {
+describe("docs/reference/schema.md", () => {
   test("is what the generator writes", async () => {
     expect(await readFile(SCHEMA_PAGE, "utf8")).toBe(schemaPage());
   });

@@ -1,5 +1,5 @@
 /**
- * Writes docs/schema.md and the schema files of examples/quickstart, all from the definitions that validate. Run
+ * Writes docs/reference/schema.md and the schema files of examples/quickstart, all from the definitions that validate. Run
  * `node scripts/generate-schema.ts` after changing a kind or a code of an issue.
  */
 import { mkdir, writeFile } from "node:fs/promises";
@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { schemaFiles } from "../src/cli/schema.ts";
 import { schemaPage } from "./schema-page.ts";
 
-export const SCHEMA_PAGE = fileURLToPath(new URL("../docs/schema.md", import.meta.url));
+export const SCHEMA_PAGE = fileURLToPath(new URL("../docs/reference/schema.md", import.meta.url));
 export const EXAMPLE_SCHEMAS = fileURLToPath(new URL("../examples/quickstart/.schema/", import.meta.url));
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -1,4 +1,4 @@
-/** The ledgers (docs/contract.md, docs/invariants.md) and the tests agree: a test names the ids it covers in its title. */
+/** The ledgers (test/ledgers/contract.md, test/ledgers/invariants.md) and the tests agree: a test names the ids it covers in its title. */
 import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
@@ -22,8 +22,8 @@ function idsIn(source: string): string[] {
   return tags.flatMap((tag) => tag.match(/[A-Z]\d+/g) ?? []);
 }
 
-const contract = rowsOf("docs/contract.md");
-const invariants = rowsOf("docs/invariants.md");
+const contract = rowsOf("test/ledgers/contract.md");
+const invariants = rowsOf("test/ledgers/invariants.md");
 const rows = [...contract, ...invariants];
 const files = globSync("{src,test,scripts,chaos,web/src}/**/*.test.ts", { cwd: root });
 const tagged = new Set(files.filter((file) => file !== "scripts/ledgers.test.ts").flatMap((file) => idsIn(read(file))));
@@ -47,8 +47,8 @@ test("an invariant is tested, or says what is missing", () => {
 });
 
 describe.each([
-  ["docs/contract.md", contract, "RGU"],
-  ["docs/invariants.md", invariants, "DVFHAP"],
+  ["test/ledgers/contract.md", contract, "RGU"],
+  ["test/ledgers/invariants.md", invariants, "DVFHAP"],
 ])("%s", (_page, ledger, letters) => {
   test("numbers each group of rows from 1", () => {
     const groups = Map.groupBy(

@@ -1,4 +1,4 @@
-/** docs/metrics.md says what the registries and the alerts say. After a change: node scripts/generate-metrics.ts */
+/** docs/reference/metrics.md says what the registries and the alerts say. After a change: node scripts/generate-metrics.ts */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { METRICS_PAGE, metricsIn, metricsPage, readAlerts } from "./generate-metrics.ts";

@@ -1,4 +1,4 @@
-/** docs/notifications.md tells of the kinds, keys and headers that exist, and its code verifies what is sent. */
+/** docs/guides/notifications.md tells of the kinds, keys and headers that exist, and its code verifies what is sent. */
 import { createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -10,7 +10,7 @@ import { notificationTargets } from "../src/domain/config/notifications.ts";
 import { parseServerConfig } from "../src/domain/config/server-config.ts";
 import { SAMPLES } from "../test/support/notification-samples.ts";
 
-const page = readFileSync(new URL("../docs/notifications.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../docs/guides/notifications.md", import.meta.url), "utf8");
 const operating = readFileSync(new URL("../docs/operating.md", import.meta.url), "utf8");
 const block = (language: string, of = page): string =>
   new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";

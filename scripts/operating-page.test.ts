@@ -12,9 +12,9 @@ import { CONTROLS, WORKFLOW_IDS } from "../src/workflows/messages.ts";
 const root = fileURLToPath(new URL("../", import.meta.url));
 const pages = [
   "docs/operating.md",
-  "docs/runbooks.md",
-  "docs/configuration.md",
-  "docs/metrics.md",
+  "docs/operate/runbooks.md",
+  "docs/reference/configuration.md",
+  "docs/reference/metrics.md",
   "deploy/compose/README.md",
   "deploy/kubernetes/README.md",
 ];

@@ -11,7 +11,7 @@ import { anchorsOf, apiCallsOf, commandsOf, isPlaceholder, linksOf, type PageCom
 const root = fileURLToPath(new URL("../", import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 // not the changelog: it tells of what was
-const pages = globSync(["README.md", "CONTRIBUTING.md", "{docs,deploy,examples,bench,chaos}/**/*.md"], { cwd: root });
+const pages = globSync(["README.md", "CONTRIBUTING.md", "{docs,deploy,examples,test/ledgers}/**/*.md"], { cwd: root });
 const parsers = await loadParsers();
 const { paths } = JSON.parse(await describeApi()) as { paths: Record<string, object> };
 paths["/api/v1/openapi.json"] = { get: {} }; // the description leaves itself out
@@ -89,7 +89,7 @@ test.each([
   "`DELETE /api/v1/rollouts`",
   "`curl https://fleet.example.com/api/v1/depot`",
   "[a page](docs/none.md)",
-  "[a heading](docs/upgrade.md#none)",
+  "[a heading](docs/operate/upgrade.md#none)",
 ])("the mistake is found in %j", (text) => {
   expect(mistakesOf("README.md", text)).toHaveLength(1);
 });

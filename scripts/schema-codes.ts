@@ -1,5 +1,5 @@
 /**
- * What docs/schema.md says of each code of an issue: what it means, and a small repository in which it appears. The message
+ * What docs/reference/schema.md says of each code of an issue: what it means, and a small repository in which it appears. The message
  * on the page is the one that the validator gives for that repository, so that it is never out of date.
  */
 import type { IssueCode } from "../src/domain/gitops/issue-codes.ts";

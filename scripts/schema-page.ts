@@ -1,4 +1,4 @@
-/** The text of docs/schema.md: what is written by hand stands in schema-page.txt, the rest comes from the definitions. */
+/** The text of docs/reference/schema.md: what is written by hand stands in schema-page.txt, the rest comes from the definitions. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { z } from "zod";

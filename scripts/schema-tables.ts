@@ -1,4 +1,4 @@
-/** The tables of docs/schema.md: one per object of a JSON Schema, with field, type, default, required and meaning. */
+/** The tables of docs/reference/schema.md: one per object of a JSON Schema, with field, type, default, required and meaning. */
 
 /** What of JSON Schema the definitions of ours come to. */
 export type Schema = {

@@ -1,4 +1,4 @@
-/** docs/validate.md tells of formats and files that exist. Commands and links: pages.test.ts. */
+/** docs/guides/validate.md tells of formats and files that exist. Commands and links: pages.test.ts. */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,7 +8,7 @@ import { runMyrctl } from "../src/cli/program.ts";
 import { checkSchema } from "../src/domain/gitops/schema-issues.ts";
 import { sampleAgent } from "../src/domain/gitops/kinds/sample-agent.ts";
 
-const path = fileURLToPath(new URL("../docs/validate.md", import.meta.url));
+const path = fileURLToPath(new URL("../docs/guides/validate.md", import.meta.url));
 const page = readFileSync(path, "utf8");
 
 test("every format stands in its table, and no other", async () => {
@@ -28,7 +28,7 @@ test("its sample agent is one", () => {
 
 test("its commands for CI are those of the files that myrctl init writes", () => {
   const files = [".github/workflows/validate.yml", ".gitlab-ci.yml"].map((name) =>
-    readFileSync(join(dirname(path), "../examples/starter", name), "utf8"),
+    readFileSync(join(dirname(path), "../../examples/starter", name), "utf8"),
   );
   const commands = Array.from(page.matchAll(/node "\$MYRIARCH_DIR[^\n]+/g), ([line]) => line);
   expect(commands).toHaveLength(3);

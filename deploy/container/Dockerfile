@@ -1,5 +1,5 @@
 # A collector that is kept up to date in a container: the updater as main process, the upstream supervisor below it, and
-# the collector that an empty volume begins with. docs/container.md says how it is run.
+# the collector that an empty volume begins with. docs/operate/containers.md says how it is run.
 #
 #   docker build -f deploy/container/Dockerfile -t otelcol-managed:0.161.0 .
 #

@@ -1,4 +1,4 @@
-# Configuration of the updater in its image. Mount a file of your own over it; docs/updater-configuration.md has every key.
+# Configuration of the updater in its image. Mount a file of your own over it; docs/reference/updater-configuration.md has every key.
 server:
   endpoint: wss://fleet.example.com/v1/opamp
   tokenFile: /run/secrets/enrollment_token

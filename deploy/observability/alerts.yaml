@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: "Too many hosts of {{ $labels.fleet }} failed: its rollout has paused itself"
           description: "Look at the failed targets (`myrctl rollouts show FLEET/N --targets`) before you resume; `rollback` takes back what was changed."
-          page: docs/runbooks.md#a-bad-release-is-on-its-way
+          page: docs/operate/runbooks.md#a-bad-release-is-on-its-way
       - alert: MyriarchNoWorker
         expr: sum(max by (state) (myriarch_workers)) == 0
         for: 5m
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "Temporal answers no replica: rollouts stand still"
           description: "`pause` and `abort` work without it. See that it runs and that `temporal.address` is reachable; afterwards everything goes on by itself."
-          page: docs/runbooks.md#temporal-is-down
+          page: docs/operate/runbooks.md#temporal-is-down
   - name: myriarch-git
     rules:
       - alert: MyriarchGitNotFetched
@@ -60,7 +60,7 @@ groups:
         annotations:
           summary: "Depot {{ $labels.depot }} does not answer the server"
           description: "`myrctl depots status` has the cause. See that it runs and is reachable, or remove it when it is gone for good."
-          page: docs/depots.md#when-something-is-wrong
+          page: docs/operate/depots.md#when-something-is-wrong
       - alert: MyriarchDepotDiskFailed
         expr: depot_disk_up == 0
         for: 5m
@@ -68,7 +68,7 @@ groups:
         annotations:
           summary: "Disk {{ $labels.disk }} of {{ $labels.instance }} has failed"
           description: "The other disks and depots serve on. Replace it; it is filled again by itself."
-          page: docs/depots.md#when-something-is-wrong
+          page: docs/operate/depots.md#when-something-is-wrong
       - alert: MyriarchArtifactLost
         expr: sum(max by (state) (myriarch_artifacts{state=~"lost|unreachable"})) > 0
         for: 5m
@@ -105,7 +105,7 @@ groups:
         annotations:
           summary: "The newest rows of the audit log are gone"
           description: "Somebody cut them off, or the database was restored to an earlier moment. `myrctl audit verify --head HASH` with the label `hash` of before says whether the chain still has it."
-          page: docs/runbooks.md#the-database-was-restored-to-an-earlier-moment
+          page: docs/operate/runbooks.md#the-database-was-restored-to-an-earlier-moment
       - alert: MyriarchDatabaseAway
         expr: max(myriarch_database_up) == 0
         for: 2m
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: "{{ $value }} notifications were given up in the last day: somebody was not told"
           description: "`myrctl notifications list` names receiver and cause; what failed can be sent again."
-          page: docs/notifications.md#when-it-does-not-arrive
+          page: docs/guides/notifications.md#when-it-does-not-arrive
       - alert: MyriarchWorkflowTasksWait
         expr: histogram_quantile(0.95, sum by (le) (rate(myriarch_temporal_workflow_task_wait_seconds_bucket[10m]))) > 5
         for: 15m
@@ -138,7 +138,7 @@ groups:
         annotations:
           summary: "Workflow tasks wait more than 5 s for a worker"
           description: "Rollouts and controls are slow. Check the CPU of the workers and of Temporal; add a worker if they are busy."
-          page: docs/observability.md#metrics
+          page: docs/operate/monitoring.md#metrics
       - alert: MyriarchNotScraped
         expr: up{job=~"myriarch|myriarch-worker|myriarch-depot"} == 0
         for: 5m

@@ -100,11 +100,11 @@ export const RELEASES = {
 export const DEPOTS = {
   depot_generation: {
     cause: "The list of archives changed meanwhile, or the database was restored.",
-    advice: "If it lasts, run [after-restore](backup.md#restore-the-database).",
+    advice: "If it lasts, run [after-restore](../operate/backup.md#restore-the-database).",
   },
   depot_set: {
     cause: "The depot keeps another list than the server asked about.",
-    advice: "If it lasts, run [after-restore](backup.md#restore-the-database).",
+    advice: "If it lasts, run [after-restore](../operate/backup.md#restore-the-database).",
   },
   depot_epoch: {
     cause: "The depot's disks belong to another installation.",
@@ -124,7 +124,7 @@ export const DEPOTS = {
   },
   depot_held: {
     cause: "The database does not know archives in use, as after a restore.",
-    advice: "Run [after-restore](backup.md#restore-the-database).",
+    advice: "Run [after-restore](../operate/backup.md#restore-the-database).",
   },
   depot_cancelled: {
     cause: "The server cancelled a transfer.",

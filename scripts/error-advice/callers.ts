@@ -32,7 +32,7 @@ export const REQUESTS = {
   },
   sign_in_not_configured: {
     cause: "This replica has no `auth.oidc` section.",
-    advice: "Use an API token, or [set up OIDC](operating.md#people).",
+    advice: "Use an API token, or [set up OIDC](../operating.md#people).",
   },
   sign_in_unknown: {
     cause: "The sign-in expired, was used, or its cookie is missing.",
@@ -99,7 +99,7 @@ export const SERVER = {
   },
   temporal_unavailable: {
     cause: "Temporal is down or unreachable.",
-    advice: "Follow the [runbook](runbooks.md#temporal-is-down).",
+    advice: "Follow the [runbook](../operate/runbooks.md#temporal-is-down).",
   },
   config_invalid: {
     cause: "A setting is unknown, missing or wrong.",
@@ -107,11 +107,11 @@ export const SERVER = {
   },
   schema_too_new: {
     cause: "A release two or more ahead has migrated this database.",
-    advice: "Run that release or the one before it: see [upgrade](upgrade.md#going-back).",
+    advice: "Run that release or the one before it: see [upgrade](../operate/upgrade.md#going-back).",
   },
   restore_refused: {
     cause: "A precondition of this step of the restore does not hold.",
-    advice: "Do what the message says and repeat [the step](backup.md#restore-the-database).",
+    advice: "Do what the message says and repeat [the step](../operate/backup.md#restore-the-database).",
   },
   sync_failed: {
     cause: "Git could not fetch the branch. The last snapshot stays in force.",
@@ -134,7 +134,7 @@ export const NOTIFICATIONS = {
   },
   notification_target_broken: {
     cause: "The worker cannot use the target's settings or secret.",
-    advice: "Correct the [target](notifications.md) on every worker.",
+    advice: "Correct the [target](../guides/notifications.md) on every worker.",
   },
   notification_recipients_refused: {
     cause: "The mail server rejected some addresses.",

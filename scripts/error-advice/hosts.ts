@@ -56,7 +56,7 @@ export const ROLLOUTS = {
   version_revoked: { cause: "An admin revoked this release.", advice: "Choose another version." },
   updater_missing: {
     cause: "No updater has reported for this collector.",
-    advice: "[Install the updater](updater.md) with the collector's enrollment token.",
+    advice: "[Install the updater](../operate/updater.md) with the collector's enrollment token.",
   },
   updater_mismatch: {
     cause: "Updater and collector differ in credential or host name.",
@@ -84,7 +84,7 @@ export const ROLLOUTS = {
   },
   render_failed: {
     cause: "The blueprint fails with this host's attributes or parameters.",
-    advice: "Correct it in Git; reproduce it with [render](validate.md).",
+    advice: "Correct it in Git; reproduce it with [render](../guides/validate.md).",
   },
   incompatible: {
     cause: "The configuration uses components that this collector lacks.",
@@ -99,7 +99,7 @@ export const EXECUTORS = {
   },
   executor_refused: {
     cause: "AWX or the webhook rejected the request.",
-    advice: "Check credential and [job template](executors.md), then retry the rollout.",
+    advice: "Check credential and [job template](../guides/executors.md), then retry the rollout.",
   },
   executor_unreachable: {
     cause: "The executor is down or unreachable from the worker.",

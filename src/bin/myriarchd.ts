@@ -16,7 +16,7 @@ const command = new Command("myriarchd")
     "The server of Myriarch: REST API, web page, webhook, OpAMP endpoint, artifact downloads, and the Temporal workers.\n" +
       "Without --roles it supervises one API and one worker process.",
   )
-  .requiredOption("--config <file>", "YAML file; see docs/configuration.md")
+  .requiredOption("--config <file>", "YAML file; see docs/reference/configuration.md")
   .option("--roles <role>", "run only this one: api or worker")
   .action(async (options: { config: string; roles?: string }) => run(options));
 command
@@ -27,7 +27,7 @@ command
   });
 command
   .command("after-restore")
-  .description("make a restored database safe to run on, before any server starts; see docs/backup.md")
+  .description("make a restored database safe to run on, before any server starts; see docs/operate/backup.md")
   .option("--without-depot <node...>", "depots that are lost and are not asked")
   .option("--finish", "when the servers run again: let new rollouts start by themselves")
   .action(async (options: RestoreOptions) => {

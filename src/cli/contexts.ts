@@ -89,7 +89,7 @@ function parse(file: string, document: Document): Contexts {
     const [issue] = parsed.error.issues;
     const keys = issue?.code === "unrecognized_keys" ? `: ${issue.keys.join(", ")}` : "";
     throw new UsageError(
-      `${file}: ${issue?.path.join(".") || "the file"} is not as it should be${keys}; see docs/myrctl.md`,
+      `${file}: ${issue?.path.join(".") || "the file"} is not as it should be${keys}; see docs/reference/myrctl.md`,
     );
   }
   return { file, current: parsed.data.current, byName: new Map(Object.entries(parsed.data.contexts)) };

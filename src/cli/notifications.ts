@@ -46,7 +46,7 @@ export function addNotifications(program: Command, context: Context): void {
     .action(async () => {
       const { items } = await answered((await context.api()).GET("/api/v1/notifications/targets"));
       context.show(items, () =>
-        table(items, TARGETS, "no receiver is configured: see notifications in docs/configuration.md"),
+        table(items, TARGETS, "no receiver is configured: see notifications in docs/reference/configuration.md"),
       );
     });
   notifications

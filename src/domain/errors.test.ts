@@ -5,7 +5,7 @@ import { ERRORS, failure, isFailure, type ErrorCode } from "./errors.ts";
 
 const codes = Object.keys(ERRORS) as ErrorCode[];
 
-describe("docs/errors.md", () => {
+describe("docs/reference/errors.md", () => {
   it("has the row of every code, and no row of a code that does not exist", async () => {
     const rows = (await readFile(ERRORS_PAGE, "utf8")).split("\n").filter((line) => line.startsWith("| `"));
     // after adding a code: node scripts/generate-errors.ts

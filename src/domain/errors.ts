@@ -2,7 +2,7 @@
  * The one catalogue of errors. A code is permanent; it decides what everybody does:
  * `status` answers HTTP, `handling` decides retries ("halt": a retry cannot mend it, "retry": trying again may,
  * "wait": it mends itself at a known moment or when a person acts), `tell` whom to notify.
- * docs/errors.md has one entry per code; a test compares both ways.
+ * docs/reference/errors.md has one entry per code; a test compares both ways.
  */
 type Entry = {
   status: number;

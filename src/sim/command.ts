@@ -71,7 +71,10 @@ export const createSimCommand = (act: {
     .description("Simulates hosts (a collector and an updater each) over real OpAMP connections, with scripted faults.")
     .option("--server <url>", "ws:// or wss:// URL of myriarchd (required)")
     .option("--token-file <file>", "file with an enrollment token (required)")
-    .option("--scenario <file>", "YAML file that says which hosts there are and what happens; see docs/simulator.md")
+    .option(
+      "--scenario <file>",
+      "YAML file that says which hosts there are and what happens; see docs/reference/simulator.md",
+    )
     .option("--report <file>", "writes the simulator's own account of all hosts as JSON at the end")
     .option("--seed <n>", "the same seed, the same decisions (default: the scenario's, else a random one)", count)
     .option("--hosts <n>", "how many hosts (of a scenario: what its shares are of)", hostCount, 60)

@@ -1,6 +1,6 @@
 /**
  * Everything that the API, the worker and automation say to each other through Temporal: workflow ids, task queues,
- * signals, updates, queries, search attributes. Names are permanent (docs/contract.md, "Temporal").
+ * signals, updates, queries, search attributes. Names are permanent (test/ledgers/contract.md, "Temporal").
  */
 import { defineQuery, defineSignal, defineUpdate } from "@temporalio/workflow";
 import type { SignalKind } from "../domain/rollout/trace-signals.ts";

@@ -28,7 +28,7 @@ import {
 } from "../support/updater-host.ts";
 import { demoArchive, ProcessHost } from "../support/updater-process.ts";
 
-const PAGE = join(import.meta.dirname, "../../docs/updater.md");
+const PAGE = join(import.meta.dirname, "../../docs/operate/updater.md");
 let built: Awaited<ReturnType<typeof builtExecutable>>;
 let authority: SigningAuthority;
 let good: Archive;

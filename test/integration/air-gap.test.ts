@@ -1,4 +1,4 @@
-/** docs/air-gap.md: its commands are run as they stand, with a folder in the place of the internet. */
+/** docs/guides/air-gap.md: its commands are run as they stand, with a folder in the place of the internet. */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -12,7 +12,7 @@ import { createUploadWorld, type UploadWorld } from "../support/uploads.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const page = await readFile(join(ROOT, "docs/air-gap.md"), "utf8");
+const page = await readFile(join(ROOT, "docs/guides/air-gap.md"), "utf8");
 const blocks = (language: string): string[] =>
   Array.from(page.matchAll(new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "gs")), ([, text = ""]) => text);
 const [fill = "", look = "", upload = ""] = blocks("sh");

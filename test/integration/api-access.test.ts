@@ -1,4 +1,4 @@
-/** The matrix: every call of the API as nobody, viewer, operator and admin, over HTTP, against docs/access.md's table. */
+/** The matrix: every call of the API as nobody, viewer, operator and admin, over HTTP, against docs/reference/access.md's table. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall, type Asker } from "../../src/domain/rest/access.ts";
 import type { TestApi } from "../support/api.ts";

@@ -1,4 +1,4 @@
-/** Named regressions of replication over real depot processes (docs/invariants.md). */
+/** Named regressions of replication over real depot processes (test/ledgers/invariants.md). */
 import { rm } from "node:fs/promises";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -42,7 +42,7 @@ const states = () => column("select state from rollouts where kind = 'change' or
 const begun = (): string[] => journal.flatMap((entry) => (entry.what === "begun" ? [entry.version] : []));
 const onEveryHost = (...versions: string[]): string[] => versions.flatMap((one) => Array<string>(HOSTS).fill(one));
 const run = (page: string, words: string): Promise<string> =>
-  runShell(blockOf(`docs/${page}.md`, words), dirname(it.server.configFile), {
+  runShell(blockOf(`docs/operate/${page}.md`, words), dirname(it.server.configFile), {
     ...it.env,
     DISK: it.depot.disks[0] ?? "",
   });
@@ -75,9 +75,9 @@ async function follow(text: string, values: Record<string, string> = {}): Promis
   }
 }
 const followBlock = (page: string, words: string, values?: Record<string, string>): Promise<void> =>
-  follow(`\`\`\`sh\n${blockOf(`docs/${page}.md`, words)}\`\`\``, values);
+  follow(`\`\`\`sh\n${blockOf(`docs/operate/${page}.md`, words)}\`\`\``, values);
 const runbook = async (title: string): Promise<string> =>
-  (await readFile(new URL("../../docs/runbooks.md", import.meta.url), "utf8"))
+  (await readFile(new URL("../../docs/operate/runbooks.md", import.meta.url), "utf8"))
     .split(/^##+ /m)
     .find((part) => part.startsWith(title)) ?? "";
 

@@ -1,4 +1,4 @@
-/** Migrations under their lock, and which release starts on which schema (docs/upgrade.md). */
+/** Migrations under their lock, and which release starts on which schema (docs/operate/upgrade.md). */
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * docs/myrctl.md: what it shows is what myrctl prints. Each line after `$` is run against a server, and the page is put
+ * docs/reference/myrctl.md: what it shows is what myrctl prints. Each line after `$` is run against a server, and the page is put
  * together again from the answers; `vitest -u` writes it. Times and requests' numbers are those of the page.
  */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -12,7 +12,7 @@ import { insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.
 import { createTestApi, type TestApi } from "../support/api.ts";
 import { myrctl } from "../support/myrctl.ts";
 
-const PAGE = fileURLToPath(new URL("../../docs/myrctl.md", import.meta.url));
+const PAGE = fileURLToPath(new URL("../../docs/reference/myrctl.md", import.meta.url));
 let api: TestApi;
 let home: string;
 let connection: NodeJS.ProcessEnv;

@@ -1,4 +1,4 @@
-/** docs/observability.md and docs/secrets.md, on one installation of real processes that is never restarted. */
+/** docs/operate/monitoring.md and docs/operate/secrets.md, on one installation of real processes that is never restarted. */
 import { createHmac, randomBytes, randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

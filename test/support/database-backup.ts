@@ -1,4 +1,4 @@
-/** Backup and restore of a test's database: by the commands of docs/backup.md where the tools are new enough. */
+/** Backup and restore of a test's database: by the commands of docs/operate/backup.md where the tools are new enough. */
 import { spawnSync } from "node:child_process";
 import pg from "pg";
 import { ownServices } from "./own-services.ts";
@@ -15,7 +15,7 @@ function hasTools(): boolean {
 export async function backUp(url: string, folder: string): Promise<() => Promise<void>> {
   const name = new URL(url).pathname.slice(1);
   const drop = `drop database ${name} with (force)`;
-  const run = (tool: string) => runShell(blockOf("docs/backup.md", tool), folder, { DATABASE_URL: url });
+  const run = (tool: string) => runShell(blockOf("docs/operate/backup.md", tool), folder, { DATABASE_URL: url });
   if (hasTools()) {
     await run("pg_dump");
     return async () => {

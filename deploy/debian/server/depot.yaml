@@ -1,5 +1,5 @@
 # Give each depot its own name, and addresses that the servers and the other depots can reach.
-# All keys: /usr/share/doc/myriarch-server/configuration.md
+# All keys: /usr/share/doc/myriarch-server/reference/configuration.md
 nodeId: depot-1
 disks: [/var/lib/myriarch-depot]
 control: { listen: "127.0.0.1:7701", tokenFile: /etc/myriarch/depot-secrets/depot-control }

@@ -1,4 +1,4 @@
-# Replace the example addresses. All keys: /usr/share/doc/myriarch-server/configuration.md
+# Replace the example addresses. All keys: /usr/share/doc/myriarch-server/reference/configuration.md
 server:
   listen: 127.0.0.1:8080 # plain HTTP, for a proxy that ends TLS
   publicUrl: https://fleet.example.com

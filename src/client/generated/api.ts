@@ -13871,7 +13871,7 @@ export interface components {
             type: string;
             title: string;
             status: number;
-            /** @description permanent; docs/errors.md lists all */
+            /** @description permanent; docs/reference/errors.md lists all */
             code: string;
             /** @description for people; may change */
             detail: string;

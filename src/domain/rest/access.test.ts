@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ACCESS_PAGE, accessPage } from "../../../scripts/generate-access.ts";
 import { ACCESS, CALLS, mayCall, permissionsOf } from "./access.ts";
 
-describe("docs/access.md", () => {
+describe("docs/reference/access.md", () => {
   it("is what the table says", async () => {
     // after adding a call: node scripts/generate-access.ts
     expect(await readFile(ACCESS_PAGE, "utf8")).toBe(accessPage());

@@ -5,7 +5,7 @@ export const problem = z.object({
   type: z.string().describe("urn:myriarch:error:<code>"),
   title: z.string(),
   status: z.int(),
-  code: z.string().describe("permanent; docs/errors.md lists all"),
+  code: z.string().describe("permanent; docs/reference/errors.md lists all"),
   detail: z.string().describe("for people; may change"),
   instance: z.string(),
   requestId: z.string(),

@@ -96,7 +96,7 @@ function describeCancelled(at: Situation): Explained {
     error ||
     code ||
     (isFinalState(rollout.state) ? `the rollout has ended (${rollout.state})` : "no cause was recorded");
-  const named = code === null ? "" : `; docs/errors.md explains ${code}`;
+  const named = code === null ? "" : `; docs/reference/errors.md explains ${code}`;
   return {
     what: `it takes no part any more: ${why}`,
     next: null,

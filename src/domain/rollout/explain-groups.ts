@@ -48,7 +48,7 @@ function groupOf(end: EndCount): CauseGroup {
     return { ...shared, cause: code, says, todo };
   }
   const cause = code ?? "no_cause";
-  const todo = code === null ? "read the server's log of that time" : `docs/errors.md explains ${code}`;
+  const todo = code === null ? "read the server's log of that time" : `docs/reference/errors.md explains ${code}`;
   return { ...shared, cause, says: exampleText(end, "no cause was recorded"), todo };
 }
 

@@ -229,7 +229,7 @@ function ofLeft(it: HostFacts): Cause {
     says: `${gapText(it)}: it is left as it is: ${note || known?.says || code} (${code})`,
     next: known?.next ?? null,
     waitsFor: known?.waitsFor ?? "person",
-    todo: known === undefined ? `docs/errors.md explains ${code}` : known.todo,
+    todo: known === undefined ? `docs/reference/errors.md explains ${code}` : known.todo,
   };
 }
 
