@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import { LongestFirst } from "./test/support/longest-first.ts";
+import { LongestFirst } from "./test/support/setup/longest-first.ts";
 
 // Many tests start our programs as processes, and half of what a start costs is compiling them. Node keys the folder by its
 // own version and by the content of each file; every process that a test starts inherits this.
@@ -16,7 +16,7 @@ const SHARED_MODULES = { isolate: false, experimental: { viteModuleRunner: false
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    setupFiles: ["test/support/name-file.ts", "test/support/stalls.ts"],
+    setupFiles: ["test/support/setup/name-file.ts", "test/support/setup/stalls.ts"],
     // The default of one second would be a bound on wall time.
     expect: { poll: { timeout: 90_000 } },
     projects: [
@@ -25,7 +25,7 @@ export default defineConfig({
           name: "unit",
           ...SHARED_MODULES,
           include: ["src/**/*.test.ts", "web/src/**/*.test.ts", "scripts/**/*.test.ts", "chaos/**/*.test.ts"],
-          setupFiles: ["test/support/chance.ts"],
+          setupFiles: ["test/support/setup/chance.ts"],
           testTimeout: 120_000, // ends a hang; other tiers share the cores
           maxWorkers: "100%", // not one less than there are cores: on two that is one
         },
@@ -35,7 +35,7 @@ export default defineConfig({
           name: "workflow",
           ...SHARED_MODULES,
           include: ["test/workflow/**/*.test.ts"],
-          globalSetup: ["test/support/workflow-setup.ts"],
+          globalSetup: ["test/support/setup/workflow-setup.ts"],
           testTimeout: 60_000,
           hookTimeout: 120_000,
           maxWorkers: 2, // each file has a time-skipping server of its own
@@ -46,7 +46,7 @@ export default defineConfig({
           name: "integration",
           ...SHARED_MODULES,
           include: ["test/integration/**/*.test.ts"],
-          globalSetup: ["test/support/services.ts", "test/support/built-pages.ts"],
+          globalSetup: ["test/support/setup/services.ts", "test/support/setup/built-pages.ts"],
           testTimeout: 240_000,
           hookTimeout: 300_000,
           maxWorkers: 4, // each has servers of its own, and waits for them about half of the time
@@ -105,7 +105,7 @@ export default defineConfig({
         test: {
           name: "contract",
           include: ["test/contract/**/*.test.ts"],
-          globalSetup: ["test/support/services.ts"],
+          globalSetup: ["test/support/setup/services.ts"],
           testTimeout: 180_000,
           hookTimeout: 300_000,
           maxWorkers: 1,
@@ -115,7 +115,7 @@ export default defineConfig({
         test: {
           name: "browser",
           include: ["test/browser/**/*.test.ts"],
-          globalSetup: ["test/support/services.ts", "test/support/built-pages.ts"],
+          globalSetup: ["test/support/setup/services.ts", "test/support/setup/built-pages.ts"],
           maxWorkers: 2, // each waits for pages more than it computes; the tour waits for hosts
           testTimeout: 120_000,
           hookTimeout: 120_000,

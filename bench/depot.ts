@@ -10,9 +10,9 @@ import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { createDepotClient, type DepotClient } from "../src/depot/client.ts";
-import { startDepots, TOKENS } from "../test/support/depot-process.ts";
-import { startDepotProxy } from "../test/support/depot-proxy.ts";
-import { sha256Of } from "../test/support/replication-world.ts";
+import { startDepots, TOKENS } from "../test/support/processes/depot-process.ts";
+import { startDepotProxy } from "../test/support/fakes/depot-proxy.ts";
+import { sha256Of } from "../test/support/worlds/replication-world.ts";
 import { atLeastTimes, atMost } from "./report.ts";
 
 const FILES = Number(process.env["BENCH_FILES"] ?? 64);

@@ -14,11 +14,11 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { CONTRACT_DEFAULTS } from "../src/domain/brand.ts";
-import { openSigningAuthority } from "../src/signing/authority.ts";
+import { openSigningAuthority } from "../src/demo/signing/authority.ts";
 import { systemClock } from "../src/updater/clock.ts";
-import { signatureRule } from "../src/updater/compose.ts";
-import { createDownloader } from "../src/updater/download.ts";
-import { systemFiles } from "../src/updater/files.ts";
+import { signatureRule } from "../src/updater/wiring.ts";
+import { createDownloader } from "../src/updater/install/download.ts";
+import { systemFiles } from "../src/updater/disk/files.ts";
 import { hashFile } from "../src/verify/hash-file.ts";
 import { atLeastTimes } from "./report.ts";
 

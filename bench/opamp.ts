@@ -11,7 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { startServices } from "../src/embedded/services.ts";
 import { openPool, type Pool } from "../src/store/database.ts";
 import { migrate } from "../src/store/migrate.ts";
-import { enroll, startReplicas, type Replica } from "../test/support/replicas.ts";
+import { enroll, startReplicas, type Replica } from "../test/support/processes/replicas.ts";
 import { buildGo, collectGarbage, cpuSeconds, residentKib, talkTo, type Talking } from "./opamp-process.ts";
 import { atLeastTimes, atMost } from "./report.ts";
 

@@ -6,11 +6,11 @@
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planAll } from "../src/activities/plan-fleets.ts";
+import { planAll } from "../src/activities/plan/plan-fleets.ts";
 import { SPECS, type GitObject } from "../src/domain/gitops/kinds.ts";
 import { startServices } from "../src/embedded/services.ts";
 import type { Pool } from "../src/store/database.ts";
-import { readSnapshot } from "../src/store/gitops.ts";
+import { readSnapshot } from "../src/store/gitops/gitops.ts";
 import { createTestDatabase } from "../test/support/database.ts";
 import { atMost, atMostTimes, growthOf } from "./report.ts";
 

@@ -8,10 +8,10 @@ import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
 import { parse } from "yaml";
-import { editYaml } from "../src/embedded/stage/repository.ts";
-import { openStage, startHosts, type Stage } from "../src/embedded/stage/stage.ts";
-import { createTourApi, type TourApi } from "../src/embedded/tour/api.ts";
-import { createFacts } from "../src/embedded/tour/facts.ts";
+import { editYaml } from "../src/demo/stage/repository.ts";
+import { openStage, startHosts, type Stage } from "../src/demo/stage/stage.ts";
+import { createTourApi, type TourApi } from "../src/demo/tour/api.ts";
+import { createFacts } from "../src/demo/tour/facts.ts";
 import { openFilesLimit } from "../src/sim/open-files.ts";
 import { atMost, atMostTimes, growthOf } from "./report.ts";
 

@@ -13,14 +13,14 @@ import type { AddressInfo } from "node:net";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { mintDownloadToken } from "../src/api/download-token.ts";
+import { mintDownloadToken } from "../src/api/downloads/download-token.ts";
 import { createDepotClient } from "../src/depot/client.ts";
 import { freePort } from "../src/embedded/ports.ts";
 import { startServices } from "../src/embedded/services.ts";
 import { openPool, type Pool } from "../src/store/database.ts";
 import { migrate } from "../src/store/migrate.ts";
-import { startDepots, TOKENS, type DepotProcess } from "../test/support/depot-process.ts";
-import { startReplicas } from "../test/support/replicas.ts";
+import { startDepots, TOKENS, type DepotProcess } from "../test/support/processes/depot-process.ts";
+import { startReplicas } from "../test/support/processes/replicas.ts";
 import { peakKib, residentKib } from "./opamp-process.ts";
 import { atLeastTimes, atMost, growthOf, median } from "./report.ts";
 

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { atMost } from "./report.ts";
 
 const TARGET_S = 45;
-const quickstart = fileURLToPath(new URL("../src/embedded/quickstart.ts", import.meta.url));
+const quickstart = fileURLToPath(new URL("../src/demo/quickstart.ts", import.meta.url));
 const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
 try {
   const startedAt = performance.now();

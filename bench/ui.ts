@@ -5,9 +5,9 @@
  */
 import type { Page } from "playwright-core";
 import { appendEvent } from "../src/store/events.ts";
-import { insertBigRollout } from "../test/support/big-rollout.ts";
-import { BROWSER, createPagesWorld, noBrowser, type PagesWorld } from "../test/support/browser-pages.ts";
-import { startOne } from "../test/support/services.ts";
+import { insertBigRollout } from "../test/support/rows/big-rollout.ts";
+import { BROWSER, createPagesWorld, noBrowser, type PagesWorld } from "../test/support/worlds/browser-pages.ts";
+import { startOne } from "../test/support/setup/services.ts";
 import { atMost, median } from "./report.ts";
 
 const TARGETS = Number(process.env["BENCH_TARGETS"] ?? 10_000);

@@ -10,11 +10,11 @@ import { loadavg } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parse, stringify } from "yaml";
-import { writeDemoBinary } from "../src/embedded/demo/binary.ts";
-import { builtExecutable } from "../test/support/executable.ts";
-import { absentNotifyTool, openNotifySocket } from "../test/support/notify-socket.ts";
-import { BINARY, openTestAuthority, removeAuthority, serveArchives } from "../test/support/updater-host.ts";
-import { demoArchive, ProcessHost } from "../test/support/updater-process.ts";
+import { writeDemoBinary } from "../src/demo/host/binary.ts";
+import { builtExecutable } from "../test/support/processes/executable.ts";
+import { absentNotifyTool, openNotifySocket } from "../test/support/fakes/notify-socket.ts";
+import { BINARY, openTestAuthority, removeAuthority, serveArchives } from "../test/support/worlds/updater-host.ts";
+import { demoArchive, ProcessHost } from "../test/support/processes/updater-process.ts";
 import { atMost, median, type Figure } from "./report.ts";
 
 const ROUNDS = 3;

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import pg from "pg";
-import { editYaml } from "../src/embedded/stage/repository.ts";
-import { openStage, startHosts, type Stage } from "../src/embedded/stage/stage.ts";
-import { createTourApi, type TourApi } from "../src/embedded/tour/api.ts";
-import { createFacts } from "../src/embedded/tour/facts.ts";
+import { editYaml } from "../src/demo/stage/repository.ts";
+import { openStage, startHosts, type Stage } from "../src/demo/stage/stage.ts";
+import { createTourApi, type TourApi } from "../src/demo/tour/api.ts";
+import { createFacts } from "../src/demo/tour/facts.ts";
 import { atMost, median } from "./report.ts";
 
 const HOSTS = Number(process.env["BENCH_HOSTS"] ?? 1_000);

@@ -5,7 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { writeSum } from "./build-executable.ts";
-import { fillServer, fillUpdater, MACHINE, ROOT, UNITS } from "./deb-contents.ts";
+import { fillServer, fillUpdater, MACHINE, ROOT, UNITS } from "./packaging/deb-contents.ts";
 
 const run = promisify(execFile);
 const PACKAGES = {

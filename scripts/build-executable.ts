@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build, type Plugin } from "esbuild";
 import { inject } from "postject";
-import { licencesOf } from "./licences.ts";
+import { licencesOf } from "./packaging/licenses.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 /** What Node looks for in itself, to know whether something was injected (its documentation, "Single executable"). */

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
-import { judgeSizes, pagesOf, type Chunk } from "./web-sizes.ts";
+import { judgeSizes, pagesOf, type Chunk } from "./packaging/web-sizes.ts";
 import { sourcesOf } from "./web-build.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));

@@ -6,8 +6,8 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { recordCounts } from "./counts.ts";
-import { describeFailure } from "./failures.ts";
+import { recordCounts } from "./testing/counts.ts";
+import { describeFailure } from "./testing/failures.ts";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const { scripts } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { scripts: Record<string, string> };

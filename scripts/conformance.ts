@@ -2,8 +2,8 @@
  * `npm run test:conformance`: every question of `conformance-cases.ts`, and at the end how many got the known answer.
  * Refusals on purpose are listed: the upstream suite accepts what our rules do not.
  */
-import { allChecks, ask, FIXTURES, hasFixtures, isRight, type Check } from "./conformance-cases.ts";
-import { recordCounts } from "./counts.ts";
+import { allChecks, ask, FIXTURES, hasFixtures, isRight, type Check } from "./testing/conformance-cases.ts";
+import { recordCounts } from "./testing/counts.ts";
 
 if (hasFixtures()) await main();
 else {

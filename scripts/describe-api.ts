@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
 import { buildApi } from "../src/api/app.ts";
-import { createLogger } from "../src/api/logger.ts";
-import { createPlugins } from "../src/bin/roles/plugins.ts";
+import { createLogger } from "../src/api/http/logger.ts";
+import { createPlugins } from "../src/server/plugins.ts";
 import { parseServerConfig } from "../src/domain/config/server-config.ts";
 import { openPool } from "../src/store/database.ts";
 

@@ -1,7 +1,7 @@
 /** Writes docs/reference/access.md from the table of who may call what. Run `node scripts/generate-access.ts` after adding a call. */
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall } from "../src/domain/rest/access.ts";
+import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall } from "../src/domain/rest/auth/access.ts";
 
 export const ACCESS_PAGE = fileURLToPath(new URL("../docs/reference/access.md", import.meta.url));
 

@@ -6,7 +6,7 @@ import { depotSchema } from "../src/depot/config.ts";
 import { serverSchema } from "../src/domain/config/server-schema.ts";
 
 const PAGE = new URL("../docs/reference/configuration.md", import.meta.url);
-const MEANINGS = new URL("configuration-meanings.yaml", import.meta.url);
+const MEANINGS = new URL("docs/configuration-meanings.yaml", import.meta.url);
 const SCHEMAS = { myriarchd: serverSchema, "myriarch-depot": depotSchema };
 /** Optional in the schema because a variable may stand in for the file. */
 const REQUIRED_BY_RULE = new Set(["depots.controlTokenFile", "depots.readTokenFile"]);

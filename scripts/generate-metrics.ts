@@ -8,11 +8,11 @@ import { fileURLToPath } from "node:url";
 import type { Registry } from "prom-client";
 import { parse } from "yaml";
 import { z } from "zod";
-import { databaseMetrics } from "../src/api/metrics.ts";
-import { createProcessMetrics } from "../src/api/process-metrics.ts";
+import { databaseMetrics } from "../src/api/observe/metrics.ts";
+import { createProcessMetrics } from "../src/api/observe/process-metrics.ts";
 import { nodeMetrics } from "../src/depot/metrics.ts";
 import { createWorkerMetrics } from "../src/telemetry/worker-metrics.ts";
-import { createTestNode } from "../test/support/depot.ts";
+import { createTestNode } from "../test/support/worlds/depot.ts";
 
 const ROOT = new URL("../", import.meta.url);
 export const METRICS_PAGE = fileURLToPath(new URL("docs/reference/metrics.md", ROOT));

@@ -4,9 +4,9 @@ import { DateTime } from "luxon";
 import { parse } from "yaml";
 import { SPECS } from "../src/domain/gitops/kinds.ts";
 import { freezePolicy } from "../src/domain/rollout/policy.ts";
-import { previewFleet, type FleetPreview } from "../src/domain/rollout/preview.ts";
+import { previewFleet, type FleetPreview } from "../src/domain/rollout/plan/preview.ts";
 import { judgeThreshold } from "../src/domain/rollout/threshold.ts";
-import { planHost, planInput } from "../test/support/planning.ts";
+import { planHost, planInput } from "../test/support/rows/planning.ts";
 
 export const POLICIES_PAGE = new URL("../docs/guides/policies.md", import.meta.url);
 

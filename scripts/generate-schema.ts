@@ -5,8 +5,8 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { schemaFiles } from "../src/cli/schema.ts";
-import { schemaPage } from "./schema-page.ts";
+import { schemaFiles } from "../src/cli/repo/schema.ts";
+import { schemaPage } from "./docs/schema-page.ts";
 
 export const SCHEMA_PAGE = fileURLToPath(new URL("../docs/reference/schema.md", import.meta.url));
 export const EXAMPLE_SCHEMAS = fileURLToPath(new URL("../examples/quickstart/.schema/", import.meta.url));

@@ -216,7 +216,7 @@ describe("pods", () => {
 
   test("a worker gets the time that it may take to drain, also with an API beside it", () => {
     const { drainTimeoutMs } = serverSettings(worker).settings.artifacts;
-    const [, stopMs = ""] = /STOP_MS = ([\d_]+)/.exec(readFileSync(`${root}src/bin/roles/supervise.ts`, "utf8")) ?? [];
+    const [, stopMs = ""] = /STOP_MS = ([\d_]+)/.exec(readFileSync(`${root}src/server/supervise.ts`, "utf8")) ?? [];
     const graceMs = worker.spec.template.spec.terminationGracePeriodSeconds * 1_000;
     expect(graceMs).toBeGreaterThan(drainTimeoutMs + 2 * Number(stopMs.replaceAll("_", "")));
   });

@@ -15,7 +15,7 @@ import { ensureWebBuilt } from "./web-build.mjs";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const OTHER_PROGRAMS = {
-  quickstart: "src/embedded/quickstart.ts",
+  quickstart: "src/demo/quickstart.ts",
   build: "scripts/build-web.ts",
   test: "scripts/test.ts",
   check: "scripts/check.ts",

@@ -3,8 +3,8 @@
  * `print-counts.ts <file> <exit status so far>`.
  * A status other than 0 without a counted failure (a program that could not even count) is one failure.
  */
-import { countLine, readCounts } from "./counts.ts";
-import { summarizeFailures } from "./failures.ts";
+import { countLine, readCounts } from "./testing/counts.ts";
+import { summarizeFailures } from "./testing/failures.ts";
 
 const [file, status] = process.argv.slice(2);
 if (file === undefined) throw new Error("which counts file?");

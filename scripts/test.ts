@@ -5,8 +5,8 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
-import { addCounts, countLine, NONE, recordCounts } from "./counts.ts";
-import { ROOT, runTier, type TierResult } from "./run-tier.ts";
+import { addCounts, countLine, NONE, recordCounts } from "./testing/counts.ts";
+import { ROOT, runTier, type TierResult } from "./testing/run-tier.ts";
 import { GROUPS, nextToStart, TIERS, type Tier } from "./tiers.ts";
 
 type Named = Tier & { name: string };

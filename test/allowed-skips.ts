@@ -1,5 +1,5 @@
 /** The only tests that may be skipped under `CI=true`. Any other skipped test fails the run. */
-import type { AllowedSkip } from "../scripts/counts.ts";
+import type { AllowedSkip } from "../scripts/testing/counts.ts";
 
 export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
   {

@@ -3,7 +3,7 @@ import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DefaultLogger, Runtime } from "@temporalio/worker";
-import { recordCounts } from "../../scripts/counts.ts";
+import { recordCounts } from "../../scripts/testing/counts.ts";
 import { startServices } from "../../src/embedded/services.ts";
 import { openPool } from "../../src/store/database.ts";
 import { migrate } from "../../src/store/migrate.ts";

@@ -1,7 +1,7 @@
 /** What an execution costs when there is nothing to do: real nodes with one disk each, over loopback, in this process. */
-import { readWantedSet } from "../../src/store/depots.ts";
-import { startDepotProxy, type DepotProxy } from "../../test/support/depot-proxy.ts";
-import { sha256Of, type Executed, type ReplicationWorld } from "../../test/support/replication-world.ts";
+import { readWantedSet } from "../../src/store/depot/depots.ts";
+import { startDepotProxy, type DepotProxy } from "../../test/support/fakes/depot-proxy.ts";
+import { sha256Of, type Executed, type ReplicationWorld } from "../../test/support/worlds/replication-world.ts";
 import { PATIENCE_MS, startNearNode, type NearNode } from "./near-node.ts";
 import { inOwnWorld, type Servers } from "./stage.ts";
 

@@ -1,11 +1,11 @@
 /** A real node in this process, on disks in memory, with its control listener on loopback. No timer makes it scrub or reconcile. */
 import { createDepotClient, type DepotClient } from "../../src/depot/client.ts";
-import type { ReadSource } from "../../src/depot/drain.ts";
-import type { DepotFs } from "../../src/depot/files.ts";
-import { buildControlServer } from "../../src/depot/server.ts";
-import { TOKENS } from "../../test/support/depot-process.ts";
-import { createTestNode, type TestNode } from "../../test/support/depot.ts";
-import { createForgetfulDisks, type ForgetfulDisks } from "../../test/support/forgetful-disks.ts";
+import type { ReadSource } from "../../src/depot/transfer/read-source.ts";
+import type { DepotFs } from "../../src/depot/disk/files.ts";
+import { buildControlServer } from "../../src/depot/http/control-server.ts";
+import { TOKENS } from "../../test/support/processes/depot-process.ts";
+import { createTestNode, type TestNode } from "../../test/support/worlds/depot.ts";
+import { createForgetfulDisks, type ForgetfulDisks } from "../../test/support/fakes/forgetful-disks.ts";
 
 /** Many nodes and who asks them share one thread. */
 export const PATIENCE_MS = 120_000;

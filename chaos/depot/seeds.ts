@@ -5,10 +5,10 @@
  */
 import { Readable } from "node:stream";
 import type { DepotClient } from "../../src/depot/client.ts";
-import type { ReadSource } from "../../src/depot/drain.ts";
+import type { ReadSource } from "../../src/depot/transfer/read-source.ts";
 import { seededChoose } from "../../src/domain/depot/plan-replication.ts";
 import { failure } from "../../src/domain/errors.ts";
-import type { ReplicationWorld } from "../../test/support/replication-world.ts";
+import type { ReplicationWorld } from "../../test/support/worlds/replication-world.ts";
 import { demand } from "../breach.ts";
 import { startNearNode, type NearNode } from "./near-node.ts";
 import {

@@ -3,15 +3,15 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { createTestDatabase } from "../../test/support/database.ts";
-import { startDepotProxy, type DepotProxy, type Passed } from "../../test/support/depot-proxy.ts";
-import { startDepots, type DepotProcess } from "../../test/support/depot-process.ts";
+import { startDepotProxy, type DepotProxy, type Passed } from "../../test/support/fakes/depot-proxy.ts";
+import { startDepots, type DepotProcess } from "../../test/support/processes/depot-process.ts";
 import {
   createReplicationWorld,
   sha256Of,
   type Executed,
   type Given,
   type ReplicationWorld,
-} from "../../test/support/replication-world.ts";
+} from "../../test/support/worlds/replication-world.ts";
 import type { Pool } from "../../src/store/database.ts";
 import { Breach, demand } from "../breach.ts";
 

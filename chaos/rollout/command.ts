@@ -2,7 +2,7 @@
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { recordCounts } from "../../scripts/counts.ts";
+import { recordCounts } from "../../scripts/testing/counts.ts";
 import { ASKED_WRONGLY, endsBySignal, readOptions, type Values } from "../options.ts";
 import { runRound } from "./round.ts";
 import { openStage, type Part } from "./stage.ts";

@@ -1,5 +1,5 @@
 /** What the server says of a rollout, held against the hosts: its counts, its targets, and that nobody is waited for. */
-import type { Rollout, Target } from "../../src/embedded/tour/api.ts";
+import type { Rollout, Target } from "../../src/demo/tour/api.ts";
 import { PHASES } from "../../src/domain/rollout/phases.ts";
 import type { JournalEntry } from "../../src/sim/journal.ts";
 import { isAt, wasHit, type HostStory } from "../system/check.ts";

@@ -1,16 +1,16 @@
 /** The server side of a stage: PostgreSQL, Temporal, depots, API and worker, each kept up, with or without links between them. */
 import { join } from "node:path";
 import { openDataFolder, type DataFolder } from "../../src/embedded/data-folder.ts";
-import { buildDemoMirror } from "../../src/embedded/demo/archives.ts";
+import { buildDemoMirror } from "../../src/demo/host/archives.ts";
 import { startPostgres } from "../../src/embedded/postgres.ts";
-import { openCredentials, type Credentials } from "../../src/embedded/stage/credentials.ts";
-import { prepareDepots } from "../../src/embedded/stage/depots.ts";
-import { editYaml, openDemoRepository, type DemoRepository } from "../../src/embedded/stage/repository.ts";
-import { prepareServer } from "../../src/embedded/stage/server.ts";
+import { openCredentials, type Credentials } from "../../src/demo/stage/credentials.ts";
+import { prepareDepots } from "../../src/demo/stage/depots.ts";
+import { editYaml, openDemoRepository, type DemoRepository } from "../../src/demo/stage/repository.ts";
+import { prepareServer } from "../../src/demo/stage/server.ts";
 import { startTemporal } from "../../src/embedded/temporal.ts";
-import { openSigningAuthority } from "../../src/signing/authority.ts";
+import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { openPool, type Pool } from "../../src/store/database.ts";
-import { registerDepot } from "../../src/store/depots.ts";
+import { registerDepot } from "../../src/store/depot/depots.ts";
 import { migrate } from "../../src/store/migrate.ts";
 import { lowPort } from "../../test/support/low-port.ts";
 import type { Link } from "../system/link.ts";

@@ -1,11 +1,11 @@
 /** A whole installation that can be killed part by part, and a fleet of simulated hosts that write down what happens to them. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Credentials } from "../../src/embedded/stage/credentials.ts";
-import { opampOf } from "../../src/embedded/stage/real-host.ts";
-import { editYaml } from "../../src/embedded/stage/repository.ts";
-import { createTourApi, type TourApi } from "../../src/embedded/tour/api.ts";
-import { createFacts } from "../../src/embedded/tour/facts.ts";
+import type { Credentials } from "../../src/demo/stage/credentials.ts";
+import { opampOf } from "../../src/demo/stage/real-host.ts";
+import { editYaml } from "../../src/demo/stage/repository.ts";
+import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
+import { createFacts } from "../../src/demo/tour/facts.ts";
 import type { JournalEntry } from "../../src/sim/journal.ts";
 import { startSimulation, type Simulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";

@@ -1,6 +1,6 @@
 /** What other people do during a rollout: they freeze and unfreeze, and commit unrelated changes. */
 import { join } from "node:path";
-import { editYaml } from "../../src/embedded/stage/repository.ts";
+import { editYaml } from "../../src/demo/stage/repository.ts";
 import { demand } from "../breach.ts";
 import { post } from "../rollout/operator.ts";
 import { sleep, type Run } from "../rollout/run.ts";

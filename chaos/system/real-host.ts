@@ -4,15 +4,10 @@ import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { findProcesses, signalProcess } from "../../src/embedded/processes.ts";
-import { programPath, startProgram } from "../../src/embedded/program.ts";
-import {
-  currentVersion,
-  demoSoftware,
-  prepareRealHost,
-  type RealHostOptions,
-} from "../../src/embedded/stage/real-host.ts";
-import { editYaml } from "../../src/embedded/stage/repository.ts";
-import { JOURNAL_FILE } from "../../src/updater/attempt-journal.ts";
+import { programPath, startProgram } from "../../src/demo/program.ts";
+import { currentVersion, demoSoftware, prepareRealHost, type RealHostOptions } from "../../src/demo/stage/real-host.ts";
+import { editYaml } from "../../src/demo/stage/repository.ts";
+import { JOURNAL_FILE } from "../../src/updater/recovery/attempt-journal.ts";
 import { lowPort } from "../../test/support/low-port.ts";
 import { CONFIG_NUMBER, VERSIONS, type Goal } from "../rollout/plan.ts";
 import { keepProgramUp } from "../rollout/servers.ts";

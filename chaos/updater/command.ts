@@ -1,6 +1,6 @@
 /** `chaos updater`: lists the points of each scenario, then one run for each of them; says how they ended. */
 import { availableParallelism } from "node:os";
-import { recordCounts } from "../../scripts/counts.ts";
+import { recordCounts } from "../../scripts/testing/counts.ts";
 import { seededChance } from "../../test/support/seeded-chance.ts";
 import { ASKED_WRONGLY, endsBySignal, readOptions, type Values } from "../options.ts";
 import { createProgress } from "../progress.ts";

@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import type { FaultPoint } from "../../src/updater/fault-points.ts";
 import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
-import { sha256, type Archive } from "../../test/support/updater-host.ts";
+import { sha256, type Archive } from "../../test/support/worlds/updater-host.ts";
 import { BINARY, BY_HAND, collectorScript, SUPERVISOR_SCRIPT } from "./programs.ts";
 import { Session, type World } from "./world.ts";
 

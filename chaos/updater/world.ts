@@ -15,7 +15,7 @@ import { BRAND } from "../../src/domain/brand.ts";
 import { readUpdateComponent, type UpdateAttempt } from "../../src/domain/update/health-report.ts";
 import { decodeAgentToServer, encodeServerToAgent } from "../../src/protocol/codec.ts";
 import type { AgentToServer, ServerToAgent } from "../../src/protocol/messages.ts";
-import type { SigningAuthority } from "../../src/signing/authority.ts";
+import type { SigningAuthority } from "../../src/demo/signing/authority.ts";
 import {
   makeArchive,
   openTestAuthority,
@@ -24,7 +24,7 @@ import {
   serveArchives,
   type Archive,
   type ArchiveServer,
-} from "../../test/support/updater-host.ts";
+} from "../../test/support/worlds/updater-host.ts";
 import { BINARY, collectorScript, UNHEALTHY } from "./programs.ts";
 
 /** Below the longest time that the updater waits for an answer. */

@@ -4,12 +4,12 @@
  * so it is refused when an admin token that still works exists.
  */
 import { parseArgs } from "node:util";
-import { loadSettings } from "../../src/bin/roles/load.ts";
-import { secretOf } from "../../src/bin/roles/secrets.ts";
-import { appendAudit } from "../../src/store/audit.ts";
+import { loadSettings } from "../../src/server/load.ts";
+import { secretOf } from "../../src/server/secrets.ts";
+import { appendAudit } from "../../src/store/auth/audit.ts";
 import { openPool, transaction } from "../../src/store/database.ts";
 import { migrate } from "../../src/store/migrate.ts";
-import { createApiToken, listApiTokens } from "../../src/store/tokens.ts";
+import { createApiToken, listApiTokens } from "../../src/store/auth/tokens.ts";
 
 const USAGE = "usage: myriarch-first-token --config FILE NAME";
 const { values, positionals } = readArguments();

@@ -1,7 +1,7 @@
 /** Starting other workflows from activities: idempotent, "already started" is success. */
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError, type Client } from "@temporalio/client";
 import { platformText, type ArtifactRef } from "../domain/artifact/asset.ts";
-import { poke, QUEUES, refresh, WORKFLOW_IDS } from "../workflows/messages.ts";
+import { poke, QUEUES, refresh, WORKFLOW_IDS } from "../temporal/messages.ts";
 
 /** Starts the fetch of one artifact unless one is running. */
 export async function startFetch(client: Client, ref: ArtifactRef): Promise<void> {

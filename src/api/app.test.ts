@@ -5,7 +5,7 @@ import type { FastifyInstance } from "fastify";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { Pool } from "../store/database.ts";
 import { buildApi } from "./app.ts";
-import { createLogger } from "./logger.ts";
+import { createLogger } from "./http/logger.ts";
 
 /** A database that is away: what every query and every connection then say. */
 const away = (code: string): Pool => {

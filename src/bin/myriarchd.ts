@@ -4,12 +4,12 @@
  */
 import { Command } from "commander";
 import { fileURLToPath } from "node:url";
-import { createLogger } from "../api/logger.ts";
-import { runCheckConfig } from "../cli/check-config.ts";
+import { createLogger } from "../api/http/logger.ts";
+import { runCheckConfig } from "../server/check-config.ts";
 import { isFailure } from "../domain/errors.ts";
-import type { RestoreOptions } from "./roles/after-restore.ts";
-import { loadSettings } from "./roles/load.ts";
-import { EXIT_CONFIG, supervise } from "./roles/supervise.ts";
+import type { RestoreOptions } from "../server/after-restore.ts";
+import { loadSettings } from "../server/load.ts";
+import { EXIT_CONFIG, supervise } from "../server/supervise.ts";
 
 const command = new Command("myriarchd")
   .description(
@@ -32,7 +32,7 @@ command
   .option("--finish", "when the servers run again: let new rollouts start by themselves")
   .action(async (options: RestoreOptions) => {
     const settings = await loadSettings(command.opts<{ config: string }>().config);
-    const { afterRestore } = await import("./roles/after-restore.ts");
+    const { afterRestore } = await import("../server/after-restore.ts");
     console.log((await afterRestore(settings, options, createLogger({ name: "myriarchd", level: "warn" }))).join("\n"));
   });
 
@@ -53,8 +53,8 @@ async function run(options: { config: string; roles?: string }): Promise<void> {
     });
     return;
   }
-  if (options.roles === "api") return (await import("./roles/api.ts")).runApi(settings, log);
-  if (options.roles === "worker") return (await import("./roles/worker.ts")).runWorker(settings, log);
+  if (options.roles === "api") return (await import("../server/api.ts")).runApi(settings, log);
+  if (options.roles === "worker") return (await import("../server/worker.ts")).runWorker(settings, log);
   throw new Error(`--roles takes api or worker, not ${options.roles}`);
 }
 

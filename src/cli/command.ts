@@ -5,9 +5,9 @@ import type { Api } from "../client/client.ts";
 import { followEvents, type StreamNews } from "../client/events.ts";
 import { stringify } from "yaml";
 import { findConnection, type ConnectionOptions } from "./connection.ts";
-import type { Judge } from "../activities/git-reader/run-validation.ts";
-import type { Fit, Output } from "./print.ts";
-import { paintFor, type Paint } from "./terminal.ts";
+import type { Judge } from "../git/reader/run-validation.ts";
+import type { Fit, Output } from "./output/print.ts";
+import { paintFor, type Paint } from "./output/terminal.ts";
 import { fetchFor } from "./trusting-fetch.ts";
 import { UsageError } from "./usage-error.ts";
 

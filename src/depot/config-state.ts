@@ -3,12 +3,12 @@
  * nothing is written to a final place or taken away meanwhile.
  */
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
-import { droppedHolds, holdsAfter, NO_HOLDS, type Holds, type Said } from "../domain/depot/holds.ts";
-import { judgeConfig, type Held, type Judgement, type Next } from "../domain/depot/judge-config.ts";
+import { droppedHolds, holdsAfter, NO_HOLDS, type Holds, type Said } from "../domain/depot/pins.ts";
+import { judgeConfig, type Held, type Judgement, type Next } from "../domain/depot/check-config.ts";
 import { failure, Failure, type DetailOf, type ErrorCode } from "../domain/errors.ts";
-import { loadLedger, saveEpoch, saveLedger, type LedgerEntry, type LedgerState } from "./config-ledger.ts";
-import type { Disk } from "./disk.ts";
-import { artifactNames } from "./disk-store.ts";
+import { loadLedger, saveEpoch, saveLedger, type LedgerEntry, type LedgerState } from "./disk/config-ledger.ts";
+import type { Disk } from "./disk/disk.ts";
+import { artifactNames } from "./disk/disk-store.ts";
 import type { Wanted } from "./reconciler.ts";
 import { setDigest } from "./wire.ts";
 

@@ -17,7 +17,7 @@ import {
   wrongNames,
   type Fault,
   type TestNode,
-} from "../../test/support/depot.ts";
+} from "../../test/support/worlds/depot.ts";
 import { isFailure } from "../domain/errors.ts";
 
 const A = bytesOf("a");

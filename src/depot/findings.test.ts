@@ -1,7 +1,15 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { configOf, createTestNode, digest, fence, readAll, stream, type TestNode } from "../../test/support/depot.ts";
+import {
+  configOf,
+  createTestNode,
+  digest,
+  fence,
+  readAll,
+  stream,
+  type TestNode,
+} from "../../test/support/worlds/depot.ts";
 import { createFindings } from "./findings.ts";
 
 let it: TestNode;

@@ -2,8 +2,17 @@
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { bytesOf, configOf, createTestNode, digest, fence, osError, OURS, stream } from "../../test/support/depot.ts";
-import type { TestNode } from "../../test/support/depot.ts";
+import {
+  bytesOf,
+  configOf,
+  createTestNode,
+  digest,
+  fence,
+  osError,
+  OURS,
+  stream,
+} from "../../test/support/worlds/depot.ts";
+import type { TestNode } from "../../test/support/worlds/depot.ts";
 import { isFailure } from "../domain/errors.ts";
 import { setDigest } from "./wire.ts";
 

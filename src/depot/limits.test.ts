@@ -1,12 +1,12 @@
 /** What a node allows over its listeners: readers that stop or come in crowds, classes, metrics. */
 import { request, type IncomingMessage } from "node:http";
 import { afterEach, expect, test } from "vitest";
-import { bytesOf, configOf, createTestNode, digest, fence, OURS, stream } from "../../test/support/depot.ts";
-import type { TestNode } from "../../test/support/depot.ts";
+import { bytesOf, configOf, createTestNode, digest, fence, OURS, stream } from "../../test/support/worlds/depot.ts";
+import type { TestNode } from "../../test/support/worlds/depot.ts";
 import { createDepotClient, createDepotReader } from "./client.ts";
 import { buildMetricsServer } from "./metrics.ts";
-import { buildReadServer, type ReadOptions } from "./read-server.ts";
-import { buildControlServer } from "./server.ts";
+import { buildReadServer, type ReadOptions } from "./http/read-server.ts";
+import { buildControlServer } from "./http/control-server.ts";
 
 const A = bytesOf("a", 16_000_000); // more than the buffers between two processes
 const a = digest(A);

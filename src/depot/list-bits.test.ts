@@ -11,9 +11,9 @@ import {
   stream,
   type Fault,
   type TestNode,
-} from "../../test/support/depot.ts";
+} from "../../test/support/worlds/depot.ts";
 import { createDepotClient, type DepotClient } from "./client.ts";
-import { buildControlServer } from "./server.ts";
+import { buildControlServer } from "./http/control-server.ts";
 
 const CONTENTS = ["a", "b", "c"].map((text) => bytesOf(text));
 const CONFIG = configOf(1, CONTENTS);

@@ -5,8 +5,8 @@ import { randomUUID } from "node:crypto";
 import type { FastifyInstance } from "fastify";
 import { Counter, Gauge, Registry } from "prom-client";
 import type { NodeStatus } from "../domain/depot/node-status.ts";
-import { baseServer, type ListenerOptions } from "./listener.ts";
-import { FLOWS } from "./meter.ts";
+import { baseServer, type ListenerOptions } from "./http/listener.ts";
+import { FLOWS } from "./transfer/meter.ts";
 import type { DepotNode } from "./node.ts";
 
 type Value = { labels?: Record<string, string>; value: number };

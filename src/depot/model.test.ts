@@ -4,7 +4,7 @@
  * step, and a configuration that outlives a restart. Whether a node takes a configuration is asked of the node's own rule.
  */
 import { expect, test } from "vitest";
-import { judgeConfig } from "../domain/depot/judge-config.ts";
+import { judgeConfig } from "../domain/depot/check-config.ts";
 
 type Variant = { isAtomic: boolean; isPersisted: boolean };
 type Bounds = { generations: number; deletions: number; restarts: number };

@@ -4,10 +4,10 @@ import { copiesOn, packCopies } from "../domain/depot/copy-bits.ts";
 import type { NodeStatus } from "../domain/depot/node-status.ts";
 import { failure } from "../domain/errors.ts";
 import type { ConfigState, InForce } from "./config-state.ts";
-import type { DiskStore } from "./disk-store.ts";
+import type { DiskStore } from "./disk/disk-store.ts";
 import type { Findings } from "./findings.ts";
 import type { Scrub } from "./scrub.ts";
-import type { Transfers } from "./transfers.ts";
+import type { Transfers } from "./transfer/transfers.ts";
 import type { DepotBits, DepotList } from "./wire.ts";
 
 export type Report = {

@@ -1,4 +1,4 @@
-/** Random schedules of everything that meets at one node (`test/support/depot-schedules.ts`), and the fixed one (R1). */
+/** Random schedules of everything that meets at one node (`test/support/worlds/depot-schedules.ts`), and the fixed one (R1). */
 import { setTimeout as slowDisk } from "node:timers/promises";
 import { expect, test } from "vitest";
 import {
@@ -10,8 +10,8 @@ import {
   stream,
   wrongNames,
   type Fault,
-} from "../../test/support/depot.ts";
-import { runSchedules } from "../../test/support/depot-schedules.ts";
+} from "../../test/support/worlds/depot.ts";
+import { runSchedules } from "../../test/support/worlds/depot-schedules.ts";
 import { seededChoose } from "../domain/depot/plan-replication.ts";
 
 const CONTENTS = ["a", "b"].map((text) => bytesOf(text));

@@ -16,7 +16,7 @@ import {
   wrongNames,
   type Fault,
   type TestNode,
-} from "../../test/support/depot.ts";
+} from "../../test/support/worlds/depot.ts";
 import type { ErrorCode } from "../domain/errors.ts";
 
 const A = bytesOf("a");

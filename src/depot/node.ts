@@ -5,23 +5,23 @@
  */
 import type { Readable } from "node:stream";
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
-import type { Next } from "../domain/depot/judge-config.ts";
+import type { Next } from "../domain/depot/check-config.ts";
 import { FLOOR, type Floor } from "../domain/depot/trickle.ts";
 import { failure } from "../domain/errors.ts";
 import { ConfigState } from "./config-state.ts";
-import { createDisk, type Disk } from "./disk.ts";
-import { createDiskStore, type DiskStore, type OpenedArtifact } from "./disk-store.ts";
-import type { DepotFs } from "./files.ts";
-import { createGate, createHashLocks } from "./locks.ts";
+import { createDisk, type Disk } from "./disk/disk.ts";
+import { createDiskStore, type DiskStore, type OpenedArtifact } from "./disk/disk-store.ts";
+import type { DepotFs } from "./disk/files.ts";
+import { createGate, createHashLocks } from "./disk/locks.ts";
 import { createFindings } from "./findings.ts";
 import { createReport, type Report } from "./node-report.ts";
 import { createReconciler } from "./reconciler.ts";
 import { createScrub, type Scrub, type ScrubOptions } from "./scrub.ts";
-import type { ReadSource } from "./drain.ts";
-import { createMeter, type Meter } from "./meter.ts";
-import { UNLIMITED, type Bandwidth } from "./pace.ts";
-import { createSlots, type Slots } from "./slots.ts";
-import { createTransfers, type Transfers } from "./transfers.ts";
+import type { ReadSource } from "./transfer/read-source.ts";
+import { createMeter, type Meter } from "./transfer/meter.ts";
+import { UNLIMITED, type Bandwidth } from "./transfer/rate-limit.ts";
+import { createSlots, type Slots } from "./transfer/slots.ts";
+import { createTransfers, type Transfers } from "./transfer/transfers.ts";
 import { setDigest, type Suspected, type Job, type PutAnswer } from "./wire.ts";
 
 export type Fence = { epoch: string | undefined; generation: number };

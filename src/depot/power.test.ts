@@ -4,9 +4,9 @@
  * before or as after, never something between.
  */
 import { afterEach, describe, expect, test } from "vitest";
-import { bytesOf, configOf, createTestNode, digest, fence, readAll, stream } from "../../test/support/depot.ts";
-import type { TestNode } from "../../test/support/depot.ts";
-import { createForgetfulDisks, osError, type ForgetfulDisks } from "../../test/support/forgetful-disks.ts";
+import { bytesOf, configOf, createTestNode, digest, fence, readAll, stream } from "../../test/support/worlds/depot.ts";
+import type { TestNode } from "../../test/support/worlds/depot.ts";
+import { createForgetfulDisks, osError, type ForgetfulDisks } from "../../test/support/fakes/forgetful-disks.ts";
 import { seededChoose } from "../domain/depot/plan-replication.ts";
 
 const A = bytesOf("a");

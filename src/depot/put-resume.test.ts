@@ -11,7 +11,7 @@ import {
   stream,
   wrongNames,
   type TestNode,
-} from "../../test/support/depot.ts";
+} from "../../test/support/worlds/depot.ts";
 
 const A = bytesOf("abcdefg", 10_000);
 const a = digest(A);

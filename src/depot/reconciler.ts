@@ -5,10 +5,10 @@
  * a file away is one critical section with its check (contract: "prior to each filesystem operation").
  */
 import { join } from "node:path";
-import { DiskError, type Disk } from "./disk.ts";
-import { artifactNames, type DiskStore } from "./disk-store.ts";
-import type { createGate, createHashLocks } from "./locks.ts";
-import { digestOnDisk } from "./pieces.ts";
+import { DiskError, type Disk } from "./disk/disk.ts";
+import { artifactNames, type DiskStore } from "./disk/disk-store.ts";
+import type { createGate, createHashLocks } from "./disk/locks.ts";
+import { digestOnDisk } from "./disk/read-chunks.ts";
 
 /** What the configuration in force says; undefined while none is trusted. */
 export type Wanted = {

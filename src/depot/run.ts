@@ -6,14 +6,14 @@ import type { NodeStatus } from "../domain/depot/node-status.ts";
 import { failure } from "../domain/errors.ts";
 import { createDepotClient, createDepotReader } from "./client.ts";
 import type { DepotSettings } from "./config.ts";
-import { nodeFs } from "./files.ts";
+import { nodeFs } from "./disk/files.ts";
 import { createDepotNode } from "./node.ts";
 import { buildMetricsServer } from "./metrics.ts";
-import { createMeter } from "./meter.ts";
-import { bandwidthOf, realSleep, type Bandwidth } from "./pace.ts";
-import { buildReadServer } from "./read-server.ts";
+import { createMeter } from "./transfer/meter.ts";
+import { bandwidthOf, realSleep, type Bandwidth } from "./transfer/rate-limit.ts";
+import { buildReadServer } from "./http/read-server.ts";
 import type { ScrubOptions } from "./scrub.ts";
-import { buildControlServer } from "./server.ts";
+import { buildControlServer } from "./http/control-server.ts";
 
 export type RunningDepot = {
   controlUrl: string;

@@ -12,8 +12,8 @@ import {
   readAll,
   stream,
   type Fault,
-} from "../../test/support/depot.ts";
-import type { TestNode } from "../../test/support/depot.ts";
+} from "../../test/support/worlds/depot.ts";
+import type { TestNode } from "../../test/support/worlds/depot.ts";
 
 const DAY = 24 * 3_600_000;
 const CONTENTS = ["a", "b", "c"].map((text) => bytesOf(text));

@@ -18,11 +18,11 @@ import {
   type ScrubKind,
 } from "../domain/depot/scrub-plan.ts";
 import type { ScrubStatus } from "../domain/depot/node-status.ts";
-import type { Disk } from "./disk.ts";
-import type { Checked, DiskStore } from "./disk-store.ts";
-import type { Pace, Sleep } from "./pace.ts";
+import type { Disk } from "./disk/disk.ts";
+import type { Checked, DiskStore } from "./disk/disk-store.ts";
+import type { Pace, Sleep } from "./transfer/rate-limit.ts";
 import type { Wanted } from "./reconciler.ts";
-import { replaceFile } from "./replace-file.ts";
+import { replaceFile } from "./disk/replace-file.ts";
 
 export type Scrub = {
   /** Begins one now, or lets the one of this kind that runs go on; `deep` takes the place of `light`. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readYaml } from "./gitops/yaml-source.ts";
+import { readYaml } from "./gitops/parse/yaml-source.ts";
 import { linesOf } from "./yaml-lines.ts";
 
 test.each([

@@ -5,11 +5,11 @@
 import { mkdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Connection } from "@temporalio/client";
-import { SEARCH_ATTRIBUTES } from "../workflows/messages.ts";
+import { SEARCH_ATTRIBUTES } from "../temporal/messages.ts";
 import { logTail, startChild, within, type Child, type StopStep } from "./child.ts";
 import { accepts, type PortBook } from "./ports.ts";
 import { endProcess, findProcesses } from "./processes.ts";
-import { raiseRetention, registerSearchAttributes } from "./temporal-namespace.ts";
+import { raiseRetention, registerSearchAttributes } from "../temporal/namespace.ts";
 import { ensureTemporal, knownFlags, type FoundProgram } from "./temporal-program.ts";
 
 export type TemporalOptions = {

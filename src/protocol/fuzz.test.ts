@@ -1,4 +1,4 @@
-/** Random and damaged frames, the same in each run. MYRIARCH_SEED gives others (test/support/chance.ts). */
+/** Random and damaged frames, the same in each run. MYRIARCH_SEED gives others (test/support/setup/chance.ts). */
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { decodeAgentToServer, decodeServerToAgent, encodeAgentToServer, Malformed } from "./codec.ts";

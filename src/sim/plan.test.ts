@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decideAttempt, decideConfig, decideLife, decideReaction, latencyMs, stepMs } from "./behaviour.ts";
+import { decideAttempt, decideConfig, decideLife, decideReaction, latencyMs, stepMs } from "./behavior.ts";
 import { hitBy, occurrencesOf } from "./events.ts";
 import { countsOf, planHosts, type HostProfile } from "./plan.ts";
 import { parseScenario, type Scenario } from "./scenario.ts";

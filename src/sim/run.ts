@@ -6,7 +6,7 @@ import { defaultPrefixes } from "../domain/update/allowed-url.ts";
 import type { AgentLog } from "../protocol/agent-client.ts";
 import { DEFAULT_MAX_MESSAGE_BYTES } from "../protocol/codec.ts";
 import { accountOf, type HostAccount } from "./account.ts";
-import { neverConnects } from "./behaviour.ts";
+import { neverConnects } from "./behavior.ts";
 import { localAddresses } from "./connect.ts";
 import type { SimContext } from "./context.ts";
 import { createDownload } from "./download.ts";

@@ -3,7 +3,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import type { AgentState, CuttableClient } from "../protocol/agent-client.ts";
 import { AGENT_CAPABILITY as CAN, COMMAND, hasBit, REMOTE_CONFIG_STATUS, SERVER_FLAG } from "../protocol/messages.ts";
 import type { AgentRemoteConfig, ConfigMap, ServerToAgent } from "../protocol/messages.ts";
-import { decideConfig, decideLife, latencyMs, startMs } from "./behaviour.ts";
+import { decideConfig, decideLife, latencyMs, startMs } from "./behavior.ts";
 import { startedNanos } from "./clock.ts";
 import { availableComponents, collectorHealth, pipelinesIn } from "./collector-report.ts";
 import { createConnection } from "./connect.ts";

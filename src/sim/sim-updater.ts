@@ -15,7 +15,7 @@ import { handedOverConfig } from "../protocol/config-handover.ts";
 import type { PackagesAvailable, ServerToAgent } from "../protocol/messages.ts";
 import { toSet } from "../protocol/offered-set.ts";
 import { decodeRemoteConfig } from "../protocol/remote-config.ts";
-import { decideAttempt, decideReaction, latencyMs, stepMs, type AttemptPlan } from "./behaviour.ts";
+import { decideAttempt, decideReaction, latencyMs, stepMs, type AttemptPlan } from "./behavior.ts";
 import { nowNanos, startedNanos } from "./clock.ts";
 import { createConnection } from "./connect.ts";
 import type { SimContext } from "./context.ts";

@@ -6,10 +6,10 @@
 import { platformOf, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { failure } from "../domain/errors.ts";
 import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
-import { appendAudit } from "./audit.ts";
+import { appendAudit } from "./auth/audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
-import { changeRollout } from "./rollout-state.ts";
+import { changeRollout } from "./rollout/rollout-state.ts";
 
 /** Tells the pauses of a restore from those of people. */
 const BY = "after-restore";

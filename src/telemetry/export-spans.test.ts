@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { startOtlpReceiver } from "../../test/support/otlp-receiver.ts";
+import { startOtlpReceiver } from "../../test/support/fakes/otlp-receiver.ts";
 import { exportSpans } from "./export-spans.ts";
 
 const commit = "ab".repeat(20);

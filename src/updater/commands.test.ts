@@ -16,13 +16,13 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { stringify } from "yaml";
 import { mentioning } from "../../test/support/mentioning.ts";
-import { openBackoff } from "./backoff.ts";
+import { openBackoff } from "./install/failed-hashes.ts";
 import { systemClock } from "./clock.ts";
 import { overridablePaths as keysOf } from "../domain/config/strict-yaml.ts";
 import { runCommand, type CommandContext } from "./commands.ts";
 import { updaterSchema } from "./config.ts";
-import { systemFiles } from "./files.ts";
-import { lockFolder } from "./folder-lock.ts";
+import { systemFiles } from "./disk/files.ts";
+import { lockFolder } from "./disk/folder-lock.ts";
 
 let root: string;
 let config: string;

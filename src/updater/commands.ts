@@ -11,11 +11,11 @@ import { parseUpdaterConfig, type UpdaterSettings } from "./config.ts";
 import { handOverFirstProcess } from "./container/first-process.ts";
 import { addEnrollCommand } from "./enroll/command.ts";
 import { prepareSupervisor } from "./enroll/prepare-supervisor.ts";
-import { CannotStart } from "./host-folder.ts";
-import { installService } from "./install-service.ts";
-import { namedFileWarnings } from "./named-files.ts";
+import { CannotStart } from "./disk/host-folder.ts";
+import { installService } from "./setup/install-service.ts";
+import { namedFileWarnings } from "./setup/named-files.ts";
 import { recoverOnce, run, type RunOptions } from "./run.ts";
-import { NO_COLLECTOR } from "./service-file.ts";
+import { NO_COLLECTOR } from "./setup/service-file.ts";
 import { describeStatus, readStatus } from "./status.ts";
 
 export type CommandContext = {

@@ -17,11 +17,11 @@ import { judgeVersion } from "../domain/update/downgrade.ts";
 import { beginReport, closeInterrupted, toComponentHealth } from "../domain/update/health-report.ts";
 import { decideOffer } from "../domain/update/offer.ts";
 import { boundedText } from "../domain/update/step-error.ts";
-import { describeUpdater } from "./attributes.ts";
+import { describeUpdater } from "./opamp/attributes.ts";
 import { parseUpdaterConfig, type UpdaterSettings } from "./config.ts";
-import { Layout } from "./layout.ts";
-import { systemFiles } from "./files.ts";
-import { healthOf } from "./report-status.ts";
+import { Layout } from "./disk/layout.ts";
+import { systemFiles } from "./disk/files.ts";
+import { healthOf } from "./opamp/report-status.ts";
 
 function settingsOf(endpoint = "wss://fleet.example.com/v1/opamp"): UpdaterSettings {
   const read = parseUpdaterConfig(

@@ -8,9 +8,9 @@
  * Both count only with NODE_ENV=test; otherwise nothing is wrapped at all.
  */
 import { appendFileSync } from "node:fs";
-import { performDirectly, type EffectKind, type Perform } from "./effect.ts";
-import { performed, systemCalls } from "./file-calls.ts";
-import { createFiles, systemFiles, type Files } from "./files.ts";
+import { performDirectly, type EffectKind, type Perform } from "./disk/effect.ts";
+import { performed, systemCalls } from "./disk/file-calls.ts";
+import { createFiles, systemFiles, type Files } from "./disk/files.ts";
 import type { ServiceManager } from "./host/service.ts";
 
 /** The ports through which a host is changed. */

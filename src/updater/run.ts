@@ -1,28 +1,28 @@
 /** The program while it runs: prepare, repair, supervise, connect; and the way out in the reverse order. */
 import { randomBytes } from "node:crypto";
-import { openBackoff } from "./backoff.ts";
+import { openBackoff } from "./install/failed-hashes.ts";
 import { systemClock } from "./clock.ts";
-import { reportCrashes } from "./collector-watch.ts";
-import { compose, connectorOf } from "./compose.ts";
+import { reportCrashes } from "./host/collector-watch.ts";
+import { compose, connectorOf } from "./wiring.ts";
 import { isHanging, type StepTimes } from "../domain/update/step-limits.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { openContainer } from "./container/mode.ts";
 import { watchAdoptedConfig } from "./enroll/adopted-config.ts";
 import { hostPorts } from "./fault-points.ts";
-import { lockFolder } from "./folder-lock.ts";
-import { CannotStart, prepareFolder, tokenFileWarnings } from "./host-folder.ts";
+import { lockFolder } from "./disk/folder-lock.ts";
+import { CannotStart, prepareFolder, tokenFileWarnings } from "./disk/host-folder.ts";
 import type { Log } from "./host/service.ts";
-import { feedWatchdog, takeNotifier } from "./notify.ts";
-import { Updater } from "./opamp-client.ts";
-import { closeIfRepaired, recover, type RecoverDeps, type Recovered } from "./recover.ts";
-import { rootFileWarnings } from "./root-file.ts";
-import { runProgram } from "./run-program.ts";
+import { feedWatchdog, takeNotifier } from "./host/sd-notify.ts";
+import { Updater } from "./opamp/opamp-client.ts";
+import { closeIfRepaired, recover, type RecoverDeps, type Recovered } from "./recovery/recover.ts";
+import { rootFileWarnings } from "./setup/trusted-root-file.ts";
+import { runProgram } from "./host/run-program.ts";
 import { createStatusPublisher } from "./runtime-status.ts";
-import { SystemShutdown } from "./shutdown.ts";
-import type { StartMending } from "./start-mending.ts";
-import { sweepState } from "./state-file.ts";
-import { createState } from "./state.ts";
-import { watchSupervisor } from "./watch-supervisor.ts";
+import { SystemShutdown } from "./host/shutdown.ts";
+import type { StartMending } from "./recovery/startup-repair.ts";
+import { sweepState } from "./disk/state-file.ts";
+import { createState } from "./disk/state.ts";
+import { watchSupervisor } from "./recovery/watch-supervisor.ts";
 
 export type RunOptions = {
   settings: UpdaterSettings;

@@ -2,8 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { systemFiles } from "./files.ts";
-import { lockOwner } from "./folder-lock.ts";
+import { systemFiles } from "./disk/files.ts";
+import { lockOwner } from "./disk/folder-lock.ts";
 import type { Log } from "./host/service.ts";
 
 export const RUNTIME_FILE = "runtime.json";

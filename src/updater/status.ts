@@ -3,13 +3,13 @@
  * account may not read is named instead of being shown as absent.
  */
 import { join } from "node:path";
-import { JOURNAL_FILE } from "./attempt-journal.ts";
-import { openBackoff } from "./backoff.ts";
+import { JOURNAL_FILE } from "./recovery/attempt-journal.ts";
+import { openBackoff } from "./install/failed-hashes.ts";
 import type { Clock } from "./clock.ts";
 import type { UpdaterSettings } from "./config.ts";
-import { systemFiles, type Files } from "./files.ts";
-import { lockOwner } from "./folder-lock.ts";
-import { Layout } from "./layout.ts";
+import { systemFiles, type Files } from "./disk/files.ts";
+import { lockOwner } from "./disk/folder-lock.ts";
+import { Layout } from "./disk/layout.ts";
 import { readRuntimeStatus, RUNTIME_FILE, type RuntimeStatus } from "./runtime-status.ts";
 
 export type HostStatus = {

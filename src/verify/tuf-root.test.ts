@@ -4,8 +4,8 @@ import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, s
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { serveTufRepository, type TufRepository } from "../../test/support/tuf-repository.ts";
-import { openSigningAuthority } from "../signing/authority.ts";
+import { serveTufRepository, type TufRepository } from "../../test/support/fakes/tuf-repository.ts";
+import { openSigningAuthority } from "../demo/signing/authority.ts";
 import { oldRootWarning } from "./root-age.ts";
 import { createRootKeeper, fetchTrustedRoot, type TufSource } from "./tuf-root.ts";
 

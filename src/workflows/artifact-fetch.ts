@@ -4,9 +4,9 @@
  * not answer is tried for as long as it takes; what no retry mends ends the fetch with its cause.
  */
 import { ActivityFailure, ApplicationFailure, proxyActivities, setCurrentDetails } from "@temporalio/workflow";
-import type { ArtifactActivities } from "../activities/artifacts.ts";
+import type { ArtifactActivities } from "../activities/artifact/artifacts.ts";
 import type { ArtifactRef } from "../domain/artifact/asset.ts";
-import { QUEUES } from "./messages.ts";
+import { QUEUES } from "../temporal/messages.ts";
 
 const { openArtifact, verifyArtifact, admitArtifact, giveUpArtifact } = proxyActivities<ArtifactActivities>({
   startToCloseTimeout: "30 s",

@@ -19,8 +19,14 @@ import {
   TimeoutFailure,
   workflowInfo,
 } from "@temporalio/workflow";
-import type { Execution, Planned, Reason, ReplicationActivities, Summary } from "../activities/replication.ts";
-import { poke, progress, QUEUES, stagingQueue, WORKFLOW_IDS } from "./messages.ts";
+import type {
+  Execution,
+  Planned,
+  Reason,
+  ReplicationActivities,
+  Summary,
+} from "../activities/replication/replication.ts";
+import { poke, progress, QUEUES, stagingQueue, WORKFLOW_IDS } from "../temporal/messages.ts";
 
 const control = proxyActivities<ReplicationActivities>({
   startToCloseTimeout: "60 s",

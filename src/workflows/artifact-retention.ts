@@ -3,8 +3,8 @@
  * whole installation; it looks every hour, when it is poked, and soon again when there is more to do.
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
-import type { RetentionActivities } from "../activities/retention.ts";
-import { lookNowAndThen, type LookInput } from "./look-now-and-then.ts";
+import type { RetentionActivities } from "../activities/artifact/retention.ts";
+import { lookNowAndThen, type LookInput } from "./periodic.ts";
 
 export type ArtifactRetentionInput = LookInput & { runsPerHistory?: number };
 

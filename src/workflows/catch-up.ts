@@ -10,9 +10,9 @@ import {
   patched,
   proxyActivities,
 } from "@temporalio/workflow";
-import type { RolloutActivities } from "../activities/rollouts.ts";
+import type { RolloutActivities } from "../activities/rollout/rollouts.ts";
 import { HOLDS, isHeld } from "../domain/rollout/holds.ts";
-import { QUEUES } from "./messages.ts";
+import { QUEUES } from "../temporal/messages.ts";
 import {
   CONTINUE_AFTER_SIGNALS,
   RETRY,
@@ -21,7 +21,7 @@ import {
   readBook,
   settleMessages,
   type Book,
-} from "./rollout-book.ts";
+} from "./rollout-handlers.ts";
 import { BATCH, BATCH_TIMEOUT, isLong } from "./wave.ts";
 
 export type CatchUpInput = { fleet: string };

@@ -3,8 +3,8 @@
  * the truth; a run that was lost or terminated is started again from them (docs/adr/0015).
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
-import type { ExecutorActivities } from "../activities/executor-run.ts";
-import { QUEUES } from "./messages.ts";
+import type { ExecutorActivities } from "../activities/executor/executor-run.ts";
+import { QUEUES } from "../temporal/messages.ts";
 
 export type ExecutorJobInput = { id: string; fleet: string; n: number };
 

@@ -17,8 +17,8 @@ import {
   workflowInfo,
 } from "@temporalio/workflow";
 import { defineSearchAttributeKey } from "@temporalio/common";
-import type { Applied, Fetched, GitopsActivities, Judgement } from "../activities/gitops.ts";
-import { poke, progress, QUEUES, WORKFLOW_IDS } from "./messages.ts";
+import type { Applied, Fetched, GitopsActivities, Judgement } from "../activities/gitops/gitops.ts";
+import { poke, progress, QUEUES, WORKFLOW_IDS } from "../temporal/messages.ts";
 
 export type GitSyncInput = {
   pollIntervalMs: number;

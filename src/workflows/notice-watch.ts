@@ -3,8 +3,8 @@
  * audit log that is not whole any more. One workflow for the whole installation.
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
-import type { NoticeActivities, Watched } from "../activities/notice-watch.ts";
-import { lookNowAndThen, type LookInput } from "./look-now-and-then.ts";
+import type { NoticeActivities, Watched } from "../activities/notify/notice-watch.ts";
+import { lookNowAndThen, type LookInput } from "./periodic.ts";
 
 export type NoticeWatchInput = LookInput & { looksPerRun?: number };
 

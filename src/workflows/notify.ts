@@ -9,9 +9,9 @@ import {
   proxyActivities,
   setCurrentDetails,
 } from "@temporalio/workflow";
-import type { DeliveryRef, NotifyActivities } from "../activities/notify.ts";
+import type { DeliveryRef, NotifyActivities } from "../activities/notify/notify.ts";
 import { MOST_TRIES } from "../domain/notify/retry.ts";
-import { QUEUES } from "./messages.ts";
+import { QUEUES } from "../temporal/messages.ts";
 
 export type NotifyInput = { id: string };
 

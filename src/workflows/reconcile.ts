@@ -13,8 +13,8 @@ import {
   setHandler,
   sleep,
 } from "@temporalio/workflow";
-import type { RolloutActivities } from "../activities/rollouts.ts";
-import { poke, QUEUES } from "./messages.ts";
+import type { RolloutActivities } from "../activities/rollout/rollouts.ts";
+import { poke, QUEUES } from "../temporal/messages.ts";
 import { isLong } from "./wave.ts";
 
 export type ReconcileInput = { poked?: boolean };

@@ -3,9 +3,9 @@
  * installation. A source that does not answer is asked again sooner, and says so; nothing waits for it.
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
-import type { Discovered, DiscoveryActivities } from "../activities/release-discovery.ts";
-import { lookNowAndThen, type LookInput } from "./look-now-and-then.ts";
-import { QUEUES } from "./messages.ts";
+import type { Discovered, DiscoveryActivities } from "../activities/artifact/release-discovery.ts";
+import { lookNowAndThen, type LookInput } from "./periodic.ts";
+import { QUEUES } from "../temporal/messages.ts";
 
 export type ReleaseDiscoveryInput = LookInput & {
   /** After how many looks the history begins anew. */

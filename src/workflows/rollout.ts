@@ -15,12 +15,12 @@ import {
   workflowInfo,
 } from "@temporalio/workflow";
 import { ChildWorkflowFailure, TerminatedFailure, WorkflowExecutionAlreadyStartedError } from "@temporalio/common";
-import type { RolloutActivities } from "../activities/rollouts.ts";
+import type { RolloutActivities } from "../activities/rollout/rollouts.ts";
 import { decide, outcomeOf, type Next } from "../domain/rollout/decide.ts";
-import { targetText } from "../domain/rollout/describe-next.ts";
+import { targetText } from "../domain/explain/describe-next.ts";
 import { HOLDS } from "../domain/rollout/holds.ts";
 import { isFinalState, isOver, type FinalState } from "../domain/rollout/phases.ts";
-import { QUEUES, WORKFLOW_IDS } from "./messages.ts";
+import { QUEUES, WORKFLOW_IDS } from "../temporal/messages.ts";
 import {
   abortCancelled,
   CONTINUE_AFTER_SIGNALS,
@@ -31,7 +31,7 @@ import {
   settleMessages,
   type Book,
   type View,
-} from "./rollout-book.ts";
+} from "./rollout-handlers.ts";
 import { CONTINUE_AFTER_EVENTS, wave, type WaveInput, type WaveResult } from "./wave.ts";
 
 export type RolloutInput = {

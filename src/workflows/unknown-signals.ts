@@ -1,6 +1,6 @@
 /** Audits signals with an unknown name as refused, at a bounded rate. */
 import { CancellationScope, patched, proxyActivities, workflowInfo } from "@temporalio/workflow";
-import type { RolloutActivities } from "../activities/rollouts.ts";
+import type { RolloutActivities } from "../activities/rollout/rollouts.ts";
 import { readControlRequest, recordedName } from "../domain/rollout/read-control-request.ts";
 import { signalKey } from "../domain/rollout/trace-signals.ts";
 

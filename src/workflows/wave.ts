@@ -3,9 +3,9 @@
  * round, whatever the number of hosts (docs/adr/0005).
  */
 import { continueAsNew, getExternalWorkflowHandle, patched, proxyActivities, workflowInfo } from "@temporalio/workflow";
-import type { RolloutActivities } from "../activities/rollouts.ts";
-import { QUEUES, refresh } from "./messages.ts";
-import { RETRY } from "./rollout-book.ts";
+import type { RolloutActivities } from "../activities/rollout/rollouts.ts";
+import { QUEUES, refresh } from "../temporal/messages.ts";
+import { RETRY } from "./rollout-handlers.ts";
 
 export type WaveInput = {
   fleet: string;

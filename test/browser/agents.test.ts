@@ -1,7 +1,7 @@
 /** The pages of agents: the list with its views, and one agent: why, attempts, configuration, health, commands. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { agentConfigRoutes } from "../../src/api/routes/agent-config.ts";
-import { HOSTS } from "../support/api-rows.ts";
+import { agentConfigRoutes } from "../../src/api/routes/agent/agent-config.ts";
+import { HOSTS } from "../support/rows/api-rows.ts";
 import {
   BROWSER,
   createPagesWorld,
@@ -9,9 +9,9 @@ import {
   seriousFindings,
   shot,
   type PagesWorld,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 import { alert, dialogAnswer, fact, paragraph, placeholder, shown, whyDisabled } from "../support/page-parts.ts";
-import { HOST_SECRET, insertFleetPages, insertManyAgents, SECRET, TEST_KEYS } from "../support/fleet-rows.ts";
+import { HOST_SECRET, insertFleetPages, insertManyAgents, SECRET, TEST_KEYS } from "../support/rows/fleet-rows.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const MANY = 2_000;

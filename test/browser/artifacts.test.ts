@@ -1,12 +1,12 @@
 /** Artifacts and depots: what is where and why, and what a person does about it. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Page } from "playwright-core";
-import { artifactRoutes } from "../../src/api/routes/artifacts.ts";
-import { releaseRoutes } from "../../src/api/routes/releases.ts";
+import { artifactRoutes } from "../../src/api/routes/artifact/artifacts.ts";
+import { releaseRoutes } from "../../src/api/routes/artifact/releases.ts";
 import type { DepotClient } from "../../src/depot/client.ts";
 import type { NodeStatus } from "../../src/domain/depot/node-status.ts";
 import { failure } from "../../src/domain/errors.ts";
-import { insertArtifacts } from "../support/artifact-rows.ts";
+import { insertArtifacts } from "../support/rows/artifact-rows.ts";
 import {
   BROWSER,
   createPagesWorld,
@@ -15,7 +15,7 @@ import {
   seriousFindings,
   shot,
   type PagesWorld,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 import {
   alert,
   answerTo,

@@ -1,9 +1,9 @@
 /** The audit log: filters in the address, links to what a row is about, the chain's state, the download. */
 import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { appendAudits, type AuditEntry } from "../../src/store/audit.ts";
+import { appendAudits, type AuditEntry } from "../../src/store/auth/audit.ts";
 import { transaction } from "../../src/store/database.ts";
-import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
 import { alert, paragraph, stateBox, untilRows } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 

@@ -1,9 +1,16 @@
 /** The pages of fleets: three values, versions in use, the preview with its difference, choosing a version, history, source. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { versionChoiceRoutes } from "../../src/api/routes/version-choice.ts";
-import { BROWSER, createPagesWorld, focused, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { versionChoiceRoutes } from "../../src/api/routes/fleet/version-choice.ts";
+import {
+  BROWSER,
+  createPagesWorld,
+  focused,
+  noBrowser,
+  shot,
+  type PagesWorld,
+} from "../support/worlds/browser-pages.ts";
 import { answerTo, dialogAnswer, fact, paragraph, shown, stateBox, whyDisabled } from "../support/page-parts.ts";
-import { insertFleetPages, SECRET } from "../support/fleet-rows.ts";
+import { insertFleetPages, SECRET } from "../support/rows/fleet-rows.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 let world: PagesWorld;

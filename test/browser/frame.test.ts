@@ -1,7 +1,14 @@
 /** What holds on every page: themes, widths, axe, keyboard, one stream for all tabs. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { appendEvent } from "../../src/store/events.ts";
-import { BROWSER, createPagesWorld, focused, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import {
+  BROWSER,
+  createPagesWorld,
+  focused,
+  noBrowser,
+  shot,
+  type PagesWorld,
+} from "../support/worlds/browser-pages.ts";
 import { shown } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 

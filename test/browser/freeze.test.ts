@@ -1,6 +1,6 @@
 /** The freeze button and the banner. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { readFreezes } from "../../src/store/freezes.ts";
+import { readFreezes } from "../../src/store/freeze/freezes.ts";
 import {
   BROWSER,
   createPagesWorld,
@@ -8,7 +8,7 @@ import {
   seriousFindings,
   shot,
   type PagesWorld,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 
 let world: PagesWorld;
 

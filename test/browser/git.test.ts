@@ -1,8 +1,8 @@
 /** The pages of Git: what is in force and what is wrong with the newest commit, history, objects, a preview, the sync on demand. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
 import { shown, stateBox, untilRows, whyDisabled } from "../support/page-parts.ts";
-import { createGitPages, GIT_SECRET, type GitPages } from "../support/git-pages.ts";
+import { createGitPages, GIT_SECRET, type GitPages } from "../support/worlds/git-pages.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 let world: PagesWorld;

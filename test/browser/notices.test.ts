@@ -1,7 +1,7 @@
 /** Notices: what a person should know, counted in the frame until somebody acknowledges it. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { transaction } from "../../src/store/database.ts";
-import { openNotice } from "../../src/store/notices.ts";
+import { openNotice } from "../../src/store/notify/notices.ts";
 import {
   BROWSER,
   createPagesWorld,
@@ -9,7 +9,7 @@ import {
   seriousFindings,
   shot,
   type PagesWorld,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 import { paragraph, shown } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 

@@ -9,7 +9,7 @@ import {
   shot,
   type PagesWorld,
   type Visit,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 import { alert, answerTo, dialogAnswer, shown, whyDisabled, type Content } from "../support/page-parts.ts";
 import { mentioning } from "../support/mentioning.ts";
 

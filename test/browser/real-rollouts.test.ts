@@ -7,11 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, it } from "vitest";
-import { editYaml } from "../../src/embedded/stage/repository.ts";
-import { openStage, type Stage } from "../../src/embedded/stage/stage.ts";
-import { createTourApi } from "../../src/embedded/tour/api.ts";
-import { FLEET, setVersion } from "../../src/embedded/tour/parts.ts";
-import { BROWSER, noBrowser, shot } from "../support/browser-pages.ts";
+import { editYaml } from "../../src/demo/stage/repository.ts";
+import { openStage, type Stage } from "../../src/demo/stage/stage.ts";
+import { createTourApi } from "../../src/demo/tour/api.ts";
+import { FLEET, setVersion } from "../../src/demo/tour/parts.ts";
+import { BROWSER, noBrowser, shot } from "../support/worlds/browser-pages.ts";
 import { dialogAnswer, placeholder } from "../support/page-parts.ts";
 import { eventually } from "../support/eventually.ts";
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Locator, Page } from "playwright-core";
 import { failure } from "../../src/domain/errors.ts";
 import { appendEvent } from "../../src/store/events.ts";
-import { insertBigRollout } from "../support/big-rollout.ts";
+import { insertBigRollout } from "../support/rows/big-rollout.ts";
 import {
   BROWSER,
   createPagesWorld,
@@ -12,7 +12,7 @@ import {
   seriousFindings,
   shot,
   type PagesWorld,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 import { alert, answerTo, dialogAnswer, fact, paragraph, placeholder, shown } from "../support/page-parts.ts";
 
 const TARGETS = 10_000;

@@ -1,6 +1,6 @@
 /** The page of the server itself: what answers, its workers, and counts that lead to exactly what they count. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/browser-pages.ts";
+import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
 import { paragraph, shown, stateBox } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 

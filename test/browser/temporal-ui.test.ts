@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium, type Browser, type BrowserContext, type Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { BROWSER, noBrowser } from "../support/browser-pages.ts";
+import { BROWSER, noBrowser } from "../support/worlds/browser-pages.ts";
 import { ownServices } from "../support/own-services.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 
 /** Kept where this names a folder, else written to a temporary one. */
 const KEPT = process.env["MYRIARCH_SCREENSHOTS"];

@@ -8,7 +8,7 @@ import {
   seriousFindings,
   shot,
   type PagesWorld,
-} from "../support/browser-pages.ts";
+} from "../support/worlds/browser-pages.ts";
 import { alert, dialogAnswer, placeholder, shown } from "../support/page-parts.ts";
 import { walkPage } from "../support/page-walk.ts";
 

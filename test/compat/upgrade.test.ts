@@ -6,7 +6,7 @@ import { readFile, readlink, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { editYaml } from "../../src/embedded/stage/repository.ts";
+import { editYaml } from "../../src/demo/stage/repository.ts";
 import { eventually } from "../support/eventually.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { answerTo, comparable, type Answers } from "./support/answers.ts";

@@ -6,13 +6,13 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { createApiToken } from "../../src/store/tokens.ts";
-import { EXAMPLES, insertEverything } from "../support/api-data.ts";
+import { createApiToken } from "../../src/store/auth/tokens.ts";
+import { EXAMPLES, insertEverything } from "../support/rows/api-data.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { createGitRepository, type GitRepository } from "../support/git-repository.ts";
+import { createGitRepository, type GitRepository } from "../support/worlds/git-repository.ts";
 import { ownServices } from "../support/own-services.ts";
-import { startReplicas, type Replicas } from "../support/replicas.ts";
-import { findSchemathesis, runSchemathesis } from "../support/schemathesis.ts";
+import { startReplicas, type Replicas } from "../support/processes/replicas.ts";
+import { findSchemathesis, runSchemathesis } from "../support/python/schemathesis.ts";
 
 const SEED = 20_261_130;
 /** It spends this on each run, and ends by itself. */

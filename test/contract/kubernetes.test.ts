@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { renderManifests } from "../support/manifests.ts";
-import { findPythonTool } from "../support/python-tool.ts";
+import { findPythonTool } from "../support/python/python-tool.ts";
 
 const run = promisify(execFile);
 const folder = fileURLToPath(new URL("../../deploy/kubernetes/", import.meta.url));

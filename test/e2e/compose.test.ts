@@ -3,7 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { logTail } from "../../src/embedded/child.ts";
-import { openComposeMachine, type ComposeMachine } from "../support/compose-machine.ts";
+import { openComposeMachine, type ComposeMachine } from "../support/worlds/compose-machine.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { hasLinuxTools, outputOf, PATIENCE_MS, stepOf, untilPrinted } from "../support/page-steps.ts";
 

@@ -5,16 +5,16 @@ import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { BRAND } from "../../src/domain/brand.ts";
 import { textAttribute, type AgentToServer } from "../../src/protocol/messages.ts";
-import type { SigningAuthority } from "../../src/signing/authority.ts";
-import { ContainerHost, namespaceFlags, type StartOptions } from "../support/updater-container.ts";
+import type { SigningAuthority } from "../../src/demo/signing/authority.ts";
+import { ContainerHost, namespaceFlags, type StartOptions } from "../support/worlds/updater-container.ts";
 import {
   openTestAuthority,
   removeAuthority,
   serveArchives,
   type Archive,
   type ArchiveServer,
-} from "../support/updater-host.ts";
-import { demoArchive } from "../support/updater-process.ts";
+} from "../support/worlds/updater-host.ts";
+import { demoArchive } from "../support/processes/updater-process.ts";
 
 if (namespaceFlags === undefined) console.warn("skipped: container mode (unshare may not make a pid namespace here)");
 

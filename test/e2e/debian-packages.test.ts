@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { buildDeb } from "../../scripts/build-deb.ts";
-import { MACHINE, UNITS } from "../../scripts/deb-contents.ts";
-import { enrolmentSnippet, snippetScript, withToken } from "../../src/domain/agents/enrolment-snippet.ts";
+import { MACHINE, UNITS } from "../../scripts/packaging/deb-contents.ts";
+import { enrolmentSnippet, snippetScript, withToken } from "../../src/domain/agents/enrollment-snippet.ts";
 import { logTail, startChild, type Child } from "../../src/embedded/child.ts";
-import { openSigningAuthority } from "../../src/signing/authority.ts";
+import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
 import { lowPort } from "../support/low-port.ts";
 import {
@@ -22,7 +22,7 @@ import {
   stepOf,
   untilPrinted,
 } from "../support/page-steps.ts";
-import { startOne } from "../support/services.ts";
+import { startOne } from "../support/setup/services.ts";
 
 const canBuild = MACHINE !== undefined && hasLinuxTools("dpkg-deb", "bash");
 /** Whether the services' accounts can reach what lies below this folder. */

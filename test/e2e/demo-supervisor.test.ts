@@ -13,11 +13,11 @@ import { WebSocketServer, type WebSocket } from "ws";
 import { parse, stringify } from "yaml";
 import { decodeAgentToServer, encodeServerToAgent } from "../../src/protocol/codec.ts";
 import { REMOTE_CONFIG_STATUS, type AgentToServer, type ServerToAgent } from "../../src/protocol/messages.ts";
-import { writeDemoBinary } from "../../src/embedded/demo/binary.ts";
+import { writeDemoBinary } from "../../src/demo/host/binary.ts";
 import { eventually } from "../support/eventually.ts";
 import { lowPort } from "../support/low-port.ts";
 
-const PROGRAM = join(import.meta.dirname, "../../src/embedded/demo/supervisor.ts");
+const PROGRAM = join(import.meta.dirname, "../../src/demo/host/supervisor.ts");
 const { applied, applying, failed } = REMOTE_CONFIG_STATUS;
 
 let folder: string;

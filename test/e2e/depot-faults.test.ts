@@ -11,11 +11,11 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { z } from "zod";
 import type { artifactList, depotStatus } from "../../src/domain/rest/artifact.ts";
 import type { copyMatrix, replicationHistory } from "../../src/domain/rest/depot.ts";
-import { editYaml } from "../../src/embedded/stage/repository.ts";
-import { openStage, startHosts, type Stage } from "../../src/embedded/stage/stage.ts";
-import { createTourApi, type TourApi } from "../../src/embedded/tour/api.ts";
-import { FLEET, setVersion, waitingWave } from "../../src/embedded/tour/parts.ts";
-import { poke, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
+import { editYaml } from "../../src/demo/stage/repository.ts";
+import { openStage, startHosts, type Stage } from "../../src/demo/stage/stage.ts";
+import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
+import { FLEET, setVersion, waitingWave } from "../../src/demo/tour/parts.ts";
+import { poke, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { followEvents, type EventStream } from "../support/event-stream.ts";
 import { flipByte } from "../support/flip-byte.ts";
 

@@ -12,7 +12,7 @@ import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
 import { eventually } from "../support/eventually.ts";
 import { lowPort } from "../support/low-port.ts";
 
-const QUICKSTART = fileURLToPath(new URL("../../src/embedded/quickstart.ts", import.meta.url));
+const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
 /** Temporal's CLI 1.7.0 neither lists nor accepts it. */
 const NEWER_FLAG = "--ui-disable-news-fetch";
 

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { stringify } from "yaml";
-import { createTestAuthority } from "../support/certificates.ts";
+import { createTestAuthority } from "../support/fakes/certificates.ts";
 import { eventually } from "../support/eventually.ts";
 import { CLONE, killGroup, startAt } from "../support/page-steps.ts";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
-const QUICKSTART = fileURLToPath(new URL("../../src/embedded/quickstart.ts", import.meta.url));
+const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
 const LIMIT_MS = 15 * 60_000;
 
 test(

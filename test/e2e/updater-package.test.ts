@@ -16,17 +16,17 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { parse } from "yaml";
 import { CONTRACT_DEFAULTS } from "../../src/domain/brand.ts";
 import { writeSum } from "../../scripts/build-executable.ts";
-import { builtExecutable } from "../support/executable.ts";
-import { absentNotifyTool, openNotifySocket } from "../support/notify-socket.ts";
-import type { SigningAuthority } from "../../src/signing/authority.ts";
+import { builtExecutable } from "../support/processes/executable.ts";
+import { absentNotifyTool, openNotifySocket } from "../support/fakes/notify-socket.ts";
+import type { SigningAuthority } from "../../src/demo/signing/authority.ts";
 import {
   openTestAuthority,
   removeAuthority,
   serveArchives,
   type Archive,
   type ArchiveServer,
-} from "../support/updater-host.ts";
-import { demoArchive, ProcessHost } from "../support/updater-process.ts";
+} from "../support/worlds/updater-host.ts";
+import { demoArchive, ProcessHost } from "../support/processes/updater-process.ts";
 
 const PAGE = join(import.meta.dirname, "../../docs/operate/updater.md");
 let built: Awaited<ReturnType<typeof builtExecutable>>;

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it as base } from "vitest";
 import { parse, stringify } from "yaml";
 import { BRAND } from "../../src/domain/brand.ts";
 import { PACKAGE_STATUS, textAttribute } from "../../src/protocol/messages.ts";
-import type { SigningAuthority } from "../../src/signing/authority.ts";
+import type { SigningAuthority } from "../../src/demo/signing/authority.ts";
 import { savedRemoteConfig } from "../support/saved-config.ts";
 import {
   openTestAuthority,
@@ -14,8 +14,8 @@ import {
   sha256,
   type Archive,
   type ArchiveServer,
-} from "../support/updater-host.ts";
-import { demoArchive, ProcessHost } from "../support/updater-process.ts";
+} from "../support/worlds/updater-host.ts";
+import { demoArchive, ProcessHost } from "../support/processes/updater-process.ts";
 
 let authority: SigningAuthority;
 let good: Archive;
@@ -116,7 +116,7 @@ describe("a demo host", () => {
 
 const WHOLE = savedRemoteConfig("receivers: {nop: }\nexporters: {debug: }\n");
 
-/** One for each reaction of a supervisor; `start-mending.test.ts` has every kind of damage. */
+/** One for each reaction of a supervisor; `startup-repair.test.ts` has every kind of damage. */
 const DAMAGED = [
   { name: "no YAML, so that the supervisor exits", bytes: savedRemoteConfig("receivers: [\n") },
   { name: "empty, so that the supervisor runs no collector", bytes: new Uint8Array() },

@@ -4,10 +4,10 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { myrctl, type Said } from "../support/myrctl.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact, type RowHost } from "../support/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact, type RowHost } from "../support/fakes/row-hosts.ts";
 
 let world: World;
 let api: TestApi;

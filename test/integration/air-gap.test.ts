@@ -5,10 +5,10 @@ import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createArtifactSource } from "../../src/activities/artifact-source.ts";
+import { createArtifactSource } from "../../src/activities/artifact/artifact-source.ts";
 import { assetUrls } from "../../src/domain/artifact/asset.ts";
 import { parseServerConfig } from "../../src/domain/config/server-config.ts";
-import { createUploadWorld, type UploadWorld } from "../support/uploads.ts";
+import { createUploadWorld, type UploadWorld } from "../support/worlds/uploads.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));

@@ -1,8 +1,8 @@
 /** The matrix: every call of the API as nobody, viewer, operator and admin, over HTTP, against docs/reference/access.md's table. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall, type Asker } from "../../src/domain/rest/access.ts";
-import type { TestApi } from "../support/api.ts";
-import { createWholeApi } from "../support/whole-api.ts";
+import { ACCESS, ASKERS, CALLS, mayCall, type ApiCall, type Asker } from "../../src/domain/rest/auth/access.ts";
+import type { TestApi } from "../support/worlds/api.ts";
+import { createWholeApi } from "../support/worlds/whole-api.ts";
 
 let api: TestApi;
 let base: string;

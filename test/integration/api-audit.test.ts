@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { verifyAudit } from "../../src/store/audit-read.ts";
-import { audit } from "../../src/store/audit.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { verifyAudit } from "../../src/store/auth/audit-read.ts";
+import { audit } from "../../src/store/auth/audit.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 let api: TestApi;
 beforeEach(async () => {

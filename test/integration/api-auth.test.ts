@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { hashSecret, createApiToken } from "../../src/store/tokens.ts";
-import { createLoginLink, LOGIN_LINK_MS, SESSION_MS } from "../../src/store/sessions.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { hashSecret, createApiToken } from "../../src/store/auth/tokens.ts";
+import { createLoginLink, LOGIN_LINK_MS, SESSION_MS } from "../../src/store/auth/sessions.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 let api: TestApi;
 const start = new Date("2026-11-29T02:14:07.123Z");

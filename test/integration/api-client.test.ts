@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { createAuthorizedApi } from "../../src/client/authorized.ts";
 import { answered, ApiProblem, everyPage, given, type Api } from "../../src/client/client.ts";
 import { failure } from "../../src/domain/errors.ts";
-import { insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 let test_: TestApi;
 let server: string;

@@ -3,10 +3,10 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { notify, transaction } from "../../src/store/database.ts";
-import { announce } from "../../src/store/announce.ts";
+import { announce } from "../../src/store/rollout/announce.ts";
 import { appendEvent, EVENTS_KEPT_MS, pruneEvents } from "../../src/store/events.ts";
-import { insertRollout } from "../support/api-rows.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { insertRollout } from "../support/rows/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 type Received = { id?: string; event: string; data: Record<string, unknown> };
 type Stream = { status: number; events: Received[]; ended: Promise<void>; close: () => void };

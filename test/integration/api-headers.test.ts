@@ -1,7 +1,7 @@
 /** What every answer carries, whichever part of the server gives it. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { LIMITS } from "../../src/api/auth.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { LIMITS } from "../../src/api/auth/auth.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 let api: TestApi;
 beforeAll(async () => {

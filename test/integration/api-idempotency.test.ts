@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import type { FastifyPluginAsync } from "fastify";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { createSeal } from "../../src/api/opamp/seal.ts";
-import { claimCall, HELD_MS, holdCall, KEPT_MS } from "../../src/store/idempotent-calls.ts";
-import { hashSecret } from "../../src/store/tokens.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { createSeal } from "../../src/api/opamp/effective-config/encryption.ts";
+import { claimCall, HELD_MS, holdCall, KEPT_MS } from "../../src/store/auth/idempotent-calls.ts";
+import { hashSecret } from "../../src/store/auth/tokens.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 const start = new Date("2026-11-29T02:14:07.123Z");
 let api: TestApi;

@@ -6,12 +6,12 @@ import type { gitObjects } from "../../src/domain/rest/gitops-objects.ts";
 import type { overview, searchResult } from "../../src/domain/rest/overview.ts";
 import type { renderPreview } from "../../src/domain/rest/fleet.ts";
 import type { rolloutPage } from "../../src/domain/rest/rollout.ts";
-import { gitopsRoutes } from "../../src/api/routes/gitops.ts";
-import { saveJudged } from "../../src/store/gitops.ts";
+import { gitopsRoutes } from "../../src/api/routes/gitops/gitops.ts";
+import { saveJudged } from "../../src/store/gitops/gitops.ts";
 import { transaction } from "../../src/store/database.ts";
-import { insertEverything } from "../support/api-data.ts";
-import { HOSTS } from "../support/api-rows.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { insertEverything } from "../support/rows/api-data.ts";
+import { HOSTS } from "../support/rows/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let api: TestApi;

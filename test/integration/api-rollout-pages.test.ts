@@ -4,9 +4,9 @@ import type { z } from "zod";
 import type { rolloutDetail } from "../../src/domain/rest/rollout.ts";
 import * as rest from "../../src/domain/rest/rollout-pages.ts";
 import { FINAL_PHASES, PHASES } from "../../src/domain/rollout/phases.ts";
-import { audit } from "../../src/store/audit.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
-import { insertManyTargets, PER_HUNDRED } from "../support/rollout-rows.ts";
+import { audit } from "../../src/store/auth/audit.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { insertManyTargets, PER_HUNDRED } from "../support/rows/rollout-rows.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const COUNT = 300;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { failure } from "../../src/domain/errors.ts";
-import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let api: TestApi;

@@ -1,10 +1,16 @@
 /** Sign-in by OIDC against a real provider, driven over HTTP as a browser does it. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { createIdentityProvider } from "../../src/api/identity-provider.ts";
-import type { Identity } from "../../src/api/routes/sign-in.ts";
-import { SESSION_IDLE_MS } from "../../src/store/sessions.ts";
-import { createTestApi, TEST_URL, type TestApi } from "../support/api.ts";
-import { CLIENT, openBrowser, startProvider, type Browser, type TestProvider } from "../support/identity-provider.ts";
+import { createIdentityProvider } from "../../src/api/auth/identity-provider.ts";
+import type { Identity } from "../../src/api/routes/auth/sign-in.ts";
+import { SESSION_IDLE_MS } from "../../src/store/auth/sessions.ts";
+import { createTestApi, TEST_URL, type TestApi } from "../support/worlds/api.ts";
+import {
+  CLIENT,
+  openBrowser,
+  startProvider,
+  type Browser,
+  type TestProvider,
+} from "../support/fakes/identity-provider.ts";
 
 const MINUTE = 60_000;
 const RULES = {

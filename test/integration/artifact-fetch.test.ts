@@ -4,8 +4,8 @@ import { cp, mkdir, readFile, rm } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { readWantedSet } from "../../src/store/depots.ts";
-import { createArtifactWorld, type ArtifactWorld } from "../support/artifact-world.ts";
+import { readWantedSet } from "../../src/store/depot/depots.ts";
+import { createArtifactWorld, type ArtifactWorld } from "../support/worlds/artifact-world.ts";
 
 let world: ArtifactWorld;
 let mirror: Server;

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { notify } from "../../src/store/database.ts";
-import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/rollout-world.ts";
+import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
 
 let world: World;
 beforeAll(async () => {

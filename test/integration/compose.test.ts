@@ -9,8 +9,8 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parseDepotConfig } from "../../src/depot/config.ts";
 import { parseServerConfig } from "../../src/domain/config/server-config.ts";
-import { programPath } from "../../src/embedded/program.ts";
-import { findApiToken } from "../../src/store/tokens.ts";
+import { programPath } from "../../src/demo/program.ts";
+import { findApiToken } from "../../src/store/auth/tokens.ts";
 import { mounts, parseCompose, type Service } from "../support/compose-file.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 
@@ -81,7 +81,7 @@ test("scripts and flags are those that the quickstart starts", () => {
     ["server", servers],
     ["depots", depots],
   ] as const) {
-    const source = read(`src/embedded/stage/${stage}.ts`);
+    const source = read(`src/demo/stage/${stage}.ts`);
     const program = /programPath\("([\w-]+)"\)/.exec(source)?.[1] ?? "";
     const flags = Array.from(/args: \[([^\]]*)\]/.exec(source)?.[1]?.matchAll(/"(--?[\w-]+)"/g) ?? [], (it) => it[1]);
     for (const [, { command = [] }] of list) {

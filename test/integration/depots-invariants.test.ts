@@ -4,9 +4,9 @@ import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Stage, type StageNode } from "../../chaos/depot/stage.ts";
 import { createDepotClient } from "../../src/depot/client.ts";
-import { readWantedSet } from "../../src/store/depots.ts";
+import { readWantedSet } from "../../src/store/depot/depots.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { TOKENS } from "../support/depot-process.ts";
+import { TOKENS } from "../support/processes/depot-process.ts";
 import { seededChance } from "../support/seeded-chance.ts";
 import { ownServices } from "../support/own-services.ts";
 

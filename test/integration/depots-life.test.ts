@@ -3,13 +3,26 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { transaction } from "../../src/store/database.ts";
-import { costOfLeaving, drainDepot, leaveDrained, removeDepot, undrainDepot } from "../../src/store/depot-life.ts";
-import { copyMade, depotById, depotSilent, listDepots, readWantedSet, registerDepot } from "../../src/store/depots.ts";
-import { noteWords, readHistory } from "../../src/store/replication-history.ts";
-import { createArtifactWorld, type ArtifactWorld } from "../support/artifact-world.ts";
-import { contentOf, TOKENS } from "../support/depot-process.ts";
+import {
+  costOfLeaving,
+  drainDepot,
+  leaveDrained,
+  removeDepot,
+  undrainDepot,
+} from "../../src/store/depot/depot-lifecycle.ts";
+import {
+  copyMade,
+  depotById,
+  depotSilent,
+  listDepots,
+  readWantedSet,
+  registerDepot,
+} from "../../src/store/depot/depots.ts";
+import { noteWords, readHistory } from "../../src/store/depot/replication-history.ts";
+import { createArtifactWorld, type ArtifactWorld } from "../support/worlds/artifact-world.ts";
+import { contentOf, TOKENS } from "../support/processes/depot-process.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { givenArtifact, givenListing } from "../support/kept-rows.ts";
+import { givenArtifact, givenListing } from "../support/rows/kept-rows.ts";
 
 const BY = { by: "kim", reason: "its machine is old" };
 const NOW = new Date("2026-11-29T00:00:00Z");

@@ -1,13 +1,13 @@
 /** What operators see and do: pins, the dry run of retention, drain, removal, words, matrix, history, explanations. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { artifactRoutes } from "../../src/api/routes/artifacts.ts";
+import { artifactRoutes } from "../../src/api/routes/artifact/artifacts.ts";
 import type { DepotClient } from "../../src/depot/client.ts";
 import { transaction } from "../../src/store/database.ts";
-import { copyMade, depotSilent, endWork, savePlan } from "../../src/store/depots.ts";
-import { noteWords } from "../../src/store/replication-history.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
-import { insertHosts } from "../support/api-rows.ts";
-import { givenArtifact, givenListing } from "../support/kept-rows.ts";
+import { copyMade, depotSilent, endWork, savePlan } from "../../src/store/depot/depots.ts";
+import { noteWords } from "../../src/store/depot/replication-history.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { insertHosts } from "../support/rows/api-rows.ts";
+import { givenArtifact, givenListing } from "../support/rows/kept-rows.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const MIN_COPIES = 2;

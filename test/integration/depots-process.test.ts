@@ -6,8 +6,8 @@ import { promisify } from "node:util";
 import { afterEach, describe, expect, test } from "vitest";
 import { createDepotClient, createDepotReader, type DepotClient } from "../../src/depot/client.ts";
 import { seededChoose } from "../../src/domain/depot/plan-replication.ts";
-import { bytesOf, configOf, digest, OURS, stream, wrongNames } from "../support/depot.ts";
-import { startDepots, TOKENS, type DepotProcess } from "../support/depot-process.ts";
+import { bytesOf, configOf, digest, OURS, stream, wrongNames } from "../support/worlds/depot.ts";
+import { startDepots, TOKENS, type DepotProcess } from "../support/processes/depot-process.ts";
 
 const A = bytesOf("a", 8_000_000);
 const B = bytesOf("b", 1_000);

@@ -1,10 +1,10 @@
 import { readdir } from "node:fs/promises";
 import { afterEach, describe, expect, test } from "vitest";
-import { artifactFor, artifactReadiness } from "../../src/store/artifacts.ts";
-import { digest } from "../support/depot.ts";
-import { contentOf } from "../support/depot-process.ts";
+import { artifactFor, artifactReadiness } from "../../src/store/artifact/artifacts.ts";
+import { digest } from "../support/worlds/depot.ts";
+import { contentOf } from "../support/processes/depot-process.ts";
 import { flipByte } from "../support/flip-byte.ts";
-import { createArtifactWorld, type ArtifactWorld } from "../support/artifact-world.ts";
+import { createArtifactWorld, type ArtifactWorld } from "../support/worlds/artifact-world.ts";
 
 let world: ArtifactWorld;
 afterEach(() => world.close());

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { artifactRoutes } from "../../src/api/routes/artifacts.ts";
+import { artifactRoutes } from "../../src/api/routes/artifact/artifacts.ts";
 import { failure } from "../../src/domain/errors.ts";
 import type { DepotClient } from "../../src/depot/client.ts";
 import type { NodeStatus } from "../../src/domain/depot/node-status.ts";
-import { depotAnswered, depotSilent, openExecution, readWantedSet } from "../../src/store/depots.ts";
+import { depotAnswered, depotSilent, openExecution, readWantedSet } from "../../src/store/depot/depots.ts";
 import { transaction } from "../../src/store/database.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 const SHA = "ab".repeat(32);
 const DEPOT = { nodeId: "d1", zone: "eu", controlUrl: "http://127.0.0.1:1", readUrl: "http://127.0.0.1:2" };

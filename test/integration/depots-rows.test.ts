@@ -3,8 +3,8 @@ import { access, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { createStaging, type Staging } from "../../src/activities/artifact-staging.ts";
-import { admitArtifact, artifactFetched, artifactReadiness, openArtifact } from "../../src/store/artifacts.ts";
+import { createStaging, type Staging } from "../../src/activities/artifact/artifact-staging.ts";
+import { admitArtifact, artifactFetched, artifactReadiness, openArtifact } from "../../src/store/artifact/artifacts.ts";
 import { transaction } from "../../src/store/database.ts";
 import {
   copyMade,
@@ -13,9 +13,9 @@ import {
   openExecution,
   readWantedSet,
   registerDepot,
-} from "../../src/store/depots.ts";
+} from "../../src/store/depot/depots.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { digest } from "../support/depot.ts";
+import { digest } from "../support/worlds/depot.ts";
 
 const PROVED = { identity: "i", issuer: "o", repository: "r", logIndex: "1", signedAt: [] };
 const HOLDER = "host-a";

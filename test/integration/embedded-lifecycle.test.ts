@@ -9,7 +9,14 @@ import { Client, Connection } from "@temporalio/client";
 import pg from "pg";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { cacheFolder } from "../../src/embedded/temporal-program.ts";
-import { guardsOf, processesOf, PROGRAM, startHost, type Host, type HostReady } from "../support/host-process.ts";
+import {
+  guardsOf,
+  processesOf,
+  PROGRAM,
+  startHost,
+  type Host,
+  type HostReady,
+} from "../support/processes/host-process.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const IS_ROOT = process.getuid?.() === 0;

@@ -1,6 +1,6 @@
 import { Connection } from "@temporalio/client";
 import { expect, test } from "vitest";
-import { SEARCH_ATTRIBUTES } from "../../src/workflows/messages.ts";
+import { SEARCH_ATTRIBUTES } from "../../src/temporal/messages.ts";
 import { createTestDatabase } from "../support/database.ts";
 import { ownServices } from "../support/own-services.ts";
 

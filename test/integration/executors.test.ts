@@ -12,19 +12,19 @@ import { pokeReconcile } from "../../src/activities/start-workflows.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { SPECS, type GitObject } from "../../src/domain/gitops/kinds.ts";
 import { notify } from "../../src/store/database.ts";
-import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { createAwxServer, type AwxServer, type StandInJob } from "../support/awx-server.ts";
-import type { ExecutorWorkerInput } from "../support/executor-worker.ts";
+import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { createAwxServer, type AwxServer, type StandInJob } from "../support/fakes/awx-server.ts";
+import type { ExecutorWorkerInput } from "../support/processes/executor-worker.ts";
 import { ownServices } from "../support/own-services.ts";
-import { createWebReceiver, type WebReceiver } from "../support/receivers.ts";
-import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { bundleOf } from "../support/bundles.ts";
-import { configureHosts } from "../support/configure-hosts.ts";
-import { killWorker } from "../support/kill-worker.ts";
+import { createWebReceiver, type WebReceiver } from "../support/fakes/receivers.ts";
+import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { bundleOf } from "../support/workflows/bundles.ts";
+import { configureHosts } from "../support/rows/configure-hosts.ts";
+import { killWorker } from "../support/processes/kill-worker.ts";
 import { mentioning } from "../support/mentioning.ts";
 
-const PROGRAM = fileURLToPath(new URL("../support/executor-worker.ts", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("../support/processes/executor-worker.ts", import.meta.url));
 const HOOK_SECRET = "marked-hook-secret";
 
 /** Longer than everything that is waited for in one test. */

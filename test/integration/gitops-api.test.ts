@@ -1,12 +1,12 @@
 import { createHmac } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { gitopsRoutes } from "../../src/api/routes/gitops.ts";
-import { gitopsWebhookRoutes } from "../../src/api/routes/gitops-webhook.ts";
-import { readGitopsState } from "../../src/store/gitops.ts";
-import { noteNotification } from "../../src/store/notifications.ts";
+import { gitopsRoutes } from "../../src/api/routes/gitops/gitops.ts";
+import { gitopsWebhookRoutes } from "../../src/api/routes/gitops/gitops-webhook.ts";
+import { readGitopsState } from "../../src/store/gitops/gitops.ts";
+import { noteNotification } from "../../src/store/notify/notifications.ts";
 import type { Pool } from "../../src/store/database.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
-import { insertSnapshot } from "../support/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { insertSnapshot } from "../support/rows/api-rows.ts";
 
 const SECRET = "planted-webhook-secret";
 let api: TestApi;

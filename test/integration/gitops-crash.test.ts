@@ -5,13 +5,13 @@
 import { once } from "node:events";
 import { rename } from "node:fs/promises";
 import { describe, expect, test } from "vitest";
-import { applySnapshot, createRolloutWorld } from "../support/rollout-world.ts";
-import { CONFIG, object } from "../support/git-repository.ts";
-import { createGitSyncWorld, type GitSyncWorld } from "../support/git-sync-world.ts";
-import type { KillAt } from "../support/git-sync-worker.ts";
+import { applySnapshot, createRolloutWorld } from "../support/worlds/rollout-world.ts";
+import { CONFIG, object } from "../support/worlds/git-repository.ts";
+import { createGitSyncWorld, type GitSyncWorld } from "../support/worlds/git-sync-world.ts";
+import type { KillAt } from "../support/processes/git-sync-worker.ts";
 import { ownServices } from "../support/own-services.ts";
 import { eventually } from "../support/eventually.ts";
-import { killWorker } from "../support/kill-worker.ts";
+import { killWorker } from "../support/processes/kill-worker.ts";
 
 const FILES = {
   "blueprints/base.yaml": object("Blueprint", "base", `{config: ${CONFIG}}`),

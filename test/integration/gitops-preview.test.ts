@@ -2,14 +2,14 @@
 import { readdir, rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { gitopsPreviewRoutes } from "../../src/api/routes/gitops-preview.ts";
-import { createPreview } from "../../src/bin/roles/preview.ts";
+import { gitopsPreviewRoutes } from "../../src/api/routes/gitops/gitops-preview.ts";
+import { createPreview } from "../../src/server/preview.ts";
 import { planPreview, type PlanPreview } from "../../src/domain/rest/plan.ts";
 import { transaction } from "../../src/store/database.ts";
-import { revokeRelease, unrevokeRelease } from "../../src/store/releases.ts";
-import { insertHosts } from "../support/api-rows.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
-import { createGitRepository, type GitRepository } from "../support/git-repository.ts";
+import { revokeRelease, unrevokeRelease } from "../../src/store/artifact/releases.ts";
+import { insertHosts } from "../support/rows/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { createGitRepository, type GitRepository } from "../support/worlds/git-repository.ts";
 
 const fleet = (version: string): string => `apiVersion: myriarch.dev/v1alpha1
 kind: Fleet

@@ -10,13 +10,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
-import { createGitRemote, type GitRemoteSettings } from "../../src/activities/git-remote.ts";
-import { createGitopsActivities } from "../../src/activities/gitops.ts";
+import { createGitRemote, type GitRemoteSettings } from "../../src/git/remote.ts";
+import { createGitopsActivities } from "../../src/activities/gitops/gitops.ts";
 import { DEFAULT_LIMITS } from "../../src/domain/gitops/repository-files.ts";
 import { validateRevision } from "../../src/domain/gitops/validate.ts";
-import { readGitopsState, type GitopsState } from "../../src/store/gitops.ts";
+import { readGitopsState, type GitopsState } from "../../src/store/gitops/gitops.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { CONFIG, createGitRepository, object, type GitRepository } from "../support/git-repository.ts";
+import { CONFIG, createGitRepository, object, type GitRepository } from "../support/worlds/git-repository.ts";
 import {
   createHttpsGitServer,
   createPlainGitServer,
@@ -25,11 +25,11 @@ import {
   type GitServer,
   type HttpsGitServer,
   type SshGitServer,
-} from "../support/git-servers.ts";
+} from "../support/fakes/git-servers.ts";
 import { eventually } from "../support/eventually.ts";
 import { mentioning } from "../support/mentioning.ts";
 
-const FETCHER = new URL("../support/git-fetcher.ts", import.meta.url).pathname;
+const FETCHER = new URL("../support/processes/git-fetcher.ts", import.meta.url).pathname;
 const missing = (tool: string): boolean => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0;
 const noSsh = missing("ssh");
 const noOpenssl = missing("openssl");

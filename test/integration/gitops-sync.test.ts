@@ -4,22 +4,22 @@ import { join } from "node:path";
 import { CancelledFailure } from "@temporalio/common";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { createGitRemote } from "../../src/activities/git-remote.ts";
+import { createGitRemote } from "../../src/git/remote.ts";
 import {
   createGitopsActivities,
   type Applied,
   type Fetched,
   type GitopsActivities,
-} from "../../src/activities/gitops.ts";
+} from "../../src/activities/gitops/gitops.ts";
 import { DEFAULT_LIMITS } from "../../src/domain/gitops/repository-files.ts";
 import { assignAgents } from "../../src/domain/fleet/assign.ts";
 import { isBlocking, validateRevision } from "../../src/domain/gitops/validate.ts";
-import { listAudit } from "../../src/store/audit-read.ts";
-import { noteDelivery, readGitopsState, readIssues, readSnapshot } from "../../src/store/gitops.ts";
-import { listIssues } from "../../src/store/gitops-issues.ts";
-import { listNotifications } from "../../src/store/notifications.ts";
+import { listAudit } from "../../src/store/auth/audit-read.ts";
+import { noteDelivery, readGitopsState, readIssues, readSnapshot } from "../../src/store/gitops/gitops.ts";
+import { listIssues } from "../../src/store/gitops/gitops-issues.ts";
+import { listNotifications } from "../../src/store/notify/notifications.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { CONFIG, createGitRepository, object, type GitRepository } from "../support/git-repository.ts";
+import { CONFIG, createGitRepository, object, type GitRepository } from "../support/worlds/git-repository.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let database: TestDatabase;

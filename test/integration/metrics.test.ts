@@ -2,16 +2,16 @@
 import { readFileSync } from "node:fs";
 import pg from "pg";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { createMetrics, serveMetrics, type Metrics } from "../../src/api/metrics.ts";
+import { createMetrics, serveMetrics, type Metrics } from "../../src/api/observe/metrics.ts";
 import { nodeMetrics } from "../../src/depot/metrics.ts";
 import { openPool } from "../../src/store/database.ts";
-import { readGitopsState, recordSync } from "../../src/store/gitops.ts";
-import { countAgents } from "../../src/store/system.ts";
+import { readGitopsState, recordSync } from "../../src/store/gitops/gitops.ts";
+import { countAgents } from "../../src/store/views/system.ts";
 import { metricsIn, readAlerts } from "../../scripts/generate-metrics.ts";
 import { createWorkerMetrics } from "../../src/telemetry/worker-metrics.ts";
-import { insertManyTargets, PER_HUNDRED } from "../support/rollout-rows.ts";
+import { insertManyTargets, PER_HUNDRED } from "../support/rows/rollout-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { createTestNode } from "../support/depot.ts";
+import { createTestNode } from "../support/worlds/depot.ts";
 
 const TARGETS = 10_000;
 const FETCHED = new Date("2026-11-29T02:00:00Z");

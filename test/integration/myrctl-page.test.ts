@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { myrctl } from "../support/myrctl.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/myrctl.md", import.meta.url));

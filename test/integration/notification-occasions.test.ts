@@ -1,16 +1,21 @@
 /** The occasions of which people are told: each is written once, in the transaction that makes it so. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { createNoticeActivities } from "../../src/activities/notice-watch.ts";
-import type { SeenCertificate } from "../../src/activities/read-certificate.ts";
-import { appendAudit } from "../../src/store/audit.ts";
+import { createNoticeActivities } from "../../src/activities/notify/notice-watch.ts";
+import type { SeenCertificate } from "../../src/activities/notify/read-certificate.ts";
+import { appendAudit } from "../../src/store/auth/audit.ts";
 import { transaction } from "../../src/store/database.ts";
-import { registerDepot } from "../../src/store/depots.ts";
-import { listNotifications, noteChoiceDropped } from "../../src/store/notifications.ts";
-import { revokeRelease, unrevokeRelease } from "../../src/store/releases.ts";
-import { createApiToken, createEnrollmentToken, revokeToken, rotateEnrollmentToken } from "../../src/store/tokens.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { registerDepot } from "../../src/store/depot/depots.ts";
+import { listNotifications, noteChoiceDropped } from "../../src/store/notify/notifications.ts";
+import { revokeRelease, unrevokeRelease } from "../../src/store/artifact/releases.ts";
+import {
+  createApiToken,
+  createEnrollmentToken,
+  revokeToken,
+  rotateEnrollmentToken,
+} from "../../src/store/auth/tokens.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const DAY_MS = 86_400_000;

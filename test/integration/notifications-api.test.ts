@@ -17,13 +17,13 @@ import {
   tryBegun,
   tryFailed,
   unstartedNotifications,
-} from "../../src/store/deliveries.ts";
+} from "../../src/store/notify/deliveries.ts";
 import { FORGOTTEN_KINDS, KEPT_MS } from "../../src/domain/notify/kept.ts";
 import { createListener, type Listener } from "../../src/store/listen.ts";
-import { listNotifications, noteNotification } from "../../src/store/notifications.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { listNotifications, noteNotification } from "../../src/store/notify/notifications.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { myrctl } from "../support/myrctl.ts";
-import { SAMPLES } from "../support/notification-samples.ts";
+import { SAMPLES } from "../support/rows/notification-samples.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const TARGETS: NotifyTarget[] = [

@@ -13,20 +13,25 @@ import type { NotifyTarget } from "../../src/domain/config/notifications.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";
 import { EVENT_KINDS, type NotificationKind } from "../../src/domain/notify/kinds.ts";
 import { retryDelayMs } from "../../src/domain/notify/retry.ts";
-import { readDelivery, readDeliveries } from "../../src/store/deliveries.ts";
-import { listNotifications, noteNotification, noteTest } from "../../src/store/notifications.ts";
-import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
+import { readDelivery, readDeliveries } from "../../src/store/notify/deliveries.ts";
+import { listNotifications, noteNotification, noteTest } from "../../src/store/notify/notifications.ts";
+import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { SAMPLES } from "../support/notification-samples.ts";
-import type { NotifyWorkerInput } from "../support/notify-worker.ts";
+import { SAMPLES } from "../support/rows/notification-samples.ts";
+import type { NotifyWorkerInput } from "../support/processes/notify-worker.ts";
 import { openNamespace, registerWhenReady } from "../support/own-namespace.ts";
-import { createMailReceiver, createWebReceiver, type MailReceiver, type WebReceiver } from "../support/receivers.ts";
+import {
+  createMailReceiver,
+  createWebReceiver,
+  type MailReceiver,
+  type WebReceiver,
+} from "../support/fakes/receivers.ts";
 import { ownServices } from "../support/own-services.ts";
-import { bundleOf } from "../support/bundles.ts";
-import { killWorker } from "../support/kill-worker.ts";
+import { bundleOf } from "../support/workflows/bundles.ts";
+import { killWorker } from "../support/processes/kill-worker.ts";
 import { mentioning } from "../support/mentioning.ts";
 
-const PROGRAM = fileURLToPath(new URL("../support/notify-worker.ts", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("../support/processes/notify-worker.ts", import.meta.url));
 const PUBLIC_URL = "https://fleet.example.com";
 const SECRET = "the secret that receivers know";
 const AT = new Date("2026-11-29T02:14:07.123Z");

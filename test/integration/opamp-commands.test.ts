@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { agentCommandRoutes } from "../../src/api/routes/agent-commands.ts";
+import { agentCommandRoutes } from "../../src/api/routes/agent/agent-commands.ts";
 import { hasBit, SERVER_FLAG, type ServerToAgent } from "../../src/protocol/messages.ts";
-import { putConfigs } from "../../src/store/wanted.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { putConfigs } from "../../src/store/fleet/desired-state.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
-import type { OpampSetup, TestAgent } from "../support/opamp.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 
 const CAN_ALL = 0x7c07n;
 const CAN_NOT_RESTART = 0x7807n;

@@ -1,16 +1,16 @@
 import { createHash, randomUUID } from "node:crypto";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { agentConfigRoutes } from "../../src/api/routes/agent-config.ts";
+import { agentConfigRoutes } from "../../src/api/routes/agent/agent-config.ts";
 import { BRAND } from "../../src/domain/brand.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
-import { createSeal } from "../../src/api/opamp/seal.ts";
+import { createSeal } from "../../src/api/opamp/effective-config/encryption.ts";
 import type { AgentState } from "../../src/protocol/agent-client.ts";
 import { SERVER_FLAG, hasBit, type ComponentDetails, type ServerToAgent } from "../../src/protocol/messages.ts";
-import { putConfigs, readPlanAgents } from "../../src/store/wanted.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
+import { putConfigs, readPlanAgents } from "../../src/store/fleet/desired-state.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
-import type { OpampSetup, TestAgent } from "../support/opamp.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const COLLECTOR = 0x7807n | 0x400n;

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { encodeAgentToServer } from "../../src/protocol/codec.ts";
-import { createTestApi } from "../support/api.ts";
+import { createTestApi } from "../support/worlds/api.ts";
 import { createTestDatabase } from "../support/database.ts";
-import { httpAgent } from "../support/http-agent.ts";
+import { httpAgent } from "../support/fakes/http-agent.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, newUid, startOpamp } from "../support/opamp.ts";
+import { description, newUid, startOpamp } from "../support/worlds/opamp.ts";
 
 const SOCKETS = 9;
 const PER_SECOND = 10;

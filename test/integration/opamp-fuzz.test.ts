@@ -6,8 +6,8 @@ import { decodeHealth, encodeAgentToServer } from "../../src/protocol/codec.ts";
 import { uuidV7 } from "../../src/protocol/uid.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
-import type { OpampSetup } from "../support/opamp.ts";
+import { description, health, silentLog, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import type { OpampSetup } from "../support/worlds/opamp.ts";
 import { seededChance } from "../support/seeded-chance.ts";
 
 const wanted = process.env["MYRIARCH_SEED"] ?? "20261130";

@@ -7,9 +7,9 @@ import { CHANNELS } from "../../src/domain/channels.ts";
 import { encodeAgentToServer } from "../../src/protocol/codec.ts";
 import type { AgentToServer } from "../../src/protocol/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { httpAgent, post, type HttpAgent } from "../support/http-agent.ts";
+import { httpAgent, post, type HttpAgent } from "../support/fakes/http-agent.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, startOpamp, type OpampSetup } from "../support/opamp.ts";
+import { description, health, newUid, startAgent, startOpamp, type OpampSetup } from "../support/worlds/opamp.ts";
 
 const COLLECTOR = 0x7807n;
 const UPDATER = 0x2819n;

@@ -1,13 +1,13 @@
 import { createHash, randomUUID } from "node:crypto";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { readDownloadToken } from "../../src/api/download-token.ts";
+import { readDownloadToken } from "../../src/api/downloads/download-token.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import type { AgentState } from "../../src/protocol/agent-client.ts";
 import type { ServerToAgent } from "../../src/protocol/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
-import type { OpampSetup, TestAgent } from "../support/opamp.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
 const BUNDLE = '{"mediaType":"application/vnd.dev.sigstore.bundle.v0.3+json"}';

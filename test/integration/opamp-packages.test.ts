@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { settleRollout } from "../../src/activities/settle.ts";
+import { settleRollout } from "../../src/activities/rollout/advance-attempts.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { beginReport, toComponentHealth, type UpdateAttempt } from "../../src/domain/update/health-report.ts";
 import { PACKAGE_STATUS, type ServerToAgent } from "../../src/protocol/messages.ts";
 import { scenarioOfFlags } from "../../src/sim/command.ts";
 import { parseFault } from "../../src/sim/fault.ts";
 import { startSimulation } from "../../src/sim/run.ts";
-import { openOffers } from "../../src/store/offers.ts";
+import { openOffers } from "../../src/store/offer/offers.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/opamp.ts";
-import type { OpampSetup, TestAgent } from "../support/opamp.ts";
+import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 
 const UPDATER = 0x2819n;
 const VERSION = "0.162.0";

@@ -12,10 +12,10 @@ import { startSimulation, type Simulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";
 import { transaction } from "../../src/store/database.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { startFront, type Front } from "../support/front.ts";
+import { startFront, type Front } from "../support/fakes/load-balancer.ts";
 import { eventually } from "../support/eventually.ts";
-import { silentLog } from "../support/opamp.ts";
-import { enroll, startReplicas, type Replica, type Replicas } from "../support/replicas.ts";
+import { silentLog } from "../support/worlds/opamp.ts";
+import { enroll, startReplicas, type Replica, type Replicas } from "../support/processes/replicas.ts";
 import { seededChance } from "../support/seeded-chance.ts";
 import { ownServices } from "../support/own-services.ts";
 

@@ -4,11 +4,11 @@ import { WebSocket } from "ws";
 import { EARLY_MESSAGES } from "../../src/domain/agents/identity.ts";
 import { decodeServerToAgent, encodeAgentToServer } from "../../src/protocol/codec.ts";
 import type { ServerToAgent } from "../../src/protocol/messages.ts";
-import { agentRow, agentRowWhere, type AgentRow } from "../support/agent-rows.ts";
+import { agentRow, agentRowWhere, type AgentRow } from "../support/rows/agent-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, startOpamp } from "../support/opamp.ts";
-import type { OpampSetup, TestAgent, Transport } from "../support/opamp.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import type { OpampSetup, TestAgent, Transport } from "../support/worlds/opamp.ts";
 
 const COLLECTOR = 0x7806n | 1n;
 const UPDATER = 0x2819n;

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { readDownloadToken } from "../../src/api/download-token.ts";
+import { readDownloadToken } from "../../src/api/downloads/download-token.ts";
 import { agentErrorText } from "../../src/domain/agents/agent-error.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import type { UpdateAttempt } from "../../src/domain/update/health-report.ts";
@@ -19,7 +19,7 @@ import { parseScenario, type Scenario } from "../../src/sim/scenario.ts";
 import { startSimulation, type Simulation, type SimOptions } from "../../src/sim/run.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { silentLog, startOpamp, type OpampSetup } from "../support/opamp.ts";
+import { silentLog, startOpamp, type OpampSetup } from "../support/worlds/opamp.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const SIM = fileURLToPath(new URL("../../src/bin/myriarch-sim.ts", import.meta.url));

@@ -8,11 +8,11 @@ import { createListenerServer } from "../../src/api/listener.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { createAgentClient, type AgentClient } from "../../src/protocol/agent-client.ts";
 import { encodeAgentToServer } from "../../src/protocol/codec.ts";
-import { agentRow } from "../support/agent-rows.ts";
-import { createTestAuthority, type Issued, type TestAuthority } from "../support/certificates.ts";
+import { agentRow } from "../support/rows/agent-rows.ts";
+import { createTestAuthority, type Issued, type TestAuthority } from "../support/fakes/certificates.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, newUid, silentLog, startOpamp, upgradeStatus, type OpampSetup } from "../support/opamp.ts";
+import { description, newUid, silentLog, startOpamp, upgradeStatus, type OpampSetup } from "../support/worlds/opamp.ts";
 
 let db: TestDatabase;
 let opamp: OpampSetup;

@@ -1,11 +1,11 @@
 /** A release goes only when nobody needs it, by a person with a reason; what it was stays known. */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { transaction } from "../../src/store/database.ts";
-import { readWantedSet } from "../../src/store/depots.ts";
-import { deleteRelease } from "../../src/store/releases.ts";
-import { releasable } from "../../src/store/staging.ts";
-import { HOSTS, insertHosts } from "../support/api-rows.ts";
-import { createUploadWorld, HOLDER, type UploadWorld } from "../support/uploads.ts";
+import { readWantedSet } from "../../src/store/depot/depots.ts";
+import { deleteRelease } from "../../src/store/artifact/releases.ts";
+import { releasable } from "../../src/store/artifact/staging.ts";
+import { HOSTS, insertHosts } from "../support/rows/api-rows.ts";
+import { createUploadWorld, HOLDER, type UploadWorld } from "../support/worlds/uploads.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const RELEASE = { distribution: "otelcol-contrib", version: "0.162.0" };

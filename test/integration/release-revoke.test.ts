@@ -1,13 +1,13 @@
 /** A release that turns out bad while it is being rolled out: revoked, it reaches nobody any more. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { createRefresh } from "../../src/api/refresh-rollouts.ts";
-import { releaseRoutes } from "../../src/api/routes/releases.ts";
+import { createRefresh } from "../../src/api/temporal/refresh-rollouts.ts";
+import { releaseRoutes } from "../../src/api/routes/artifact/releases.ts";
 import { transaction } from "../../src/store/database.ts";
-import { revokeRelease, unrevokeRelease } from "../../src/store/releases.ts";
-import { createTestApi } from "../support/api.ts";
-import { insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { revokeRelease, unrevokeRelease } from "../../src/store/artifact/releases.ts";
+import { createTestApi } from "../support/worlds/api.ts";
+import { insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;

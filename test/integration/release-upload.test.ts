@@ -4,11 +4,17 @@ import { copyFile, readdir, readFile, rm, stat, truncate, utimes, writeFile } fr
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { transaction } from "../../src/store/database.ts";
-import { readWantedSet } from "../../src/store/depots.ts";
-import { releasable } from "../../src/store/staging.ts";
+import { readWantedSet } from "../../src/store/depot/depots.ts";
+import { releasable } from "../../src/store/artifact/staging.ts";
 import { noteDraining } from "../../src/store/workers.ts";
-import { unwantRelease } from "../../src/store/wanted-set.ts";
-import { createUploadWorld, HOLDER, startCuttingProxy, uploadStore, type UploadWorld } from "../support/uploads.ts";
+import { unwantRelease } from "../../src/store/artifact/desired-set.ts";
+import {
+  createUploadWorld,
+  HOLDER,
+  startCuttingProxy,
+  uploadStore,
+  type UploadWorld,
+} from "../support/worlds/uploads.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: UploadWorld;

@@ -1,7 +1,7 @@
 /** Who keeps a release from being deleted: each kind of user by itself, and all of them for every release at once. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { releaseKey, usersOf, usersOfAll } from "../../src/store/release-users.ts";
-import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/api-rows.ts";
+import { releaseKey, usersOf, usersOfAll } from "../../src/store/artifact/release-users.ts";
+import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 
 let database: TestDatabase;

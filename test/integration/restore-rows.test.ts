@@ -1,10 +1,10 @@
 /** What the engine does with restored rows (docs/adr/0019). The whole restore, with real programs: lifecycle.test.ts. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { createRolloutControls } from "../../src/api/rollout-controls.ts";
+import { createRolloutControls } from "../../src/api/temporal/rollout-controls.ts";
 import { beginRestore, finishRestore } from "../../src/store/restore.ts";
 import { eventually } from "../support/eventually.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 
 const PATIENT = { targetTimeout: "10m" };
 let world: World;

@@ -1,14 +1,14 @@
 /** What leaves the depots by its age, over real rows: who needs what, pins, the removal, and what moved meanwhile. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { createRetentionActivities } from "../../src/activities/retention.ts";
+import { createRetentionActivities } from "../../src/activities/artifact/retention.ts";
 import { transaction } from "../../src/store/database.ts";
-import { readWantedSet } from "../../src/store/depots.ts";
-import { readHolds } from "../../src/store/holds.ts";
-import { pinRelease, unpinRelease } from "../../src/store/pins.ts";
-import { keptReleases, noteNeeds, removeExpired } from "../../src/store/retention.ts";
-import { insertHosts, insertRollout } from "../support/api-rows.ts";
+import { readWantedSet } from "../../src/store/depot/depots.ts";
+import { readHolds } from "../../src/store/artifact/depot-pins.ts";
+import { pinRelease, unpinRelease } from "../../src/store/artifact/release-pins.ts";
+import { keptReleases, noteNeeds, removeExpired } from "../../src/store/artifact/retention.ts";
+import { insertHosts, insertRollout } from "../support/rows/api-rows.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { givenArtifact } from "../support/kept-rows.ts";
+import { givenArtifact } from "../support/rows/kept-rows.ts";
 
 const DAY = 86_400_000;
 const KEEP = 30 * DAY;

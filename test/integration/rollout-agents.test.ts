@@ -8,10 +8,10 @@ import { runMyrctl } from "../../src/cli/program.ts";
 import { fleet as fleetAnswer } from "../../src/domain/rest/fleet.ts";
 import { startSimulation, type Simulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";
-import { createTestApi, type TestApi } from "../support/api.ts";
-import { silentLog, startOpamp, type OpampSetup } from "../support/opamp.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { silentLog, startOpamp, type OpampSetup } from "../support/worlds/opamp.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;

@@ -1,13 +1,13 @@
 /** What stops a rollout or slows it down: a revert, an abort without Temporal, many failures at once, cap, spacing, bake. */
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { announce, announceDue } from "../../src/store/announce.ts";
-import { applyControl } from "../../src/store/controls.ts";
+import { announce, announceDue } from "../../src/store/rollout/announce.ts";
+import { applyControl } from "../../src/store/rollout/controls.ts";
 import { transaction } from "../../src/store/database.ts";
-import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { killWorker } from "../support/kill-worker.ts";
+import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { killWorker } from "../support/processes/kill-worker.ts";
 
 let world: World;
 beforeAll(async () => {

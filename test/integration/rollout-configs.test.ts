@@ -4,9 +4,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { BASE_CONFIG } from "../../src/domain/agents/base-config.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { notify } from "../../src/store/database.ts";
-import { putConfigs } from "../../src/store/wanted.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { putConfigs } from "../../src/store/fleet/desired-state.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 
 let world: World;
 beforeAll(async () => {

@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { planAll } from "../../src/activities/plan-fleets.ts";
+import { planAll } from "../../src/activities/plan/plan-fleets.ts";
 import { startRollout } from "../../src/activities/start-workflows.ts";
 import type { Snapshot } from "../../src/domain/gitops/snapshot.ts";
-import { readSnapshot } from "../../src/store/gitops.ts";
-import { openRollouts, type OpenRollout } from "../../src/store/open-rollouts.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/rollout-world.ts";
-import { killWorker } from "../support/kill-worker.ts";
+import { readSnapshot } from "../../src/store/gitops/gitops.ts";
+import { openRollouts, type OpenRollout } from "../../src/store/rollout/open-rollouts.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
+import { killWorker } from "../support/processes/kill-worker.ts";
 
 let world: World;
 beforeAll(async () => {

@@ -3,22 +3,22 @@
  * then believes of the next rollout that it has no rows. Work is counted in rows by PostgreSQL itself, not in time.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { offerBatch } from "../../src/activities/offering.ts";
-import { planAll } from "../../src/activities/plan-fleets.ts";
-import { settleRollout } from "../../src/activities/settle.ts";
+import { offerBatch } from "../../src/activities/rollout/open-offers.ts";
+import { planAll } from "../../src/activities/plan/plan-fleets.ts";
+import { settleRollout } from "../../src/activities/rollout/advance-attempts.ts";
 import { openPool, transaction, type Pool } from "../../src/store/database.ts";
-import { readSnapshot } from "../../src/store/gitops.ts";
-import { lockOpenOffers, markAllSent } from "../../src/store/offers-delivery.ts";
-import { openRollouts } from "../../src/store/open-rollouts.ts";
-import { endRolloutRow } from "../../src/store/rollout-end.ts";
-import { getRollout, listTargets } from "../../src/store/rollouts.ts";
-import { readEvidence, rolloutsWithRegressions } from "../../src/store/evidence.ts";
-import { openBackAttempts } from "../../src/store/rollback-targets.ts";
-import { assignWave, countWave, readCandidates, readMembers, readUnassigned } from "../../src/store/targets.ts";
-import { unsend } from "../../src/store/unsend.ts";
+import { readSnapshot } from "../../src/store/gitops/gitops.ts";
+import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
+import { openRollouts } from "../../src/store/rollout/open-rollouts.ts";
+import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
+import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
+import { readEvidence, rolloutsWithRegressions } from "../../src/store/rollout/evidence.ts";
+import { openBackAttempts } from "../../src/store/rollout/rollback-targets.ts";
+import { assignWave, countWave, readCandidates, readMembers, readUnassigned } from "../../src/store/rollout/targets.ts";
+import { unsend } from "../../src/store/offer/withdraw-offers.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { applySnapshot, objectsFor } from "../support/rollout-world.ts";
-import { createRowHosts } from "../support/row-hosts.ts";
+import { applySnapshot, objectsFor } from "../support/worlds/rollout-world.ts";
+import { createRowHosts } from "../support/fakes/row-hosts.ts";
 
 const HOSTS = 500;
 /** After the catch-up; the last ones are too small a part of the tables to have them counted again. */

@@ -6,11 +6,11 @@
 import { WorkflowNotFoundError } from "@temporalio/client";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { recordHistory } from "../../src/embedded/tour/record.ts";
-import { controlSignals, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { bundleOf } from "../support/bundles.ts";
+import { recordHistory } from "../../src/demo/tour/record.ts";
+import { controlSignals, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { bundleOf } from "../support/workflows/bundles.ts";
 
 const folder = process.env["RECORD_HISTORIES"];
 let world: World;

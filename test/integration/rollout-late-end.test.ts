@@ -1,12 +1,12 @@
 /** A person asks for the way back in the moment in which the workflow has decided to end the rollout. */
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { applyControl } from "../../src/store/controls.ts";
+import { applyControl } from "../../src/store/rollout/controls.ts";
 import { transaction } from "../../src/store/database.ts";
-import { endRolloutRow } from "../../src/store/rollout-end.ts";
-import { refresh, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
+import { refresh, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 
 let world: World;
 beforeAll(async () => {

@@ -3,9 +3,9 @@ import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { notify, transaction } from "../../src/store/database.ts";
-import { deleteAgent, forgetAway } from "../../src/store/forget-agents.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { deleteAgent, forgetAway } from "../../src/store/agent/forget-agents.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;

@@ -1,11 +1,11 @@
 /** The preview says exactly what the planner does, and does nothing itself. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { previewPlan, type Preview } from "../../src/activities/plan-preview.ts";
-import { planAll } from "../../src/activities/plan-fleets.ts";
+import { previewPlan, type Preview } from "../../src/activities/plan/plan-preview.ts";
+import { planAll } from "../../src/activities/plan/plan-fleets.ts";
 import { SPECS, type GitObject } from "../../src/domain/gitops/kinds.ts";
-import { readSnapshot } from "../../src/store/gitops.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { applySnapshot, createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { readSnapshot } from "../../src/store/gitops/gitops.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { applySnapshot, createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
@@ -123,7 +123,7 @@ test("a held change is shown as held, another one as a rollout; a host without a
   const host = await world.hosts.add("h0", "0.159.0");
   await apply(`c-${world.fleet}`, objectsOf("0.161.0"));
   await world.control("abort", { reason: "bad" }).catch(() => undefined);
-  const { endRolloutRow } = await import("../../src/store/rollout-end.ts");
+  const { endRolloutRow } = await import("../../src/store/rollout/rollout-end.ts");
   const { transaction } = await import("../../src/store/database.ts");
   await transaction(world.pool, (tx) => endRolloutRow(tx, world.fleet, 1, "aborted", null, new Date()));
   const held = fleetOf(await preview(objectsOf("0.161.0"), `c-${world.fleet}`));

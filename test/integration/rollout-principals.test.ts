@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import type { WorkflowUpdateFailedError } from "@temporalio/client";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import type { Control } from "../../src/workflows/messages.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import type { Control } from "../../src/temporal/messages.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;

@@ -3,10 +3,10 @@ import { randomUUID } from "node:crypto";
 import type { WorkflowHandle } from "@temporalio/client";
 import proto, { type temporal } from "@temporalio/proto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { QUEUES, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
+import { QUEUES, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { eventually } from "../support/eventually.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 
 const { ResetReapplyExcludeType, ResetReapplyType } = proto.temporal.api.enums.v1;
 type HistoryEvent = temporal.api.history.v1.IHistoryEvent;

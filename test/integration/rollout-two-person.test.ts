@@ -1,10 +1,10 @@
 /** `auth.oidc.requiredForTwoPerson` through the API and the real workflow. The sign-in itself: api-sign-in.test.ts. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createIdentityProvider } from "../../src/api/identity-provider.ts";
-import { insertSession, type SessionWay } from "../../src/store/sessions.ts";
-import { createTestApi, TEST_URL, type TestApi } from "../support/api.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { createIdentityProvider } from "../../src/api/auth/identity-provider.ts";
+import { insertSession, type SessionWay } from "../../src/store/auth/sessions.ts";
+import { createTestApi, TEST_URL, type TestApi } from "../support/worlds/api.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 
 const now = (): Date => new Date();
 let world: World;

@@ -1,15 +1,15 @@
 /** An upgrade in the middle of a rollout, and the way one release back (docs/adr/0012). */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { startSingletons } from "../../src/bin/roles/singletons.ts";
-import { WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
-import { bundleOf, type Bundle } from "../support/bundles.ts";
+import { startSingletons } from "../../src/server/singletons.ts";
+import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
 
 let world: World;
 let next: Bundle;
 beforeAll(async () => {
-  next = await bundleOf("test/support/next-release.workflow.ts");
+  next = await bundleOf("test/support/workflows/next-release.workflow.ts");
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
 });

@@ -3,12 +3,12 @@
  * the present moment, or away from it: `windowNow` gives it a policy, `moveWindow` moves that of a rollout.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { explainedRollout, explainRow } from "../../src/api/show-target.ts";
+import { explainedRollout, explainRow } from "../../src/api/views/show-target.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
-import { DAYS } from "../../src/domain/rollout/windows.ts";
+import { DAYS } from "../../src/domain/rollout/window/windows.ts";
 import { notify } from "../../src/store/database.ts";
-import { putArtifact } from "../support/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/rollout-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;

@@ -1,11 +1,11 @@
 /** Version choices while something else happens: a plan that began before, a revision that is being applied, replicas. */
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { planAll } from "../../src/activities/plan-fleets.ts";
+import { planAll } from "../../src/activities/plan/plan-fleets.ts";
 import { transaction } from "../../src/store/database.ts";
-import { readSnapshot } from "../../src/store/gitops.ts";
-import { listRollouts, lockFleet } from "../../src/store/rollouts.ts";
-import { createChoiceWorld, type ChoiceWorld } from "../support/choice-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { readSnapshot } from "../../src/store/gitops/gitops.ts";
+import { listRollouts, lockFleet } from "../../src/store/rollout/rollouts.ts";
+import { createChoiceWorld, type ChoiceWorld } from "../support/worlds/choice-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 
 let at: ChoiceWorld;
 beforeAll(async () => {

@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { fleet as fleetSchema } from "../../src/domain/rest/fleet.ts";
 import { choosableList } from "../../src/domain/rest/version-choice.ts";
-import { listAudit } from "../../src/store/audit-read.ts";
+import { listAudit } from "../../src/store/auth/audit-read.ts";
 import { transaction } from "../../src/store/database.ts";
-import { listNotifications } from "../../src/store/notifications.ts";
-import { usersOf } from "../../src/store/release-users.ts";
-import { deleteRelease, revokeRelease, unrevokeRelease } from "../../src/store/releases.ts";
-import { createChoiceWorld, type ChoiceWorld } from "../support/choice-world.ts";
-import { putArtifact } from "../support/row-hosts.ts";
+import { listNotifications } from "../../src/store/notify/notifications.ts";
+import { usersOf } from "../../src/store/artifact/release-users.ts";
+import { deleteRelease, revokeRelease, unrevokeRelease } from "../../src/store/artifact/releases.ts";
+import { createChoiceWorld, type ChoiceWorld } from "../support/worlds/choice-world.ts";
+import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let at: ChoiceWorld;

@@ -8,12 +8,12 @@ import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
 import { systemClock } from "../../src/updater/clock.ts";
 import { createProcessManager } from "../../src/updater/host/process.ts";
 import { eventually } from "../support/eventually.ts";
-import { buildCollector, buildSupervisor } from "../support/go-peers.ts";
+import { buildCollector, buildSupervisor } from "../support/processes/go-peers.ts";
 import { lowPort } from "../support/low-port.ts";
-import { silentLog } from "../support/opamp.ts";
+import { silentLog } from "../support/worlds/opamp.ts";
 import { replaceEach } from "../support/page-steps.ts";
-import { skipPeers } from "../support/peers.ts";
-import { RecordingOpamp } from "../support/updater-process.ts";
+import { skipPeers } from "../support/processes/peers.ts";
+import { RecordingOpamp } from "../support/processes/updater-process.ts";
 
 describe.skipIf(skipPeers() !== undefined)("the container's supervisor.yaml", () => {
   it.each([

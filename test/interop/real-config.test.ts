@@ -4,13 +4,13 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
-import { startRealHost, type RealHost } from "../../src/embedded/stage/real-host.ts";
-import { createApiToken } from "../../src/store/tokens.ts";
-import { putConfigs } from "../../src/store/wanted.ts";
+import { startRealHost, type RealHost } from "../../src/demo/stage/real-host.ts";
+import { createApiToken } from "../../src/store/auth/tokens.ts";
+import { putConfigs } from "../../src/store/fleet/desired-state.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
-import { startInteropServer, type InteropServer } from "../support/interop-server.ts";
+import { startInteropServer, type InteropServer } from "../support/worlds/interop-server.ts";
 import { eventually } from "../support/eventually.ts";
-import { OLD, openPeers, realSoftware, skipPeers } from "../support/peers.ts";
+import { OLD, openPeers, realSoftware, skipPeers } from "../support/processes/peers.ts";
 
 const START_MS = 90_000;
 

@@ -4,10 +4,10 @@
  */
 import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { InteropHost } from "../support/interop-host.ts";
-import { startInteropServer, type InteropServer } from "../support/interop-server.ts";
-import { ENDS_EARLY, NEW, OLD, openPeers, skipPeers, type Peers } from "../support/peers.ts";
-import { namespaceFlags } from "../support/updater-container.ts";
+import { InteropHost } from "../support/worlds/interop-host.ts";
+import { startInteropServer, type InteropServer } from "../support/worlds/interop-server.ts";
+import { ENDS_EARLY, NEW, OLD, openPeers, skipPeers, type Peers } from "../support/processes/peers.ts";
+import { namespaceFlags } from "../support/worlds/updater-container.ts";
 
 const flags = namespaceFlags;
 if (flags === undefined) console.warn("skipped: container mode (unshare may not make a pid namespace here)");

@@ -11,8 +11,8 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { METRICS_PORT } from "../../src/domain/update/listening-ports.ts";
-import { InteropHost } from "../support/interop-host.ts";
-import { startInteropServer, type InteropServer } from "../support/interop-server.ts";
+import { InteropHost } from "../support/worlds/interop-host.ts";
+import { startInteropServer, type InteropServer } from "../support/worlds/interop-server.ts";
 import { savedRemoteConfig } from "../support/saved-config.ts";
 import {
   ENDS_EARLY,
@@ -23,7 +23,7 @@ import {
   WITHOUT_BATCH,
   WITHOUT_OPAMP,
   type Peers,
-} from "../support/peers.ts";
+} from "../support/processes/peers.ts";
 
 const MISNAMED = "0.154.0";
 

@@ -6,12 +6,12 @@ import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
-import { startRealHost, type HostSoftware, type RealHost } from "../../src/embedded/stage/real-host.ts";
-import { createApiToken } from "../../src/store/tokens.ts";
+import { startRealHost, type HostSoftware, type RealHost } from "../../src/demo/stage/real-host.ts";
+import { createApiToken } from "../../src/store/auth/tokens.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
-import { startInteropServer, type AgentRow, type InteropServer } from "../support/interop-server.ts";
+import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
 import { eventually } from "../support/eventually.ts";
-import { OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/peers.ts";
+import { OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
 
 const APPLIED = 1;
 const START_MS = 90_000;

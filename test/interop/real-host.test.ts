@@ -6,11 +6,11 @@ import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
-import { currentVersion, startRealHost, type RealHost } from "../../src/embedded/stage/real-host.ts";
+import { currentVersion, startRealHost, type RealHost } from "../../src/demo/stage/real-host.ts";
 import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
-import { startInteropServer, type AgentRow, type InteropServer } from "../support/interop-server.ts";
+import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
 import { eventually } from "../support/eventually.ts";
-import { NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/peers.ts";
+import { NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
 
 const APPLIED = 1;
 const FAILED = 3;

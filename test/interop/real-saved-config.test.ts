@@ -12,9 +12,9 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 import { lowPort } from "../support/low-port.ts";
 import { listProcesses } from "../../src/updater/host/processes.ts";
-import { savedConfigProblem } from "../../src/updater/saved-config.ts";
+import { savedConfigProblem } from "../../src/updater/recovery/saved-config.ts";
 import { eventually } from "../support/eventually.ts";
-import { OLD, openPeers, skipPeers, type Peers } from "../support/peers.ts";
+import { OLD, openPeers, skipPeers, type Peers } from "../support/processes/peers.ts";
 import { SAVED_BODIES, savedRemoteConfig } from "../support/saved-config.ts";
 
 describe.skipIf(skipPeers() !== undefined)("the real supervisor", () => {

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { UPDATER_CAPABILITIES } from "../../src/domain/brand.ts";
 import { lowPort } from "../support/low-port.ts";
-import { startRealHost, type RealHost } from "../../src/embedded/stage/real-host.ts";
-import { openSigningAuthority } from "../../src/signing/authority.ts";
+import { startRealHost, type RealHost } from "../../src/demo/stage/real-host.ts";
+import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { eventually } from "../support/eventually.ts";
-import { openPeers, skipPeers } from "../support/peers.ts";
-import { startReference, type ReferencePeer, type Said } from "../support/reference-peer.ts";
+import { openPeers, skipPeers } from "../support/processes/peers.ts";
+import { startReference, type ReferencePeer, type Said } from "../support/processes/reference-peer.ts";
 
 const TOKEN = "reference-token";
 const WITHIN_MS = 60_000;

@@ -4,10 +4,10 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { startInteropServer, type AgentRow, type InteropServer } from "../support/interop-server.ts";
+import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
 import { eventually } from "../support/eventually.ts";
-import { openPeers, skipPeers, type Peers } from "../support/peers.ts";
-import { startReference, type ReferencePeer } from "../support/reference-peer.ts";
+import { openPeers, skipPeers, type Peers } from "../support/processes/peers.ts";
+import { startReference, type ReferencePeer } from "../support/processes/reference-peer.ts";
 
 const UPDATER = 0x2819;
 const VERSION = "0.150.0";

@@ -11,9 +11,9 @@ import {
 } from "../../src/protocol/codec.ts";
 import { uidToBytes } from "../../src/protocol/uid.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, type TestAgent } from "../support/opamp.ts";
-import { openPeers, skipPeers } from "../support/peers.ts";
-import { startReference, type ReferencePeer, type Said } from "../support/reference-peer.ts";
+import { description, health, newUid, startAgent, type TestAgent } from "../support/worlds/opamp.ts";
+import { openPeers, skipPeers } from "../support/processes/peers.ts";
+import { startReference, type ReferencePeer, type Said } from "../support/processes/reference-peer.ts";
 
 const TOKEN = "reference-token";
 const UID = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";

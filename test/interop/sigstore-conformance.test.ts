@@ -1,6 +1,6 @@
 /** The verdicts of `npm run test:conformance`, one test a question. Skipped, saying so, where the recorded data is not. */
 import { describe, expect, it } from "vitest";
-import { allChecks, ask, FIXTURES, hasFixtures, isRight } from "../../scripts/conformance-cases.ts";
+import { allChecks, ask, FIXTURES, hasFixtures, isRight } from "../../scripts/testing/conformance-cases.ts";
 
 const present = hasFixtures();
 if (!present) console.warn(`skipped: no Sigstore test data at ${FIXTURES}`);

@@ -9,8 +9,8 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CONTRACT_DEFAULTS } from "../../src/domain/brand.ts";
-import { openSigningAuthority, type SigningAuthority } from "../../src/signing/authority.ts";
-import { RELEASE_REPOSITORY, type SignOptions } from "../../src/signing/sign-bundle.ts";
+import { openSigningAuthority, type SigningAuthority } from "../../src/demo/signing/authority.ts";
+import { RELEASE_REPOSITORY, type SignOptions } from "../../src/demo/signing/sign-bundle.ts";
 
 const python = process.env["MYRIARCH_SIGSTORE_PYTHON"] ?? (await installedPython());
 
@@ -36,7 +36,7 @@ try:
 except Exception as error:
     print("refused", type(error).__name__, error)
 `;
-import { findPythonTool } from "../support/python-tool.ts";
+import { findPythonTool } from "../support/python/python-tool.ts";
 
 describe.skipIf(python === undefined)("sigstore-python", () => {
   let folder: string;

@@ -1,5 +1,5 @@
 /** Runs a command line of myrctl in this process, as its program does. */
-import { createJudge, DEFAULT_BUDGET } from "../../src/activities/git-reader/run-validation.ts";
+import { createJudge, DEFAULT_BUDGET } from "../../src/git/reader/run-validation.ts";
 import { runMyrctl } from "../../src/cli/program.ts";
 
 /** One for a whole test file: starting its threads takes longer than judging a small repository. Idle, it keeps nothing alive. */

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { Connection } from "@temporalio/client";
 import { msNumberToTs } from "@temporalio/common/lib/time.js";
-import { registerSearchAttributes } from "../../src/embedded/temporal-namespace.ts";
+import { registerSearchAttributes } from "../../src/temporal/namespace.ts";
 import { eventually } from "./eventually.ts";
 
 const DAY_MS = 86_400_000;

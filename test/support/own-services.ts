@@ -1,5 +1,5 @@
 import { inject } from "vitest";
-import type { ServiceAddresses } from "./services.ts";
+import type { ServiceAddresses } from "./setup/services.ts";
 
 /** The servers of the worker that this test file runs in: nobody else asks them while it does. */
 export function ownServices(): ServiceAddresses {

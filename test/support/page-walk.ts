@@ -1,6 +1,6 @@
 /** What holds on every page: both themes, a desk and two phones, nothing serious for axe, no complaint of the browser. */
 import { expect } from "vitest";
-import { isWider, seriousFindings, shot, type PagesWorld } from "./browser-pages.ts";
+import { isWider, seriousFindings, shot, type PagesWorld } from "./worlds/browser-pages.ts";
 import { shown, type Content } from "./page-parts.ts";
 
 /** One browser for the desk, one for phones: a page is loaded twice, not for each look. */

@@ -2,11 +2,11 @@ import { ApplicationFailure } from "@temporalio/common";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import type { ArtifactActivities } from "../../src/activities/artifacts.ts";
-import type { ReplicationActivities } from "../../src/activities/replication.ts";
-import { QUEUES } from "../../src/workflows/messages.ts";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
-import { bundleOf, type Bundle } from "../support/bundles.ts";
+import type { ArtifactActivities } from "../../src/activities/artifact/artifacts.ts";
+import type { ReplicationActivities } from "../../src/activities/replication/replication.ts";
+import { QUEUES } from "../../src/temporal/messages.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
+import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
 
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
 let environment: TestWorkflowEnvironment;
@@ -15,7 +15,7 @@ let stop: () => Promise<void>;
 let workflow = 0;
 beforeAll(async () => {
   environment = await createTimeSkippingEnvironment();
-  bundle = await bundleOf("test/support/artifact-workflows.ts");
+  bundle = await bundleOf("test/support/workflows/artifact-workflows.ts");
 });
 afterAll(() => environment.teardown());
 afterEach(() => stop());

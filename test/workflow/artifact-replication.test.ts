@@ -3,17 +3,17 @@ import proto from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import type { Probe, Reason, ReplicationActivities } from "../../src/activities/replication.ts";
-import { poke, QUEUES, stagingQueue } from "../../src/workflows/messages.ts";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
-import { bundleOf, type Bundle } from "../support/bundles.ts";
+import type { Probe, Reason, ReplicationActivities } from "../../src/activities/replication/replication.ts";
+import { poke, QUEUES, stagingQueue } from "../../src/temporal/messages.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
+import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
 
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
 let environment: TestWorkflowEnvironment;
 let bundle: Bundle;
 beforeAll(async () => {
   environment = await createTimeSkippingEnvironment();
-  bundle = await bundleOf("test/support/artifact-workflows.ts");
+  bundle = await bundleOf("test/support/workflows/artifact-workflows.ts");
 });
 afterAll(() => environment.teardown());
 

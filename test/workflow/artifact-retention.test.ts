@@ -1,10 +1,10 @@
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { RetentionActivities, RetentionRun } from "../../src/activities/retention.ts";
-import { poke, QUEUES } from "../../src/workflows/messages.ts";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
-import { bundleOf } from "../support/bundles.ts";
+import type { RetentionActivities, RetentionRun } from "../../src/activities/artifact/retention.ts";
+import { poke, QUEUES } from "../../src/temporal/messages.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
+import { bundleOf } from "../support/workflows/bundles.ts";
 
 const HOUR = 3_600_000;
 let environment: TestWorkflowEnvironment;
@@ -31,7 +31,7 @@ test("it looks every hour, sooner when there is more, at once when poked, and go
     connection: environment.nativeConnection,
     taskQueue: QUEUES.control,
     activities,
-    workflowBundle: await bundleOf("test/support/artifact-workflows.ts"),
+    workflowBundle: await bundleOf("test/support/workflows/artifact-workflows.ts"),
   });
   await worker.runUntil(async () => {
     const handle = await environment.client.workflow.start("artifactRetention", {

@@ -2,11 +2,11 @@
 import { randomUUID } from "node:crypto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { QUEUES, refresh } from "../../src/workflows/messages.ts";
-import { createMemoryRollout, type MemoryRollout } from "../support/memory-rollout.ts";
-import { openTimeSkipping } from "../support/time-skipping.ts";
-import { historySize, noteRuns, withWorkers } from "../support/workflow-run.ts";
-import { type Bundle } from "../support/bundles.ts";
+import { QUEUES, refresh } from "../../src/temporal/messages.ts";
+import { createMemoryRollout, type MemoryRollout } from "../support/fakes/memory-rollout.ts";
+import { openTimeSkipping } from "../support/workflows/time-skipping.ts";
+import { historySize, noteRuns, withWorkers } from "../support/workflows/workflow-run.ts";
+import { type Bundle } from "../support/workflows/bundles.ts";
 
 const MOST_EVENTS = 2_000;
 const MOST_BYTES = 4 * 1024 ** 2;

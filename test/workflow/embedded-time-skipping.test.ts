@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
 
 let environment: TestWorkflowEnvironment;
 beforeAll(async () => {
@@ -14,7 +14,7 @@ test("a day passes in less than a test's time, and search attributes can be writ
   const worker = await Worker.create({
     connection: environment.nativeConnection,
     taskQueue: "sleepers",
-    workflowsPath: fileURLToPath(new URL("../support/sleeper.workflow.ts", import.meta.url)),
+    workflowsPath: fileURLToPath(new URL("../support/workflows/sleeper.workflow.ts", import.meta.url)),
   });
   const slept = await worker.runUntil(
     environment.client.workflow.execute("sleepADay", { taskQueue: "sleepers", workflowId: "sleeper" }),

@@ -10,12 +10,12 @@ import type {
   GitopsActivities,
   Judgement,
   RevisionRef,
-} from "../../src/activities/gitops.ts";
+} from "../../src/activities/gitops/gitops.ts";
 import { gitSync, type GitSyncInput } from "../../src/workflows/git-sync.ts";
-import { poke, progress, QUEUES, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
-import { causes } from "../support/git-sync.workflow.ts";
-import { bundleOf, type Bundle } from "../support/bundles.ts";
+import { poke, progress, QUEUES, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
+import { causes } from "../support/workflows/git-sync.workflow.ts";
+import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
 import { eventually } from "../support/eventually.ts";
 
 /** Real time: the clock of the test server does not skip reliably past terminated runs. */
@@ -71,7 +71,7 @@ const activities: GitopsActivities = {
 
 beforeAll(async () => {
   environment = await createTimeSkippingEnvironment();
-  bundle = await bundleOf("test/support/git-sync.workflow.ts");
+  bundle = await bundleOf("test/support/workflows/git-sync.workflow.ts");
 });
 afterAll(() => environment.teardown());
 beforeEach(async () => {

@@ -3,13 +3,13 @@ import { ApplicationFailure } from "@temporalio/common";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { NoticeActivities } from "../../src/activities/notice-watch.ts";
-import type { NotifyActivities } from "../../src/activities/notify.ts";
+import type { NoticeActivities } from "../../src/activities/notify/notice-watch.ts";
+import type { NotifyActivities } from "../../src/activities/notify/notify.ts";
 import { MOST_TRIES, retryDelayMs } from "../../src/domain/notify/retry.ts";
-import { poke, QUEUES } from "../../src/workflows/messages.ts";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
-import { historySize, withWorkers } from "../support/workflow-run.ts";
-import { bundleOf } from "../support/bundles.ts";
+import { poke, QUEUES } from "../../src/temporal/messages.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
+import { historySize, withWorkers } from "../support/workflows/workflow-run.ts";
+import { bundleOf } from "../support/workflows/bundles.ts";
 
 let environment: TestWorkflowEnvironment;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Discovered, DiscoveryActivities } from "../../src/activities/release-discovery.ts";
-import { poke, QUEUES } from "../../src/workflows/messages.ts";
-import { createTimeSkippingEnvironment } from "../support/time-skipping.ts";
-import { bundleOf } from "../support/bundles.ts";
+import type { Discovered, DiscoveryActivities } from "../../src/activities/artifact/release-discovery.ts";
+import { poke, QUEUES } from "../../src/temporal/messages.ts";
+import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
+import { bundleOf } from "../support/workflows/bundles.ts";
 
 const HOUR_MS = 3_600_000;
 const looked: Discovered = { state: "looked", releases: 3, told: [], againMs: 6 * HOUR_MS };

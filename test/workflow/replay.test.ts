@@ -8,9 +8,9 @@ import { fileURLToPath } from "node:url";
 import { historyFromJSON } from "@temporalio/common/lib/proto-utils.js";
 import { bundleWorkflowCode, DefaultLogger, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { beforeAll, describe, expect, test } from "vitest";
-import { BUNDLED } from "../../src/bin/roles/workflow-bundle.ts";
+import { BUNDLED } from "../../src/server/workflow-bundle.ts";
 import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
-import { quietRuntime } from "../support/quiet-runtime.ts";
+import { quietRuntime } from "../support/workflows/quiet-runtime.ts";
 
 const root = fileURLToPath(new URL("../histories/", import.meta.url));
 const releases = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory());

@@ -2,13 +2,13 @@
 import { randomUUID } from "node:crypto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { controlUpdates, QUEUES } from "../../src/workflows/messages.ts";
+import { controlUpdates, QUEUES } from "../../src/temporal/messages.ts";
 import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts";
-import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/memory-rollout.ts";
-import { openTimeSkipping } from "../support/time-skipping.ts";
-import { historySize, noteRuns, withWorkers } from "../support/workflow-run.ts";
+import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/fakes/memory-rollout.ts";
+import { openTimeSkipping } from "../support/workflows/time-skipping.ts";
+import { historySize, noteRuns, withWorkers } from "../support/workflows/workflow-run.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Bundle } from "../support/bundles.ts";
+import { type Bundle } from "../support/workflows/bundles.ts";
 
 const HOURS = 60 * 24;
 const ROLLOUT_EVENTS = 500;

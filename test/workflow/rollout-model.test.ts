@@ -7,14 +7,14 @@ import type { WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { controlSignals, controlUpdates, QUEUES, WORKFLOW_IDS } from "../../src/workflows/messages.ts";
+import { controlSignals, controlUpdates, QUEUES, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import type { rollout } from "../../src/workflows/rollout.ts";
-import { createEngine, type Engine, type EngineWave } from "../support/rollout-engine.ts";
-import { CONTROLS, expected, isFinal, seenOf, type Control, type Expected } from "../support/rollout-model.ts";
+import { createEngine, type Engine, type EngineWave } from "../support/fakes/rollout-engine.ts";
+import { CONTROLS, expected, isFinal, seenOf, type Control, type Expected } from "../support/fakes/rollout-model.ts";
 import { seededChance } from "../support/seeded-chance.ts";
-import { openTimeSkipping } from "../support/time-skipping.ts";
-import { createWorkflowEngine, type WorkflowEngine } from "../support/workflow-engine.ts";
-import { type Bundle } from "../support/bundles.ts";
+import { openTimeSkipping } from "../support/workflows/time-skipping.ts";
+import { createWorkflowEngine, type WorkflowEngine } from "../support/fakes/workflow-engine.ts";
+import { type Bundle } from "../support/workflows/bundles.ts";
 
 /** Together they reach every state that controls and reports can cause. */
 const SEEDS = [2, 3, 4, 5, 7, 11];

@@ -3,13 +3,13 @@ import { WorkflowNotFoundError, type WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
 import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { controlSignals, controlUpdates, progress, QUEUES, type Control } from "../../src/workflows/messages.ts";
+import { controlSignals, controlUpdates, progress, QUEUES, type Control } from "../../src/temporal/messages.ts";
 import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts";
-import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/memory-rollout.ts";
-import { createTimeSkippingEnvironment, openTimeSkipping } from "../support/time-skipping.ts";
-import { withWorkers } from "../support/workflow-run.ts";
+import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/fakes/memory-rollout.ts";
+import { createTimeSkippingEnvironment, openTimeSkipping } from "../support/workflows/time-skipping.ts";
+import { withWorkers } from "../support/workflows/workflow-run.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Bundle } from "../support/bundles.ts";
+import { type Bundle } from "../support/workflows/bundles.ts";
 
 let env: TestWorkflowEnvironment;
 let workflowBundle: Bundle;

@@ -2,12 +2,12 @@ import { createHash } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { decodeServerToAgent, encodeServerToAgent } from "../../protocol/codec.ts";
 import type { AgentToServer, AnyValue } from "../../protocol/messages.ts";
-import type { OpenOffer } from "../../store/offers-delivery.ts";
-import { admit, freshQuota } from "./accept-quota.ts";
-import { applyReport, blankRecord } from "./apply-report.ts";
-import { packageMessage, sendableOf } from "./offer-message.ts";
-import { plainReply } from "./plain-way.ts";
-import { createSeal } from "./seal.ts";
+import type { OpenOffer } from "../../store/offer/offers-delivery.ts";
+import { admit, freshQuota } from "./admission/accept-quota.ts";
+import { applyReport, blankRecord } from "./ingest/apply-report.ts";
+import { packageMessage, sendableOf } from "./outbound/offer-message.ts";
+import { plainReply } from "./ingest/fast-path.ts";
+import { createSeal } from "./effective-config/encryption.ts";
 import { seededChance } from "../../../test/support/seeded-chance.ts";
 
 const UID = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";

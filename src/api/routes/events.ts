@@ -6,7 +6,7 @@ import { z } from "zod";
 import { failure } from "../../domain/errors.ts";
 import { problems } from "../../domain/rest/problem.ts";
 import { formatPosition, parsePosition } from "../../store/events.ts";
-import type { EventHub, HubEvent } from "../event-hub.ts";
+import type { EventHub, HubEvent } from "../observe/event-hub.ts";
 
 export type EventRouteDeps = {
   hub: EventHub;

@@ -5,7 +5,7 @@ import { fleets } from "../../domain/gitops/snapshot.ts";
 import * as rest from "../../domain/rest/overview.ts";
 import { problems } from "../../domain/rest/problem.ts";
 import type { Db, Pool } from "../../store/database.ts";
-import { readSnapshot } from "../../store/gitops.ts";
+import { readSnapshot } from "../../store/gitops/gitops.ts";
 import {
   findCommits,
   findDepots,
@@ -14,7 +14,7 @@ import {
   findRollouts,
   knownFleets,
   type Found,
-} from "../../store/search.ts";
+} from "../../store/views/search.ts";
 
 type Kind = (typeof rest.FOUND_KINDS)[number];
 

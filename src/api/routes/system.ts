@@ -2,17 +2,17 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { ServerSettings } from "../../domain/config/server-config.ts";
-import { permissionsOf } from "../../domain/rest/access.ts";
+import { permissionsOf } from "../../domain/rest/auth/access.ts";
 import { problems } from "../../domain/rest/problem.ts";
 import { me, ready, system } from "../../domain/rest/system.ts";
 import type { Pool } from "../../store/database.ts";
 import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
-import { unreplicated } from "../../store/staging.ts";
+import { unreplicated } from "../../store/artifact/staging.ts";
 import { livingWorkers } from "../../store/workers.ts";
-import { countAgents, gitSummary } from "../../store/system.ts";
-import { principalOf } from "../auth.ts";
-import { showGit } from "../show-git.ts";
-import { within } from "../within.ts";
+import { countAgents, gitSummary } from "../../store/views/system.ts";
+import { principalOf } from "../auth/auth.ts";
+import { showGit } from "../views/show-git.ts";
+import { within } from "../http/timeout.ts";
 
 type SystemDeps = {
   settings: Pick<ServerSettings, "mode" | "server"> & {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { emitYaml } from "../fleet/emit-yaml.ts";
-import type { PlainMap } from "../gitops/plain.ts";
+import type { PlainMap } from "../gitops/parse/plain-json.ts";
 import { identityOf, identitySetBy, resolveIdentity, type IdentityFacts } from "./build-identity.ts";
 
 describe("the identity that a rendered configuration sets", () => {

@@ -5,7 +5,7 @@ import { compareConfig } from "./config-compare.ts";
 import { availableNames, needsOf } from "./config-needs.ts";
 import { configState, UNANSWERED_MS, type ConfigFacts } from "./config-state.ts";
 import { QUIET, worthARow } from "./connection-history.ts";
-import { judgeHealth, pipelinesOf } from "./judge-health.ts";
+import { judgeHealth, pipelinesOf } from "./evaluate-health.ts";
 import { MASK, redactConfig } from "./redact-config.ts";
 
 const SENT = `

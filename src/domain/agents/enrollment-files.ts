@@ -7,7 +7,7 @@ import {
   withToken,
   type SnippetFile,
   type SnippetTransport,
-} from "./enrolment-snippet.ts";
+} from "./enrollment-snippet.ts";
 
 export type EnrollmentChoices = {
   /** The server's origin, with `http` or `https`. */

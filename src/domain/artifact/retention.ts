@@ -3,7 +3,7 @@
  * last need; then it may go, the longest unneeded first, a few at a time. Pure: facts and the clock in, decisions out.
  */
 
-/** Who needs it, as `store/release-users` names them. */
+/** Who needs it, as `store/artifact/release-users` names them. */
 export type Need = { kind: string; what: string };
 export type ReleaseFacts = {
   distribution: string;

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { desiredVersion } from "../fleet/desired-version.ts";
 import { SPECS, type Fleet } from "../gitops/kinds.ts";
 import { isAllowedChoice } from "../gitops/kinds/fleet.ts";
-import { planFleet, type FleetPlan, type PlanHost } from "../rollout/plan.ts";
+import { planFleet, type FleetPlan, type PlanHost } from "../rollout/plan/plan.ts";
 import { compareVersions } from "../update/version.ts";
 import { chosenIn, refuseChoice, type Choice } from "./choice.ts";
 import { dropText, markDrops, planDrops } from "./plan-drops.ts";

@@ -1,5 +1,5 @@
 /** `executors.secrets`: which secrets executors may use, and below which URLs each may be sent. */
-import type { SecretRules } from "../gitops/check-secret-names.ts";
+import type { SecretRules } from "../gitops/checks/check-secret-names.ts";
 import { judgePrefix } from "../update/allowed-url.ts";
 import type { ServerFile } from "./server-schema.ts";
 

@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { refusedPattern } from "../identity-pattern.ts";
 import { judgeBranch, judgeGitPath, judgeGitUrl } from "../gitops/remote-names.ts";
-import type { SecretRules } from "../gitops/check-secret-names.ts";
+import type { SecretRules } from "../gitops/checks/check-secret-names.ts";
 import { closest } from "./closest.ts";
 import { checkTelemetry, checkTemporal } from "./connections.ts";
 import { judgeExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";

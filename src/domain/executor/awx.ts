@@ -1,6 +1,6 @@
 /**
  * AWX in words of its API v2: what is sent to a job template, what its answers mean. Pure; the requests are in
- * `activities/awx-client`. Nothing that AWX says in free text is repeated: tasks print what they like.
+ * `activities/executor/awx-client`. Nothing that AWX says in free text is repeated: tasks print what they like.
  */
 
 export type LaunchFacts = {

@@ -1,5 +1,5 @@
 /** The next step of one first install: what becomes of its open offer, whether one is opened, and what users see. */
-import { notBefore } from "../rollout/judge-attempt.ts";
+import { notBefore } from "../rollout/attempt/evaluate-attempt.ts";
 import type { Goal } from "./goal.ts";
 import type { InstallFailure, Status } from "./state.ts";
 

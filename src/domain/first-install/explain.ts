@@ -1,7 +1,7 @@
 /** What users are told about a host that has an updater and no collector. */
 import { BRAND } from "../brand.ts";
-import type { HostExplained } from "../rollout/explain-host.ts";
-import { instantText } from "../rollout/explain-time.ts";
+import type { HostExplained } from "../explain/explain-host.ts";
+import { instantText } from "../explain/explain-time.ts";
 import { WAITING_FOR_COLLECTOR } from "./decide.ts";
 import type { FirstInstallState, InstallFailure, Status } from "./state.ts";
 

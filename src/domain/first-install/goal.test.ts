@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { WindowGate } from "../rollout/window-gate.ts";
+import type { WindowGate } from "../rollout/window/window-gate.ts";
 import { archiveOf, goalOf, whyWait, type Archive, type Platformed } from "./goal.ts";
 
 const HOST: Platformed = { distribution: "otelcol-contrib", os: "linux", arch: "arm64", acceptsPackages: true };

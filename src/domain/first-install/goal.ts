@@ -1,7 +1,7 @@
 /** What one host without a collector is to install, and whether that can be offered now. */
 import { isArtifactRef, platformText, type ArtifactRef } from "../artifact/asset.ts";
 import { frozenText, liftAllText } from "../rollout/freeze.ts";
-import type { WindowGate } from "../rollout/window-gate.ts";
+import type { WindowGate } from "../rollout/window/window-gate.ts";
 import type { Chosen, Release } from "./choose-release.ts";
 import type { Match } from "./match.ts";
 import type { Status } from "./state.ts";

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Fleet } from "../gitops/kinds.ts";
 import { fleetSpec } from "../gitops/kinds/fleet.ts";
-import { compareText } from "../gitops/plain.ts";
+import { compareText } from "../gitops/parse/plain-json.ts";
 import { assignAgents, type FleetAgent } from "./assign.ts";
 import { matches } from "./selector.ts";
 

@@ -1,7 +1,7 @@
 /** Which agent belongs to which fleet (gitops-schema, Fleet and Inventory). */
 import type { Fleet } from "../gitops/kinds.ts";
 import type { InventoryEntry } from "../gitops/kinds/inventory.ts";
-import { compareText } from "../gitops/plain.ts";
+import { compareText } from "../gitops/parse/plain-json.ts";
 import { fleets, inventories, type Objects } from "../gitops/snapshot.ts";
 import type { FleetAgent } from "./agent.ts";
 import { matches } from "./selector.ts";

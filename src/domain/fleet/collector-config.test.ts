@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { readYaml } from "../gitops/yaml-source.ts";
+import { readYaml } from "../gitops/parse/yaml-source.ts";
 import { judgeCollectorConfig } from "./collector-config.ts";
 
 const judge = (text: string) =>

@@ -5,7 +5,7 @@
  * Where the collector is told to fetch a part itself (`${file:/etc/otel/exporters.yaml}`) nobody here knows what it holds,
  * so nothing is said of it.
  */
-import { decodeKey, isPlainMap, type Plain, type PlainMap } from "../gitops/plain.ts";
+import { decodeKey, isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { closest } from "../config/closest.ts";
 import { judgeComponentName, judgePipelineName } from "./component-name.ts";
 

@@ -1,7 +1,7 @@
 /** Which components a rendered configuration defines: `receivers: {otlp/eu: …}` is the component `otlp` (gitops-schema, Blueprint). */
 import type { Blueprint } from "../gitops/kinds.ts";
-import { isPlainMap, type Plain } from "../gitops/plain.ts";
-import type { Path } from "../gitops/yaml-convert.ts";
+import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
+import type { Path } from "../gitops/parse/yaml-convert.ts";
 import type { Origin } from "./config-tree.ts";
 
 export const COMPONENT_SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;

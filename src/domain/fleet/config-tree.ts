@@ -4,8 +4,8 @@
  * has set and is a value where there is nothing to remove (`cpu:` below `scrapers:`). Fragments append to the component
  * lists under `service`.
  */
-import { isPlainMap, samePlain, type Plain, type PlainMap } from "../gitops/plain.ts";
-import { mapOf, type Path } from "../gitops/yaml-convert.ts";
+import { isPlainMap, samePlain, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
+import { mapOf, type Path } from "../gitops/parse/yaml-convert.ts";
 import { compileTemplate, hasTemplate, TemplateError, type Compiled } from "./template.ts";
 
 export type Origin = { blueprint: string; path: Path };

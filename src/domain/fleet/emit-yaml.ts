@@ -3,8 +3,15 @@
  * and a 1.2 reader see the same (decisions, Git). Other bytes can brick a supervisor at its next restart.
  */
 import { Document, Pair, Scalar, YAMLMap, YAMLSeq, type Node } from "yaml";
-import { compareText, decodeKey, isPlainMap, samePlain, type Plain, type PlainMap } from "../gitops/plain.ts";
-import { readBack, tokensOf } from "../gitops/yaml-source.ts";
+import {
+  compareText,
+  decodeKey,
+  isPlainMap,
+  samePlain,
+  type Plain,
+  type PlainMap,
+} from "../gitops/parse/plain-json.ts";
+import { readBack, tokensOf } from "../gitops/parse/yaml-source.ts";
 
 /** The document, or undefined if some reader would see something else than `data`. */
 export function emitYaml(data: PlainMap): string | undefined {

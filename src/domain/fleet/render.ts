@@ -1,8 +1,8 @@
 /** The configuration that a fleet gives to one agent: same inputs, same bytes, on every replica. */
 import type { Fleet } from "../gitops/kinds.ts";
-import type { Plain, PlainMap } from "../gitops/plain.ts";
+import type { Plain, PlainMap } from "../gitops/parse/plain-json.ts";
 import type { Objects } from "../gitops/snapshot.ts";
-import { pathText } from "../gitops/yaml-convert.ts";
+import { pathText } from "../gitops/parse/yaml-convert.ts";
 import type { FleetAgent } from "./agent.ts";
 import { identifier, type Identity } from "./assign.ts";
 import { recipeOf, type Condition, type Recipe } from "./blueprint.ts";

@@ -10,8 +10,8 @@ import {
   isPlainMap,
   type Plain,
   type PlainMap,
-} from "../gitops/plain.ts";
-import { mapOf } from "../gitops/yaml-convert.ts";
+} from "../gitops/parse/plain-json.ts";
+import { mapOf } from "../gitops/parse/yaml-convert.ts";
 import type { FleetAgent } from "./agent.ts";
 import type { Identity } from "./assign.ts";
 

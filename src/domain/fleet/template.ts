@@ -3,7 +3,7 @@
  * chance, no files: filters and tags that could bring them in do not exist here, so the same scope gives the same text.
  */
 import { analyzeSync, Context, Liquid, LiquidError, Output, type Template } from "liquidjs";
-import type { Plain } from "../gitops/plain.ts";
+import type { Plain } from "../gitops/parse/plain-json.ts";
 import { expressionProblem } from "./template-expressions.ts";
 
 const TAGS = new Set(["if", "unless", "for", "break", "continue", "assign", "capture", "case", "raw", "comment"]);

@@ -1,15 +1,20 @@
-/** A table of bad repositories with golden issues: what an author sees for each kind of fault (bad/golden/*.txt). */
+/** A table of bad repositories with golden issues: what an author sees for each kind of fault. */
 import { tmpdir } from "node:os";
 import { describe, expect, test } from "vitest";
-import { runValidation } from "../../activities/git-reader/run-validation.ts";
-import { createGitRemote } from "../../activities/git-remote.ts";
+import { runValidation } from "../../git/reader/run-validation.ts";
+import { createGitRemote } from "../../git/remote.ts";
 import { isFailure } from "../errors.ts";
 import { ISSUE_CODES, type Issue, type IssueCode } from "./issue-codes.ts";
-import { CONFIGURATIONS, PARAMETERS, REFERENCES, TEMPLATES } from "./bad/between.ts";
-import { FILES, SAMPLES, TOGETHER } from "./bad/files.ts";
-import { ENVELOPE, FLEETS, OTHERS, POLICIES, SECRETS } from "./bad/objects.ts";
-import { repositoryOf, type BadCase } from "./bad/repository.ts";
-import { RULES, SYNTAX } from "./bad/yaml.ts";
+import {
+  CONFIGURATIONS,
+  PARAMETERS,
+  REFERENCES,
+  TEMPLATES,
+} from "../../../test/fixtures/invalid-repositories/between.ts";
+import { FILES, SAMPLES, TOGETHER } from "../../../test/fixtures/invalid-repositories/files.ts";
+import { ENVELOPE, FLEETS, OTHERS, POLICIES, SECRETS } from "../../../test/fixtures/invalid-repositories/objects.ts";
+import { repositoryOf, type BadCase } from "../../../test/fixtures/invalid-repositories/repository.ts";
+import { RULES, SYNTAX } from "../../../test/fixtures/invalid-repositories/yaml.ts";
 import { DEFAULT_LIMITS } from "./repository-files.ts";
 import { validateRevision } from "./validate.ts";
 
@@ -124,6 +129,8 @@ describe.each(Object.entries(TABLES))("%s", (name, cases) => {
           .map((issue) => show(issue, it.files))
           .join("\n")}\n`,
     );
-    await expect(texts.join("\n")).toMatchFileSnapshot(`./bad/golden/${name}.txt`);
+    await expect(texts.join("\n")).toMatchFileSnapshot(
+      `../../../test/fixtures/invalid-repositories/golden/${name}.txt`,
+    );
   });
 });

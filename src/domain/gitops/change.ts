@@ -1,6 +1,6 @@
 /** What a new snapshot changes: an object is its kind and name, wherever its file lies (decisions, Git). */
 import type { GitObject } from "./kinds.ts";
-import { canonicalJson, compareText } from "./plain.ts";
+import { canonicalJson, compareText } from "./parse/plain-json.ts";
 
 /** `<Kind>/<name>`, sorted. */
 export type Change = { added: string[]; changed: string[]; removed: string[] };

@@ -14,7 +14,7 @@ import {
 } from "../fleet/components.ts";
 import type { RenderProblem } from "../fleet/render.ts";
 import type { Blueprint } from "./kinds.ts";
-import { isPlainMap } from "./plain.ts";
+import { isPlainMap } from "./parse/plain-json.ts";
 
 /** Component types (`otlp`, not `otlp/eu`) by section. Plain data. */
 export type ComponentList = Record<ComponentSection, string[]>;

@@ -9,8 +9,8 @@ import type { z } from "zod";
 import { COMBINED_SCHEMA, jsonSchemas, SAMPLE_SCHEMA, schemaFileOf } from "./json-schema.ts";
 import { KINDS, metadata, SPECS, type Kind } from "./kinds.ts";
 import { sampleAgent } from "./kinds/sample-agent.ts";
-import { isPlainMap, type Plain, type PlainMap } from "./plain.ts";
-import { checkSchema } from "./schema-issues.ts";
+import { isPlainMap, type Plain, type PlainMap } from "./parse/plain-json.ts";
+import { checkSchema } from "./parse/schema-issues.ts";
 
 const schemas = jsonSchemas();
 // formats are for editors; the patterns beside them are what counts

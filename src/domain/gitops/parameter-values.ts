@@ -1,7 +1,7 @@
 /** Values of blueprint parameters: do they fit their declaration? (gitops-schema, Blueprint) */
 import { RE2JS, RE2JSSyntaxException } from "re2js";
 import type { Parameter } from "./kinds/blueprint.ts";
-import { canonicalJson, isPlainMap, samePlain } from "./plain.ts";
+import { canonicalJson, isPlainMap, samePlain } from "./parse/plain-json.ts";
 
 /** What is wrong with `value`, or undefined. A pattern may match anywhere; linear time whatever it is. */
 export function judgeParameter(declared: Parameter, value: unknown): string | undefined {

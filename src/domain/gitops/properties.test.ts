@@ -10,7 +10,7 @@ import { identifier } from "../fleet/assign.ts";
 import { desiredVersion } from "../fleet/desired-version.ts";
 import { renderConfig } from "../fleet/render.ts";
 import { matches } from "../fleet/selector.ts";
-import type { Plain, PlainMap } from "./plain.ts";
+import type { Plain, PlainMap } from "./parse/plain-json.ts";
 import { DEFAULT_LIMITS, isObjectFile, type RepositoryFile } from "./repository-files.ts";
 import { fleets } from "./snapshot.ts";
 import { applicable, isBlocking, validateRevision, type Verdict } from "./validate.ts";

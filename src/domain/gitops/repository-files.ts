@@ -1,7 +1,7 @@
 /** Which files of a repository are read, by name and mode alone (contract, "Repository layout" and "Rules"). */
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import { ISSUE_CODES, type Issue, type IssueCode } from "./issue-codes.ts";
-import { compareText } from "./plain.ts";
+import { compareText } from "./parse/plain-json.ts";
 
 /** One entry at or below `gitops.path`; `path` is relative to it. `mode` is Git's: 100644, 100755, 120000, 160000. */
 export type RepositoryEntry = { path: string; mode: string; size: number };

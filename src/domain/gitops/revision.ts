@@ -2,8 +2,8 @@
 import { closest } from "../config/closest.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Kind, ObjectOf } from "./kinds.ts";
-import { issueAt, type Located, type Source } from "./read-objects.ts";
-import type { Finding } from "./schema-issues.ts";
+import { issueAt, type Located, type Source } from "./parse/read-objects.ts";
+import type { Finding } from "./parse/schema-issues.ts";
 import type { Objects } from "./snapshot.ts";
 
 export type Revision = Objects & {

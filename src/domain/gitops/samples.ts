@@ -10,11 +10,11 @@ import { matches } from "../fleet/selector.ts";
 import { judgeComponents, type ComponentList } from "./component-list.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Fleet } from "./kinds.ts";
-import { compareText } from "./plain.ts";
-import type { Sample } from "./read-sample.ts";
+import { compareText } from "./parse/plain-json.ts";
+import type { Sample } from "./parse/read-sample.ts";
 import { locate, locatedOf, report, type LocatedOf, type Revision } from "./revision.ts";
-import type { Finding } from "./schema-issues.ts";
-import { templateHint } from "./template-hints.ts";
+import type { Finding } from "./parse/schema-issues.ts";
+import { templateHint } from "./checks/template-hints.ts";
 
 /**
  * Renders every fleet for every sample that it matches; `known` are issues that need no second report. What is wrong at

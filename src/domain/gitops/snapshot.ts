@@ -1,7 +1,7 @@
 /** What Git says, as one value: every object of the revision that was applied last. */
 import { type Fleet, type GitObject, type Inventory, type Kind, type ObjectOf, type RolloutPolicy } from "./kinds.ts";
 import { rolloutPolicySpec } from "./kinds/rollout-policy.ts";
-import { canonicalJson } from "./plain.ts";
+import { canonicalJson } from "./parse/plain-json.ts";
 
 export type Snapshot = { commit: string; generation: number; author: string; subject: string; objects: GitObject[] };
 /** What the decisions on fleets need of a snapshot: a revision that is being validated has no generation yet. */

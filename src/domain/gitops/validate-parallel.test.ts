@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { parseComponentList } from "./component-list.ts";
-import { readFile, type FileReading } from "./file-reading.ts";
+import { readFile, type FileReading } from "./parse/file-reading.ts";
 import { DEFAULT_LIMITS, type RepositoryFile } from "./repository-files.ts";
 import { judgeReadings, planReading, validateRevision, type ValidateOptions } from "./validate.ts";
 

@@ -4,19 +4,19 @@
  * file by itself (file-reading.ts; in any thread, from a cache), then all of them together.
  */
 import type { ComponentList } from "./component-list.ts";
-import { checkDeclarations, checkFleetParameters, checkInventory } from "./check-parameters.ts";
-import { checkPolicies } from "./check-policies.ts";
-import { checkReferences, findDuplicates } from "./check-references.ts";
-import { checkSecretNames, type SecretRules } from "./check-secret-names.ts";
-import { checkSecrets } from "./check-secrets.ts";
-import { checkSections } from "./check-sections.ts";
-import { checkTemplates, inventoryReads } from "./check-templates.ts";
-import { readFile, sourcesOf, type FileReading, type ReadTask } from "./file-reading.ts";
+import { checkDeclarations, checkFleetParameters, checkInventory } from "./checks/check-parameters.ts";
+import { checkPolicies } from "./checks/check-policies.ts";
+import { checkReferences, findDuplicates } from "./checks/check-references.ts";
+import { checkSecretNames, type SecretRules } from "./checks/check-secret-names.ts";
+import { checkSecrets } from "./checks/check-secrets.ts";
+import { checkSections } from "./checks/check-sections.ts";
+import { checkTemplates, inventoryReads } from "./checks/check-templates.ts";
+import { readFile, sourcesOf, type FileReading, type ReadTask } from "./parse/file-reading.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { GitObject } from "./kinds.ts";
-import { compareText } from "./plain.ts";
-import type { Located } from "./read-objects.ts";
-import type { Sample } from "./read-sample.ts";
+import { compareText } from "./parse/plain-json.ts";
+import type { Located } from "./parse/read-objects.ts";
+import type { Sample } from "./parse/read-sample.ts";
 import { selectFiles, withBase, type Limits, type RepositoryFile } from "./repository-files.ts";
 import { createRevision, type Revision } from "./revision.ts";
 import { checkSamples } from "./samples.ts";

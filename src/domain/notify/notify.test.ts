@@ -1,7 +1,7 @@
 /** What notifications say, in which shape they leave, and when they are tried again. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { SAMPLES } from "../../../test/support/notification-samples.ts";
+import { SAMPLES } from "../../../test/support/rows/notification-samples.ts";
 import { runMyrctl } from "../../cli/program.ts";
 import { describeNotification } from "./describe.ts";
 import { EVENT_KINDS, NOTIFICATION_KINDS, type NotificationKind } from "./kinds.ts";

@@ -1,8 +1,8 @@
 /** Agents as the API shows them. */
 import { z } from "zod";
 import { FIRST_INSTALL_STATES } from "../first-install/state.ts";
-import { VERDICTS } from "../rollout/explain-host.ts";
-import { WALK_STEPS } from "../rollout/explain-walk.ts";
+import { VERDICTS } from "../explain/explain-host.ts";
+import { WALK_STEPS } from "../explain/explain-walk.ts";
 import { PHASES, ROLLOUT_STATES } from "../rollout/phases.ts";
 import { flag, page, pageQuery, reason, time, timeOrNull, uid } from "./common.ts";
 

@@ -1,8 +1,8 @@
 /** Targets as short rows, failures in groups, and the log of a rollout: what its page shows beside the rollout itself. */
 import { z } from "zod";
 import { FAILURE_CLASSES, STEPS } from "../brand.ts";
-import { LOG_KINDS } from "../rollout/describe-log.ts";
-import { MAX_GROUPS } from "../rollout/group-failures.ts";
+import { LOG_KINDS } from "../explain/describe-log.ts";
+import { MAX_GROUPS } from "../explain/group-failures.ts";
 import { PHASES } from "../rollout/phases.ts";
 import { flag, listOf, opaqueCursor, ordCursor, time } from "./common.ts";
 

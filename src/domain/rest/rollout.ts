@@ -1,10 +1,10 @@
 /** Rollouts as the API shows them. Words and states are those of the rollout itself. */
 import { z } from "zod";
 import { FAILURE_CLASSES, STEPS } from "../brand.ts";
-import { GROUP_KINDS } from "../rollout/explain-groups.ts";
+import { GROUP_KINDS } from "../explain/explain-groups.ts";
 import { HOLDS } from "../rollout/holds.ts";
 import { PHASES, ROLLOUT_STATES } from "../rollout/phases.ts";
-import { WAITS_FOR } from "../rollout/standing.ts";
+import { WAITS_FOR } from "../explain/state-cause.ts";
 import {
   dnsName,
   listOf,

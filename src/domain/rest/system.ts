@@ -1,7 +1,7 @@
 /** The server itself, and the one who asks, as the API shows them. */
 import { z } from "zod";
 import { time, timeOrNull } from "./common.ts";
-import { ROLES } from "./roles.ts";
+import { ROLES } from "./auth/roles.ts";
 
 export const me = z.object({
   principal: z.string(),

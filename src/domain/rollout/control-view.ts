@@ -1,5 +1,5 @@
 /** A rollout as controls see it, and the buttons that follow from it: what is possible, why not, what it would do. */
-import { affectedHosts, describeEffect, type AffectedHosts, type EffectFacts } from "./describe-effect.ts";
+import { affectedHosts, describeEffect, type AffectedHosts, type EffectFacts } from "../explain/describe-effect.ts";
 import type { Holds } from "./holds.ts";
 import {
   CONTROL_EFFECTS,
@@ -10,7 +10,7 @@ import {
   type ControlName,
   type ControlView,
   type SignIn,
-} from "./judge-control.ts";
+} from "./check-control.ts";
 import type { Ending, RolloutState, WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 

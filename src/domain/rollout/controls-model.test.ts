@@ -1,6 +1,6 @@
 /** Random sequences of controls, host reports and restarts against a small reference model: every answer, and what always holds. */
 import { expect, test } from "vitest";
-import { createEngine, type Engine, type EngineWave } from "../../../test/support/rollout-engine.ts";
+import { createEngine, type Engine, type EngineWave } from "../../../test/support/fakes/rollout-engine.ts";
 import {
   CONTROLS,
   expected,
@@ -9,7 +9,7 @@ import {
   seenOf as seenIn,
   type Control,
   type Seen,
-} from "../../../test/support/rollout-model.ts";
+} from "../../../test/support/fakes/rollout-model.ts";
 import { seededChance } from "../../../test/support/seeded-chance.ts";
 
 const SEQUENCES = 10_000;

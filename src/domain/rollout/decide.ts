@@ -3,7 +3,7 @@
  * Reads rows only, so a workflow that was lost goes on from them.
  */
 import { describeHolds, isHeld, isResumable, type Holds } from "./holds.ts";
-import { isApproved, type ApprovalEntry } from "./judge-control.ts";
+import { isApproved, type ApprovalEntry } from "./check-control.ts";
 import {
   isFinalState,
   isOver,

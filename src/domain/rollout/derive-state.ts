@@ -2,7 +2,7 @@
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { stepOf } from "./decide.ts";
 import { describeHolds, isHeld, type Holds } from "./holds.ts";
-import type { ApprovalEntry } from "./judge-control.ts";
+import type { ApprovalEntry } from "./check-control.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 

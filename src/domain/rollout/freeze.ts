@@ -1,5 +1,5 @@
 /** A freeze stops new forward offers. A person sets one, or a policy schedules it. */
-import { instantText } from "./explain-time.ts";
+import { instantText } from "../explain/explain-time.ts";
 
 export type Freeze = {
   id: string;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ControlName } from "./judge-control.ts";
+import type { ControlName } from "./check-control.ts";
 import { mayTakeEffect, parseSignalKey, signalKey, traceSignals, type RunLog } from "./trace-signals.ts";
 
 /** One letter for each signal: `w` wakes, `u` is unknown, any other is a control with that payload. */

@@ -3,7 +3,7 @@
  * appends the signals that came later, also those of runs that the base run continued as. Order is kept, so the n-th
  * inherited signal is the n-th signal of that chain. Event ids and times change, and older servers drop the request id.
  */
-import type { ControlName } from "./judge-control.ts";
+import type { ControlName } from "./check-control.ts";
 
 /** Signals are numbered per run and kind. `wake` signals only make the workflow read its rows. */
 export type SignalKind = "signal" | "unknown" | "wake";

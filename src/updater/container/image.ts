@@ -3,8 +3,8 @@ import { join } from "node:path";
 import type { Collector } from "../../domain/update/image-seed.ts";
 import { StepError } from "../../domain/update/step-error.ts";
 import { normalizeVersion } from "../../domain/update/version.ts";
-import type { HostDeps } from "../install.ts";
-import { runProgram } from "../run-program.ts";
+import type { HostDeps } from "../install/install.ts";
+import { runProgram } from "../host/run-program.ts";
 import type { SeedMemory } from "./seed-memory.ts";
 
 const VERSION_TIMEOUT_MS = 30_000;

@@ -1,8 +1,8 @@
 /** What a container does beyond a host at its start: the volume is seeded from the image. */
 import type { UpdaterSettings } from "../config.ts";
-import type { HostDeps } from "../install.ts";
-import type { RecoverDeps } from "../recover.ts";
-import type { StateFolder } from "../state-file.ts";
+import type { HostDeps } from "../install/install.ts";
+import type { RecoverDeps } from "../recovery/recover.ts";
+import type { StateFolder } from "../disk/state-file.ts";
 import { createSeedMemory } from "./seed-memory.ts";
 import { seedFromImage } from "./seed.ts";
 

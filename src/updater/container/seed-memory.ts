@@ -4,7 +4,7 @@
  */
 import { z } from "zod";
 import type { Collector, SeedHistory } from "../../domain/update/image-seed.ts";
-import { readState, writeState, type StateFolder } from "../state-file.ts";
+import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 
 export const SEED_MEMORY_FILE = "image-seed.json";
 const Memory = z.strictObject({

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { ImagePrecedence } from "../../domain/update/image-seed.ts";
 import { judgeVersion } from "../../domain/update/downgrade.ts";
-import type { SigningAuthority } from "../../signing/authority.ts";
+import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   BINARY,
   openTestAuthority,
@@ -11,11 +11,11 @@ import {
   script,
   sha256,
   TestHost,
-} from "../../../test/support/updater-host.ts";
+} from "../../../test/support/worlds/updater-host.ts";
 import { portsOf, shorten } from "../fault-points.ts";
-import type { HostDeps } from "../install.ts";
-import { recover } from "../recover.ts";
-import { sweepState } from "../state-file.ts";
+import type { HostDeps } from "../install/install.ts";
+import { recover } from "../recovery/recover.ts";
+import { sweepState } from "../disk/state-file.ts";
 import { versionIn } from "./image.ts";
 import { openContainer } from "./mode.ts";
 import { SEED_MEMORY_FILE } from "./seed-memory.ts";

@@ -7,12 +7,12 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { decideSeed, type Collector, type ImagePrecedence } from "../../domain/update/image-seed.ts";
 import { asStepError, StepError } from "../../domain/update/step-error.ts";
-import type { AttemptJournal } from "../attempt-journal.ts";
-import type { StagedBinary } from "../install.ts";
-import { STAGING_PREFIX } from "../layout.ts";
-import { preflight } from "../preflight.ts";
-import { discard } from "../run-attempt.ts";
-import { clearJournal, rollBack, swap, type SwapWatch } from "../swap.ts";
+import type { AttemptJournal } from "../recovery/attempt-journal.ts";
+import type { StagedBinary } from "../install/install.ts";
+import { STAGING_PREFIX } from "../disk/layout.ts";
+import { preflight } from "../install/preflight.ts";
+import { discard } from "../install/run-attempt.ts";
+import { clearJournal, rollBack, swap, type SwapWatch } from "../install/swap.ts";
 import { imageBinary, readImage, type ImageDeps } from "./image.ts";
 
 export type SeedDeps = ImageDeps & { precedence: ImagePrecedence };

@@ -11,9 +11,9 @@ import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { REMOTE_CONFIG_STATUS, type AgentRemoteConfig } from "../../protocol/messages.ts";
 import { decodeRemoteConfig, encodeRemoteConfig } from "../../protocol/remote-config.ts";
 import type { Clock } from "../clock.ts";
-import { readForeignFile, systemFiles, type Owner } from "../files.ts";
+import { readForeignFile, systemFiles, type Owner } from "../disk/files.ts";
 import type { Log, ServiceManager } from "../host/service.ts";
-import { SAVED_CONFIG_FILE, SUPERVISOR_STATE_FILE } from "../saved-config.ts";
+import { SAVED_CONFIG_FILE, SUPERVISOR_STATE_FILE } from "../recovery/saved-config.ts";
 
 /** In the state folder: the adopted configuration files as a JSON list, until a configuration from Git is applied. */
 export const ADOPTED_FILE = "adopted.json";

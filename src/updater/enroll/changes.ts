@@ -1,7 +1,7 @@
 /** Records how to undo each change that enrollment makes. */
 import { chmod, mkdir, readFile, realpath, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { systemFiles } from "../files.ts";
+import { systemFiles } from "../disk/files.ts";
 
 export class Changes {
   private readonly undos: (() => Promise<unknown>)[] = [];

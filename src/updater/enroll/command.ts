@@ -3,10 +3,10 @@ import { readFile } from "node:fs/promises";
 import { addAbortSignal } from "node:stream";
 import { text } from "node:stream/consumers";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { PATHS, TOKEN_VARIABLE, type SnippetTransport } from "../../domain/agents/enrolment-snippet.ts";
+import { PATHS, TOKEN_VARIABLE, type SnippetTransport } from "../../domain/agents/enrollment-snippet.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { durationMs } from "../../domain/config/units.ts";
-import { CannotStart } from "../host-folder.ts";
+import { CannotStart } from "../disk/host-folder.ts";
 import type { EnrollContext } from "./enroll.ts";
 import { Refused } from "./refused.ts";
 

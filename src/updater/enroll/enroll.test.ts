@@ -11,7 +11,7 @@ import { REMOTE_CONFIG_STATUS } from "../../protocol/messages.ts";
 import { decodeRemoteConfig, encodeRemoteConfig } from "../../protocol/remote-config.ts";
 import { loadTrustedRoot } from "../../verify/policy.ts";
 import { systemClock } from "../clock.ts";
-import { CannotStart } from "../host-folder.ts";
+import { CannotStart } from "../disk/host-folder.ts";
 import { ADOPTED_FILE, keepAdoptedConfig, savedConfigPath } from "./adopted-config.ts";
 import { readCollectorOptions } from "./adoption-plan.ts";
 import { Changes } from "./changes.ts";

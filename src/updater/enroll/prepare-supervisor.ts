@@ -7,10 +7,10 @@ import { adaptSupervisorConfig, settingIn } from "../../domain/update/supervisor
 import { collectorProblem } from "../../domain/update/supervisor-support.ts";
 import { normalizeVersion } from "../../domain/update/version.ts";
 import type { UpdaterSettings } from "../config.ts";
-import { systemFiles } from "../files.ts";
-import { CannotStart } from "../host-folder.ts";
+import { systemFiles } from "../disk/files.ts";
+import { CannotStart } from "../disk/host-folder.ts";
 import { readSupervisorBuild } from "../host/supervisor-version.ts";
-import { Layout } from "../layout.ts";
+import { Layout } from "../disk/layout.ts";
 import { readUnit } from "./units.ts";
 
 export const layoutOf = ({ installDir, binary, update }: UpdaterSettings): Layout =>

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { systemClock } from "../clock.ts";
 import { commandOf, environmentOf } from "../host/unit-account.ts";
 import { environmentFilesOf, parseUnitProperties } from "../host/unit-properties.ts";
-import { runProgram } from "../run-program.ts";
+import { runProgram } from "../host/run-program.ts";
 import { Refused } from "./refused.ts";
 
 export type Unit = {

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { Clock } from "../clock.ts";
-import { MAX_FOREIGN_BYTES } from "../files.ts";
-import { runProgram, type ProgramRun } from "../run-program.ts";
+import { MAX_FOREIGN_BYTES } from "../disk/files.ts";
+import { runProgram, type ProgramRun } from "./run-program.ts";
 import type { ServiceAccount } from "./service.ts";
 
 const SETPRIV = ["/usr/bin/setpriv", "/bin/setpriv"];

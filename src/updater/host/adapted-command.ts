@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { configFileOf } from "../../domain/update/collector-launch.ts";
 import { adaptSupervisorConfig } from "../../domain/update/supervisor-config.ts";
-import { systemFiles } from "../files.ts";
+import { systemFiles } from "../disk/files.ts";
 import { ownerOf } from "./account.ts";
 import type { Log, ServiceAccount } from "./service.ts";
 import { readSupervisorBuild } from "./supervisor-version.ts";

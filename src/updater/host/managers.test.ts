@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { virtualClock } from "../../../test/support/updater-host.ts";
-import type { Perform } from "../effect.ts";
-import { systemFiles, type Files } from "../files.ts";
-import { Layout } from "../layout.ts";
-import type { ProgramResult } from "../run-program.ts";
+import { virtualClock } from "../../../test/support/worlds/updater-host.ts";
+import type { Perform } from "../disk/effect.ts";
+import { systemFiles, type Files } from "../disk/files.ts";
+import { Layout } from "../disk/layout.ts";
+import type { ProgramResult } from "./run-program.ts";
 import { parseEnvironment } from "./environment.ts";
 import { endLeftovers, isCollectorOf, isCommand, type HostProcess } from "./processes.ts";
 import { createProcessManager } from "./process.ts";

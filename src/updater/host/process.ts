@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { FollowOutput } from "../container/supervisor-output.ts";
-import { performDirectly, type Perform } from "../effect.ts";
+import { performDirectly, type Perform } from "../disk/effect.ts";
 import { adaptedCommand, commandWithCopy } from "./adapted-command.ts";
 import { readEnvironmentFile } from "./environment.ts";
 import { endLeftovers, isCollectorOf, isCommand, listProcesses, treeOf, type HostProcess } from "./processes.ts";

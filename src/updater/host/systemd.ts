@@ -5,8 +5,8 @@
  */
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
-import type { Perform } from "../effect.ts";
-import type { ProgramResult } from "../run-program.ts";
+import type { Perform } from "../disk/effect.ts";
+import type { ProgramResult } from "./run-program.ts";
 import { endLeftovers, isCollectorOf, listProcesses } from "./processes.ts";
 import type { Log, ServiceManager } from "./service.ts";
 import { ACCOUNT_PROPERTIES, unitAccount } from "./unit-account.ts";

@@ -4,8 +4,8 @@
  */
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
-import type { Files } from "../files.ts";
-import type { ProgramResult } from "../run-program.ts";
+import type { Files } from "../disk/files.ts";
+import type { ProgramResult } from "./run-program.ts";
 import type { ServiceManager } from "./service.ts";
 import type { RunCommand } from "./systemd.ts";
 

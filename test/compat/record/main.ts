@@ -9,8 +9,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { programPath } from "../../../src/embedded/program.ts";
-import { openStage } from "../../../src/embedded/stage/stage.ts";
+import { programPath } from "../../../src/demo/program.ts";
+import { openStage } from "../../../src/demo/stage/stage.ts";
 import { answerTo, type Answer, type Answers } from "../support/answers.ts";
 import { placeholders, rewriteSettings, unpackDataFolder } from "../support/data-folder.ts";
 import { SIMULATED_HOSTS, startInstallation } from "../support/installation.ts";
@@ -86,7 +86,7 @@ async function recordUpdater(): Promise<void> {
 async function recordInstallation(): Promise<void> {
   await mkdir(DATA_DIR); // fails if an earlier run left it
   // Workers put the host name into rows, histories and the name of a task queue.
-  const fakeHostName = new URL("../../support/container-hostname.ts", import.meta.url).href;
+  const fakeHostName = new URL("../../support/processes/container-hostname.ts", import.meta.url).href;
   Object.assign(process.env, { HOSTNAME: "recorder", NODE_OPTIONS: `--import=${fakeHostName}` });
   const stage = await openStage({ dataDir: DATA_DIR, log: console.log, simulated: SIMULATED_HOSTS });
   try {

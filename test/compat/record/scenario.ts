@@ -10,7 +10,7 @@
 import { cp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { startHost, startHosts, type Stage } from "../../../src/embedded/stage/stage.ts";
+import { startHost, startHosts, type Stage } from "../../../src/demo/stage/stage.ts";
 import { eventually } from "../../support/eventually.ts";
 import { myrctl } from "../../support/myrctl.ts";
 import { getFrom, OLD_HOST, untilConnected, UPGRADED_HOST } from "../support/installation.ts";

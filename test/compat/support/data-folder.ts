@@ -4,7 +4,7 @@ import { chmod, glob, mkdtemp, readFile, realpath, rm, writeFile } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { demoSoftware, FIRST_VERSION } from "../../../src/embedded/stage/real-host.ts";
+import { demoSoftware, FIRST_VERSION } from "../../../src/demo/stage/real-host.ts";
 import { lowPort } from "../../support/low-port.ts";
 import { fixturePath } from "./releases.ts";
 

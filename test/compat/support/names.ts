@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Command } from "commander";
 import { metricsPage } from "../../../scripts/generate-metrics.ts";
-import { KINDS } from "../../../src/cli/kinds.ts";
+import { KINDS } from "../../../src/cli/commands/kinds.ts";
 import { variableOf } from "../../../src/domain/config/server-config.ts";
 import { serverSchema } from "../../../src/domain/config/server-schema.ts";
 import { overridablePaths } from "../../../src/domain/config/strict-yaml.ts";
@@ -11,7 +11,7 @@ import { ERRORS } from "../../../src/domain/errors.ts";
 import { ISSUE_CODES } from "../../../src/domain/gitops/issue-codes.ts";
 import { VERIFY_BUNDLE_USAGE } from "../../../src/verify/verify-bundle.ts";
 import * as workflows from "../../../src/workflows/index.ts";
-import * as messages from "../../../src/workflows/messages.ts";
+import * as messages from "../../../src/temporal/messages.ts";
 import { loadParsers } from "../../support/program-parsers.ts";
 
 export const AREAS = ["commands", "variables", "metrics", "temporal", "codes"] as const;
@@ -20,7 +20,7 @@ export type Names = Record<(typeof AREAS)[number], string[]> & {
   required: Record<string, string[]>;
 };
 
-const QUICKSTART = fileURLToPath(new URL("../../../src/embedded/quickstart.ts", import.meta.url));
+const QUICKSTART = fileURLToPath(new URL("../../../src/demo/quickstart.ts", import.meta.url));
 
 export async function readNames(): Promise<Names> {
   const commands = [...(await loadParsers()).values()].flatMap((program) => withSubcommands(program, ""));

@@ -1,7 +1,7 @@
 /** The OpenAPI document and the JSON Schemas of this checkout, without the texts that people read. */
 import { z } from "zod";
 import { describeApi } from "../../../scripts/describe-api.ts";
-import { schemaFiles } from "../../../src/cli/schema.ts";
+import { schemaFiles } from "../../../src/cli/repo/schema.ts";
 import { depotSchema } from "../../../src/depot/config.ts";
 import { serverSchema } from "../../../src/domain/config/server-schema.ts";
 import { updaterSchema } from "../../../src/updater/config.ts";

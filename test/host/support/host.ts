@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { TestContext } from "vitest";
-import type { Generation } from "../../support/go-peers.ts";
+import type { Generation } from "../../support/processes/go-peers.ts";
 import { bootMachine, type Machine } from "./machine.ts";
 import { networkFiles, openNetwork, SOCKETS, type Export } from "./network.ts";
 import { SUPERVISOR_VERSIONS } from "./releases.ts";

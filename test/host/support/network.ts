@@ -10,7 +10,7 @@ import { pipeline } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { createServer as createTlsServer } from "node:tls";
 import { gunzipSync } from "node:zlib";
-import type { Issued } from "../../support/certificates.ts";
+import type { Issued } from "../../support/fakes/certificates.ts";
 
 const PEERS = [
   { name: "fleet.example.com", address: "127.0.1.10", socket: "server" },

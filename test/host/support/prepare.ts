@@ -4,7 +4,7 @@ import { copyFile, mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { cached } from "../../support/cache.ts";
-import { buildCollector, buildSupervisor } from "../../support/go-peers.ts";
+import { buildCollector, buildSupervisor } from "../../support/processes/go-peers.ts";
 import { DISTRIBUTION, FIRST, OLD, RELEASES, SECOND, SUPERVISOR_VERSIONS } from "./releases.ts";
 import { buildUpstreamPackage, COLLECTOR_PACKAGE, SUPERVISOR_PACKAGE } from "./upstream-packages.ts";
 

@@ -1,5 +1,5 @@
 /** The collector releases that the test server offers. All call themselves otelcol-contrib. */
-import type { Generation, Release } from "../../support/go-peers.ts";
+import type { Generation, Release } from "../../support/processes/go-peers.ts";
 
 export const DISTRIBUTION = "otelcol-contrib";
 

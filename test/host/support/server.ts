@@ -5,7 +5,7 @@ import type { z } from "zod";
 import type { agentDetail, agentPage, explanation } from "../../../src/domain/rest/agent.ts";
 import type { GitopsStatus } from "../../../src/domain/rest/gitops.ts";
 import { lock } from "../../../src/embedded/lock-file.mjs";
-import { openDemoRepository } from "../../../src/embedded/stage/repository.ts";
+import { openDemoRepository } from "../../../src/demo/stage/repository.ts";
 import { eventually } from "../../support/eventually.ts";
 import { runShell } from "../../support/page-commands.ts";
 import { site } from "./site.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { TestProject } from "vitest/node";
 import { buildDeb } from "../../../scripts/build-deb.ts";
 import { processStart } from "../../../src/embedded/lock-file.mjs";
-import { createTestAuthority, type Issued } from "../../support/certificates.ts";
+import { createTestAuthority, type Issued } from "../../support/fakes/certificates.ts";
 import { CGROUPS, removeCgroup } from "./cgroups.ts";
 import { startInstallation, type Installation } from "./installation.ts";
 import { DNS_NAMES } from "./network.ts";

@@ -6,7 +6,7 @@ import { execFile } from "node:child_process";
 import { chmod, copyFile, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { MACHINE } from "../../../scripts/deb-contents.ts";
+import { MACHINE } from "../../../scripts/packaging/deb-contents.ts";
 import { cached } from "../../support/cache.ts";
 
 type Package = {

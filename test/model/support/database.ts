@@ -10,7 +10,7 @@ import { openDataFolder } from "../../../src/embedded/data-folder.ts";
 import { startPostgres } from "../../../src/embedded/postgres.ts";
 import { openPool, type Pool } from "../../../src/store/database.ts";
 import { migrate } from "../../../src/store/migrate.ts";
-import { putArtifact } from "../../support/row-hosts.ts";
+import { putArtifact } from "../../support/fakes/row-hosts.ts";
 import { VERSIONS } from "./repository.ts";
 
 export type Database = {

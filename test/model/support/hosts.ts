@@ -2,18 +2,18 @@
  * Hosts as rows. They receive OpAMP messages from the API's real offer delivery, and write their reports as the API would.
  */
 import { createHash } from "node:crypto";
-import type { Connection } from "../../../src/api/opamp/connection.ts";
-import { createDelivery } from "../../../src/api/opamp/deliver-offers.ts";
-import type { Registry } from "../../../src/api/opamp/registry.ts";
+import type { Connection } from "../../../src/api/opamp/transport/connection.ts";
+import { createDelivery } from "../../../src/api/opamp/outbound/deliver-offers.ts";
+import type { Registry } from "../../../src/api/opamp/ingest/registry.ts";
 import { BRAND } from "../../../src/domain/brand.ts";
-import { CONFIG_STATUS } from "../../../src/domain/rollout/attempt-facts.ts";
+import { CONFIG_STATUS } from "../../../src/domain/rollout/attempt/attempt-facts.ts";
 import type { UpdateAttempt } from "../../../src/domain/update/health-report.ts";
 import { handedOverConfig } from "../../../src/protocol/config-handover.ts";
 import type { ServerToAgent } from "../../../src/protocol/messages.ts";
 import { decodeRemoteConfig } from "../../../src/protocol/remote-config.ts";
-import type { AgentRecord } from "../../../src/store/agents.ts";
+import type { AgentRecord } from "../../../src/store/agent/agents.ts";
 import type { Pool } from "../../../src/store/database.ts";
-import { deleteAgent } from "../../../src/store/forget-agents.ts";
+import { deleteAgent } from "../../../src/store/agent/forget-agents.ts";
 import type { Clock } from "./clock.ts";
 import { configText, isSameConfig, readConfig, type Config } from "./repository.ts";
 import type { ShownOffer } from "./screen.ts";

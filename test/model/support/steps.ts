@@ -1,5 +1,5 @@
 /** The steps of a sequence. A step is plain data and does nothing where it does not apply, so any step can be left out. */
-import type { ControlName } from "../../../src/domain/rollout/judge-control.ts";
+import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
 import { isHeld, isOpen, isSameState, stateOf } from "./history.ts";
 import type { Behavior, Host } from "./hosts.ts";
 import { stateText, type Oracle } from "./oracle.ts";

@@ -4,13 +4,13 @@
  */
 import { WorkflowExecutionAlreadyStartedError, type Client } from "@temporalio/client";
 import { MockActivityEnvironment } from "@temporalio/testing";
-import { createRolloutActivities, type RolloutActivities } from "../../../src/activities/rollouts.ts";
+import { createRolloutActivities, type RolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
 import { decide } from "../../../src/domain/rollout/decide.ts";
 import { heldBy, isHeld } from "../../../src/domain/rollout/holds.ts";
 import type { Direction, FinalState } from "../../../src/domain/rollout/phases.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import type { Listener } from "../../../src/store/listen.ts";
-import { WORKFLOW_IDS } from "../../../src/workflows/messages.ts";
+import { WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
 import type { Clock } from "./clock.ts";
 
 export type Workflows = {

@@ -1,12 +1,12 @@
 /** One fleet on the real engine: Git, hosts, an operator and time. Every action returns when the engine is at rest. */
 import { createHash } from "node:crypto";
-import { explainWhole } from "../../../src/api/explain-host.ts";
-import type { ControlName } from "../../../src/domain/rollout/judge-control.ts";
-import { readAgent } from "../../../src/store/agent-list.ts";
-import { applyControl, type Applied } from "../../../src/store/controls.ts";
+import { explainWhole } from "../../../src/api/views/explain-host.ts";
+import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
+import { readAgent } from "../../../src/store/agent/agent-list.ts";
+import { applyControl, type Applied } from "../../../src/store/rollout/controls.ts";
 import { transaction } from "../../../src/store/database.ts";
-import { liftFreezes, setFreeze } from "../../../src/store/freeze-changes.ts";
-import { applySnapshot } from "../../support/rollout-world.ts";
+import { liftFreezes, setFreeze } from "../../../src/store/freeze/freeze-changes.ts";
+import { applySnapshot } from "../../support/worlds/rollout-world.ts";
 import { createClock, MINUTE_MS } from "./clock.ts";
 import type { Database } from "./database.ts";
 import { createHosts, type Behavior, type Host, type Receipt } from "./hosts.ts";

@@ -3,7 +3,7 @@ import { parse as parseSemver } from "semver";
 import { z } from "zod";
 import { parseDuration } from "../duration.ts";
 import type { IssueCode } from "../issue-codes.ts";
-import { isPlainMap, type PlainMap } from "../plain.ts";
+import { isPlainMap, type PlainMap } from "../parse/plain-json.ts";
 import { parseShare } from "../share.ts";
 
 /** Adds an issue with a code of the catalogue; `hint` says what to write instead. */

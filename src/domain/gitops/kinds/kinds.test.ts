@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { z } from "zod";
 import { SPECS, type Kind } from "../kinds.ts";
-import type { Plain } from "../plain.ts";
-import { checkSchema } from "../schema-issues.ts";
+import type { Plain } from "../parse/plain-json.ts";
+import { checkSchema } from "../parse/schema-issues.ts";
 import { isAllowedChoice } from "./fleet.ts";
 
 const said = (kind: Kind, spec: Plain): string[] =>

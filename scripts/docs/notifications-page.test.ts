@@ -1,0 +1,65 @@
+/** docs/guides/notifications.md tells of the kinds, keys and headers that exist, and its code verifies what is sent. */
+import { createHmac } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { describeNotification } from "../../src/domain/notify/describe.ts";
+import { NOTIFICATION_KINDS } from "../../src/domain/notify/kinds.ts";
+import { signedContent } from "../../src/domain/notify/messages.ts";
+import { MOST_TRIES } from "../../src/domain/notify/retry.ts";
+import { notificationTargets } from "../../src/domain/config/notifications.ts";
+import { parseServerConfig } from "../../src/domain/config/server-config.ts";
+import { SAMPLES } from "../../test/support/rows/notification-samples.ts";
+
+const page = readFileSync(new URL("../../docs/guides/notifications.md", import.meta.url), "utf8");
+const operating = readFileSync(new URL("../../docs/operating.md", import.meta.url), "utf8");
+const block = (language: string, of = page): string =>
+  new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";
+
+test("each kind has its row, with the fields of its data", () => {
+  const rows = Array.from(
+    (page.split("## Kinds")[1] ?? "").matchAll(/^\| `([a-z_]+)` \| (.+) \| (.+) \|$/gm),
+    ([, kind = "", , data = ""]) => ({
+      kind,
+      data,
+    }),
+  );
+  expect(rows.map(({ kind }) => kind).toSorted()).toEqual(Object.keys(NOTIFICATION_KINDS).toSorted());
+  for (const { kind, data } of rows) {
+    if (data === "the same") continue;
+    const named = Array.from(data.matchAll(/`(\w+)`/g), ([, field]) => field);
+    expect(named, kind).toEqual(Object.keys(SAMPLES[kind as keyof typeof SAMPLES]));
+  }
+});
+
+test("each key of a receiver is explained; the example holds without a warning", () => {
+  for (const key of Object.keys(notificationTargets.unwrap().element.shape)) expect(page).toContain(`\`${key}\``);
+  const result = parseServerConfig(`${block("yaml", operating)}\n${block("yaml")}`, "server.yaml", {});
+  expect(result).toMatchObject({ ok: true, warnings: [] });
+});
+
+test("the number of tries is true", () => {
+  expect(page).toContain(`${MOST_TRIES} times`);
+});
+
+test("the example is what is sent", () => {
+  const { kind, title, todo, link, data } = JSON.parse(block("json")) as Record<string, string> & { data: object };
+  const told = describeNotification(kind ?? "", { ...data });
+  expect({ title, todo }).toEqual({ title: told.title, todo: told.todo });
+  expect(link).toBe(`https://fleet.example.com${told.path}`);
+});
+
+test("the code verifies what is signed, and nothing else", async () => {
+  type Verify = (headers: Record<string, string>, body: string, secret: string, nowS?: number) => boolean;
+  const { verify } = (await import(`data:text/javascript,${encodeURIComponent(block("js"))}`)) as { verify: Verify };
+  const [id, body, time] = ["u/hook", '{"v":1}', 1_800_000_000];
+  const signature = createHmac("sha256", "secret")
+    .update(signedContent(id, time, body))
+    .digest("base64");
+  const headers = { "webhook-id": id, "webhook-timestamp": String(time), "webhook-signature": `v1,${signature}` };
+  expect(verify(headers, body, "secret", time + 10)).toBe(true);
+  expect(verify(headers, body, "other", time)).toBe(false);
+  expect(verify(headers, `${body} `, "secret", time)).toBe(false);
+  expect(verify({ ...headers, "webhook-id": "u/other" }, body, "secret", time)).toBe(false);
+  expect(verify(headers, body, "secret", time + 301)).toBe(false);
+  expect(verify({}, body, "secret", time)).toBe(false);
+});

@@ -1,0 +1,40 @@
+/** docs/guides/validate.md tells of formats and files that exist. Commands and links: pages.test.ts. */
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { parseAllDocuments } from "yaml";
+import { runMyrctl } from "../../src/cli/program.ts";
+import { checkSchema } from "../../src/domain/gitops/parse/schema-issues.ts";
+import { sampleAgent } from "../../src/domain/gitops/kinds/sample-agent.ts";
+
+const path = fileURLToPath(new URL("../../docs/guides/validate.md", import.meta.url));
+const page = readFileSync(path, "utf8");
+
+test("every format stands in its table, and no other", async () => {
+  const out: string[] = [];
+  const io = { out: (text: string) => void out.push(text), err: (text: string) => void out.push(text) };
+  await runMyrctl(["validate", "--help"], {}, io, "0");
+  const choices = /--format <format>[\s\S]*?choices: ([^)]*?), default/.exec(out.join("\n"))?.[1] ?? "";
+  const rows = Array.from(page.matchAll(/^\| `(\w+)` \|/gm), ([, name]) => name);
+  expect(rows).toEqual(Array.from(choices.matchAll(/"(\w+)"/g), ([, name]) => name));
+});
+
+test("its sample agent is one", () => {
+  const [sample = ""] = Array.from(page.matchAll(/```yaml\n(# yaml[^`]*?name: [^`]*?)```/g), ([, text]) => text);
+  const data = parseAllDocuments(sample)[0]?.toJS() as never;
+  expect(checkSchema(sampleAgent, data).findings).toEqual([]);
+});
+
+test("its commands for CI are those of the files that myrctl init writes", () => {
+  const files = [".github/workflows/validate.yml", ".gitlab-ci.yml"].map((name) =>
+    readFileSync(join(dirname(path), "../../examples/starter", name), "utf8"),
+  );
+  const commands = Array.from(page.matchAll(/node "\$MYRIARCH_DIR[^\n]+/g), ([line]) => line);
+  expect(commands).toHaveLength(3);
+  for (const command of commands)
+    expect(
+      files.some((text) => text.includes(command)),
+      command,
+    ).toBe(true);
+});

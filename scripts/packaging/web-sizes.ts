@@ -1,0 +1,61 @@
+/** How much a browser loads for each page, and the budgets: an on-call phone in a tunnel opens these pages. Bytes are gzip. */
+
+/** One entry of Vite's manifest. */
+export type Chunk = {
+  file: string;
+  src?: string;
+  isEntry?: boolean;
+  isDynamicEntry?: boolean;
+  imports?: string[];
+  css?: string[];
+  assets?: string[];
+};
+export type PageSize = { name: string; js: number; css: number; first: boolean };
+
+/** Frame and overview, which come first; any other page with the frame; styles of any page. */
+export const BUDGET_BYTES = { first: 200_000, page: 250_000, css: 20_000 } as const;
+/** The page that opens first: it counts as initial. */
+const FIRST = /\/overview-page\.tsx$/;
+
+/** Each page with all that it needs: the entry, what both import, and its styles. */
+export function pagesOf(manifest: Record<string, Chunk>, sizeOf: (file: string) => number): PageSize[] {
+  const entries = Object.entries(manifest).filter(([, { isEntry }]) => isEntry === true);
+  const pages = Object.entries(manifest).filter(([, { isDynamicEntry }]) => isDynamicEntry === true);
+  return pages.map(([key, { src }]) => {
+    const files = loadedBy(manifest, [...entries.map(([entry]) => entry), key]);
+    const total = (ending: string): number =>
+      files.filter((file) => file.endsWith(ending)).reduce((sum, file) => sum + sizeOf(file), 0);
+    return { name: src ?? key, js: total(".js"), css: total(".css"), first: FIRST.test(src ?? key) };
+  });
+}
+
+function loadedBy(manifest: Record<string, Chunk>, keys: string[]): string[] {
+  const seen = new Set<string>();
+  const files = new Set<string>();
+  for (const rest = [...keys]; rest.length > 0;) {
+    const key = rest.pop() as string;
+    const chunk = manifest[key];
+    if (chunk === undefined || seen.has(key)) continue;
+    seen.add(key);
+    for (const file of [chunk.file, ...(chunk.css ?? [])]) files.add(file);
+    rest.push(...(chunk.imports ?? []));
+  }
+  return Array.from(files);
+}
+
+/** What is too large, in words; nothing when all fits. A build without its first page proves nothing, so it is said too. */
+export function judgeSizes(pages: readonly PageSize[]): string[] {
+  const none = pages.some(({ first }) => first)
+    ? []
+    : ["the build has no overview page: its budget could not be checked"];
+  return [
+    ...none,
+    ...pages.flatMap(({ name, js, css, first }) => {
+      const allowed = first ? BUDGET_BYTES.first : BUDGET_BYTES.page;
+      return [
+        ...(js > allowed ? [`${name} loads ${js} bytes of JavaScript, ${allowed} are allowed`] : []),
+        ...(css > BUDGET_BYTES.css ? [`${name} loads ${css} bytes of CSS, ${BUDGET_BYTES.css} are allowed`] : []),
+      ];
+    }),
+  ];
+}

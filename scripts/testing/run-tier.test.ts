@@ -1,0 +1,117 @@
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { inspectProcess } from "../../src/embedded/processes.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { ROOT, runTier, type TierOptions } from "./run-tier.ts";
+import { CAPACITY, GROUPS, nextToStart, SYSTEM_FILES, TIERS } from "../tiers.ts";
+
+let folder: string;
+beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), "myriarch-tier-"))));
+afterEach(() => rm(folder, { recursive: true, force: true }));
+
+const OPTIONS: TierOptions = {
+  vitestArgs: [],
+  allowedSkips: undefined,
+  output: "pipe",
+  graceMs: 200,
+  signal: new AbortController().signal,
+};
+const PASS = `fs.appendFileSync(process.env.MYRIARCH_COUNTS, '{"passed":1,"failed":0,"skipped":0}\\n');`;
+const runProgram = (code: string, options: Partial<TierOptions> = {}) =>
+  runTier({ run: { program: ["--eval", code] } }, { ...OPTIONS, ...options });
+/** Starts a process that holds the tier's output open, and writes its id to the file `pid`. */
+const leak = (env: string): string => `
+  const left = child_process.spawn("/bin/sleep", ["120"], { detached: true, stdio: "inherit", env: ${env} });
+  left.unref();
+  fs.writeFileSync(${JSON.stringify(join(folder, "pid"))}, String(left.pid));`;
+const leaked = async (): Promise<number> => Number(await readFile(join(folder, "pid"), "utf8"));
+
+describe.skipIf(process.platform !== "linux")("a process that a tier leaves behind", () => {
+  test("is killed and fails the tier; a process of somebody else is left alone", async () => {
+    const other = spawn("/bin/sleep", ["120"]);
+    onTestFinished(() => void other.kill());
+    const { counts, failures } = await runProgram(PASS + leak(`{ ...process.env, TEST_FILE: "a.test.ts" }`));
+    expect(counts).toEqual({ passed: 1, failed: 1, skipped: 0 });
+    expect(failures).toEqual([expect.stringMatching(new RegExp(`a\\.test\\.ts .*${await leaked()}`))]);
+    expect(inspectProcess(await leaked())).toBeUndefined();
+    expect(inspectProcess(other.pid ?? 0)).toBeDefined();
+  });
+
+  test("is found without the marker, and so is a tier that ignores the request to stop", async () => {
+    const stop = new AbortController();
+    const code = `process.on("SIGTERM", () => {}); setTimeout(() => {}, 120_000); ${leak("{}")}`;
+    const result = runProgram(PASS + code, { signal: stop.signal });
+    await eventually("the process runs", () => existsSync(join(folder, "pid")));
+    stop.abort("test");
+    expect((await result).failures).toContainEqual(expect.stringContaining(`process ${await leaked()} `));
+    expect(inspectProcess(await leaked())).toBeUndefined();
+  });
+});
+
+test.each([
+  ["passes", PASS, undefined, 0],
+  ["exits with an error that it did not count", `${PASS} process.exit(3)`, undefined, 1],
+  ["runs no test in CI", "", [], 1],
+])("a program that %s", async (_, code, allowedSkips, failed) => {
+  expect((await runProgram(code, { allowedSkips })).counts.failed).toBe(failed);
+});
+
+test("in CI a skipped test fails the tier unless it is listed", { timeout: 120_000 }, async () => {
+  const file = join(folder, "a.test.js");
+  await writeFile(file, `test("runs", () => {}); test.skip("listed", () => {}); test.skip("silent", () => {});`);
+  const { counts, failures, files } = await runTier(
+    { run: { vitest: ["--root", folder, "--globals"] } },
+    { ...OPTIONS, output: "ignore", graceMs: 20_000, allowedSkips: [{ file, title: /listed/, reason: "" }] },
+  );
+  expect(counts).toEqual({ passed: 1, failed: 1, skipped: 2 });
+  expect(failures).toEqual([expect.stringContaining(`${file}: silent`)]);
+  expect(files).toMatchObject([{ file }]);
+});
+
+test("every kind of failure is described with its cause", async () => {
+  await writeFile(join(folder, "unloadable.test.js"), `throw new Error("at-import");`);
+  await writeFile(
+    join(folder, "a.test.js"),
+    `test("differs", () => expect({ deep: { value: "received-value" } }).toEqual({ deep: { value: 1 } }));
+     describe("suite", () => { afterAll(() => { throw new Error("in-hook"); }); test("passes", () => {}); });
+     test("leaks", async () => { Promise.reject(new Error("unhandled-one")); await new Promise((go) => setTimeout(go)); });`,
+  );
+  const { failures } = await runTier(
+    { run: { vitest: ["--root", folder, "--globals"] } },
+    { ...OPTIONS, output: "ignore", graceMs: 20_000 },
+  );
+  expect(failures).toHaveLength(4);
+  for (const cause of [
+    /unloadable[^]*at-import/,
+    /differs[^]*a\.test\.js:1[^]*received-value/,
+    /in-hook/,
+    /unhandled-one/,
+  ])
+    expect(failures).toContainEqual(expect.stringMatching(cause));
+});
+
+test("a program that fails without a description is described by the end of its output", async () => {
+  const { failures } = await runProgram(`console.log("an expected failure of a test program"); process.exitCode = 3`);
+  expect(failures).toContainEqual(expect.stringContaining("an expected failure"));
+});
+
+test("CI runs every tier once, and every file named as a system test exists", () => {
+  const all = Object.keys(TIERS).filter((name) => !(name in SYSTEM_FILES));
+  expect([...GROUPS.default, ...GROUPS.rest].toSorted()).toEqual(all.toSorted());
+  expect(
+    Object.values(SYSTEM_FILES)
+      .flat()
+      .filter((file) => !existsSync(join(ROOT, file))),
+  ).toEqual([]);
+});
+
+test("the next tier is the first that fits, and any tier runs alone", () => {
+  const [huge, large, small] = [{ load: CAPACITY + 1 }, { load: CAPACITY - 0.5 }, { load: 0.5 }];
+  expect(nextToStart([huge, small], [])).toBe(huge);
+  expect(nextToStart([huge, small], [large])).toBe(small);
+  expect(nextToStart([small], [large, small])).toBeUndefined();
+});

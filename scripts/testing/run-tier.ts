@@ -1,0 +1,111 @@
+/** Runs one tier as a child process. It always ends, and none of the tier's processes outlives it. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  countReport,
+  fileTimes,
+  readCounts,
+  unexplainedSkips,
+  type AllowedSkip,
+  type Counts,
+  type FileTime,
+  type Report,
+} from "./counts.ts";
+import { describeFailure, lastLines } from "./failures.ts";
+import { watchProcesses } from "./leftovers.ts";
+import type { Tier } from "../tiers.ts";
+
+export const ROOT = dirname(dirname(import.meta.dirname));
+const TAIL_LENGTH = 8_000;
+
+export type TierOptions = {
+  /** Further arguments of vitest. */
+  vitestArgs: readonly string[];
+  /** When given, a tier without tests and any other skipped test are failures. */
+  allowedSkips: readonly AllowedSkip[] | undefined;
+  /** Except with "inherit", Vitest prints only what failed. */
+  output: "inherit" | "pipe" | "ignore";
+  /** How long processes may take to end after the tests have ended. */
+  graceMs: number;
+  /** Ends the tier, as a failure. */
+  signal: AbortSignal;
+};
+export type TierResult = { counts: Counts; failures: string[]; files: FileTime[] };
+
+export async function runTier({ run }: Pick<Tier, "run">, options: TierOptions): Promise<TierResult> {
+  const folder = await mkdtemp(join(tmpdir(), "myriarch-report-"));
+  const [reportFile, countsFile] = [join(folder, "report.json"), join(folder, "counts")];
+  try {
+    await writeFile(countsFile, "");
+    const args = "program" in run ? run.program : vitestCommand(run.vitest, reportFile, options);
+    const { exitCode, problems, tail } = await runWatched(args, { MYRIARCH_COUNTS: countsFile }, reportFile, options);
+    const report = existsSync(reportFile) ? (JSON.parse(await readFile(reportFile, "utf8")) as Report) : undefined;
+    const recorded = readCounts(countsFile);
+    const counts = report === undefined ? recorded.counts : countReport(report, exitCode);
+    if (report === undefined && exitCode !== 0 && counts.failed === 0) problems.push(`exit code ${exitCode}`);
+    const isUnexplained = exitCode !== 0 && recorded.failures.length === 0;
+    const failures = isUnexplained ? [describeFailure("with this output:", lastLines(tail))] : recorded.failures;
+    if (options.allowedSkips !== undefined && counts.failed === 0) {
+      const skips = report === undefined ? [] : unexplainedSkips(report, ROOT, options.allowedSkips);
+      problems.push(...skips.map((test) => `skipped in CI, and not listed in test/allowed-skips.ts: ${test}`));
+      if (counts.passed === 0 && problems.length === 0) problems.push("no test ran");
+    }
+    return {
+      counts: { ...counts, failed: counts.failed + problems.length },
+      failures: [...failures, ...problems.map((problem) => `FAILED ${problem}`)],
+      files: report ? fileTimes(report, ROOT) : [],
+    };
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+const vitestCommand = (args: readonly string[], reportFile: string, options: TierOptions): string[] => [
+  join(ROOT, "node_modules", "vitest", "vitest.mjs"),
+  "run",
+  `--reporter=${options.output === "inherit" ? "default" : "minimal"}`,
+  `--reporter=${join(import.meta.dirname, "failure-reporter.ts")}`,
+  "--reporter=json",
+  `--outputFile.json=${reportFile}`,
+  ...args,
+  ...options.vitestArgs,
+];
+
+async function runWatched(
+  args: readonly string[],
+  env: Readonly<Record<string, string>>,
+  reportFile: string,
+  { output, graceMs, signal }: TierOptions,
+): Promise<{ exitCode: number | null; problems: string[]; tail: string }> {
+  const watch = watchProcesses();
+  const child = spawn(process.execPath, args, {
+    cwd: ROOT,
+    env: { ...process.env, ...env, ...watch.env },
+    stdio: ["ignore", output, output],
+  });
+  child.stdout?.pipe(process.stdout, { end: false });
+  child.stderr?.pipe(process.stderr, { end: false });
+  let tail = "";
+  for (const pipe of [child.stdout, child.stderr])
+    pipe?.on("data", (part: Buffer) => (tail = (tail + part.toString()).slice(-TAIL_LENGTH)));
+  // Not "close": a process that was left behind may hold the pipes open.
+  const exited = once(child, "exit");
+  const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;
+  while (isRunning() && !signal.aborted && !existsSync(reportFile)) await Promise.race([exited, delay(200)]);
+
+  const problems = signal.aborted ? [`stopped: ${String(signal.reason)}`] : [];
+  if (signal.aborted) child.kill("SIGTERM");
+  // The report comes before the global teardown, which stops servers: that gets a grace period of its own.
+  await Promise.race([exited, delay(3 * graceMs, undefined, { ref: false })]);
+  for (const { pid, command, file } of await watch.sweep(graceMs))
+    problems.push(`${file ?? "a test"} left process ${pid} running, now killed: ${command.slice(0, 300)}`);
+  child.kill("SIGKILL");
+  await exited;
+  for (const pipe of [child.stdout, child.stderr]) pipe?.destroy();
+  return { exitCode: child.exitCode, problems, tail };
+}

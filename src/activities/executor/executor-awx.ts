@@ -1,0 +1,258 @@
+/** One step of a job of AWX: launch it, find it again, look at it, cancel it, or close it. */
+import { failure } from "../../domain/errors.ts";
+import {
+  extraVarsOf,
+  failedHosts,
+  isPlainHostName,
+  jobPage,
+  judgeJob,
+  whyNotLaunchable,
+  type Template,
+} from "../../domain/executor/awx.ts";
+import { awxTimes, type JobSpec } from "../../domain/executor/executors.ts";
+import { nextStep, type Step } from "../../domain/executor/next-step.ts";
+import {
+  beginLaunch,
+  endJob,
+  failTargets,
+  markCancelled,
+  markLaunched,
+  markSeen,
+  postponeJob,
+  type Job,
+  type JobTarget,
+  type TargetFailure,
+} from "../../store/offer/executor-work.ts";
+import { createAwx, type Awx, type AwxJob } from "./awx-client.ts";
+import type { Stepped, Work } from "./executor-deps.ts";
+import { ExecutorTrouble, isFinal } from "./executor-http.ts";
+
+type AwxWork = Work<Extract<JobSpec, { type: "awx" }>> & { awx: Awx };
+
+/** A request is given up after a quarter of it: what arrives later than this does not arrive any more. */
+const GRACE_MS = 60_000;
+/** A hold is looked at again. */
+const HELD_MS = 2_000;
+/** Clocks of two machines differ; a day is nothing to look through. */
+const SKEW_MS = 24 * 3_600_000;
+
+export async function stepAwx(work: Work<Extract<JobSpec, { type: "awx" }>>): Promise<Stepped> {
+  const { deps, job, targets, spec, secret } = work;
+  const awx = createAwx({ http: deps.http, executor: job.executor, spec: spec.awx, token: secret });
+  const nowMs = deps.now().getTime();
+  const step = nextStep(factsOf(job), targets, nowMs, deps.graceMs ?? GRACE_MS);
+  return STEP[step.do]({ ...work, awx }, step as never);
+}
+
+const factsOf = ({ state, launchedAt, deadlineAt, cancelledAt, nextAt, tries }: Job) => ({
+  state,
+  launchedMs: launchedAt?.getTime() ?? null,
+  deadlineMs: deadlineAt?.getTime() ?? null,
+  cancelledMs: cancelledAt?.getTime() ?? null,
+  nextMs: nextAt?.getTime() ?? null,
+  tries,
+});
+
+const AGAIN: Stepped = { do: "again" };
+const STEP: { [D in Step["do"]]: (work: AwxWork, step: Extract<Step, { do: D }>) => Promise<Stepped> } = {
+  over: async () => ({ do: "over" }),
+  wait: async (_work, { untilMs }) => ({ do: "wait", untilMs }),
+  drop: async (work) => end(work, null, []),
+  launch: (work) => launch(work),
+  find,
+  look,
+  cancel,
+};
+
+async function end(
+  { deps, job }: AwxWork,
+  status: string | null,
+  failures: readonly TargetFailure[],
+): Promise<Stepped> {
+  await endJob(deps.pool, job, { status, failures }, deps.now());
+  return { do: "over" };
+}
+
+/** What stops the launch for good ends the job: nothing runs, and no host was touched. */
+async function launch(work: AwxWork): Promise<Stepped> {
+  const { targets } = work;
+  try {
+    return await tryLaunch(work);
+  } catch (error) {
+    if (!(error instanceof ExecutorTrouble) || !isFinal(error)) throw error;
+    const { code, message } = error.failure;
+    return end(
+      work,
+      null,
+      targets.map(({ host }) => ({ host, code, message })),
+    );
+  }
+}
+
+async function tryLaunch(work: AwxWork): Promise<Stepped> {
+  const { deps, job, targets, awx, spec } = work;
+  // one play after the other: what is being cancelled may still be at work there
+  if (targets.some(({ isNeeded, isBusy }) => isNeeded && isBusy)) return held(work);
+  const template = await awx.findTemplate();
+  const name = String(spec.awx.jobTemplate);
+  const because = whyNotLaunchable(template, name);
+  if (because !== undefined)
+    throw new ExecutorTrouble(failure("executor_refused", { executor: job.executor, because }), null);
+  const hosts = await reachable(work, template);
+  if (hosts.length === 0) return AGAIN;
+  const sending = await beginLaunch(
+    deps.pool,
+    job,
+    hosts.map(({ host }) => host),
+    deps.now(),
+  );
+  // closed meanwhile, or held: the rows say which
+  if (sending.length === 0) return held(work);
+  const limit = hosts.filter(({ host }) => sending.includes(host));
+  const launched = await awx.launch(
+    template.id,
+    limit.map(({ hostName }) => hostName),
+    varsOf(work, limit),
+  );
+  return took(work, launched);
+}
+
+const held = ({ deps }: AwxWork): Stepped => ({ do: "wait", untilMs: deps.now().getTime() + HELD_MS });
+
+/** The hosts that are needed and that the inventory has as hosts; the others are failed with what is wrong. */
+async function reachable({ deps, job, targets, awx }: AwxWork, template: Template): Promise<JobTarget[]> {
+  const needed = targets.filter(({ isNeeded, state }) => isNeeded && state === "waiting");
+  const named = needed.filter(({ hostName }) => isPlainHostName(hostName));
+  const found = await awx.findHosts(
+    template.inventory ?? 0,
+    named.map(({ hostName }) => hostName),
+  );
+  const failures = needed.flatMap(({ host, hostName }): TargetFailure[] => {
+    const because = !isPlainHostName(hostName)
+      ? "its name could mean more than one host to Ansible"
+      : found.groups.has(hostName)
+        ? "the inventory has a group of this name too, and a limit would mean all of it"
+        : found.hosts.has(hostName)
+          ? undefined
+          : "the inventory of the job template has no host of this name (case counts)";
+    if (because === undefined) return [];
+    const { code, message } = failure("executor_host_unknown", { executor: job.executor, host: hostName, because });
+    return [{ host, code, message }];
+  });
+  await failTargets(deps.pool, job, failures);
+  const out = new Set(failures.map(({ host }) => host));
+  return needed.filter(({ host }) => !out.has(host));
+}
+
+function varsOf({ job, spec }: AwxWork, hosts: readonly JobTarget[]): Record<string, unknown> {
+  const archives = hosts.flatMap(({ os, arch, archive }) => (archive === null ? [] : [{ os, arch, ...archive }]));
+  return extraVarsOf({
+    job: job.id,
+    fleet: job.fleet,
+    n: job.n,
+    direction: job.direction,
+    distribution: job.distribution,
+    version: job.version,
+    hosts: hosts.map(({ hostName }) => hostName),
+    archives: Array.from(new Map(archives.map((one) => [`${one.os}/${one.arch}`, one])).values()),
+    params: job.params,
+    extraVars: spec.awx.extraVars,
+  });
+}
+
+async function took({ deps, job, spec }: AwxWork, { id, status }: AwxJob): Promise<Stepped> {
+  const now = deps.now();
+  const deadline = new Date(now.getTime() + awxTimes(spec.awx).timeoutMs);
+  await markLaunched(deps.pool, job, { id, status, deadline }, now);
+  deps.log.info(
+    { job: job.id, executor: job.executor, awxJob: id, rollout: `${job.fleet}/${job.n}` },
+    "AWX job launched",
+  );
+  return AGAIN;
+}
+
+/** A launch of which nobody knows whether it arrived. */
+async function find(work: AwxWork, step: Extract<Step, { do: "find" }>): Promise<Stepped> {
+  const { deps, job, awx } = work;
+  const template = await awx.findTemplate();
+  const since = new Date((job.launchedAt ?? deps.now()).getTime() - SKEW_MS);
+  const [first, ...others] = await awx.findLaunched(template.id, job.id, since);
+  // two requests can both have arrived late: one job is enough
+  for (const other of others) if (judgeJob(other.status) === "going") await awx.cancel(other.id);
+  if (first !== undefined) return took(work, first);
+  if (step.otherwise === "drop") return end(work, null, []);
+  if (step.otherwise === "relaunch") return launch(work);
+  const nextAt = new Date(deps.now().getTime() + HELD_MS);
+  await postponeJob(deps.pool, job, nextAt);
+  return { do: "wait", untilMs: nextAt.getTime() };
+}
+
+async function look(work: AwxWork): Promise<Stepped> {
+  const { deps, job, awx, spec } = work;
+  const seen = await awx.readJob(job.externalId ?? "");
+  if (seen === undefined) return close(work, "deleted", "is gone: somebody has deleted it");
+  const verdict = judgeJob(seen.status);
+  if (verdict === "done") return end(work, seen.status, []);
+  if (verdict !== "going") return close(work, seen.status, `ended ${seen.status}`);
+  const now = deps.now();
+  const { pollMs, timeoutMs } = awxTimes(spec.awx);
+  const nextAt = new Date(now.getTime() + pollMs);
+  const begins = seen.status === "running" && job.externalStatus !== "running" && job.cancelledAt === null;
+  await markSeen(deps.pool, job, seen.status, nextAt, begins ? new Date(now.getTime() + timeoutMs) : undefined);
+  return { do: "wait", untilMs: nextAt.getTime() };
+}
+
+/** It ended badly: hosts that it did do are left to what their collectors report. */
+async function close(work: AwxWork, status: string, how: string): Promise<Stepped> {
+  const { job, targets, awx, spec } = work;
+  const id = job.externalId ?? "";
+  const verdict = status === "deleted" ? "broken" : judgeJob(status);
+  const handed = targets.filter(({ state }) => state === "handed");
+  const summaries = verdict === "failed" ? await awx.readSummaries(id) : [];
+  const bad = failedHosts(
+    verdict,
+    handed.map(({ hostName }) => hostName),
+    summaries,
+  );
+  const failures = bad.flatMap(({ host: name, because }): TargetFailure[] => {
+    const found = handed.find(({ hostName }) => hostName === name);
+    const why = `${how}${because === "" ? "" : `, ${because}`}; see ${jobPage(spec.awx.url, id)}`;
+    const { code, message } = failure("executor_job_failed", {
+      executor: job.executor,
+      job: `job ${id}`,
+      because: why,
+    });
+    return found === undefined ? [] : [{ host: found.host, code, message }];
+  });
+  return end(work, status, failures);
+}
+
+async function cancel(work: AwxWork, { because }: Extract<Step, { do: "cancel" }>): Promise<Stepped> {
+  const { deps, job, targets, awx, spec } = work;
+  const id = job.externalId ?? "";
+  if (because === "too_long") {
+    const why = `took longer than ${spec.awx.timeout ?? "1h"} and was cancelled; see ${jobPage(spec.awx.url, id)}`;
+    const { code, message } = failure("executor_job_failed", {
+      executor: job.executor,
+      job: `job ${id}`,
+      because: why,
+    });
+    const handed = targets.filter(({ state }) => state === "handed");
+    await failTargets(
+      deps.pool,
+      job,
+      handed.map(({ host }) => ({ host, code, message })),
+    );
+  }
+  const fields = { job: job.id, executor: job.executor, awxJob: id, because };
+  try {
+    await awx.cancel(id);
+    deps.log.info(fields, "AWX job cancelled");
+  } catch (error) {
+    if (!(error instanceof ExecutorTrouble) || !isFinal(error)) throw error;
+    // its end is to be seen all the same
+    deps.log.warn({ ...fields, err: error.failure }, "AWX refuses to cancel a job");
+  }
+  await markCancelled(deps.pool, job, deps.now());
+  return AGAIN;
+}

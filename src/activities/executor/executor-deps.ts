@@ -1,0 +1,28 @@
+/** What the steps of jobs for executors need, and what they come to. */
+import type { JobSpec } from "../../domain/executor/executors.ts";
+import type { Pool } from "../../store/database.ts";
+import type { Job, JobTarget } from "../../store/offer/executor-work.ts";
+import type { Listener } from "../../store/listen.ts";
+import type { ExecutorGate } from "./executor-gate.ts";
+import type { ExecutorHttp } from "./executor-http.ts";
+
+export type ExecutorDeps = {
+  pool: Pool;
+  listener: Listener;
+  now: () => Date;
+  log: Record<"info" | "warn" | "error", (fields: object, message: string) => void>;
+  gate: ExecutorGate;
+  http: ExecutorHttp;
+  /** How long a request that launches a job may be on its way; a minute when absent. */
+  graceMs?: number;
+};
+/** What a step is given. `secret`: of its executor, allowed for its URL. */
+export type Work<S extends JobSpec> = {
+  deps: ExecutorDeps;
+  job: Job;
+  targets: readonly JobTarget[];
+  spec: S;
+  secret: string;
+};
+/** `untilMs`: nothing to do before. `again`: look at the rows again now. `over`: the job has ended. */
+export type Stepped = { do: "wait"; untilMs: number } | { do: "again" } | { do: "over" };

@@ -1,0 +1,46 @@
+/**
+ * May the executor of a fleet be used now? The server's own configuration decides which secrets executors may use and where
+ * each may be sent (contract, "No secrets in Git"); what it does not allow is handed over to nobody, and waits.
+ */
+import type { Secret } from "../../domain/config/secret.ts";
+import { isFailure } from "../../domain/errors.ts";
+import { carrierOf, secretNameOf, type FleetExecutor, type JobSpec } from "../../domain/executor/executors.ts";
+import { whySecretRefused, type SecretRules } from "../../domain/gitops/checks/check-secret-names.ts";
+
+export type GateDeps = { rules: SecretRules; secretOf: (secret: Secret) => Promise<string> };
+export type ExecutorGate = {
+  /** Null: it can be used. Else why not, for people: it names the secret and what to do, never its value. */
+  whyUnusable: (executor: FleetExecutor) => Promise<string | null>;
+  /** The secret of a job, only if it may go to the URL of that job. Else the reason. */
+  readJobSecret: (job: JobSpec) => Promise<{ secret: string } | { because: string }>;
+};
+
+export function createExecutorGate({ rules, secretOf }: GateDeps): ExecutorGate {
+  const readJobSecret: ExecutorGate["readJobSecret"] = async (job) => {
+    const refused = whySecretRefused(job, rules);
+    if (refused !== undefined) return { because: refused };
+    const { kind, name } = secretNameOf(job);
+    try {
+      return { secret: await secretOf(kind === "env" ? { kind, name } : { kind, path: name }) };
+    } catch (error) {
+      if (isFailure(error)) return { because: error.message };
+      throw error;
+    }
+  };
+  return {
+    readJobSecret,
+    whyUnusable: async (executor) => {
+      const carrier = carrierOf(executor);
+      if (carrier.kind === "updater") return null;
+      if (carrier.kind === "none") return carrier.because;
+      const read = await readJobSecret(carrier.job);
+      return "because" in read ? read.because : null;
+    },
+  };
+}
+
+/** Of a worker that was told of no secret: only the updater can be used. */
+export const CLOSED_GATE: ExecutorGate = createExecutorGate({
+  rules: [],
+  secretOf: () => Promise.reject(new Error("no rule allows a secret")),
+});

@@ -1,0 +1,136 @@
+/** Requests to executors and the gate of their secrets: what leaves, what does not, and what a failure says. */
+import { once } from "node:events";
+import { createServer } from "node:net";
+import type { AddressInfo } from "node:net";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { createAwxServer, type AwxServer } from "../../../test/support/fakes/awx-server.ts";
+import { createWebReceiver } from "../../../test/support/fakes/receivers.ts";
+import { failure } from "../../domain/errors.ts";
+import { SPECS } from "../../domain/gitops/kinds.ts";
+import { createAwx, type Awx } from "./awx-client.ts";
+import { CLOSED_GATE, createExecutorGate } from "./executor-gate.ts";
+import { createExecutorHttp, ExecutorTrouble, isFinal, type ExecutorHttp } from "./executor-http.ts";
+
+const TOKEN = "marked-awx-token";
+let http: ExecutorHttp;
+let server: AwxServer;
+beforeAll(() => void (http = createExecutorHttp(() => new Date(0))));
+afterAll(() => http.close());
+beforeEach(async () => void (server = await createAwxServer(["h0"])));
+afterEach(() => server.close());
+
+const specOf = (more: Record<string, unknown> = {}) => {
+  const { awx } = SPECS.Executor.parse({
+    type: "awx",
+    awx: { url: server.url, jobTemplate: "install-otelcol", tokenEnv: "AWX_TOKEN", ...more },
+  });
+  if (awx === undefined) throw new Error("it is an awx executor");
+  return awx;
+};
+const awxOf = (more: Record<string, unknown> = {}, token = TOKEN, timeoutMs = 60_000): Awx =>
+  createAwx({ http, executor: "awx", spec: specOf(more), token, timeoutMs });
+
+async function trouble(work: Promise<unknown>): Promise<ExecutorTrouble> {
+  const error: unknown = await work.catch((it: unknown) => it);
+  if (!(error instanceof ExecutorTrouble)) throw new Error("it worked", { cause: error });
+  expect(error.failure.message).not.toContain("marked");
+  return error;
+}
+
+test("no redirect is followed, and the token goes nowhere else [V43]", async () => {
+  const elsewhere = await createWebReceiver();
+  server.fault = () => ({ status: 302, headers: { location: `${elsewhere.url}/steal` } });
+  const error = await trouble(awxOf().findTemplate());
+  expect([isFinal(error), error.failure.message]).toEqual([true, expect.stringMatching(/awx.*302/)]);
+  expect(elsewhere.got).toEqual([]);
+  await elsewhere.close();
+});
+
+test("pages are asked for by number: a link in an answer is not followed", async () => {
+  for (let at = 0; at < 450; at += 1) await awxOf().launch(7, ["h0"], { myriarch_job: `job-${at}` });
+  const found = await awxOf().findLaunched(7, "job-3", new Date(0));
+  expect(found.map(({ id }) => id)).toEqual(["103"]);
+  const pages = server.calls.filter(({ path }) => path.endsWith("/jobs/")).map(({ query }) => query.get("page"));
+  expect(pages).toEqual(["1", "2", "3"]);
+});
+
+test.each<[string, () => void, string, boolean]>([
+  ["a wrong token", () => (server.token = "other"), "executor_refused", true],
+  ["503", () => (server.fault = () => ({ status: 503, body: "marked" })), "executor_unreachable", false],
+  ["no answer", () => (server.fault = () => "hangs"), "executor_unreachable", false],
+  ["a cut connection", () => (server.fault = () => "cut"), "executor_unreachable", false],
+  ["no JSON", () => (server.fault = () => ({ status: 200, body: "<marked>" })), "executor_refused", true],
+])("%s", async (name, breakIt, code, final) => {
+  breakIt();
+  const error = await trouble(awxOf({}, TOKEN, name === "no answer" ? 100 : undefined).findTemplate());
+  expect([error.failure.code, isFinal(error)]).toEqual([code, final]);
+});
+
+test("Retry-After is respected", async () => {
+  server.fault = () => ({ status: 429, headers: { "retry-after": "90" } });
+  expect((await trouble(awxOf().findTemplate())).askedMs).toBe(90_000);
+});
+
+test("a launch that may have arrived is told apart from one that was refused", async () => {
+  server.fault = () => "lost";
+  expect(await trouble(awxOf().launch(7, ["h0"], {}))).toMatchObject({ status: null });
+  expect(server.launches()).toBe(1);
+  server.fault = () => ({ status: 201, body: "half an ans" });
+  const unread = await trouble(awxOf().launch(7, ["h0"], {}));
+  expect([isFinal(unread), unread.status]).toEqual([false, null]);
+  server.fault = () => undefined;
+  server.template.needs = ["ticket"];
+  const refused = await trouble(awxOf().launch(7, ["h0"], {}));
+  expect(isFinal(refused)).toBe(true);
+  expect(refused.failure.message).toContain("it lacks variables_needed_to_start: ticket");
+});
+
+test("a name that two templates have, or none", async () => {
+  expect((await trouble(awxOf({ jobTemplate: "other" }).findTemplate())).failure.message).toMatchInlineSnapshot(
+    `"the executor awx refused: there is no job template other, or the token's user may not see it"`,
+  );
+  server.fault = () => ({ status: 200, body: { results: [{ id: 1 }, { id: 2 }], next: null } });
+  expect((await trouble(awxOf().findTemplate())).failure.message).toMatchInlineSnapshot(
+    `"the executor awx refused: 2 job templates are called install-otelcol: give the id of one"`,
+  );
+});
+
+test("a server that says nothing ends", async () => {
+  const silent = createServer(() => undefined).listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  const { port } = silent.address() as AddressInfo;
+  const error = await trouble(awxOf({ url: `http://127.0.0.1:${port}` }, TOKEN, 100).findTemplate());
+  expect(error.failure.message).toContain("0.1 s");
+  silent.close();
+});
+
+describe("the gate", () => {
+  const rules = [{ kind: "env" as const, name: "AWX_TOKEN", urlPrefixes: ["https://awx.example.com/a/"] }];
+  const gate = createExecutorGate({
+    rules,
+    secretOf: async () => {
+      throw failure("config_invalid", { issues: "the environment variable AWX_TOKEN is not set" });
+    },
+  });
+  const executor = (url: string) => ({
+    name: "awx",
+    spec: SPECS.Executor.parse({ type: "awx", awx: { url, jobTemplate: 7, tokenEnv: "AWX_TOKEN" } }),
+    params: {},
+  });
+  test.each([
+    ["https://awx.example.com/a/b", "is not set"],
+    ["https://awx.example.com/b", "below none of its urlPrefixes"],
+    ["https://evil.example.com/a/", "below none of its urlPrefixes"],
+    ["http://awx.example.com/a/", "below none of its urlPrefixes"],
+  ])("%s: %s", async (url, says) => {
+    expect(await gate.whyUnusable(executor(url))).toContain(says);
+  });
+
+  test("of a worker that knows no secrets lets the updater through, and nobody else", async () => {
+    expect(await CLOSED_GATE.whyUnusable({ name: "updater", spec: { type: "updater" }, params: {} })).toBeNull();
+    expect(await CLOSED_GATE.whyUnusable(executor("https://awx.example.com/a/"))).toMatchInlineSnapshot(
+      `"the server's configuration does not allow the environment variable AWX_TOKEN; the executor cannot be used"`,
+    );
+    expect(await CLOSED_GATE.whyUnusable({ name: "gone", spec: null, params: {} })).toContain("Executor gone");
+  });
+});

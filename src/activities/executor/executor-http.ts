@@ -1,0 +1,100 @@
+/**
+ * Requests to executors: bounded in time and size, no redirect followed, and only a failure of the catalogue comes out. What
+ * it says never holds the address, a secret, or what the other side wrote.
+ */
+import { Agent, request } from "undici";
+import { failure, type Failure } from "../../domain/errors.ts";
+import { readRetryAfter } from "../../domain/notify/retry.ts";
+import { connectionTrouble } from "../notify/notify-send.ts";
+
+/** Why it did not work; `askedMs`: how long the other side wants to be left alone; `status` null: no answer came. */
+export class ExecutorTrouble extends Error {
+  override readonly name = "ExecutorTrouble";
+  readonly failure: Failure;
+  readonly status: number | null;
+  readonly askedMs: number | null;
+  constructor(it: Failure, status: number | null, askedMs: number | null = null) {
+    super(it.message, { cause: it });
+    this.failure = it;
+    this.status = status;
+    this.askedMs = askedMs;
+  }
+}
+
+/** No retry mends it. */
+export const isFinal = ({ failure: { handling } }: ExecutorTrouble): boolean => handling === "halt";
+
+export type Asked = {
+  executor: string;
+  method: "GET" | "POST";
+  url: string;
+  headers: Record<string, string>;
+  body?: string;
+  timeoutMs: number;
+  verifyTls: boolean;
+};
+export type Answer = { status: number; text: string; askedMs: number | null };
+
+export type ExecutorHttp = { ask(it: Asked): Promise<Answer>; close(): Promise<void> };
+
+const MAX_ANSWER_BYTES = 8 * 1024 * 1024;
+const CONNECT_MS = 10_000;
+
+export function createExecutorHttp(now: () => Date): ExecutorHttp {
+  const agents = new Map([true, false].map((verify) => [verify, agentOf(verify)]));
+  return {
+    ask: async ({ executor, method, url, headers, body, timeoutMs, verifyTls }) => {
+      const dispatcher = agents.get(verifyTls);
+      if (dispatcher === undefined) throw new Error("there are two agents");
+      try {
+        const signal = AbortSignal.timeout(timeoutMs);
+        const answer = await request(url, { method, headers, dispatcher, signal, ...(body !== undefined && { body }) });
+        const after = answer.headers["retry-after"];
+        const askedMs = readRetryAfter(typeof after === "string" ? after : undefined, now().getTime(), Date.parse);
+        return { status: answer.statusCode, text: await readText(answer.body), askedMs };
+      } catch (error) {
+        const because = error === TOO_LARGE ? "its answer is too large" : connectionTrouble(error, timeoutMs);
+        throw new ExecutorTrouble(failure("executor_unreachable", { executor, because }, error), null);
+      }
+    },
+    close: async () => {
+      await Promise.all([...agents.values()].map((agent) => agent.close()));
+    },
+  };
+}
+
+const agentOf = (rejectUnauthorized: boolean): Agent =>
+  new Agent({ connect: { timeout: CONNECT_MS, rejectUnauthorized } });
+
+const TOO_LARGE = new Error("too large");
+async function readText(body: AsyncIterable<Buffer>): Promise<string> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of body) {
+    bytes += piece.length;
+    if (bytes > MAX_ANSWER_BYTES) throw TOO_LARGE;
+    pieces.push(piece);
+  }
+  return Buffer.concat(pieces).toString("utf8");
+}
+
+/** Refusals of the moment: too slow, too early, too many. */
+const PASSING = new Set([408, 425, 429]);
+export const isPassing = (status: number): boolean => status >= 500 || PASSING.has(status);
+
+/** A status that is no success, as a failure. `says`: what a status of this place means, and what to do. */
+export function refusalOf(
+  executor: string,
+  { status, askedMs }: Answer,
+  says: Readonly<Record<number, string>>,
+): ExecutorTrouble {
+  if (isPassing(status)) {
+    const because = `it answered ${status}`;
+    return new ExecutorTrouble(failure("executor_unreachable", { executor, because }), status, askedMs);
+  }
+  const because =
+    status >= 300 && status < 400
+      ? `it redirects (${status}): name the address it leads to`
+      : `it answered ${status}${says[status] === undefined ? "" : `: ${says[status]}`}`;
+  return new ExecutorTrouble(failure("executor_refused", { executor, because }), status);
+}

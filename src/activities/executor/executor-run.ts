@@ -1,0 +1,101 @@
+/**
+ * Carries out a job for an executor: one activity for as long as the job lasts, on a queue of its own, with heartbeats. All
+ * that it knows stands in rows, so any worker goes on where another was killed. Success is not decided here: only the
+ * collector's own report does that.
+ */
+import { failure } from "../../domain/errors.ts";
+import { jobSpecOf, type ExecutorType, type JobSpec } from "../../domain/executor/executors.ts";
+import { executorDelayMs } from "../../domain/executor/next-step.ts";
+import { CHANNELS } from "../../domain/channels.ts";
+import { Overtaken, endJob, markTrouble, readJob, type Job } from "../../store/offer/executor-work.ts";
+import { withActivityFailures } from "../artifact/artifact-failure.ts";
+import { stepAwx } from "./executor-awx.ts";
+import type { ExecutorDeps, Stepped, Work } from "./executor-deps.ts";
+import { ExecutorTrouble } from "./executor-http.ts";
+import { stepWebhook } from "./executor-webhook.ts";
+import { beating } from "../notify/notify.ts";
+import { createAlarm } from "../wait-for-change.ts";
+
+export type ExecutorActivities = ReturnType<typeof createExecutorActivities>;
+
+export function createExecutorActivities(deps: ExecutorDeps) {
+  return withActivityFailures(
+    {
+      /** Afterwards the job has ended: handed over, failed, or not needed any more. Safe to repeat. */
+      runExecutorJob: (id: string): Promise<void> => beating(() => run(deps, id)),
+    },
+    deps.log,
+  );
+}
+
+async function run(deps: ExecutorDeps, id: string): Promise<void> {
+  const alarm = createAlarm(deps, {
+    [CHANNELS.offers]: (payload) => payload === id,
+    [CHANNELS.rollouts]: () => true,
+  });
+  try {
+    for (;;) {
+      const stepped = await step(deps, id);
+      if (stepped.do === "over") return;
+      if (stepped.do === "wait") await alarm.wait(deps.now().getTime(), stepped.untilMs);
+    }
+  } finally {
+    alarm.close();
+  }
+}
+
+/** Total over the types of executors; offers to an updater are no jobs. */
+const STEPS: {
+  [T in Exclude<ExecutorType, "updater">]: (work: Work<Extract<JobSpec, { type: T }>>) => Promise<Stepped>;
+} = {
+  awx: stepAwx,
+  webhook: stepWebhook,
+};
+
+async function step(deps: ExecutorDeps, id: string): Promise<Stepped> {
+  const found = await readJob(deps.pool, id);
+  if (found === undefined || found.job.state === "ended") return { do: "over" };
+  const { job, targets } = found;
+  const spec = jobSpecOf(job.definition);
+  if (spec === null) throw new Error(`job ${id} is of no executor that has jobs`);
+  const isIdle = job.state === "waiting" && !targets.some(({ isNeeded }) => isNeeded);
+  if (isIdle) {
+    await endJob(deps.pool, job, { status: null, failures: [] }, deps.now());
+    return { do: "over" };
+  }
+  const read = await deps.gate.readJobSecret(spec);
+  if ("because" in read) return unusable(deps, job, read.because);
+  try {
+    return spec.type === "awx"
+      ? await STEPS.awx({ deps, job, targets, spec, secret: read.secret })
+      : await STEPS.webhook({ deps, job, targets, spec, secret: read.secret });
+  } catch (error) {
+    if (error instanceof Overtaken) return { do: "again" };
+    if (!(error instanceof ExecutorTrouble)) throw error;
+    return troubled(deps, job, error);
+  }
+}
+
+/** It was allowed when the job was opened. */
+async function unusable(deps: ExecutorDeps, job: Job, because: string): Promise<Stepped> {
+  const nowMs = deps.now().getTime();
+  if (job.nextAt !== null && job.nextAt.getTime() > nowMs && job.tries > 0)
+    return { do: "wait", untilMs: job.nextAt.getTime() };
+  return troubled(
+    deps,
+    job,
+    new ExecutorTrouble(failure("executor_unusable", { executor: job.executor, because }), null),
+  );
+}
+
+/** Tried again; what stands in the way is shown with the host until then. */
+async function troubled(deps: ExecutorDeps, job: Job, trouble: ExecutorTrouble): Promise<Stepped> {
+  const { code, message } = trouble.failure;
+  const nextMs = deps.now().getTime() + executorDelayMs(job.tries + 1, trouble.askedMs);
+  await markTrouble(deps.pool, job, { code, message }, new Date(nextMs));
+  deps.log.warn(
+    { err: trouble.failure, job: job.id, executor: job.executor, tries: job.tries + 1 },
+    "executor job waits",
+  );
+  return { do: "wait", untilMs: nextMs };
+}

@@ -1,0 +1,38 @@
+/**
+ * Starts `executor/<id>` for each job that was opened: at once when PostgreSQL tells of it, else by the next sweep. Every
+ * worker does it; the workflow's id makes it one. With Temporal away jobs wait.
+ */
+import type { Client } from "@temporalio/client";
+import { CHANNELS } from "../../domain/channels.ts";
+import type { Pool } from "../../store/database.ts";
+import { noteJobStarted, unstartedJobs } from "../../store/offer/executor-jobs.ts";
+import { QUEUES, WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { keepSweeping, type SweepDeps } from "../notify/notify-start.ts";
+import { startOnce } from "../start-workflows.ts";
+
+const BATCH = 100;
+
+type StarterDeps = SweepDeps & { pool: Pool; client: Client; now: () => Date };
+
+/** Starts those that are not on their way. */
+async function startJobs({ pool, client, now }: StarterDeps): Promise<void> {
+  for (;;) {
+    const jobs = await unstartedJobs(pool, now(), BATCH);
+    for (const { id, fleet, n } of jobs) {
+      await startOnce(() =>
+        client.workflow.start("executorJob", {
+          workflowId: WORKFLOW_IDS.executorJob(id),
+          taskQueue: QUEUES.control,
+          args: [{ id, fleet, n }],
+          staticSummary: `fleet ${fleet}: hands over to an executor`,
+        }),
+      );
+      await noteJobStarted(pool, id, now());
+    }
+    if (jobs.length < BATCH) return;
+  }
+}
+
+/** Goes on doing so. Returns what ends it, when the last start has answered. */
+export const keepStartingJobs = (deps: StarterDeps): (() => Promise<void>) =>
+  keepSweeping(deps, CHANNELS.executors, () => startJobs(deps), "jobs for executors wait");

@@ -1,0 +1,116 @@
+/**
+ * Installs the first collector on hosts that have only an updater. Each pass reads the rows, decides one step for every such
+ * host and writes what changed, so a lost pass or worker loses nothing. The planner's watcher runs the passes.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { assetName } from "../../domain/artifact/asset.ts";
+import { decideStep, SILENCE_MS } from "../../domain/first-install/decide.ts";
+import type { Snapshot } from "../../domain/gitops/snapshot.ts";
+import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
+import { transaction, type Db } from "../../store/database.ts";
+import {
+  readNewHosts,
+  tryLockFirstInstalls,
+  writeFirstInstalls,
+  type FirstInstallChanges,
+  type FirstOffer,
+} from "../../store/agent/first-installs.ts";
+import { readGitopsState, readSnapshot } from "../../store/gitops/gitops.ts";
+import { readGoals, type HostArchive, type HostGoal } from "./first-install-goals.ts";
+import type { RolloutDeps } from "../rollout/rollout-deps.ts";
+import { startFetch } from "../start-workflows.ts";
+
+/** First installs of one fleet at a time. It limits downloads; `maxConcurrent` protects running collectors, and here are none. */
+export const MAX_INSTALLING = 50;
+/** A fetch that is lost or has failed is started again after this time. */
+const REFETCH_MS = 5 * 60_000;
+/** Passes rest for a second, or for ten times as long as the last one took, up to ten seconds. */
+const REST = { leastMs: 1_000, factor: 10, mostMs: 10_000 } as const;
+
+export type FirstInstalls = {
+  /** Runs one pass. */
+  advance(): Promise<void>;
+  /** Runs one pass if the last one has been rested from. Never throws: planning must go on. */
+  advanceIfDue(): Promise<void>;
+};
+type Deps = Pick<RolloutDeps, "pool" | "client" | "now" | "log" | "minCopies">;
+
+export function createFirstInstalls({ pool, client, now, log, minCopies }: Deps): FirstInstalls {
+  const readApplied = createAppliedSnapshot();
+  const fetchedMs = new Map<string, number>();
+  let dueMs = 0;
+
+  async function pass(tx: Db): Promise<HostArchive[]> {
+    const hosts = (await tryLockFirstInstalls(tx)) ? await readNewHosts(tx) : [];
+    if (hosts.length === 0) return [];
+    const at = now();
+    const goals = await readGoals(tx, hosts, { snapshot: await readApplied(tx), minCopies, now: at });
+    const changes = decideAll(goals, at.getTime());
+    await writeFirstInstalls(tx, changes, at);
+    await appendAudits(tx, changes.opened.map(auditEntryOf), at);
+    return [...new Set(goals.filter(needsArchive).flatMap(({ archive }) => archive ?? []))];
+  }
+
+  async function advance(): Promise<void> {
+    for (const { ref, isVerified, failed } of await transaction(pool, pass)) {
+      const isRecent = now().getTime() - (fetchedMs.get(assetName(ref)) ?? Number.NEGATIVE_INFINITY) < REFETCH_MS;
+      if (isVerified || isRecent || failed?.code === "artifact_revoked") continue;
+      await startFetch(client, ref);
+      fetchedMs.set(assetName(ref), now().getTime());
+    }
+  }
+
+  async function advanceIfDue(): Promise<void> {
+    const startedMs = performance.now();
+    if (startedMs < dueMs) return;
+    await advance().catch((error: unknown) => log.error({ err: error }, "first installs could not be advanced"));
+    dueMs = startedMs + Math.min(REST.mostMs, Math.max(REST.leastMs, REST.factor * (performance.now() - startedMs)));
+  }
+
+  return { advance, advanceIfDue };
+}
+
+const needsArchive = ({ host }: HostGoal): boolean => !host.isInstalled || host.failure !== null;
+
+/** The snapshot is large, and is read again only when another commit is applied. */
+function createAppliedSnapshot(): (db: Db) => Promise<Snapshot | undefined> {
+  let kept: Snapshot | undefined;
+  return async (db) => {
+    if ((await readGitopsState(db)).appliedCommit !== kept?.commit) kept = await readSnapshot(db);
+    return kept;
+  };
+}
+
+function decideAll(goals: readonly HostGoal[], nowMs: number): FirstInstallChanges {
+  const changes: FirstInstallChanges = { rows: [], ended: [], opened: [], closed: [] };
+  const busy = new Map<string | null, number>();
+  const occupy = (fleet: string): unknown => busy.set(fleet, (busy.get(fleet) ?? 0) + 1);
+  // Slow or stuck hosts give up their slot, so that they cannot starve the fleet.
+  for (const { host } of goals) if (host.offer && nowMs - host.offer.openedMs < SILENCE_MS) occupy(host.offer.fleet);
+  for (const { host, match, goal, archive } of goals) {
+    const { uid: updater } = host;
+    const { fleet, reason: fleetReason } = match;
+    const { status, failure, open, close } = decideStep(host, goal, (busy.get(fleet) ?? 0) < MAX_INSTALLING, nowMs);
+    if (close !== undefined) changes.closed.push({ updater, reason: close });
+    if (open === true && fleet !== null && archive?.offerable) {
+      changes.opened.push({ updater, fleet, version: archive.ref.version, ...archive.offerable });
+      occupy(fleet);
+    }
+    if (status === null) {
+      changes.ended.push(updater);
+      continue;
+    }
+    const { distribution = null, version = null } = host.offer ?? goal.release ?? {};
+    const row = { updater, fleet, fleetReason, distribution, version, ...status, failure };
+    if (!isDeepStrictEqual(row, host.row)) changes.rows.push(row);
+  }
+  return changes;
+}
+
+const auditEntryOf = ({ updater, fleet, version }: FirstOffer): AuditEntry => ({
+  principal: "system",
+  action: "agents.first_install",
+  object: updater,
+  outcome: "accepted",
+  detail: { fleet, version },
+});

@@ -1,0 +1,44 @@
+/** What an apply does with the versions that people chose: those that the revision does not allow end with it. */
+import { markDrops, planDrops, type Drop, type DropMark } from "../../domain/choice/plan-drops.ts";
+import { assignAgents } from "../../domain/fleet/assign.ts";
+import type { Objects } from "../../domain/gitops/snapshot.ts";
+import type { AuditEntry } from "../../store/auth/audit.ts";
+import { dropChoices, readChoices } from "../../store/fleet/choices.ts";
+import type { Db } from "../../store/database.ts";
+import { fleetMembers, readPlanAgents } from "../../store/fleet/desired-state.ts";
+
+/**
+ * Drops what `revision` does not allow, in the caller's transaction, which applies it and has locked the state of the sync.
+ * Returns what belongs into the audit log.
+ */
+export async function dropDisallowed(
+  tx: Db,
+  before: Objects,
+  revision: Objects & { commit: string },
+  now: Date,
+): Promise<AuditEntry[]> {
+  const { drops, marks } = await findDrops(tx, before, revision);
+  return dropChoices(tx, marks, drops, revision.commit, now);
+}
+
+/** Which choices the revision would drop, and which fleets answer for them. Writes nothing. */
+export async function findDrops(
+  db: Db,
+  before: Objects,
+  revision: Objects,
+): Promise<{ drops: Drop[]; marks: DropMark[] }> {
+  const drops = planDrops(await readChoices(db), revision);
+  const gone = drops.flatMap(({ choice, isGone }) => (isGone ? [choice.fleet] : []));
+  const moves = gone.length === 0 ? [] : await findMoves(db, revision, gone);
+  return { drops, marks: markDrops(drops, before, moves) };
+}
+
+/** Where the hosts of fleets that Git has no more are in this revision. */
+async function findMoves(db: Db, revision: Objects, gone: readonly string[]): Promise<{ from: string; to: string }[]> {
+  const members = await fleetMembers(db, gone);
+  const assigned = assignAgents(revision, await readPlanAgents(db));
+  return members.flatMap(({ host, fleet }) => {
+    const to = assigned.get(host)?.fleet ?? null;
+    return to === null ? [] : [{ from: fleet, to }];
+  });
+}

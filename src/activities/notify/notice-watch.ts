@@ -1,0 +1,125 @@
+/**
+ * What the workflow `notice-watch` looks at: certificates that this server and its depots present, tokens, and the audit
+ * chain. What is found becomes a notice or a notification, once.
+ */
+import type { Logger } from "pino";
+import { expiringSoon, type CertificateFact, type TokenFact } from "../../domain/notices.ts";
+import { verifyAudit } from "../../store/auth/audit-read.ts";
+import { transaction, type Pool } from "../../store/database.ts";
+import { listDepots } from "../../store/depot/depots.ts";
+import {
+  forgetOtherPlaces,
+  noteCertificate,
+  noteWatchedHead,
+  readCertificates,
+  readEndingTokens,
+  readWatchedHead,
+} from "../../store/notify/expiring.ts";
+import { openNotice } from "../../store/notify/notices.ts";
+import { noteNotification } from "../../store/notify/notifications.ts";
+import { withActivityFailures } from "../artifact/artifact-failure.ts";
+import type { SeenCertificate } from "./read-certificate.ts";
+
+export type NoticeWatchDeps = {
+  pool: Pool;
+  now: () => Date;
+  log: Pick<Logger, "warn" | "error">;
+  readCertificate: (url: URL) => Promise<SeenCertificate>;
+  /** Addresses of this server; those with https are looked at. */
+  addresses: { publicUrl: string; agentBaseUrls: readonly string[] };
+};
+export type NoticeActivities = ReturnType<typeof createNoticeActivities>;
+export type Watched = { certificates: number; unread: string[]; opened: number };
+
+export function createNoticeActivities(deps: NoticeWatchDeps) {
+  return withActivityFailures(
+    {
+      /** Afterwards each certificate and token that ends soon has its notice, and was told once. */
+      watchExpiry: () => watchExpiry(deps),
+      /** Afterwards people are told, once, when the audit chain is not whole. */
+      watchAudit: () => watchAudit(deps),
+    },
+    deps.log,
+  );
+}
+
+async function watchExpiry(deps: NoticeWatchDeps): Promise<Watched> {
+  const { pool, now } = deps;
+  const places = await placesOf(deps);
+  const unread: string[] = [];
+  for (const [place, url] of places) if (!(await look(deps, place, url))) unread.push(place);
+  await forgetOtherPlaces(pool, Array.from(places.keys()));
+  const facts = { certificates: await readCertificates(pool), tokens: await readEndingTokens(pool) };
+  const soon = expiringSoon(facts, now().getTime());
+  let opened = 0;
+  for (const it of soon.certificates) if (await tellCertificate(deps, it)) opened += 1;
+  for (const it of soon.tokens) if (await tellToken(deps, it)) opened += 1;
+  return { certificates: places.size - unread.length, unread, opened };
+}
+
+/** By the name that people read. Each address once: the public one is often where agents download too. */
+async function placesOf({ pool, addresses }: NoticeWatchDeps): Promise<Map<string, URL>> {
+  const named: [string, string][] = [
+    ...[addresses.publicUrl, ...addresses.agentBaseUrls].map((url): [string, string] => ["server", url]),
+    ...(await listDepots(pool)).flatMap(({ nodeId, controlUrl, readUrl }) =>
+      [controlUrl, readUrl].map((url): [string, string] => [`depot ${nodeId}`, url]),
+    ),
+  ];
+  const places = new Map<string, URL>();
+  for (const [name, text] of named) {
+    const url = URL.parse(text);
+    if (url?.protocol === "https:") places.set(`${name} ${url.hostname}:${url.port === "" ? 443 : url.port}`, url);
+  }
+  return places;
+}
+
+/** What does not answer keeps the certificate that it had: that it is away is told elsewhere. */
+async function look({ pool, log, now, readCertificate }: NoticeWatchDeps, place: string, url: URL): Promise<boolean> {
+  try {
+    const { subject, fingerprint, startsAt, expiresAt } = await readCertificate(url);
+    const fact = { place, subject, fingerprint, fromMs: startsAt.getTime(), toMs: expiresAt.getTime() };
+    await noteCertificate(pool, fact, now());
+    return true;
+  } catch (error) {
+    log.warn({ err: error, place }, "its certificate could not be read");
+    return false;
+  }
+}
+
+function tellCertificate({ pool, now }: NoticeWatchDeps, it: CertificateFact): Promise<boolean> {
+  const { place, subject, fingerprint } = it;
+  const expiresAt = new Date(it.toMs).toISOString();
+  return transaction(pool, async (tx) => {
+    if (!(await openNotice(tx, "certificate_expiring", { place, subject, fingerprint, expiresAt }, now())))
+      return false;
+    const key = `certificate_expiring:${place} ${fingerprint}`;
+    await noteNotification(tx, { key, kind: "certificate_expiring", at: now(), data: { place, subject, expiresAt } });
+    return true;
+  });
+}
+
+function tellToken({ pool, now }: NoticeWatchDeps, { what, id, name, toMs }: TokenFact): Promise<boolean> {
+  const expiresAt = new Date(toMs).toISOString();
+  return transaction(pool, async (tx) => {
+    if (!(await openNotice(tx, "token_expiring", { what, id, name, expiresAt }, now()))) return false;
+    const key = `token_expiring:${what}/${id}`;
+    await noteNotification(tx, { key, kind: "token_expiring", at: now(), data: { what, name, expiresAt } });
+    return true;
+  });
+}
+
+/** With the head of the last look, so that a tail which was cut off since is missed. It moves on only while all is whole. */
+async function watchAudit({ pool, now, log }: NoticeWatchDeps): Promise<{ whole: boolean; rows: number }> {
+  const known = await readWatchedHead(pool);
+  const verdict = await verifyAudit(pool, known);
+  if (verdict.ok) {
+    await noteWatchedHead(pool, verdict.head?.hash ?? null, now());
+    return { whole: true, rows: verdict.rows };
+  }
+  const { because, rows } = verdict;
+  const seq = verdict.seq?.toString() ?? null;
+  log.error({ seq, because }, "the audit chain is not whole");
+  const key = `audit_broken:${because}:${seq ?? known ?? ""}`;
+  await noteNotification(pool, { key, kind: "audit_broken", at: now(), data: { seq, because } });
+  return { whole: false, rows };
+}

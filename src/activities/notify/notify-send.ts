@@ -1,0 +1,209 @@
+/**
+ * Sending one notification to one receiver, once, by HTTP or SMTP. Only to the address that the configuration names, which
+ * may be a private one; no redirect is followed. What is reported of a failure never holds the address, a secret, or what
+ * the receiver said, in which either could stand.
+ */
+import { createHmac } from "node:crypto";
+import { createTransport } from "nodemailer";
+import { Agent, request } from "undici";
+import { judgeTargetUrl, type NotifyTarget } from "../../domain/config/notifications.ts";
+import type { Secret } from "../../domain/config/secret.ts";
+import { failure, isFailure, type Failure } from "../../domain/errors.ts";
+import {
+  emailText,
+  idempotencyKey,
+  signedContent,
+  slackBody,
+  webhookBody,
+  type Outgoing,
+} from "../../domain/notify/messages.ts";
+import { readRetryAfter } from "../../domain/notify/retry.ts";
+
+/** `note`: it is there, and something about it was not quite right. */
+export type Sent = { note: Failure | null };
+/** Why it is not there; `askedMs`: how long the receiver wants to be left alone. */
+export class NotSent extends Error {
+  override readonly name = "NotSent";
+  readonly failure: Failure;
+  readonly askedMs: number | null;
+  constructor(it: Failure, askedMs: number | null = null) {
+    super(it.message, { cause: it });
+    this.failure = it;
+    this.askedMs = askedMs;
+  }
+}
+export type Sender = {
+  /** Resolves when the receiver has it. Throws `NotSent`: `notification_refused` is for good, the others may be tried again. */
+  send(target: NotifyTarget, message: Outgoing): Promise<Sent>;
+  close(): Promise<void>;
+};
+type SenderDeps = {
+  publicUrl: string;
+  secretOf: (secret: Secret) => Promise<string>;
+  now: () => Date;
+  /** Of one whole try. */
+  timeoutMs?: number;
+};
+
+const TIMEOUT_MS = 10_000;
+
+export function createSender({ timeoutMs = TIMEOUT_MS, ...deps }: SenderDeps): Sender {
+  const agent = new Agent({ connect: { timeout: timeoutMs }, headersTimeout: timeoutMs, bodyTimeout: timeoutMs });
+  const post = { ...deps, agent, timeoutMs };
+  return {
+    send: async (target, message) => {
+      if (target.type === "email") return mail(post, target, message);
+      const body = (target.type === "webhook" ? webhookBody : slackBody)(message, deps.publicUrl);
+      return hook(post, target, message, body);
+    },
+    close: () => agent.close(),
+  };
+}
+
+type Post = Omit<SenderDeps, "timeoutMs"> & { agent: Agent; timeoutMs: number };
+type Hook = Extract<NotifyTarget, { type: "webhook" | "slack" }>;
+
+async function hook(post: Post, target: Hook, message: Outgoing, body: string): Promise<Sent> {
+  const url = await readConfigured(post, target, target.url);
+  const wrong = judgeTargetUrl(url);
+  if (wrong !== undefined) throw broken(target, `its url ${wrong}`);
+  const headers: Record<string, string> = {
+    "content-type": "application/json",
+    "user-agent": "myriarch",
+    "idempotency-key": idempotencyKey(message, target.name),
+    ...(target.type === "webhook" && (await signatureOf(post, target, message, body))),
+  };
+  const { statusCode, headers: answer } = await asked(post, target, url, headers, body);
+  if (statusCode >= 200 && statusCode < 300) return { note: null };
+  const after = answer["retry-after"];
+  const patience = readRetryAfter(typeof after === "string" ? after : undefined, post.now().getTime(), Date.parse);
+  const because =
+    statusCode < 400 && statusCode >= 300
+      ? `it redirects (${statusCode}): name the address it leads to`
+      : `it answered ${statusCode}`;
+  const isPassing = statusCode >= 500 || PASSING.has(statusCode);
+  if (isPassing) throw new NotSent(failure("notification_unreachable", { target: target.name, because }), patience);
+  throw new NotSent(failure("notification_refused", { target: target.name, because }));
+}
+/** Refusals of the moment: too slow, too early, too many. */
+const PASSING = new Set([408, 425, 429]);
+
+async function asked(post: Post, target: Hook, url: string, headers: Record<string, string>, body: string) {
+  try {
+    const signal = AbortSignal.timeout(post.timeoutMs);
+    const answer = await request(url, { method: "POST", headers, body, dispatcher: post.agent, signal });
+    // only the status counts; a receiver that sends for ever is not read for ever
+    await answer.body.dump({ limit: MAX_ANSWER_BYTES, signal });
+    return answer;
+  } catch (error) {
+    throw new NotSent(
+      failure(
+        "notification_unreachable",
+        { target: target.name, because: connectionTrouble(error, post.timeoutMs) },
+        error,
+      ),
+    );
+  }
+}
+const MAX_ANSWER_BYTES = 65_536;
+
+async function signatureOf(
+  post: Post,
+  target: Extract<NotifyTarget, { type: "webhook" }>,
+  message: Outgoing,
+  body: string,
+): Promise<Record<string, string>> {
+  const secret = await readConfigured(post, target, target.secret);
+  return signedHeaders(idempotencyKey(message, target.name), post.now(), body, secret);
+}
+
+/** Headers of Standard Webhooks: what is signed is id, time and body; the time is that of this try. */
+export function signedHeaders(id: string, now: Date, body: string, secret: string): Record<string, string> {
+  const timestampS = Math.floor(now.getTime() / 1_000);
+  const signature = createHmac("sha256", signingKey(secret))
+    .update(signedContent(id, timestampS, body))
+    .digest("base64");
+  return { "webhook-id": id, "webhook-timestamp": String(timestampS), "webhook-signature": `v1,${signature}` };
+}
+
+/** `whsec_` and base64, as Standard Webhooks writes a secret; any other text is the key itself. */
+export const signingKey = (secret: string): Buffer =>
+  secret.startsWith("whsec_") ? Buffer.from(secret.slice("whsec_".length), "base64") : Buffer.from(secret);
+
+type Email = Extract<NotifyTarget, { type: "email" }>;
+
+/** The message's id is the same at every try, so that a mailbox shows one. */
+async function mail(post: Post, target: Email, message: Outgoing): Promise<Sent> {
+  const { host, port, security, login, timeoutMs } = { ...target, timeoutMs: post.timeoutMs };
+  const transport = createTransport({
+    host,
+    port,
+    secure: security === "tls",
+    requireTLS: security === "starttls",
+    ignoreTLS: security === "none",
+    ...(login !== undefined && {
+      auth: { user: login.username, pass: await readConfigured(post, target, login.password) },
+    }),
+    connectionTimeout: timeoutMs,
+    greetingTimeout: timeoutMs,
+    socketTimeout: timeoutMs,
+    disableFileAccess: true,
+    disableUrlAccess: true,
+  });
+  const id = idempotencyKey(message, target.name);
+  const domain = new URL(post.publicUrl).hostname;
+  try {
+    const { rejected } = await transport.sendMail({
+      from: target.from,
+      to: [...target.to],
+      ...emailText(message, post.publicUrl),
+      date: new Date(message.at),
+      messageId: `<${id.replace("/", ".")}@${domain}>`,
+      headers: { "Auto-Submitted": "auto-generated", "X-Myriarch-Kind": message.kind, "Idempotency-Key": id },
+    });
+    if (rejected.length === 0) return { note: null };
+    const counts = { target: target.name, refused: rejected.length, of: target.to.length };
+    return { note: failure("notification_recipients_refused", counts) };
+  } catch (error) {
+    throw notMailed(target, error, timeoutMs);
+  } finally {
+    transport.close();
+  }
+}
+
+const STEPS: Readonly<Record<string, string>> = { EAUTH: "the login", ETLS: "STARTTLS", EENVELOPE: "the recipients" };
+
+/** A reply of 5xx is an answer; of 4xx, or none at all, it may be another one later. */
+function notMailed(target: Email, error: unknown, timeoutMs: number): NotSent {
+  const reply = (error as { responseCode?: unknown }).responseCode;
+  if (typeof reply !== "number")
+    return new NotSent(
+      failure("notification_unreachable", { target: target.name, because: connectionTrouble(error, timeoutMs) }, error),
+    );
+  const step = STEPS[String((error as { code?: unknown }).code)] ?? "the mail";
+  const detail = { target: target.name, because: `the mail server answered ${step} with ${reply}` };
+  return new NotSent(
+    reply >= 500 ? failure("notification_refused", detail, error) : failure("notification_unreachable", detail, error),
+  );
+}
+
+async function readConfigured({ secretOf }: Post, target: NotifyTarget, secret: Secret): Promise<string> {
+  try {
+    return await secretOf(secret);
+  } catch (error) {
+    if (isFailure(error)) throw broken(target, error.message, error);
+    throw error;
+  }
+}
+const broken = (target: NotifyTarget, because: string, cause?: unknown): NotSent =>
+  new NotSent(failure("notification_target_broken", { target: target.name, because }, cause));
+
+/** The code of a failed connection: its message may name the whole address. */
+export function connectionTrouble(error: unknown, timeoutMs: number): string {
+  if (error instanceof Error && error.name === "TimeoutError") return `no answer within ${timeoutMs / 1_000} s`;
+  for (let it: unknown = error; it instanceof Error; it = it.cause) {
+    const { code } = it as { code?: unknown };
+    if (typeof code === "string" && /^[A-Z][A-Z0-9_]{2,60}$/.test(code)) return code;
+  }
+  return "the connection failed";
+}

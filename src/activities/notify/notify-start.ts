@@ -1,0 +1,91 @@
+/**
+ * Starts `notify/<id>` for each notification that was written: at once when PostgreSQL tells of it, else by the next sweep.
+ * Every worker does it; the workflow's id makes it one. With Temporal away rows wait.
+ */
+import type { Client } from "@temporalio/client";
+import type { Logger } from "pino";
+import { CHANNELS } from "../../domain/channels.ts";
+import type { Pool } from "../../store/database.ts";
+import { FORGOTTEN_KINDS, KEPT_MS } from "../../domain/notify/kept.ts";
+import { forgetSettled, noteStarted, unstartedNotifications } from "../../store/notify/deliveries.ts";
+import type { Listener } from "../../store/listen.ts";
+import { QUEUES, WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { startOnce } from "../start-workflows.ts";
+
+export type SweepDeps = { listener: Pick<Listener, "on">; log: Pick<Logger, "warn">; sweepMs?: number };
+type StarterDeps = SweepDeps & { pool: Pool; client: Client; now: () => Date };
+
+const SWEEP_MS = 10_000;
+const BATCH = 100;
+
+/** Starts those that are not on their way. */
+export async function startNotifications({
+  pool,
+  client,
+  now,
+}: Pick<StarterDeps, "pool" | "client" | "now">): Promise<void> {
+  for (;;) {
+    const ids = await unstartedNotifications(pool, now(), BATCH);
+    for (const id of ids) {
+      const workflowId = WORKFLOW_IDS.notify(id.toString());
+      const args = [{ id: id.toString() }];
+      const staticSummary = `notification ${id}`;
+      await startOnce(() =>
+        client.workflow.start("notify", { workflowId, taskQueue: QUEUES.control, args, staticSummary }),
+      );
+      await noteStarted(pool, id, now());
+    }
+    if (ids.length < BATCH) return;
+  }
+}
+
+/** Starts what is not on its way, and forgets old ones once an hour. */
+function startAndForget(deps: Pick<StarterDeps, "pool" | "client" | "now">): () => Promise<void> {
+  let forgotMs = Number.NEGATIVE_INFINITY;
+  return async () => {
+    await startNotifications(deps);
+    const atMs = deps.now().getTime();
+    if (atMs - forgotMs < FORGET_EVERY_MS) return;
+    await forgetSettled(deps.pool, FORGOTTEN_KINDS, new Date(atMs - KEPT_MS));
+    forgotMs = atMs;
+  };
+}
+const FORGET_EVERY_MS = 60 * 60_000;
+
+/** Goes on doing so. Returns what ends it, when the last start has answered. */
+export const keepNotifying = (deps: StarterDeps): (() => Promise<void>) =>
+  keepSweeping(deps, CHANNELS.notifications, startAndForget(deps), "notifications wait");
+
+/** Starts workflows of rows whenever `channel` tells of some, and now and then. */
+export function keepSweeping(
+  { sweepMs = SWEEP_MS, listener, log }: SweepDeps,
+  channel: string,
+  start: () => Promise<void>,
+  what: string,
+): () => Promise<void> {
+  let running: Promise<void> | undefined;
+  let isRung = false;
+  const run = (): void => {
+    isRung = true;
+    running ??= sweep().finally(() => {
+      running = undefined;
+    });
+  };
+  const sweep = async (): Promise<void> => {
+    while (isRung) {
+      isRung = false;
+      await start().catch((err: unknown) =>
+        log.warn({ err }, `${what}: their workflows cannot be started; tried again`),
+      );
+    }
+  };
+  const off = listener.on(channel, run);
+  const timer = setInterval(run, sweepMs);
+  timer.unref();
+  run();
+  return async () => {
+    off();
+    clearInterval(timer);
+    await running;
+  };
+}

@@ -1,0 +1,118 @@
+/** What the workflow `notify/<id>` does outside of it: who gets it, one try at one receiver, and the end. */
+import { ApplicationFailure } from "@temporalio/common";
+import { Context } from "@temporalio/activity";
+import type { Logger } from "pino";
+import type { NotifyTarget } from "../../domain/config/notifications.ts";
+import { failure } from "../../domain/errors.ts";
+import { describeNotification } from "../../domain/notify/describe.ts";
+import { MOST_TRIES, retryDelayMs } from "../../domain/notify/retry.ts";
+import { transaction, type Pool } from "../../store/database.ts";
+import * as rows from "../../store/notify/deliveries.ts";
+import { readNotification } from "../../store/notify/notifications.ts";
+import { withActivityFailures } from "../artifact/artifact-failure.ts";
+import { NotSent, type Sender } from "./notify-send.ts";
+
+export type NotifyDeps = {
+  pool: Pool;
+  now: () => Date;
+  log: Pick<Logger, "info" | "warn" | "error">;
+  targets: readonly NotifyTarget[];
+  sender: Pick<Sender, "send">;
+};
+export type NotifyActivities = ReturnType<typeof createNotifyActivities>;
+/** Names only: addresses and secrets stay in the configuration. */
+export type DeliveryRef = { id: string; target: string };
+
+/** So that the death of a worker in the middle of a try is noticed. */
+const BEAT_MS = 4_000;
+
+export function createNotifyActivities(deps: NotifyDeps) {
+  return withActivityFailures(
+    {
+      /** Afterwards it is decided who gets it. Returns who still waits for it, and what it says. */
+      routeNotification: (id: string) => route(deps, id),
+      /** Afterwards the receiver has it, and its row says so. Fails with what stood in the way. */
+      deliverNotification: (it: DeliveryRef) => beating(() => deliver(deps, it)),
+      /** Afterwards the delivery is closed as failed, unless it was delivered. */
+      giveUpDelivery: (it: DeliveryRef & { because: "tries" | "cancelled" }) => giveUp(deps, it),
+      /** Afterwards the notification is closed. */
+      settleNotification: (id: string) => rows.settleNotification(deps.pool, BigInt(id), deps.now()),
+    },
+    deps.log,
+  );
+}
+
+async function route({ pool, targets, now }: NotifyDeps, id: string): Promise<{ title: string; targets: string[] }> {
+  const row = await readNotification(pool, BigInt(id));
+  if (row === undefined) return { title: "there is no such notification", targets: [] };
+  const { kind, onlyTarget } = row;
+  const wants = ({ name, events }: NotifyTarget): boolean =>
+    onlyTarget === null ? (events as readonly string[]).includes(kind) : name === onlyTarget;
+  const waiting = await transaction(pool, (tx) => rows.routeNotification(tx, row.id, targets.filter(wants), now()));
+  return { title: describeNotification(kind, row.data).title, targets: waiting };
+}
+
+async function deliver(deps: NotifyDeps, { id, target: name }: DeliveryRef): Promise<void> {
+  const { pool, now, log, sender } = deps;
+  const [row, before] = [await readNotification(pool, BigInt(id)), await rows.readDelivery(pool, BigInt(id), name)];
+  // a try before this one told the receiver, and died before it could tell Temporal
+  if (row === undefined || before === undefined || before.state !== "waiting") return;
+  await rows.tryBegun(pool, row.id, name, now());
+  const target = deps.targets.find((it) => it.name === name);
+  const { uid, kind, at, data } = row;
+  try {
+    if (target === undefined) throw unknown(name);
+    const { note } = await sender.send(target, { uid, kind, at: at.toISOString(), data });
+    await rows.delivered(pool, row.id, name, note, now());
+    log.info({ notification: id, target: name, kind, attempt: before.attempts + 1 }, "notification delivered");
+  } catch (error) {
+    if (!(error instanceof NotSent)) throw error;
+    throw await refused(deps, { id, target: name, attempt: before.attempts + 1 }, error);
+  }
+}
+
+/** It was configured when it was chosen. Another worker may know it still, and a configuration may come back. */
+const unknown = (target: string): NotSent =>
+  new NotSent(
+    failure("notification_target_broken", { target, because: "the server's configuration does not name it" }),
+  );
+
+/** Notes why, and when it is tried again; what Temporal is told is the same. */
+async function refused(
+  { pool, now, log }: NotifyDeps,
+  { id, target, attempt }: DeliveryRef & { attempt: number },
+  { failure: why, askedMs }: NotSent,
+): Promise<ApplicationFailure> {
+  const { code, message } = why;
+  const isLast = why.handling === "halt" || attempt >= MOST_TRIES;
+  const delayMs = retryDelayMs(attempt, askedMs);
+  const nextAt = isLast ? null : new Date(now().getTime() + delayMs);
+  await rows.tryFailed(pool, BigInt(id), target, { code, message }, nextAt);
+  log.warn({ err: why, notification: id, target, attempt, nextAt }, "notification not delivered");
+  return ApplicationFailure.create({
+    type: code,
+    message,
+    nonRetryable: isLast,
+    ...(!isLast && { nextRetryDelay: delayMs }),
+  });
+}
+
+async function giveUp(
+  { pool, log }: NotifyDeps,
+  { id, target, because }: DeliveryRef & { because: "tries" | "cancelled" },
+): Promise<void> {
+  const why = because === "tries" ? "no try came to its end" : "somebody cancelled its workflow in Temporal";
+  const { code, message } = failure("notification_given_up", { target, because: why });
+  await rows.gaveUp(pool, BigInt(id), target, { code, message });
+  log.error({ notification: id, target, because: why }, "a notification is not delivered");
+}
+
+export async function beating<T>(work: () => Promise<T>): Promise<T> {
+  const context = Context.current();
+  const timer = setInterval(() => context.heartbeat(), BEAT_MS);
+  try {
+    return await work();
+  } finally {
+    clearInterval(timer);
+  }
+}

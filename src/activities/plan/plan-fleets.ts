@@ -1,0 +1,161 @@
+/**
+ * Planning all fleets: assign, render, then compare, decide and write, some fleets in one transaction. Replicas that plan at
+ * once wait for each other at the fleets' rows, and the later one finds the change planned.
+ */
+import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
+import { findSuccessors } from "../../domain/fleet/successors.ts";
+import type { Snapshot } from "../../domain/gitops/snapshot.ts";
+import { planFleet } from "../../domain/rollout/plan/plan.ts";
+import { readMissing } from "../../store/agent/agent-components.ts";
+import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
+import { readChoices, readOpenDrops, unchangedFleets } from "../../store/fleet/choices.ts";
+import { transaction } from "../../store/database.ts";
+import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
+import { holdReleases, lockFleets, tunePlanning } from "../../store/plan/plan-read.ts";
+import { supersedeRollout } from "../../store/plan/plan-write.ts";
+import { lockFleet } from "../../store/rollout/rollouts.ts";
+import { readOpenAttempts } from "../../store/plan/stray-targets.ts";
+import { putConfigs, readPlanAgents, writeUnassigned } from "../../store/fleet/desired-state.ts";
+import { carryFreezes } from "../freeze/carry-freezes.ts";
+import { createProvenSnapshots, readFleetInputs, type InputContext } from "./plan-input.ts";
+import { endLeaving } from "./plan-leaving.ts";
+import { noteMissing, renderAll, type FleetWork } from "./plan-render.ts";
+import { writePlans, type PlannedFleet } from "./plan-write.ts";
+import type { RolloutDeps } from "../rollout/rollout-deps.ts";
+
+/** Planning itself starts no workflow and waits for nobody. */
+export type PlanDeps = Pick<RolloutDeps, "pool" | "now">;
+export type PlanReport = { commit: string | null; agents: number; created: string[]; superseded: string[] };
+
+/**
+ * Plans every fleet of the snapshot. `beat` is called between chunks of work. `proven` keeps the snapshots that fleets have
+ * proven: whoever plans again passes the same one, for what is rendered is remembered by snapshot.
+ */
+export async function planAll(
+  deps: PlanDeps,
+  snapshot: Snapshot,
+  beat: () => void,
+  proven = createProvenSnapshots(),
+): Promise<PlanReport> {
+  const { pool } = deps;
+  const opened = await readOpenAttempts(pool);
+  const agents = await readPlanAgents(pool);
+  const assigned = assignAgents(snapshot, agents);
+  await carryFreezes(pool, snapshot, assigned, deps.now());
+  const successors = findSuccessors(agents);
+  const { work, configs } = await renderAll(snapshot, await readChoices(pool), agents, assigned, beat);
+  await putConfigs(pool, configs);
+  await noteMissing(work, (pairings) => readMissing(pool, pairings));
+  const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [] };
+  // First: a rollout that has lost its targets to another fleet could otherwise end as a success.
+  await endOrphans(deps, work, report);
+  await endLeaving(deps, opened, { assigned, successors });
+  const fleets = new Set(work.map(({ fleet }) => fleet.name));
+  const context = { commit: snapshot.commit, successors, proven, fleets, configs, assigned, report };
+  await planChunks(deps, chunksOf(work), context, beat);
+  const unassigned = agents.filter((agent) => assigned.get(agent.uid)?.fleet === null);
+  await writeUnassigned(
+    pool,
+    unassigned.map(({ uid }) => ({ host: uid, reason: assigned.get(uid)?.reason ?? "" })),
+    snapshot.commit,
+  );
+  return report;
+}
+
+type PlanContext = Omit<InputContext, "now" | "drops"> & {
+  assigned: ReadonlyMap<string, Assignment>;
+  report: PlanReport;
+};
+
+/** Hosts of the fleets of one transaction: controls of these fleets wait until it ends, so it is short. */
+const CHUNK_HOSTS = 2_500;
+/** At once: while the database writes one, the next is decided. */
+const WIDTH = 2;
+
+function chunksOf(work: readonly FleetWork[]): FleetWork[][] {
+  const chunks: FleetWork[][] = [];
+  let room = 0;
+  for (const one of work) {
+    const chunk = chunks.at(-1);
+    if (chunk === undefined || room < one.hosts.length) {
+      chunks.push([one]);
+      room = CHUNK_HOSTS - one.hosts.length;
+    } else {
+      chunk.push(one);
+      room -= one.hosts.length;
+    }
+  }
+  return chunks;
+}
+
+/** The first failure stops the others before their next chunk, and is thrown when none works any more. */
+async function planChunks(
+  deps: PlanDeps,
+  chunks: readonly FleetWork[][],
+  context: PlanContext,
+  beat: () => void,
+): Promise<void> {
+  const left = [...chunks];
+  const work = async (): Promise<void> => {
+    for (let chunk = left.shift(); chunk !== undefined; chunk = left.shift()) {
+      try {
+        await planChunk(deps, chunk, context);
+      } catch (error) {
+        left.length = 0;
+        throw error;
+      }
+      beat();
+    }
+  };
+  const ended = await Promise.allSettled(Array.from({ length: WIDTH }, work));
+  const failed = ended.find((one) => one.status === "rejected");
+  if (failed !== undefined) throw failed.reason;
+}
+
+async function planChunk(
+  { pool, now }: PlanDeps,
+  works: readonly FleetWork[],
+  { report, assigned, ...context }: PlanContext,
+): Promise<void> {
+  const { created, superseded } = await transaction(pool, async (tx) => {
+    await tunePlanning(tx);
+    await holdReleases(
+      tx,
+      works.flatMap(({ wants }) => wants ?? []),
+    );
+    const rows = await lockFleets(
+      tx,
+      works.map(({ fleet }) => fleet.name),
+    );
+    const at = now();
+    const same = await unchangedFleets(tx, context.commit, works.map(toPlanned));
+    // Somebody chose, or Git changed a frame, since this plan began: the next one is for that.
+    const current = works.filter(({ fleet }) => same.has(fleet.name));
+    const drops = await readOpenDrops(tx);
+    const inputs = await readFleetInputs(tx, rows, current, { ...context, drops, now: at });
+    const planned = inputs.map((input): PlannedFleet => ({ ...input, decided: planFleet(input.plan) }));
+    return writePlans(tx, planned, { assigned, commit: context.commit, now: at });
+  });
+  report.created.push(...created);
+  report.superseded.push(...superseded);
+}
+
+const toPlanned = ({ fleet, choice }: FleetWork) => ({
+  fleet: fleet.name,
+  choice: choice?.id ?? null,
+  isFramed: fleet.spec.version?.choice !== undefined,
+});
+
+/** A fleet that Git has no more cancels its rollout. */
+async function endOrphans({ pool, now }: PlanDeps, work: readonly FleetWork[], report: PlanReport): Promise<void> {
+  const names = work.map(({ fleet }) => fleet.name);
+  for (const { fleet, n } of await orphanedRollouts(pool, names)) {
+    await transaction(pool, async (tx) => {
+      const at = now();
+      await lockFleet(tx, fleet);
+      const entries: AuditEntry[] = await supersedeRollout(tx, fleet, n, "the fleet is not in Git any more", at);
+      await appendAudits(tx, entries, at);
+    });
+    report.superseded.push(`${fleet}/${n}`);
+  }
+}

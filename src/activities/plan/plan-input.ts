@@ -1,0 +1,188 @@
+/** Everything that the planner is told of some fleets, read at once. The preview reads the same, and writes nothing. */
+import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
+import type { ActiveRollout, PlanHost, PlanInput, WantedState } from "../../domain/rollout/plan/plan.ts";
+import type { Db } from "../../store/database.ts";
+import { buildText, readHistories, readOfferable, type HostHistory } from "../../store/plan/plan-read.ts";
+import { readOrigins, type Origin } from "../../store/plan/plan-history.ts";
+import type { FleetRow } from "../../store/rollout/rollouts.ts";
+import { readSnapshotOf, type Wanted } from "../../store/fleet/desired-state.ts";
+import { readFleetHistories, readSettings, type FleetHistory } from "./plan-history.ts";
+import { createProven, hex, type Configs, type FleetWork, type Rendered } from "./plan-render.ts";
+
+export type FleetInput = Pick<FleetHistory, "replaces"> & {
+  work: FleetWork;
+  row: FleetRow;
+  plan: PlanInput;
+  active: ActiveRollout | null;
+  /** Of the proven state, as far as the planner asked for it: kept before a target refers to them. */
+  configs: Configs;
+  /** What was written of a host last. */
+  wantedOf: (uid: string) => Wanted | null;
+};
+export type InputContext = {
+  commit: string;
+  successors: ReadonlyMap<string, string>;
+  proven: ProvenSnapshots;
+  /** Names of all fleets of the commit. */
+  fleets: ReadonlySet<string>;
+  /** Every desired configuration. */
+  configs: Configs;
+  /** Fleets whose choice was dropped with nothing planned since: why. */
+  drops: ReadonlyMap<string, string>;
+  now: Date;
+};
+
+/** `rows` as the caller has locked them, or as they are. */
+export async function readFleetInputs(
+  db: Db,
+  rows: ReadonlyMap<string, FleetRow>,
+  works: readonly FleetWork[],
+  context: InputContext,
+): Promise<FleetInput[]> {
+  const uids = works.flatMap(({ hosts }) => hosts.map(({ agent }) => agent.uid));
+  const historyOf = await readHistories(db, uids, context.now);
+  const asked = works.map(({ fleet, hosts, choice }) => {
+    const row = mustFind(rows, fleet.name);
+    const isSeen = row.seenCommit === context.commit && row.seenChoice === (choice?.id ?? null);
+    return { row, isSeen, formerFleets: hosts.map(({ agent }) => historyOf(agent.uid).formerFleet) };
+  });
+  const histories = await readFleetHistories(db, asked, context.fleets);
+  // While a rollout simply runs, nobody asks what its targets ran before.
+  const running = asked.flatMap(({ row, isSeen }) => {
+    const { active } = mustFind(histories, row.name);
+    const isRunning = active?.ending === null && isSeen && row.changeKey === row.plannedKey;
+    return isRunning ? [{ fleet: row.name, n: active.n }] : [];
+  });
+  const origins = await readOrigins(db, uids, running);
+  const offerable = await readOfferable(db);
+  const inputs: FleetInput[] = [];
+  for (const work of works) {
+    const history = mustFind(histories, work.fleet.name);
+    const { row, active, replaces } = history;
+    const states = await readProven(db, row, work, context);
+    const plan = toPlanInput({ history, work, states, historyOf, offerable, origins }, context);
+    const wantedOf = (uid: string): Wanted | null => historyOf(uid).wanted;
+    inputs.push({ work, row, plan, active, replaces, configs: states.configs, wantedOf });
+  }
+  return inputs;
+}
+
+function mustFind<T>(byFleet: ReadonlyMap<string, T>, name: string): T {
+  const found = byFleet.get(name);
+  if (found === undefined) throw new Error(`the row of fleet ${name} is gone`);
+  return found;
+}
+
+type Facts = {
+  history: FleetHistory;
+  origins: ReadonlyMap<string, Origin>;
+  work: FleetWork;
+  states: Proven;
+  historyOf: (uid: string) => HostHistory;
+  offerable: ReadonlySet<string>;
+};
+
+function toPlanInput(
+  { history: { row, ...history }, work: { fleet, hosts, wants, choice }, states, historyOf, offerable, origins }: Facts,
+  { commit, successors, drops, configs }: InputContext,
+): PlanInput {
+  return {
+    ...history,
+    fleet: fleet.name,
+    commit,
+    choice: choice?.id ?? null,
+    dropped: drops.get(fleet.name) ?? null,
+    allowDowngrade: wants?.allowDowngrade ?? false,
+    hosts: hosts.map((host) => {
+      const { uid, serviceName, version, os, arch } = host.agent;
+      const hasArchive = (of: string): boolean =>
+        offerable.has(buildText({ distribution: serviceName, version: of, os, arch }));
+      const facts = { isTarget: historyOf(uid).targetIn.includes(fleet.name), canReturn: hasArchive(version) };
+      const planHost = toPlanHost(host, historyOf(uid), { ...facts, supersededBy: successors.get(uid) ?? null });
+      return { ...planHost, hasArchive, origin: origins.get(uid) ?? null };
+    }),
+    state: row,
+    version: wants?.version ?? null,
+    settingsOf: (config) => readSettings(configs.get(config)),
+    hasProvenRun: row.baseline?.hasRun ?? false,
+    proven: states.of,
+    order: (uid) => hex(`${fleet.name}/${uid}`),
+    keyOf: hex,
+  };
+}
+
+function toPlanHost(
+  { agent, want, error, matches, missing }: Rendered,
+  { wanted, last, stepDown, refused, failed, aborted, openIn, waiting }: HostHistory,
+  facts: { isTarget: boolean; canReturn: boolean; supersededBy: string | null },
+): PlanHost {
+  const isSame = (to: string | null, wanted: string | null): boolean => to === null || to === wanted;
+  const hasEndedBadly =
+    last !== null && last.direction === "forward" && (last.phase === "failed" || last.phase === "rolled_back");
+  return {
+    uid: agent.uid,
+    hostName: agent.hostName,
+    want,
+    renderError: error,
+    isIncompatible: missing.length > 0,
+    before: wanted === null ? null : { version: wanted.version, config: wanted.config },
+    is: { version: agent.version, config: agent.appliedConfig, hasConfig: agent.hasConfig },
+    isConnected: agent.live ?? true,
+    matches,
+    unhealthy: agent.unhealthy,
+    stepDown,
+    wayBack: facts.canReturn ? "yes" : "no_way_back",
+    hasFailed: hasEndedBadly && isSame(last.toVersion, want.version) && isSame(last.toConfig, want.config),
+    refused,
+    failed,
+    aborted,
+    supersededBy: facts.supersededBy,
+    openIn,
+    waiting,
+    isTarget: facts.isTarget,
+  };
+}
+
+/** `of` null: the fleet has no baseline. */
+type Proven = { of: ((uid: string) => WantedState | null) | null; configs: Configs };
+
+/** The last known good state of each host. */
+async function readProven(
+  db: Db,
+  { baseline }: FleetRow,
+  { fleet, hosts, wants }: FleetWork,
+  { commit, proven }: InputContext,
+): Promise<Proven> {
+  if (baseline === null) return { of: null, configs: new Map() };
+  const { version, renderVersion } = baseline;
+  // The baseline is the applied commit, which is rendered already.
+  if (baseline.commit === commit && baseline.fleet === fleet.name && renderVersion === (wants?.version ?? null)) {
+    const states = new Map(hosts.map(({ agent, want }) => [agent.uid, { ...want, version }]));
+    return { of: (uid) => states.get(uid) ?? null, configs: new Map() };
+  }
+  const snapshot = await proven(db, baseline.commit);
+  if (snapshot === undefined) return { of: () => null, configs: new Map() };
+  return createProven(snapshot, baseline, hosts);
+}
+
+/** Snapshots that were proven, or are about to be; undefined when it is not kept any more. */
+export type ProvenSnapshots = (db: Db, commit: string) => Promise<Objects | undefined>;
+
+/** Most fleets share a few commits: the ones read last stay, so that each is parsed and compiled once. */
+export function createProvenSnapshots(): ProvenSnapshots {
+  const kept = new Map<string, Objects>();
+  const read: ProvenSnapshots = async (db, commit) => {
+    const snapshot = await readSnapshotOf(db, commit);
+    return snapshot && shareBlueprints(snapshot, [...kept.values()]);
+  };
+  return async (db, commit) => {
+    const known = kept.get(commit) ?? (await read(db, commit));
+    kept.delete(commit);
+    // One that is not there may come again: a revert applies it once more.
+    if (known !== undefined) kept.set(commit, known);
+    const [oldest] = kept.keys();
+    if (kept.size > KEPT_SNAPSHOTS && oldest !== undefined) kept.delete(oldest);
+    return known;
+  };
+}
+const KEPT_SNAPSHOTS = 5;

@@ -1,0 +1,207 @@
+/** Writes what was decided of some fleets, in the caller's transaction, which has locked their rows. */
+import { isDeepStrictEqual } from "node:util";
+import type { Assignment } from "../../domain/fleet/assign.ts";
+import { isHeld, withoutHold } from "../../domain/rollout/holds.ts";
+import type { FleetPlan } from "../../domain/rollout/plan/plan.ts";
+import { revertPolicy } from "../../domain/rollout/policy.ts";
+import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
+import { closeDrops, tellChoice } from "../../store/fleet/choices.ts";
+import type { Db } from "../../store/database.ts";
+import { noteHeld } from "../../store/notify/notify-rollout.ts";
+import { createRollouts, type NewRollout } from "../../store/plan/plan-create.ts";
+import {
+  dropWaiting,
+  followPolicies,
+  joinRollout,
+  planCatchUp,
+  supersedeRollout,
+  writeFleetStates,
+  type FleetDecision,
+} from "../../store/plan/plan-write.ts";
+import { readRestoreHolds } from "../../store/restore.ts";
+import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
+import { readRollout, type Baseline, type HeldChange } from "../../store/rollout/rollouts.ts";
+import { isWanted, putConfigs, writeWanted, type Wanted } from "../../store/fleet/desired-state.ts";
+import { withdrawBeforeStop } from "../rollout/open-offers.ts";
+import type { FleetInput } from "./plan-input.ts";
+
+export type PlannedFleet = FleetInput & { decided: FleetPlan };
+export type WriteContext = { assigned: ReadonlyMap<string, Assignment>; commit: string; now: Date };
+
+/** Returns the rollouts that it made and superseded. */
+export async function writePlans(
+  tx: Db,
+  planned: readonly PlannedFleet[],
+  context: WriteContext,
+): Promise<{ created: string[]; superseded: string[] }> {
+  const { commit, now } = context;
+  await putConfigs(tx, new Map(planned.flatMap(({ configs }) => [...configs])));
+  await writeWanted(
+    tx,
+    planned.flatMap((one) => wantedOf(one, context)),
+    now,
+  );
+  const decisions = planned.flatMap((one) => decisionOf(one, context));
+  await writeFleetStates(tx, decisions);
+  await tellHolds(tx, decisions);
+  await closeDrops(tx, settledDrops(planned));
+  await followPolicies(
+    tx,
+    planned.map(({ work: { fleet, policy } }) => ({ fleet: fleet.name, policy })),
+    now,
+  );
+  for (const one of planned) await writeStragglers(tx, one, context);
+  const rollouts = planned.flatMap((one) => rolloutOf(one, commit));
+  const entries: AuditEntry[] = await createRollouts(tx, rollouts, now);
+  const superseded: string[] = [];
+  for (const one of planned) {
+    const { action } = one.decided;
+    if (action.do !== "supersede") continue;
+    const { name } = one.work.fleet;
+    entries.push(...(await supersedeRollout(tx, name, action.n, causeOf(one, commit), now)));
+    const reverted = action.isRevert ? await readRollout(tx, name, action.n) : undefined;
+    if (reverted !== undefined) await withdrawBeforeStop(tx, reverted, "the change was reverted", now);
+    superseded.push(`${name}/${action.n}`);
+  }
+  // Last: whoever appends waits for this transaction from here on, and may hold a rollout that is needed above.
+  await appendAudits(tx, entries, now);
+  await proveRestored(tx, planned, context);
+  return { created: rollouts.map(({ fleet, n }) => `${fleet}/${n}`), superseded };
+}
+
+/**
+ * A change that hosts have already, because a restore took away the rollout that brought it, gets a rollout that has succeeded.
+ * Else the state of the backup would stay the proven one, and hosts would be brought back to it when a later change is held.
+ */
+async function proveRestored(tx: Db, planned: readonly PlannedFleet[], { commit, now }: WriteContext): Promise<void> {
+  const reached = planned.filter(({ decided, work }) => decided.settles && work.hosts.length > 0);
+  if (reached.length === 0 || (await readRestoreHolds(tx)).operator === undefined) return;
+  const rollouts = reached.map((one): NewRollout => {
+    const nobody = { targets: [], leftOut: [], chosen: null };
+    return { ...commonOf(one, commit), ...nobody, n: one.row.nextN, wantedKey: one.decided.changeKey };
+  });
+  await appendAudits(tx, await createRollouts(tx, rollouts, now), now);
+  for (const { fleet, n } of rollouts)
+    await endRolloutRow(tx, fleet, n, "succeeded", "no host had to change when the database was restored", now);
+}
+
+const commonOf = ({ work: { fleet, policy, wants } }: PlannedFleet, commit: string) => ({
+  fleet: fleet.name,
+  commit,
+  distribution: wants?.distribution ?? null,
+  version: wants?.version ?? null,
+  policy,
+});
+
+function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
+  const { action, changeKey } = one.decided;
+  if (action.do !== "create") return [];
+  const { targets, leftOut, isRevert, holds, stops } = action;
+  const { choice } = one.work;
+  // Of a rollout that moves no version nobody has chosen one.
+  const chosen = choice !== null && targets.some(({ toVersion }) => toVersion !== null) ? choice : null;
+  const policy = isRevert ? revertPolicy(one.work.policy) : one.work.policy;
+  const change = { wantedKey: changeKey, targets, leftOut, chosen, policy, isRevert, holds, stops };
+  return [{ ...commonOf(one, commit), n: one.row.nextN, ...change }];
+}
+
+/** Who wants something else: the commit, or whoever chose or took back a version since. */
+function causeOf({ row, work: { choice } }: PlannedFleet, commit: string): string {
+  if (row.seenCommit !== commit || row.seenChoice === (choice?.id ?? null))
+    return `commit ${commit.slice(0, 12)} wants something else`;
+  return choice === null ? "the version choice was taken back" : `${choice.by} chose ${choice.version}`;
+}
+
+/** Whose dropped choice is settled: a change was planned, or none is needed, and no rollout is under way. */
+const settledDrops = (planned: readonly PlannedFleet[]): string[] =>
+  planned.flatMap(({ plan, active, decided, work }) =>
+    (plan.dropped ?? null) !== null && active === null && decided.hold === null ? [work.fleet.name] : [],
+  );
+
+async function writeStragglers(tx: Db, one: PlannedFleet, { commit, now }: WriteContext): Promise<void> {
+  const { joiners, catchUp, obsolete } = one.decided;
+  await dropWaiting(tx, one.work.fleet.name, obsolete, now);
+  if (one.active !== null) await joinRollout(tx, one.work.fleet.name, one.active.n, joiners, now);
+  const former = one.replaces === null ? undefined : await readRollout(tx, one.replaces.name, 0);
+  const holds = former?.finishedAt === null ? withoutHold(former.holds, "revoked") : {};
+  if (catchUp.length === 0 && !isHeld(holds)) return;
+  const common = commonOf(one, commit);
+  // Revoking the release of an open change must not stop a catch-up that leads elsewhere.
+  const version = one.decided.stage === "good" ? common.version : (one.row.baseline?.version ?? null);
+  await planCatchUp(tx, { ...common, version, holds, targets: catchUp }, now);
+}
+
+/** None when the row says all of it already. */
+function decisionOf(one: PlannedFleet, { commit, now }: WriteContext): FleetDecision[] {
+  const { work, row, decided, replaces } = one;
+  const { action, changeKey, settles } = decided;
+  const choice = work.choice?.id ?? null;
+  const isPlanned = action.do === "create" || settles;
+  const isNew = changeKey !== row.changeKey;
+  const hold = holdOf(row, decided, now);
+  const isSaid = hold === null || (hold.wantedKey === row.held?.wantedKey && hold.because === row.held.because);
+  const isSeen = row.seenCommit === commit && row.seenChoice === choice && isSaid;
+  const isWritten = isSeen && !isNew && (!isPlanned || row.plannedKey === changeKey);
+  const baseline = baselineOf(one, commit);
+  if (isWritten && isDeepStrictEqual(baseline, row.baseline)) return [];
+  const keepsAbort = replaces !== null && replaces.catchUpAbortedKey === replaces.changeKey;
+  const { predecessors, plannedKey } = row;
+  const kept = {
+    baseline,
+    predecessors,
+    plannedKey,
+    catchUpAbortedKey: keepsAbort ? changeKey : row.catchUpAbortedKey,
+  };
+  return [{ fleet: work.fleet.name, commit, choice, changeKey, isPlanned, isNew, hold, ...kept }];
+}
+
+function baselineOf({ work, row: { baseline }, decided: { good } }: PlannedFleet, commit: string): Baseline | null {
+  if (good === null) return baseline;
+  const renderVersion = work.wants?.version ?? null;
+  const isSame = baseline?.commit === commit && baseline.renderVersion === renderVersion;
+  return {
+    fleet: work.fleet.name,
+    commit,
+    version: good.hasVersion ? renderVersion : (baseline?.version ?? null),
+    renderVersion,
+    hasRun: good.hasRun || (isSame && baseline.hasRun),
+  };
+}
+
+/** People are told once of each hold; pages whenever what it says has changed. */
+async function tellHolds(tx: Db, decisions: readonly FleetDecision[]): Promise<void> {
+  for (const { fleet, hold } of decisions) {
+    if (hold === null) continue;
+    await noteHeld(tx, fleet, hold);
+    await tellChoice(tx, fleet, { held: hold.because });
+  }
+}
+
+/** What the row should say of a change that is held for a dropped choice. */
+function holdOf({ held }: FleetInput["row"], { hold, changeKey }: FleetPlan, now: Date): HeldChange | null {
+  if (hold === null) return null;
+  const at = held?.wantedKey === changeKey ? held.at : now.toISOString();
+  return { n: null, wantedKey: changeKey, because: hold, at };
+}
+
+/** Rows that have to be written: those that do not say it yet. */
+function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit }: WriteContext): Wanted[] {
+  const { fleet, hosts } = work;
+  const distribution = work.wants?.distribution ?? null;
+  const left = new Map(decided.leftOut.map((one) => [one.host, one]));
+  return hosts.flatMap(({ agent, want, error }) => {
+    const why = left.get(agent.uid);
+    const row: Wanted = {
+      host: agent.uid,
+      fleet: fleet.name,
+      reason: assigned.get(agent.uid)?.reason ?? "",
+      distribution,
+      version: want.version,
+      config: want.config,
+      renderError: error,
+      commit,
+      left: why === undefined ? null : { code: why.code, message: why.message },
+    };
+    return isWanted(wantedOf(agent.uid), row) ? [] : [row];
+  });
+}

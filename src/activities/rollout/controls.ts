@@ -1,0 +1,50 @@
+/** Controls inside the worker: the same transaction as the API's, and the rollout as it is afterwards. */
+import { mayTakeEffect } from "../../domain/rollout/trace-signals.ts";
+import {
+  applyMessage,
+  auditUnknownSignal,
+  recallRequest,
+  type UnknownSignal,
+} from "../../store/rollout/control-messages.ts";
+import type { Applied } from "../../store/rollout/controls.ts";
+import { identify, type SentControl } from "../../store/rollout/rollout-requests.ts";
+import { readView, type RolloutView } from "../../store/rollout/rollout-state.ts";
+import { createOriginFinder, type Message } from "./message-origins.ts";
+import { mustView, type RolloutDeps } from "./rollout-deps.ts";
+
+export type ControlOutcome = { applied: Applied; view: RolloutView };
+type FromRun = Pick<Message, "originalRun">;
+
+const SENT_BEFORE_RESET = "it was sent before the workflow was reset; send a new request if you still want it";
+
+export function createControlActivities({ pool, client, now, log }: RolloutDeps) {
+  const findOrigin = createOriginFinder(client);
+  const applyOnce = async ({ originalRun, ...sent }: SentControl & FromRun): Promise<Applied> => {
+    const { key, arrival } = await findOrigin({ key: sent.key, via: sent.via, originalRun });
+    const call = await identify(pool, { ...sent, key });
+    if (arrival !== "new" && sent.request !== undefined) {
+      const answered = await recallRequest(pool, call, sent.request);
+      if (answered !== undefined) return answered;
+    }
+    const allowed = mayTakeEffect(call.control, arrival);
+    return applyMessage(pool, allowed ? call : { ...call, unreadable: SENT_BEFORE_RESET }, now());
+  };
+  return {
+    /**
+     * Checks, applies and audits one control. A message takes effect once, also when a reset delivers it again. A refusal
+     * is a result. Who asks is read from the row that the API wrote, never taken from `sent`.
+     */
+    async applyControl(sent: SentControl & FromRun): Promise<ControlOutcome> {
+      const applied = await applyOnce(sent);
+      const { fleet, n, control, via } = sent;
+      log.info({ fleet, n, control, via, outcome: applied.outcome }, "control");
+      return { applied, view: mustView(await readView(pool, fleet, n, now()), fleet, n) };
+    },
+
+    /** Audits a signal with an unknown name as refused. */
+    async refuseSignal({ originalRun, ...signal }: UnknownSignal & FromRun): Promise<void> {
+      const { key } = await findOrigin({ key: signal.key, via: "signal", originalRun });
+      await auditUnknownSignal(pool, { ...signal, key }, now());
+    },
+  };
+}

@@ -1,0 +1,99 @@
+/** The artifacts of a rollout: one `artifact-fetch` workflow for each platform, then the gate of `artifactReadiness`. */
+import { platformOf, platformText, type Platform } from "../../domain/artifact/asset.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import { artifactReadiness, type Readiness } from "../../store/artifact/artifacts.ts";
+import { setHolds } from "../../store/rollout/controls.ts";
+import { transaction } from "../../store/database.ts";
+import { noteExecutorProblem, readExecutor } from "../../store/offer/executor-jobs.ts";
+import { readRevokedHolds } from "../../store/plan/plan-create.ts";
+import { judgeArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
+import { hasFailedSince, missingArtifacts, rolloutPlatforms } from "../../store/rollout/rollout-artifacts.ts";
+import { changeRollout } from "../../store/rollout/rollout-state.ts";
+import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
+import { problemText } from "./open-offers.ts";
+import { whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
+import { isFetchRunning, startFetch } from "../start-workflows.ts";
+
+/** `over`: the rollout is ending, nothing is needed any more. */
+export type Prepared = { state: "ready" | "waiting" | "over" } | { state: "failed"; because: string };
+
+/** One look. Starts fetches that are missing; a failure is final only when no fetch works on it any more. */
+export async function prepareArtifacts(deps: RolloutDeps, fleet: string, n: number): Promise<Prepared> {
+  const row = await readRollout(deps.pool, fleet, n);
+  if (row === undefined || isFinalState(row.state) || row.ending !== null) return { state: "over" };
+  // Nothing is fetched of a revoked release, and it may be allowed again.
+  if (row.holds.revoked !== undefined) return { state: "waiting" };
+  if (row.version === null || row.distribution === null || row.preparedAt !== null) return { state: "ready" };
+  if (!(await isExecutorUsable(deps, row))) return { state: "waiting" };
+  const { distribution, version } = row;
+  const readiness = await readReadiness(deps, row);
+  if (readiness === undefined) return { state: "ready" };
+  const note = await judgeArtifacts(deps.pool, row, deps.minCopies);
+  await transaction(deps.pool, (tx) => noteArtifacts(tx, row, note, deps.now()));
+  if (readiness.ready) return { state: "ready" };
+  if (readiness.failed?.code === "artifact_revoked" && (await holdRevoked(deps, fleet, n))) return { state: "waiting" };
+  const absent = readiness.artifacts.filter((one) => one.state !== "verified");
+  let running = 0;
+  for (const { platform } of absent) {
+    if (await isFetchRunning(deps.client, { distribution, version, ...platform })) running += 1;
+    else if (readiness.failed === undefined) await startFetch(deps.client, { distribution, version, ...platform });
+  }
+  if (readiness.failed === undefined || running > 0) return { state: "waiting" };
+  const names = absent.map((one) => platformText(one.platform)).join(", ");
+  const because = `the artifact of ${version} (${names}) cannot be had: ${readiness.failed.message}`;
+  const since = row.failuresFrom !== null && row.failuresFrom > row.createdAt ? row.failuresFrom : row.createdAt;
+  // A failure from before this rollout, or this run of it, is tried once more; its own failure is final.
+  if (await hasFailedSince(deps.pool, { distribution, version }, since)) return { state: "failed", because };
+  for (const { platform } of absent) await startFetch(deps.client, { distribution, version, ...platform });
+  return { state: "waiting" };
+}
+
+/** Undefined: its open targets need no artifact. */
+async function readReadiness(deps: RolloutDeps, row: RolloutRow): Promise<Readiness | undefined> {
+  const { fleet, n, distribution, version } = row;
+  if (version === null || distribution === null) return undefined;
+  const platforms = (await rolloutPlatforms(deps.pool, fleet, n, distribution)).flatMap(({ os, arch }): Platform[] => {
+    const platform = platformOf(os, arch);
+    return platform === undefined ? [] : [platform];
+  });
+  if (platforms.length === 0) return undefined;
+  const minCopies = deps.minCopies === undefined ? {} : { minCopies: deps.minCopies };
+  return artifactReadiness(deps.pool, { distribution, version, platforms, ...minCopies });
+}
+
+/** Whether a wave of it may start now, as far as its artifacts are concerned. */
+export const areArtifactsReady = async (deps: RolloutDeps, row: RolloutRow): Promise<boolean> =>
+  (await readReadiness(deps, row))?.ready !== false;
+
+/** Asked again at every look: a commit, or the server's configuration, mends it. The rollout says why it waits. */
+async function isExecutorUsable(deps: RolloutDeps, { fleet, n }: RolloutRow): Promise<boolean> {
+  const executor = await readExecutor(deps.pool, fleet, n);
+  const problem = await whyUnusable(deps)(executor);
+  await transaction(deps.pool, async (tx) => {
+    const because = problem === null ? null : problemText(executor, problem);
+    if (await noteExecutorProblem(tx, fleet, n, because)) await changeRollout(tx, { fleet, n }, deps.now());
+  });
+  return problem === null;
+}
+
+/**
+ * A rollout gets this hold when its release is revoked, or when it is planned. One that ended before that and runs again gets
+ * it here. False: it is allowed again meanwhile.
+ */
+async function holdRevoked({ pool, now }: RolloutDeps, fleet: string, n: number): Promise<boolean> {
+  return transaction(pool, async (tx) => {
+    const row = await readRollout(tx, fleet, n, "update");
+    if (row === undefined || isFinalState(row.state)) return true;
+    const [holds] = (await readRevokedHolds(tx, [row])).values();
+    if (holds === undefined) return false;
+    await changeRollout(tx, row, now(), () => setHolds(tx, row, { ...row.holds, ...holds }));
+    return true;
+  });
+}
+
+/** Starts fetches for hosts that joined later, or catch up, on a platform or version that nobody asked for yet. */
+export async function fetchForWaiting(deps: RolloutDeps): Promise<number> {
+  const missing = await missingArtifacts(deps.pool);
+  for (const ref of missing) await startFetch(deps.client, ref);
+  return missing.length;
+}

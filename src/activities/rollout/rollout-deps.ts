@@ -1,0 +1,37 @@
+/** What the activities of rollouts need. */
+import { ApplicationFailure } from "@temporalio/common";
+import type { Client } from "@temporalio/client";
+import type { Logger } from "pino";
+import type { Listener } from "../../store/listen.ts";
+import type { Pool } from "../../store/database.ts";
+import type { RolloutView } from "../../store/rollout/rollout-state.ts";
+import { CLOSED_GATE, type ExecutorGate } from "../executor/executor-gate.ts";
+import type { Timings } from "./timings.ts";
+
+export type RolloutDeps = {
+  pool: Pool;
+  listener: Listener;
+  client: Client;
+  now: () => Date;
+  log: Pick<Logger, "info" | "warn" | "error">;
+  /** Copies that an artifact needs before a wave starts; the contract's default when absent. */
+  minCopies?: number;
+  /** Which executors can be used; the updater alone when absent. */
+  executors?: ExecutorGate;
+  timings?: Timings;
+};
+
+/** Why a fleet's executor cannot be used now; null: it can. */
+export const whyUnusable: (deps: Pick<RolloutDeps, "executors">) => ExecutorGate["whyUnusable"] = ({
+  executors = CLOSED_GATE,
+}) => executors.whyUnusable;
+
+/** A rollout that a workflow was started for has a row; if it is gone, no retry brings it back. */
+export function mustView(view: RolloutView | undefined, fleet: string, n: number): RolloutView {
+  if (view !== undefined) return view;
+  throw ApplicationFailure.create({
+    type: "not_found",
+    message: `rollout ${fleet}/${n} does not exist`,
+    nonRetryable: true,
+  });
+}

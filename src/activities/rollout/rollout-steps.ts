@@ -1,0 +1,111 @@
+/** Activities of a rollout between its waves: read it, make its artifacts ready, let an approval run out, end it. */
+import type { FinalState } from "../../domain/rollout/phases.ts";
+import { CHANNELS } from "../../domain/channels.ts";
+import { appendAudit } from "../../store/auth/audit.ts";
+import { setHolds } from "../../store/rollout/controls.ts";
+import { transaction, type Db } from "../../store/database.ts";
+import { changeRollout, markPrepared, readView, type RolloutView } from "../../store/rollout/rollout-state.ts";
+import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
+import { readControlView, readRollout, readWaves, type RolloutRow } from "../../store/rollout/rollouts.ts";
+import { prepareArtifacts, type Prepared } from "./prepare-artifacts.ts";
+import { pokeReconcile } from "../start-workflows.ts";
+import { withdrawBeforeStop } from "./open-offers.ts";
+import { mustView, type RolloutDeps } from "./rollout-deps.ts";
+import { createAlarm } from "../wait-for-change.ts";
+
+export type RolloutRef = { fleet: string; n: number };
+/** `run`: the run of the rollout for which the end was decided. */
+type EndInput = RolloutRef & { outcome: FinalState; because: string | null; run?: number | undefined };
+
+export function createStepActivities(deps: RolloutDeps) {
+  const { pool, now } = deps;
+  const load = async ({ fleet, n }: RolloutRef): Promise<RolloutView> =>
+    mustView(await readView(pool, fleet, n, now()), fleet, n);
+  return {
+    /** The rollout as its rows say. */
+    loadRollout: load,
+
+    /**
+     * Starts what fetches the artifacts and waits until each is verified and replicated. Returns early when the rollout
+     * ends. Heartbeats.
+     */
+    async ensureArtifacts(ref: RolloutRef): Promise<Prepared> {
+      const alarm = createAlarm(deps, {
+        [CHANNELS.artifacts]: () => true,
+        [CHANNELS.rollouts]: (payload) => payload === `${ref.fleet}/${ref.n}`,
+      });
+      try {
+        for (;;) {
+          const prepared = await prepareArtifacts(deps, ref.fleet, ref.n);
+          if (prepared.state === "ready") await transaction(pool, (tx) => markPrepared(tx, ref.fleet, ref.n, now()));
+          if (prepared.state !== "waiting") return prepared;
+          await alarm.wait(now().getTime(), null);
+        }
+      } finally {
+        alarm.close();
+      }
+    },
+
+    /**
+     * An approval that did not come in time holds the rollout; it never goes on by itself. One that came in the same moment
+     * counts: nothing is held then.
+     */
+    async expireApproval({ fleet, n }: RolloutRef): Promise<RolloutView> {
+      await transaction(pool, (tx) =>
+        changeRollout(tx, { fleet, n }, now(), async (row) => {
+          if (row.finishedAt !== null || row.holds.approval_timeout !== undefined) return;
+          const wave = await waitingFor(tx, row, now());
+          if (wave === undefined) return;
+          const entry = { at: now().toISOString(), by: "system", reason: `nobody approved wave ${wave} in time` };
+          await setHolds(tx, row, { ...row.holds, approval_timeout: entry });
+          const object = `rollout/${fleet}/${n}`;
+          await appendAudit(
+            tx,
+            { principal: "system", action: "rollout.approval_timeout", object, outcome: "accepted" },
+            now(),
+          );
+        }),
+      );
+      return load({ fleet, n });
+    },
+
+    /** The window that the state tells of has opened or closed. */
+    async noteWindow({ fleet, n }: RolloutRef): Promise<RolloutView> {
+      await transaction(pool, (tx) => changeRollout(tx, { fleet, n }, now()));
+      return load({ fleet, n });
+    },
+
+    /**
+     * Ends the rollout. An abort first takes back what hosts have not stopped their supervisor for; hosts past the stop are
+     * recorded to their end by the planner's watch. Safe to repeat.
+     */
+    async endRollout({ fleet, n, outcome, because, run }: EndInput): Promise<RolloutView> {
+      if (isOutdated(await readRollout(pool, fleet, n), outcome, run)) return load({ fleet, n });
+      if (outcome === "aborted")
+        await transaction(pool, async (tx) => {
+          const row = await readRollout(tx, fleet, n, "update");
+          if (row !== undefined) await withdrawBeforeStop(tx, row, "aborted", now());
+        });
+      await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, outcome, because, now()));
+      await pokeReconcile(deps.client, `rollout ${fleet}/${n} ended`);
+      return load({ fleet, n });
+    },
+  };
+}
+
+/** A reset workflow can repeat the end of an earlier run, which must not end the reopened rollout. */
+const isOutdated = (row: RolloutRow | undefined, outcome: FinalState, run: number | undefined): boolean =>
+  run !== undefined && (run !== row?.run || (outcome === "aborted" && row.ending !== "abort"));
+
+/** The clock that ended the wait is Temporal's, and may be ahead of this one. */
+const SKEW_MS = 60_000;
+
+/** The wave whose approval has not come although its time is over. */
+async function waitingFor(tx: Db, row: RolloutRow, now: Date): Promise<string | undefined> {
+  const { waiting } = await readControlView(tx, row);
+  const timeoutMs = row.policy.approvalTimeoutMs;
+  if (waiting === null || timeoutMs === null || row.ending !== null) return undefined;
+  const { askedAt = null } = (await readWaves(tx, row.fleet, row.n)).find(({ name }) => name === waiting.name) ?? {};
+  const earlyMs = Math.min(SKEW_MS, timeoutMs / 2);
+  return askedAt !== null && askedAt.getTime() + timeoutMs <= now.getTime() + earlyMs ? waiting.name : undefined;
+}

@@ -1,0 +1,130 @@
+/**
+ * Activities of a wave: who is in it, opening offers in bounded batches, and watching the rows until a decision is needed.
+ * Never one activity or signal per host (docs/adr/0005).
+ */
+import { carrierOf } from "../../domain/executor/executors.ts";
+import { isHeld } from "../../domain/rollout/holds.ts";
+import { refuseOffer } from "../../domain/rollout/attempt/check-offer.ts";
+import { isApproved } from "../../domain/rollout/check-control.ts";
+import { goalOf } from "../../domain/rollout/attempt/attempt-facts.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import { passGates } from "../../domain/rollout/policy.ts";
+import { pickWave } from "../../domain/rollout/waves.ts";
+import type { Db } from "../../store/database.ts";
+import { transaction } from "../../store/database.ts";
+import { readEvidence } from "../../store/rollout/evidence.ts";
+import { judgeArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
+import { readExecutor } from "../../store/offer/executor-jobs.ts";
+import { changeRollout, readView, setGates, setWave, type RolloutView } from "../../store/rollout/rollout-state.ts";
+import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
+import {
+  assignWave,
+  cancelPending,
+  countWave,
+  readMembers,
+  readUnassigned,
+  type Cancellation,
+} from "../../store/rollout/targets.ts";
+import { watchWave, type Seen, type WatchInput } from "./watch-wave.ts";
+import { checkRegressions } from "./advance-attempts.ts";
+import { needsEvidence } from "./wave-decisions.ts";
+import { areArtifactsReady } from "./prepare-artifacts.ts";
+import { offerBatch, type Offered, type OfferScope } from "./open-offers.ts";
+import { mustView, whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
+
+export type WaveRef = { fleet: string; n: number; k: number };
+
+export function createTargetActivities(deps: RolloutDeps) {
+  const { pool, now } = deps;
+  return {
+    /**
+     * Counts wave `k` now and starts it, or asks for its approval, or skips it when it is empty. Under a hold or at an end
+     * nothing starts. Returns the rollout as it is afterwards.
+     */
+    async openWave({ fleet, n, k }: WaveRef): Promise<RolloutView> {
+      if (!(await lacksArtifacts(deps, { fleet, n, k }, now())))
+        await transaction(pool, (tx) => changeRollout(tx, { fleet, n }, now(), (row) => startWave(tx, row, k, now())));
+      return mustView(await readView(pool, fleet, n, now()), fleet, n);
+    },
+
+    /** Opens at most `limit` offers of a wave (`k` null: of the whole rollout). Safe to repeat. */
+    openOffers({ limit, ...scope }: OfferScope & { limit: number }): Promise<Offered> {
+      return transaction(pool, (tx) => offerBatch(tx, scope, limit, now(), whyUnusable(deps), deps.timings));
+    },
+
+    /** Watches a wave until it needs a decision: see `Seen`. Heartbeats; survives the loss of its worker. */
+    observeWave: (input: WatchInput): Promise<Seen> => watchWave(deps, input),
+  };
+}
+
+/**
+ * A wave does not start before its artifacts have their copies (design/artifacts, "Replication"): they may have become fewer
+ * since the rollout was prepared. Then it is prepared again, and its row says what it waits for.
+ */
+async function lacksArtifacts(deps: RolloutDeps, { fleet, n, k }: WaveRef, now: Date): Promise<boolean> {
+  const row = await readRollout(deps.pool, fleet, n);
+  if (row === undefined || isFinalState(row.state) || row.ending !== null || isHeld(row.holds)) return false;
+  const wave = (await readWaves(deps.pool, fleet, n)).find((one) => one.k === k);
+  if (wave?.state !== "pending" && wave?.state !== "waiting_approval") return false;
+  const isReady = await areArtifactsReady(deps, row);
+  const note = await judgeArtifacts(deps.pool, row, deps.minCopies);
+  await transaction(deps.pool, (tx) => noteArtifacts(tx, row, note, now, !isReady));
+  return !isReady;
+}
+
+async function startWave(tx: Db, row: RolloutRow, k: number, now: Date): Promise<void> {
+  const { fleet, n } = row;
+  if (isFinalState(row.state) || row.ending !== null || isHeld(row.holds)) return;
+  const waves = await readWaves(tx, fleet, n);
+  const wave = waves.find((one) => one.k === k);
+  if (wave === undefined || (wave.state !== "pending" && wave.state !== "waiting_approval")) return;
+  if (await checkRegressions(tx, row, now)) return;
+  const next = waves.find((one) => one.k > k);
+  const { hosts, refused } = await chooseHosts(tx, row, wave, next === undefined);
+  const { phases } = await countWave(tx, { fleet, n, k, direction: "forward", now });
+  // After a retry a wave may have only hosts that it updated before. It still owes its bake.
+  const updated = Object.values(phases).reduce((sum, count) => sum + count, 0) - (phases.cancelled ?? 0);
+  const size = hosts.length + (phases.pending ?? 0) || updated;
+  const before = waves.findLast((one) => one.k < k && one.state === "ended");
+  if (size > 0 && before !== undefined && (await hasLostEvidence(tx, row, before)))
+    return setWave(tx, fleet, n, before.k, "baking", now);
+  if (size > 0 && !isApproved(wave.approval, row.approvals[String(k)] ?? []))
+    return setWave(tx, fleet, n, k, "waiting_approval", now, size);
+  if (next === undefined) await cancelPending(tx, fleet, n, refused, now);
+  else if (size === 0) await setGates(tx, row, next.k, passGates(wave, next));
+  await assignWave(tx, fleet, n, k, hosts);
+  await setWave(tx, fleet, n, k, size === 0 ? "skipped" : "running", now, size);
+}
+
+/** Its hosts went offline or became unhealthy after it had ended. Watching it again holds the rollout. */
+async function hasLostEvidence(tx: Db, row: RolloutRow, wave: WaveRow): Promise<boolean> {
+  const { healthy, isLost } = await readEvidence(tx, row, wave.k);
+  return needsEvidence(row, wave) && healthy === 0 && !isLost;
+}
+
+/**
+ * Who the wave takes: targets that cannot be offered count for no share. They are passed over, so that a canary is a host
+ * that can be updated, and cancelled with their code when the last wave starts. A wave whose selector matches only such
+ * targets takes them, and so holds the rollout instead of being skipped.
+ */
+async function chooseHosts(
+  tx: Db,
+  { fleet, n, distribution }: RolloutRow,
+  { k, upTo, selects }: WaveRow,
+  last: boolean,
+): Promise<{ hosts: string[]; refused: Cancellation[] }> {
+  const unassigned = await readUnassigned(tx, fleet, n);
+  const movesVersion = unassigned.some(({ target }) => target.toVersion !== null);
+  const carrier = movesVersion ? carrierOf(await readExecutor(tx, fleet, n)).kind : "updater";
+  const refused = unassigned.flatMap((candidate): Cancellation[] => {
+    if (!candidate.isMember)
+      return [{ host: candidate.host, code: "moved", message: "the host belongs to another fleet now" }];
+    const refusal = refuseOffer(candidate, goalOf(candidate.target, "forward"), distribution, carrier);
+    return refusal === undefined ? [] : [{ host: candidate.host, ...refusal }];
+  });
+  const out = new Set(refused.map((one) => one.host));
+  const all = await readMembers(tx, fleet, n);
+  const members = all.map((member) => (out.has(member.host) ? { ...member, state: "out" as const } : member));
+  const isUnusable = selects && !last && !members.some(({ state, matches }) => state !== "out" && matches.includes(k));
+  return { hosts: pickWave({ k, upTo, selects, last }, isUnusable ? all : members), refused };
+}

@@ -1,0 +1,85 @@
+/** Reads what `decideWave` needs and carries out its decision. */
+import { decideWave, describeNoEvidence, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
+import { withoutHold } from "../../domain/rollout/holds.ts";
+import { isFinalState, isInFlight, type Phase } from "../../domain/rollout/phases.ts";
+import { appendAudit } from "../../store/auth/audit.ts";
+import { setHolds } from "../../store/rollout/controls.ts";
+import { transaction, type Db, type Pool } from "../../store/database.ts";
+import { extendBake, readEvidence } from "../../store/rollout/evidence.ts";
+import { notePaused } from "../../store/notify/notify-rollout.ts";
+import { changeRollout, setWave } from "../../store/rollout/rollout-state.ts";
+import { readWaves, type RolloutName, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
+import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
+import { checkRegressions } from "./advance-attempts.ts";
+
+export type Decided = { decision: WaveDecision; facts: WaveFacts; wave: WaveRow | undefined };
+
+/** `k` null: the whole rollout. */
+export async function readDecision(
+  db: Db,
+  row: RolloutRow,
+  k: number | null,
+  { phases, offline }: WaveCounts,
+  now: Date,
+): Promise<Decided> {
+  const isCatchUp = row.kind === "catch_up";
+  const wave = k === null || isCatchUp ? undefined : (await readWaves(db, row.fleet, row.n)).find((one) => one.k === k);
+  const isBusy = (Object.keys(phases) as Phase[]).some((phase) => isInFlight(phase));
+  const evidence = wave === undefined || isBusy ? { healthy: 0, isLost: false } : await readEvidence(db, row, wave.k);
+  const facts: WaveFacts = {
+    ...evidence,
+    wave:
+      wave === undefined
+        ? null
+        : { ...wave, bakeUntilMs: wave.bakeUntil?.getTime() ?? null, needsEvidence: needsEvidence(row, wave) },
+    isCatchUp,
+    phases,
+    offline,
+    holds: row.holds,
+    // A revert waits for no offline host: catch-up returns it to the same state.
+    policy: row.isRevert ? { action: "skip", afterMs: 0 } : row.policy.offline,
+    startedMs: ((wave === undefined ? row.failuresFrom : wave.waitsFrom) ?? now).getTime(),
+    nowMs: now.getTime(),
+  };
+  return { decision: decideWave(facts), facts, wave };
+}
+
+export const needsEvidence = (row: RolloutRow, wave: WaveRow): boolean => !row.isRevert && !wave.isEvidenceWaived;
+
+/** Decides again on the locked rollout, since a retry or a joiner may have come. Returns whether the wave has ended. */
+export async function advanceWave(pool: Pool, name: RolloutName, k: number, now: Date): Promise<boolean> {
+  let hasEnded = false;
+  await transaction(pool, (tx) =>
+    changeRollout(tx, name, now, async (row) => {
+      if (isFinalState(row.state) || row.ending !== null || (await checkRegressions(tx, row, now))) return;
+      const counts = await countWave(tx, { ...name, k, direction: "forward", now });
+      const decided = await readDecision(tx, row, k, counts, now);
+      await carryOut(tx, row, k, decided, now);
+      hasEnded = decided.decision.do === "end";
+    }),
+  );
+  return hasEnded;
+}
+
+async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts, wave }: Decided, now: Date) {
+  const { fleet, n, holds } = row;
+  if (decision.do === "hold_offline") await holdForOffline(tx, row, facts.offline, now);
+  if (decision.do === "bake" || decision.do === "end")
+    await setWave(tx, fleet, n, k, decision.do === "end" ? "ended" : "baking", now);
+  if (decision.do === "lift_no_evidence") {
+    await extendBake(tx, row, k, now.getTime() - Date.parse(holds.no_evidence?.at ?? now.toISOString()));
+    await setHolds(tx, row, withoutHold(holds, "no_evidence"));
+  }
+  if (decision.do !== "hold_no_evidence") return;
+  const reason = describeNoEvidence(wave?.name ?? "", facts);
+  await setHolds(tx, row, { ...holds, no_evidence: { at: now.toISOString(), by: "system", reason } });
+  // A threshold has notified people already.
+  if (holds.threshold === undefined) await notePaused(tx, row, reason, now);
+  const entry = { principal: "system", action: "rollout.no_evidence", object: `rollout/${fleet}/${n}` };
+  await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason } }, now);
+}
+
+export async function holdForOffline(tx: Db, row: RolloutRow, offline: number, now: Date): Promise<void> {
+  const operator = { at: now.toISOString(), by: "system", reason: `${offline} hosts did not come back in time` };
+  await setHolds(tx, row, { operator, ...row.holds });
+}

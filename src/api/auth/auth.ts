@@ -1,0 +1,180 @@
+/**
+ * Who asks, and may they. Nothing is answered without a credential except routes that say `access: "open"`; reading needs
+ * `viewer`, changing needs `operator`, unless a route asks for more. Presented credentials that are refused are audited
+ * and rate limited; a request without any is only refused.
+ */
+import "@fastify/rate-limit";
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import { failure } from "../../domain/errors.ts";
+import { mayAct, type Role } from "../../domain/rest/auth/roles.ts";
+import { audit, type AuditScope } from "../../store/auth/audit.ts";
+import type { Pool } from "../../store/database.ts";
+import { findSession, type SessionWay } from "../../store/auth/sessions.ts";
+import { findApiToken } from "../../store/auth/tokens.ts";
+import { sessionSecretOf } from "./session-cookie.ts";
+
+/** `open`: no credential, or one that the route checks itself (webhook, downloads, OpAMP). */
+type Access = "open" | Role;
+export type Principal = {
+  /** Who is accountable: the owner of a token, the user of a session. */
+  name: string;
+  role: Role;
+  via: "token" | "session";
+  /** The API token, when one was used. */
+  token?: { id: string; name: string };
+  /** The session, when one was used. */
+  session?: { id: string; via: SessionWay | null };
+};
+
+declare module "fastify" {
+  interface FastifyContextConfig {
+    access?: Access;
+  }
+  interface FastifyRequest {
+    principal: Principal | null;
+    /** What of this request is in the audit log as refused. */
+    noted: AuditScope;
+  }
+}
+
+export type AuthDeps = {
+  pool: Pool;
+  now: () => Date;
+  apiTokens: boolean;
+  publicUrl: string;
+  /** Whether browsers reach us by https. */
+  secure: boolean;
+  limits: Limits;
+};
+
+/** Refused credentials per address and minute, after which the answer is 429 and no audit row is written. */
+const REFUSALS_PER_MINUTE = 20;
+
+/**
+ * Requests of one principal a minute and API process. Far above what people and pages do: a script that runs wild is told to
+ * wait before it takes the database from everybody else. `pause` and `abort` are never among those that wait.
+ */
+export type Limits = { readsPerMinute: number; changesPerMinute: number };
+export const LIMITS: Limits = { readsPerMinute: 6_000, changesPerMinute: 600 };
+
+/** Guards every route of `app` that is registered later. */
+export function guard(app: FastifyInstance, deps: AuthDeps): void {
+  const countRefusal = app.createRateLimit({
+    max: REFUSALS_PER_MINUTE,
+    timeWindow: 60_000,
+    keyGenerator: (request) => `refused:${request.ip}`,
+  });
+  const countFor = countRequests(app, deps.limits);
+  app.decorateRequest("principal", null);
+  app.decorateRequest("noted");
+  app.addHook("onRequest", async (request) => {
+    request.noted = { refused: 0 };
+  });
+  app.addHook("onRequest", async (request) => {
+    const access = accessOf(request);
+    if (access === "open") return;
+    const principal = await authenticate(request, deps);
+    if (principal === undefined) {
+      if (!presentsCredential(request, deps)) throw failure("unauthenticated", undefined);
+      const limit = await countRefusal(request);
+      if (!limit.isAllowed && limit.isExceeded) throw failure("rate_limited", { retryAfterS: limit.ttlInSeconds });
+      await auditRefusal(request, deps, "unknown", "unauthenticated");
+      throw failure("unauthenticated", undefined);
+    }
+    request.principal = principal;
+    const mayStop = stopsSomething(request) && mayAct(principal.role, access);
+    if (!mayStop) await countFor(request);
+    if (principal.via === "session" && !isSafe(request.method) && !isOwnOrigin(request, deps.publicUrl)) {
+      await auditRefusal(request, deps, principal.name, "cross_origin");
+      throw failure("cross_origin", undefined);
+    }
+    if (!mayAct(principal.role, access)) {
+      await auditRefusal(request, deps, principal.name, "forbidden");
+      throw failure("forbidden", { need: access, have: principal.role });
+    }
+  });
+}
+
+/** Counts what a principal asks; throws `rate_limited` when it is too much. */
+function countRequests(app: FastifyInstance, limits: Limits): (request: FastifyRequest) => Promise<void> {
+  const limitOf = (kind: string, max: number) =>
+    app.createRateLimit({ max, timeWindow: 60_000, keyGenerator: (request) => `${kind}:${request.principal?.name}` });
+  const [reads, changes] = [limitOf("reads", limits.readsPerMinute), limitOf("changes", limits.changesPerMinute)];
+  return async (request) => {
+    // pieces of an upload come as fast as reading does
+    const isRead = isSafe(request.method) || request.routeOptions.config.idempotency === "none";
+    const limit = await (isRead ? reads : changes)(request);
+    if (!limit.isAllowed && limit.isExceeded) throw failure("rate_limited", { retryAfterS: limit.ttlInSeconds });
+  };
+}
+
+const stopsSomething = (request: FastifyRequest): boolean => {
+  const { control } = (request.params ?? {}) as { control?: unknown };
+  return control === "pause" || control === "abort";
+};
+
+/** The principal of a guarded request. */
+export function principalOf(request: FastifyRequest): Principal {
+  if (request.principal === null) throw failure("unauthenticated", undefined);
+  return request.principal;
+}
+
+/** Who presents a live credential; undefined for none, an unknown, expired or revoked one. */
+export async function authenticate(request: FastifyRequest, deps: AuthDeps): Promise<Principal | undefined> {
+  const bearer = bearerOf(request);
+  if (bearer !== undefined) {
+    const token = deps.apiTokens ? await findApiToken(deps.pool, bearer, deps.now()) : undefined;
+    return token && { name: token.owner, role: token.role, via: "token", token: { id: token.id, name: token.name } };
+  }
+  const secret = sessionSecretOf(request, deps.secure);
+  if (secret === undefined) return undefined;
+  const session = await findSession(deps.pool, secret, deps.now());
+  if (session === undefined) return undefined;
+  const { id, principal: name, role, via } = session;
+  return { name, role, via: "session", session: { id, via } };
+}
+
+const accessOf = (request: FastifyRequest): Access => {
+  // an unknown path below the API tells nothing to who has no credential
+  if (request.is404) return request.url.startsWith("/api/") ? "viewer" : "open";
+  return request.routeOptions.config.access ?? (isSafe(request.method) ? "viewer" : "operator");
+};
+const isSafe = (method: string): boolean => method === "GET" || method === "HEAD" || method === "OPTIONS";
+
+const bearerOf = (request: FastifyRequest): string | undefined =>
+  /^Bearer +(\S{1,512})$/i.exec(request.headers.authorization ?? "")?.[1];
+
+const presentsCredential = (request: FastifyRequest, { secure }: AuthDeps): boolean =>
+  request.headers.authorization !== undefined || sessionSecretOf(request, secure) !== undefined;
+
+/**
+ * Browsers say where a request that changes something comes from; a page of another origin may not act with the session's
+ * cookie, and who says nothing is no browser and has no use for one. Of `publicUrl` the scheme counts too; an address past it
+ * (a port on the machine itself) is its own origin.
+ */
+const isOwnOrigin = (request: FastifyRequest, publicUrl: string): boolean => {
+  const site = request.headers["sec-fetch-site"];
+  if (site !== undefined && site !== "same-origin") return false;
+  const { origin } = request.headers;
+  if (origin === undefined) return site === "same-origin";
+  const [asked, own] = [URL.parse(origin), URL.parse(publicUrl)];
+  if (asked === null) return false;
+  return asked.host === own?.host ? asked.origin === own.origin : asked.host === request.host;
+};
+
+/** Audits the refusal of a request under its method and route. */
+export async function auditRefusal(
+  request: FastifyRequest,
+  { pool, now }: Pick<AuthDeps, "pool" | "now">,
+  principal: string,
+  code: string,
+): Promise<void> {
+  const detail = {
+    address: request.ip,
+    ...(request.principal?.token !== undefined && { token: request.principal.token.name }),
+  };
+  const action = `${request.method} ${request.routeOptions.url ?? "unknown"}`;
+  const object = request.url.split("?")[0] ?? "";
+  await audit(pool, { principal, action, object, outcome: "refused", code, detail }, now());
+  request.noted.refused += 1;
+}

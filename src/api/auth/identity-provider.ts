@@ -1,0 +1,193 @@
+/**
+ * The identity provider, asked by the authorization code flow with PKCE, state and nonce (OpenID Connect). Nothing of it is
+ * kept but its description: no token outlives the call that got it. What it says is believed only when its signature, issuer,
+ * audience, nonce and time fit; times may be a minute off.
+ */
+import { createHmac } from "node:crypto";
+import * as oidc from "openid-client";
+import type { OidcSettings } from "../../domain/config/oidc.ts";
+import { failure, type Failure } from "../../domain/errors.ts";
+import type { SignInRules } from "../../domain/users/evaluate-sign-in.ts";
+
+export type Claims = Readonly<Record<string, unknown>> & { iss: string; sub: string };
+export type IdentityProvider = {
+  /** Where the browser goes to sign in. Fails with `identity_provider_unavailable`. */
+  begin(secret: string): Promise<URL>;
+  /** What the provider says of who came back at `url`. Fails with `sign_in_refused` or `identity_provider_unavailable`. */
+  finish(secret: string, url: URL): Promise<Claims>;
+  /** Where the browser goes to sign out there too; undefined where the provider has no such page, or is away. */
+  signOutUrl(): Promise<URL | undefined>;
+};
+type Deps = {
+  settings: Omit<OidcSettings, "clientSecret" | keyof SignInRules>;
+  clientSecret: string | undefined;
+  publicUrl: string;
+  /** Plain http towards the provider, in development. */
+  allowHttp: boolean;
+  now: () => Date;
+};
+
+const TIMEOUT_S = 5;
+const CLOCKS_DIFFER_S = 60;
+const DESCRIPTION_KEPT_MS = 10 * 60_000;
+export const CALLBACK_PATH = "/login/oidc/callback";
+
+const TOKENS = ["id_token", "access_token", "token", "response"];
+
+/** All that a sign-in needs follows from the secret in the browser's cookie: no row and no other cookie has it. */
+const derive = (secret: string, what: "state" | "nonce" | "verifier"): string =>
+  createHmac("sha256", secret).update(`myriarch sign-in ${what}`).digest("base64url");
+export const stateOf = (secret: string): string => derive(secret, "state");
+
+/** Asks nobody until somebody signs in: a provider that is away keeps no server from its start. */
+export function createIdentityProvider(deps: Deps): IdentityProvider {
+  const describe = describeOnce(deps);
+  return {
+    async begin(secret) {
+      const provider = await describe();
+      return oidc.buildAuthorizationUrl(provider, {
+        redirect_uri: deps.publicUrl + CALLBACK_PATH,
+        scope: deps.settings.scopes.join(" "),
+        state: stateOf(secret),
+        nonce: derive(secret, "nonce"),
+        code_challenge: await oidc.calculatePKCECodeChallenge(derive(secret, "verifier")),
+        code_challenge_method: "S256",
+      });
+    },
+    async finish(secret, url) {
+      // addresses are kept by browsers and proxies: what a token would open is not sent in one
+      if (TOKENS.some((name) => url.searchParams.has(name)))
+        throw failure("sign_in_refused", { because: "the provider's answer has a token in its address" });
+      const provider = await describe();
+      try {
+        const answer = await oidc.authorizationCodeGrant(provider, url, {
+          expectedState: stateOf(secret),
+          expectedNonce: derive(secret, "nonce"),
+          pkceCodeVerifier: derive(secret, "verifier"),
+          idTokenExpected: true,
+        });
+        const said = answer.claims();
+        if (said === undefined) throw failure("sign_in_refused", { because: "the provider says nothing of you" });
+        // many providers name groups and address only there
+        if (provider.serverMetadata().userinfo_endpoint === undefined) return said;
+        return { ...said, ...(await oidc.fetchUserInfo(provider, answer.access_token, said.sub)), iss: said.iss };
+      } catch (error) {
+        throw explain(error);
+      }
+    },
+    async signOutUrl() {
+      const provider = await describe();
+      if (provider.serverMetadata().end_session_endpoint === undefined) return undefined;
+      return oidc.buildEndSessionUrl(provider, { post_logout_redirect_uri: `${deps.publicUrl}/` });
+    },
+  };
+}
+
+/** The provider's description, read once in ten minutes however many sign in; a failure is not kept. */
+function describeOnce(deps: Deps): () => Promise<oidc.Configuration> {
+  let kept: { provider: Promise<oidc.Configuration>; skewS: number; untilMs: number } | undefined;
+  return async () => {
+    // the library reads the machine's clock: here there is one clock
+    const skewS = Math.round((deps.now().getTime() - Date.now()) / 1_000);
+    if (kept === undefined || kept.skewS !== skewS || kept.untilMs < Date.now()) {
+      const mine = { provider: discover(deps, skewS), skewS, untilMs: Date.now() + DESCRIPTION_KEPT_MS };
+      kept = mine;
+      mine.provider.catch(() => {
+        if (kept === mine) kept = undefined;
+      });
+    }
+    return kept.provider;
+  };
+}
+
+async function discover(deps: Deps, skewS: number): Promise<oidc.Configuration> {
+  const { issuer, clientId } = deps.settings;
+  try {
+    return await oidc.discovery(
+      new URL(issuer),
+      clientId,
+      { [oidc.clockTolerance]: CLOCKS_DIFFER_S, [oidc.clockSkew]: skewS },
+      authenticationOf(deps.clientSecret),
+      {
+        timeout: TIMEOUT_S,
+        // signatures are checked although the answer came over TLS
+        execute: [oidc.enableNonRepudiationChecks, ...(deps.allowHttp ? [allowHttp] : [])],
+      },
+    );
+  } catch (error) {
+    throw away(error);
+  }
+}
+
+// oxlint-disable-next-line typescript/no-deprecated -- marked so that it stands out; only in mode: development
+const allowHttp = oidc.allowInsecureRequests;
+
+/** As the provider's description says; `client_secret_basic` is what it means when it says nothing. */
+const authenticationOf = (secret: string | undefined): oidc.ClientAuth => {
+  if (secret === undefined) return oidc.None();
+  const [basic, post] = [oidc.ClientSecretBasic(secret), oidc.ClientSecretPost(secret)];
+  return (server, client, body, headers) => {
+    const methods = server.token_endpoint_auth_methods_supported;
+    const byPost = methods !== undefined && !methods.includes("client_secret_basic");
+    return (byPost ? post : basic)(server, client, body, headers);
+  };
+};
+
+/** Codes of the library that mean: its answer came, and does not fit. */
+const UNFIT =
+  /^OAUTH_(INVALID_RESPONSE|JWT_CLAIM_COMPARISON_FAILED|JSON_ATTRIBUTE_COMPARISON_FAILED|KEY_SELECTION_FAILED)$/;
+/** What providers answer to a code that was used, is foreign or too old. */
+const CODE_REFUSED = "invalid_grant";
+
+/** The provider's errors by their codes only: texts and parameters of its answers may hold codes and tokens. */
+function explain(error: unknown): Failure {
+  if (error instanceof oidc.AuthorizationResponseError)
+    return failure("sign_in_refused", { because: `the provider answered ${codeText(error.error)}` }, plain(error));
+  if (error instanceof oidc.ResponseBodyError && error.error === CODE_REFUSED)
+    return failure(
+      "sign_in_refused",
+      { because: "the provider does not know this code, or it was used" },
+      plain(error),
+    );
+  if (error instanceof oidc.ClientError && error.code === "OAUTH_JWT_TIMESTAMP_CHECK_FAILED") {
+    const because = "the provider's answer is too old, or its clock and the server's differ by more than a minute";
+    return failure("sign_in_refused", { because }, plain(error));
+  }
+  if (error instanceof oidc.ClientError && UNFIT.test(error.code ?? ""))
+    return failure(
+      "sign_in_refused",
+      { because: "the provider's answer does not fit this sign-in, or is not its own" },
+      plain(error),
+    );
+  return away(error);
+}
+
+const away = (error: unknown): Failure => {
+  const said = refusalOf(error);
+  const code = error instanceof oidc.ClientError ? error.code : undefined;
+  const because =
+    said !== undefined
+      ? `it refuses this server: ${said}`
+      : code === undefined || code === "OAUTH_TIMEOUT"
+        ? "it does not answer"
+        : `its answer cannot be used: ${code}`;
+  return failure("identity_provider_unavailable", { because }, plain(error));
+};
+
+/** What the provider says against this server itself: in the body, or where it asks for other credentials. */
+function refusalOf(error: unknown): string | undefined {
+  if (error instanceof oidc.ResponseBodyError) return codeText(error.error);
+  if (!(error instanceof oidc.WWWAuthenticateChallengeError)) return undefined;
+  const code = error.cause.find(({ parameters }) => parameters.error !== undefined)?.parameters.error;
+  return code === undefined ? "its credentials are not accepted" : codeText(code);
+}
+
+const codeText = (code: string): string => (/^[\w.-]{1,60}$/.test(code) ? code : "an error");
+
+/** For the log: name, code and text of an error without what the library attaches to it. */
+const plain = (error: unknown): Error => {
+  if (!(error instanceof Error)) return new Error("unknown");
+  const { code, cause } = error as { code?: unknown; cause?: unknown };
+  const why = cause instanceof Error ? `: ${cause.message}` : "";
+  return new Error(`${error.name}${typeof code === "string" ? ` ${code}` : ""}: ${error.message}${why}`);
+};

@@ -1,0 +1,33 @@
+/**
+ * Every refused change is in the audit log, once: routes that know more than the request note it themselves, and what none
+ * noted (a body that does not fit, a name that is taken or not there) is noted here before it is answered.
+ */
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import type { ErrorCode } from "../../domain/errors.ts";
+import { countingAudits } from "../../store/auth/audit.ts";
+import type { Pool } from "../../store/database.ts";
+import { auditRefusal } from "../auth/auth.ts";
+
+/** Nothing is refused by these: the same request is answered in a moment. */
+const LATER: ReadonlySet<ErrorCode> = new Set(["idempotency_in_progress", "rate_limited"]);
+
+/** Adds the hooks to the routes of `api` that are registered later, in its scope. */
+export function auditRefusals(api: FastifyInstance, deps: { pool: Pool; now: () => Date }): void {
+  // by callback: the handler runs inside
+  api.addHook("preHandler", (request, _reply, done) => countingAudits(request.noted, done));
+  api.addHook("onSend", async (request, reply, payload) => {
+    const { principal, failedWith: code } = request;
+    const { statusCode: status } = reply;
+    if (principal === null || code === null || status < 400 || status >= 500 || LATER.has(code)) return payload;
+    if (!isChange(request) || request.noted.refused > 0) return payload;
+    // the refusal stands; what is missing in the log is in the server's
+    await auditRefusal(request, deps, principal.name, code).catch((error: Error) =>
+      request.log.error({ err: error, code }, "a refusal could not be audited"),
+    );
+    return payload;
+  });
+}
+
+/** What only reads, and what is repeated as often as somebody likes (pieces of an upload), changes nothing by itself. */
+const isChange = (request: FastifyRequest): boolean =>
+  !["GET", "HEAD", "OPTIONS"].includes(request.method) && request.routeOptions.config.idempotency !== "none";

@@ -1,0 +1,14 @@
+/** Cursors that only their own list can read. */
+import type { z } from "zod";
+import { failure } from "../../domain/errors.ts";
+
+export const writeCursor = (place: unknown): string => Buffer.from(JSON.stringify(place)).toString("base64url");
+
+/** The place that `text` names. Throws `invalid_request` for whatever this list did not write. */
+export function readCursor<T>(text: string, shape: z.ZodType<T>): T {
+  try {
+    return shape.parse(JSON.parse(Buffer.from(text, "base64url").toString("utf8")));
+  } catch (error) {
+    throw failure("invalid_request", { message: "the cursor is not one of this list" }, error);
+  }
+}

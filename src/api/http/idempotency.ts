@@ -1,0 +1,129 @@
+/**
+ * `Idempotency-Key` on every call that changes something, by one hook: the same key and request get the same answer without
+ * doing it again, the same key with another request is refused, and while the first is being answered others are told to
+ * wait. A key is its principal's, for 24 hours.
+ *
+ * What is kept of an answer may hold a secret (a created token is shown once), and a repeat must give it again: that is when
+ * the first answer was lost. So every body is sealed with a key made from `secrets.keyFile` *and* the Idempotency-Key, of
+ * which only a hash is kept: neither the database nor the database with the server's key opens one, only who sends the key
+ * again can. No route has to remember that it has secrets.
+ *
+ * Answers of 400 and above are not kept: nothing was done, and the repeat is judged anew. A process that dies between its
+ * change and its answer leaves the key to be taken after 15 s; the repeat then does what doing it twice does
+ * (`already_exists` for what has a name).
+ */
+import { createHash } from "node:crypto";
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { Keys } from "../../domain/config/rotation.ts";
+import { failure } from "../../domain/errors.ts";
+import type { Pool } from "../../store/database.ts";
+import {
+  answerCall,
+  claimCall,
+  HELD_MS,
+  holdCall,
+  releaseCall,
+  type CallKey,
+  type StoredAnswer,
+} from "../../store/auth/idempotent-calls.ts";
+import { createSeal } from "../opamp/effective-config/encryption.ts";
+
+/**
+ * `kept` (default): as above. `own`: the route answers repeats by itself, and better (a control that a workflow has not
+ * answered is asked for again); only another request with the same key is refused. `none`: repeating is harmless.
+ */
+type Idempotency = "kept" | "own" | "none";
+
+declare module "fastify" {
+  interface FastifyContextConfig {
+    idempotency?: Idempotency;
+  }
+  interface FastifyRequest {
+    /** The key that this request holds. */
+    heldKey: { call: CallKey; key: string; renew: NodeJS.Timeout } | null;
+  }
+}
+type Deps = { pool: Pool; now: () => Date; keys: Keys };
+
+const KEY = /^[\x21-\x7e]{1,200}$/;
+/** Larger ones are not kept; no route that changes something answers so much. */
+const MAX_ANSWER_BYTES = 256 * 1024;
+const PURPOSE = "myriarch idempotent answer v1";
+const CHANGES = new Set(["POST", "PUT", "PATCH", "DELETE"]);
+
+/** Adds the hooks to the routes of `api` that are registered later, in its scope. */
+export function idempotent(api: FastifyInstance, deps: Deps): void {
+  api.decorateRequest("heldKey", null);
+  api.addHook("preValidation", async (request, reply) => {
+    const mode = request.routeOptions.config.idempotency ?? "kept";
+    const key = request.headers["idempotency-key"];
+    if (key === undefined || mode === "none" || !CHANGES.has(request.method) || request.principal === null)
+      return undefined;
+    if (typeof key !== "string" || !KEY.test(key))
+      throw failure("invalid_request", { message: "Idempotency-Key has 1 to 200 characters that print, and no space" });
+    const call: CallKey = { principal: request.principal.name, keyHash: sha256(key) };
+    const claim = await claimCall(deps.pool, call, hashOf(request), deps.now(), mode === "kept");
+    if (claim.do === "other_request") throw failure("idempotency_key_reused", undefined);
+    if (claim.do === "wait") throw failure("idempotency_in_progress", { retryAfterS: 1 });
+    if (claim.do === "answered") return repeat(reply, deps, key, claim.answer);
+    if (mode === "kept") request.heldKey = { call, key, renew: keepHolding(request, deps, call) };
+    return undefined;
+  });
+  api.addHook("onSend", async (request, reply, payload) => {
+    const held = request.heldKey;
+    if (held === null) return payload;
+    request.heldKey = null;
+    clearInterval(held.renew);
+    await settle(request, reply, deps, held, payload).catch((error: Error) => {
+      // the caller has the answer of what was done; only a repeat would not
+      request.log.error({ err: error }, "the answer to an Idempotency-Key could not be kept");
+    });
+    return payload;
+  });
+}
+
+/** Keeps the answer of what was done, or lets the key go. */
+async function settle(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  { pool, keys }: Deps,
+  { call, key }: { call: CallKey; key: string },
+  payload: unknown,
+): Promise<void> {
+  const { statusCode: status } = reply;
+  if (status >= 400) return void (await releaseCall(pool, call));
+  const body = payload === null || payload === undefined ? "" : payload;
+  if (typeof body !== "string" || Buffer.byteLength(body) > MAX_ANSWER_BYTES) {
+    request.log.warn({ route: request.routeOptions.url }, "this answer is not kept for its Idempotency-Key");
+    return void (await releaseCall(pool, call));
+  }
+  const contentType = (reply.getHeader("content-type") as string | undefined) ?? null;
+  const sealed = body === "" ? null : createSeal(keys, PURPOSE, key).seal(Buffer.from(body));
+  await answerCall(pool, call, { status, contentType, sealed });
+}
+
+/** The first answer once more; the header tells who looks that nothing was done now. */
+function repeat(reply: FastifyReply, { keys }: Deps, key: string, it: StoredAnswer): FastifyReply {
+  reply.code(it.status).header("idempotent-replayed", "true").header("cache-control", "no-store");
+  if (it.contentType !== null) reply.type(it.contentType);
+  if (it.sealed === null) return reply.send();
+  const body = createSeal(keys, PURPOSE, key).open(it.sealed);
+  // sealed before a rotation whose old key is gone: what was done must not be done again
+  if (body === undefined) throw failure("idempotency_key_reused", undefined);
+  return reply.serializer((text: unknown) => String(text)).send(body.toString("utf8"));
+}
+
+function keepHolding(request: FastifyRequest, { pool, now }: Deps, call: CallKey): NodeJS.Timeout {
+  const renew = setInterval(() => {
+    holdCall(pool, call, now()).catch((error: Error) =>
+      request.log.warn({ err: error }, "an Idempotency-Key could not be held on to"),
+    );
+  }, HELD_MS / 3);
+  return renew.unref();
+}
+
+const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
+
+/** Method, address and body; a body that streams has no hash, and its route no kept answers. */
+const hashOf = (request: FastifyRequest): Buffer =>
+  sha256(JSON.stringify([request.method, request.url, request.body ?? null]));

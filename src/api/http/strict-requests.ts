@@ -1,0 +1,88 @@
+/**
+ * What every call refuses before its handler sees it: query parameters that it does not have, ones that stand twice, and
+ * text that no database can hold. A misspelt filter that is ignored would show rows that nobody asked for.
+ */
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import { z } from "zod";
+import { closest } from "../../domain/config/closest.ts";
+import { failure } from "../../domain/errors.ts";
+
+declare module "fastify" {
+  interface FastifyContextConfig {
+    /** Query parameters that the route has. Absent: it is no part of the described API. */
+    queryNames?: readonly string[];
+  }
+}
+
+/** Watches over every route that is registered on `app` and below it later. */
+export function refuseStrangeRequests(app: FastifyInstance): void {
+  app.addHook("onRoute", (route) => {
+    const query: unknown = route.schema?.querystring;
+    if (query instanceof z.ZodObject) route.config = { ...route.config, queryNames: Object.keys(query.shape) };
+    else if (query === undefined && route.schema?.summary !== undefined)
+      route.config = { ...route.config, queryNames: [] };
+  });
+  app.addHook("preValidation", async (request) => {
+    judgeEncoding(request.url);
+    // what others call (balancers, webhooks, downloads) may come with parameters of their own
+    if (request.routeOptions.config.access !== "open") judgeQuery(request, request.routeOptions.config.queryNames);
+    refuseText(request.params, "path");
+    refuseText(request.query, "query");
+    refuseText(request.body, "body");
+    refuseText(request.headers["idempotency-key"], "Idempotency-Key");
+  });
+}
+
+/** The parser leaves what is no UTF-8 as it stands: a filter that nobody wrote. */
+function judgeEncoding(url: string): void {
+  try {
+    decodeURIComponent(url.slice(url.indexOf("?") + 1));
+  } catch (error) {
+    throw failure("invalid_request", { message: "the query is not UTF-8 in percent encoding" }, error);
+  }
+}
+
+function judgeQuery(request: FastifyRequest, known: readonly string[] | undefined): void {
+  const given = request.query;
+  if (known === undefined || typeof given !== "object" || given === null) return;
+  for (const [name, value] of Object.entries(given)) {
+    if (!known.includes(name)) throw failure("invalid_request", { message: unknownText(name, known) });
+    if (Array.isArray(value))
+      throw failure("invalid_request", {
+        message: `the query parameter ${name} stands ${value.length} times: send it once`,
+      });
+  }
+}
+
+const MAX_NAME = 60;
+function unknownText(name: string, known: readonly string[]): string {
+  const shown = JSON.stringify(name.slice(0, MAX_NAME));
+  if (known.length === 0) return `the query parameter ${shown} is not known: this call takes none`;
+  const near = closest(name, known);
+  const hint = near === undefined ? "" : `did you mean ${near}? `;
+  return `the query parameter ${shown} is not known: ${hint}this call takes ${known.join(", ")}`;
+}
+
+/** PostgreSQL holds no NUL, and no half of a character. Not recursive: a body may be nested deeper than a stack. */
+function refuseText(all: unknown, where: string): void {
+  const open: unknown[] = [all];
+  while (open.length > 0) {
+    const value = open.pop();
+    if (typeof value === "string") refuseOne(value, where);
+    else if (isPlain(value)) for (const [key, inner] of Object.entries(value)) open.push(key, inner);
+  }
+}
+
+function refuseOne(text: string, where: string): void {
+  if (text.includes("\0")) throw failure("invalid_request", { message: `the ${where} holds a NUL character` });
+  if (!text.isWellFormed())
+    throw failure("invalid_request", { message: `the ${where} holds half of a character (a lone surrogate)` });
+}
+
+/** Bodies that are streams or bytes are their route's. */
+function isPlain(value: unknown): value is object {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  // what a parser made: of Object, or of a class without members as that of the query is
+  return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
+}

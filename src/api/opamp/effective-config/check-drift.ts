@@ -1,0 +1,91 @@
+/**
+ * Does each collector still run what it was sent? Judged behind the reports, a few at a time and never more than a part of
+ * the processor: reading YAML of ten thousand hosts that come back at once must not keep their messages waiting. What is to
+ * be judged stands in the rows, so a process that dies leaves it to another.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { parse } from "yaml";
+import { compareConfig, driftOf } from "../../../domain/agents/config-compare.ts";
+import { CHANNELS } from "../../../domain/channels.ts";
+import {
+  lockDriftDue,
+  requeueDrifted,
+  writeDrift,
+  type DriftCase,
+  type DriftVerdict,
+} from "../../../store/agent/agent-config.ts";
+import { notify, transaction, type Pool } from "../../../store/database.ts";
+import { readEffective } from "./effective-config.ts";
+import type { Seal } from "./encryption.ts";
+
+export type DriftJudge = { stop: () => Promise<void> };
+type Deps = { pool: Pool; seal: Seal; onError: (error: unknown) => void };
+
+const BATCH = 10;
+const LOOK_MS = 1_000;
+/** After a batch it rests for this many times what the batch took. */
+const REST = 3;
+const MAX_PATHS = 100;
+/**
+ * Stored drift may come from the rules of an older release, so it is checked again at these times after the start. The
+ * second pass covers a rolling upgrade, in which an older process can still take part of the first.
+ */
+const RECHECK_AFTER_MS: readonly number[] = [0, 10 * 60_000];
+
+export function createDriftJudge({ pool, seal, onError }: Deps): DriftJudge {
+  const ending = new AbortController();
+  const rechecksAtMs = RECHECK_AFTER_MS.map((ms) => performance.now() + ms);
+  const step = async (): Promise<number> => {
+    if (performance.now() >= (rechecksAtMs[0] ?? Infinity)) {
+      await requeueDrifted(pool);
+      rechecksAtMs.shift();
+    }
+    return judgeSome(pool, seal);
+  };
+  const work = async (): Promise<void> => {
+    while (!ending.signal.aborted) {
+      const startMs = performance.now();
+      const judged = await step().catch((error: unknown) => {
+        onError(error);
+        return 0;
+      });
+      const restMs = judged === 0 ? LOOK_MS : REST * (performance.now() - startMs);
+      await pause(restMs, undefined, { signal: ending.signal, ref: false }).catch(() => undefined);
+    }
+  };
+  const running = work();
+  return {
+    async stop() {
+      ending.abort();
+      await running;
+    },
+  };
+}
+
+/** Returns how many were judged. */
+async function judgeSome(pool: Pool, seal: Seal): Promise<number> {
+  return transaction(pool, async (tx) => {
+    const cases = await lockDriftDue(tx, BATCH);
+    if (cases.length === 0) return 0;
+    const verdicts: DriftVerdict[] = [];
+    for (const one of cases) {
+      verdicts.push(judgeDrift(one, seal));
+      await new Promise((resolve) => {
+        setImmediate(resolve);
+      });
+    }
+    const changed = await writeDrift(tx, verdicts);
+    if (changed.length > 0) await notify(tx, CHANNELS.agents);
+    return cases.length;
+  });
+}
+
+/** Nothing to compare, or nothing that can be read, is no verdict. */
+function judgeDrift({ uid, effective, of, body, isAcknowledged }: DriftCase, seal: Seal): DriftVerdict {
+  const none = { uid, of: null, paths: null };
+  if (effective === null || of === null || body === null) return none;
+  const running = readEffective(seal, effective);
+  if (running?.merged === undefined) return none;
+  const paths = driftOf(compareConfig(parse(body.toString("utf8")), running.merged), isAcknowledged);
+  return paths === null ? none : { uid, of, paths: paths.slice(0, MAX_PATHS).map((path) => path.slice(0, 500)) };
+}

@@ -1,0 +1,49 @@
+/** Moves stored effective configurations to the key in use: agents report theirs only when it changes. */
+import type { Logger } from "pino";
+import { currentOf, REREAD_MS, type Keys } from "../../../domain/config/rotation.ts";
+import { readSealedConfigs, replaceSealedConfig } from "../../../store/agent/agent-config.ts";
+import type { Pool } from "../../../store/database.ts";
+import { createSeal } from "./encryption.ts";
+
+const BATCH = 100;
+
+/** Makes one pass for each set of several keys; a pass that fails is repeated. Returns the function that stops it. */
+export function keepResealing(pool: Pool, keys: Keys, log: Pick<Logger, "info" | "warn">): () => Promise<void> {
+  let done: readonly Uint8Array[] | undefined;
+  let running: Promise<void> | undefined;
+  let isStopped = false;
+  const pass = async (present: readonly Uint8Array[]): Promise<void> => {
+    const resealed = await reseal(pool, present, () => !isStopped && currentOf(keys) === present);
+    if (resealed === undefined) return;
+    done = present;
+    log.info({ resealed }, "stored configurations use the current key");
+  };
+  const timer = setInterval(() => {
+    const present = currentOf(keys);
+    if (present.length < 2 || present === done) return;
+    running ??= pass(present)
+      .catch((err: unknown) => log.warn({ err }, "stored configurations not re-encrypted yet"))
+      .finally(() => void (running = undefined));
+  }, REREAD_MS);
+  return async () => {
+    isStopped = true;
+    clearInterval(timer);
+    await running;
+  };
+}
+
+/** How many were changed; undefined when the pass was given up. What no key opens is left as it is. */
+async function reseal(pool: Pool, keys: readonly Uint8Array[], isWanted: () => boolean): Promise<number | undefined> {
+  const [inUse, others] = [createSeal(keys.slice(0, 1)), createSeal(keys.slice(1))];
+  let resealed = 0;
+  for (let after: string | undefined; isWanted();) {
+    const rows = await readSealedConfigs(pool, after, BATCH);
+    for (const row of rows) {
+      const plain = others.open(row.sealed);
+      if (plain !== undefined && (await replaceSealedConfig(pool, row, inUse.seal(plain)))) resealed += 1;
+    }
+    if (rows.length < BATCH) return resealed;
+    after = rows.at(-1)?.uid;
+  }
+  return undefined;
+}

@@ -1,0 +1,260 @@
+/**
+ * Sends what is open for an agent that is connected here: when its row says so (NOTIFY), when it connects, and from a
+ * sweep that costs at most ten seconds when a notification was lost. Level, not edge: each time the row is read again,
+ * with its rollout's hold, and `sent_at` is committed before a byte leaves. A crash in between sends it again at the next
+ * connect; the hashes are the same, so an agent that has begun takes it as the same offer.
+ */
+import { UNANSWERED_MS } from "../../../domain/agents/config-state.ts";
+import { isLost, mayLeave, tokenIsHalfSpent } from "../../../domain/agents/offer-gate.ts";
+import { BRAND } from "../../../domain/brand.ts";
+import { CHANNELS } from "../../../domain/channels.ts";
+import { keyInUse, type Keys } from "../../../domain/config/rotation.ts";
+import { acceptsHandover } from "../../../domain/rollout/attempt/config-handover.ts";
+import type { UpdateAttempt } from "../../../domain/update/health-report.ts";
+import { AGENT_CAPABILITY, hasBit, REMOTE_CONFIG_STATUS } from "../../../protocol/messages.ts";
+import type { ServerToAgent } from "../../../protocol/messages.ts";
+import {
+  forgetConfigsSent,
+  forgetPackageFailures,
+  lockAgents,
+  noteConfigsSent,
+  type SentConfig,
+} from "../../../store/agent/agent-config.ts";
+import type { AgentRecord } from "../../../store/agent/agents.ts";
+import { transaction, type Db, type Pool } from "../../../store/database.ts";
+import type { Listener } from "../../../store/listen.ts";
+import {
+  gateOf,
+  lockOpenOffers,
+  markAllSent,
+  recipientsDue,
+  takeBackLost,
+  type OpenOffer,
+} from "../../../store/offer/offers-delivery.ts";
+import { chooseBaseUrl } from "../../downloads/base-url.ts";
+import { mintDownloadToken } from "../../downloads/download-token.ts";
+import type { Connection } from "../transport/connection.ts";
+import type { PackageStatusView } from "../ingest/apply-report.ts";
+import { noteSent } from "./note-sent.ts";
+import { configMessage, packageMessage, sendableOf, type Sendable } from "./offer-message.ts";
+import type { Registry } from "../ingest/registry.ts";
+
+export type Delivery = {
+  /**
+   * The agent's open offer is looked at soon: resolves when it was. A connection that is not `ready` only notes that it is
+   * `due`: whoever answers its next request wakes the agent again then.
+   */
+  wake(uid: string): Promise<void>;
+  /** Everything that waits or whose token is half spent is looked at. */
+  sweep(): Promise<void>;
+  /** Resolves when nothing is being delivered; nothing new begins. */
+  stop(): Promise<void>;
+};
+type DeliverySettings = { downloadTokenTtlMs: number; agentBaseUrls: readonly string[]; publicUrl: string };
+type Deps = {
+  pool: Pool;
+  listener: Listener;
+  registry: Registry;
+  settings: DeliverySettings;
+  /** Signs download tokens: the first of `secrets.keyFile`. */
+  keys: Keys;
+  now: () => Date;
+  onError: (error: unknown) => void;
+};
+
+/** Recipients of one transaction. While it runs the next ones gather. */
+const BATCH = 200;
+const SWEEP_ROWS = 5_000;
+
+export function createDelivery(deps: Deps): Delivery {
+  const { listener, registry, onError } = deps;
+  const waiting = new Set<string>();
+  let running: Promise<void> | undefined;
+  const ending = new AbortController();
+
+  const work = async (): Promise<void> => {
+    while (waiting.size > 0 && !ending.signal.aborted) {
+      const uids = Array.from(waiting).slice(0, BATCH);
+      for (const uid of uids) waiting.delete(uid);
+      try {
+        await deliver(uids, deps);
+      } catch (error) {
+        // The rows still say what is open: the sweep comes back to them.
+        onError(error);
+      }
+    }
+    running = undefined;
+  };
+  const wake = async (uid: string): Promise<void> => {
+    const connection = registry.get(uid)?.connection;
+    if (ending.signal.aborted || connection === undefined) return;
+    connection.due = !connection.ready;
+    if (connection.due) return;
+    waiting.add(uid);
+    running ??= Promise.resolve().then(work);
+    await running;
+  };
+  const wakeAll = (): void => {
+    for (const { uid } of registry.all()) void wake(uid);
+  };
+  const off = listener.on(CHANNELS.offers, (payload) => {
+    if (payload) void wake(payload);
+    else wakeAll();
+  });
+  return {
+    wake,
+    async sweep() {
+      const { downloadTokenTtlMs: ttlMs } = deps.settings;
+      const ago = (ms: number): Date => new Date(deps.now().getTime() - ms);
+      const before = { halfSpent: ttlMs > 0 ? ago(ttlMs / 2) : null, unanswered: ago(UNANSWERED_MS) };
+      for (const uid of await recipientsDue(deps.pool, before, SWEEP_ROWS)) void wake(uid);
+    },
+    async stop() {
+      ending.abort();
+      off();
+      await running;
+    },
+  };
+}
+
+type Parcel = { uid: string; offer: OpenOffer; what: Sendable; record: AgentRecord; connection: Connection };
+
+async function deliver(uids: readonly string[], deps: Deps): Promise<void> {
+  const parcels = await transaction(deps.pool, async (tx) => {
+    const open = await lockOpenOffers(tx, uids, deps.now());
+    const lost = Array.from(open).filter(([uid, offer]) => cameToNothing(uid, offer, deps));
+    await takeBackLost(
+      tx,
+      lost.map(([, { id }]) => id),
+      deps.now(),
+    );
+    for (const [uid] of lost) open.delete(uid);
+    const ready = Array.from(open).flatMap(([uid, offer]) => pack(uid, offer, deps));
+    const sendings = ready.map(({ offer, what }) => ({ offer: offer.id, withToken: what.kind === "package" }));
+    const sent = await markAllSent(tx, sendings, deps.now());
+    const leaving = ready.filter(({ offer }) => sent.has(offer.id));
+    await noteHandovers(tx, leaving);
+    await noteConfigsSent(tx, leaving.flatMap(configOf), deps.now());
+    await forgetPackageFailures(tx, leaving.flatMap(newPackageOf));
+    return leaving;
+  });
+  for (const { uid, offer, what, record, connection } of parcels) {
+    // Whoever went away meanwhile gets it at the next connect.
+    if (connection.agent?.uid !== uid) continue;
+    const tokenAtMs = deps.now().getTime();
+    connection.sent = { offer: offer.id, tokenAtMs };
+    forgetOlder(record, offer, what);
+    connection.send(messageFor(uid, what, record, tokenAtMs, deps));
+  }
+}
+
+async function noteHandovers(tx: Db, leaving: readonly Parcel[]): Promise<void> {
+  const hosts = leaving.flatMap(({ offer, what }) => (what.kind === "package" && what.config ? [offer.host] : []));
+  if (hosts.length === 0) return;
+  // Collectors and updaters at once: locked one kind after the other, they would deadlock with the writer of reports.
+  await lockAgents(tx, [...hosts, ...leaving.map(({ uid }) => uid)]);
+  await forgetConfigsSent(tx, hosts);
+}
+
+const configOf = ({ uid, offer, what }: Parcel): SentConfig[] =>
+  what.kind === "config"
+    ? [{ uid, hash: what.configHash, by: offer.direction === "take_back" ? "take_back" : "offer" }]
+    : [];
+
+const newPackageOf = ({ uid, offer, what }: Parcel): { recipient: string; packagesHash: string }[] =>
+  what.kind === "package" && offer.sentAt === null
+    ? [{ recipient: uid, packagesHash: what.packagesHash.toString("hex") }]
+    : [];
+
+/** An older failure of the same thing says nothing of the offer that leaves now. */
+function forgetOlder(record: AgentRecord, offer: OpenOffer, what: Sendable): void {
+  if (what.kind === "config") noteSent(record, what.configHash);
+  else if (offer.sentAt === null && hasFailed(record, what.packagesHash)) record.packageStatus = null;
+}
+
+const hasFailed = ({ packageStatus }: AgentRecord, packagesHash: Buffer): boolean => {
+  const status = packageStatus as PackageStatusView | null;
+  return status?.status === "install_failed" && status.allPackagesHash === packagesHash.toString("hex");
+};
+
+/** None when nothing leaves for this agent now. */
+function pack(uid: string, offer: OpenOffer, deps: Deps): Parcel[] {
+  const { connection, record } = deps.registry.get(uid) ?? {};
+  if (connection === undefined || record === undefined) return [];
+  if (!connection.ready) {
+    connection.due = true;
+    return [];
+  }
+  const what = whatToSend(offer, connection, record, deps);
+  return what === undefined ? [] : [{ uid, offer, what, record, connection }];
+}
+
+/** Sent over a connection that is gone, and nothing that the agent reports since it is back knows of it. */
+function cameToNothing(uid: string, offer: OpenOffer, { registry }: Deps): boolean {
+  const agent = registry.get(uid);
+  const { connection, record } = agent ?? {};
+  // Who was asked for its whole state may have something to say yet.
+  if (connection === undefined || record === undefined || agent?.askedFull === true) return false;
+  // Who is between two parts has begun, and finishes: the second is sent again.
+  return isLost(gateOf(offer), offer.isSecondPart || connection.sent?.offer === offer.id || knowsOf(record, offer));
+}
+
+function knowsOf(record: AgentRecord, { kind, configHash, packagesHash, version, sentAt }: OpenOffer): boolean {
+  if (kind === "config" && configHash !== null) return wasReceived(record, configHash);
+  const status = record.packageStatus as PackageStatusView | null;
+  if (status !== null && status.allPackagesHash === packagesHash?.toString("hex")) return true;
+  const attempt = record.updateAttempt as UpdateAttempt | null;
+  return (
+    attempt?.version === version && BigInt(attempt?.startNanos ?? 0) >= BigInt(sentAt?.getTime() ?? 0) * 1_000_000n
+  );
+}
+
+/** Undefined: nothing leaves now. */
+function whatToSend(offer: OpenOffer, connection: Connection, record: AgentRecord, deps: Deps): Sendable | undefined {
+  if (!mayLeave(gateOf(offer))) return undefined;
+  const what = sendableOf(offer);
+  if (what === undefined) return undefined;
+  const needed = what.kind === "config" ? AGENT_CAPABILITY.acceptsRemoteConfig : AGENT_CAPABILITY.acceptsPackages;
+  if (!hasBit(record.capabilities, needed)) return undefined;
+  // Packages go to updaters only: an agent of another name that accepts packages is none of ours.
+  if (what.kind === "package" && record.kind !== "updater") return undefined;
+  // An updater that was downgraded since would install the binary alone.
+  if (what.kind === "package" && what.config && !acceptsHandover(record.attributes[BRAND.attributes.features]))
+    return undefined;
+  return isNews(offer, what, connection, record, deps) ? what : undefined;
+}
+
+/** Whether the agent has not got this from us already, over this connection or by its own report. */
+function isNews(offer: OpenOffer, what: Sendable, { sent }: Connection, record: AgentRecord, deps: Deps): boolean {
+  if (offer.sentAt === null) return true;
+  if (what.kind === "config")
+    // The hash counts, whatever became of it: a configuration that FAILED was received too, also by an agent that returned
+    // to the one before since.
+    return (
+      sent?.offer !== offer.id &&
+      (!wasReceived(record, what.configHash) || isLeftApplying(record, offer.sentAt, deps.now()))
+    );
+  const tokenAtMs = sent?.offer === offer.id ? sent.tokenAtMs : (offer.tokenAt?.getTime() ?? 0);
+  // The host has it and failed: its backoff decides when it tries again, a reconnect is no reason to send it once more.
+  if (sent?.offer !== offer.id && !hasFailed(record, what.packagesHash)) return true;
+  return tokenIsHalfSpent(tokenAtMs, deps.settings.downloadTokenTtlMs, deps.now().getTime());
+}
+
+/**
+ * A supervisor that was killed while it applied a configuration runs it after its restart, and says APPLYING for ever. It
+ * answers when it gets the same bytes again.
+ */
+const isLeftApplying = ({ remoteConfigStatus }: AgentRecord, sentAt: Date, now: Date): boolean =>
+  remoteConfigStatus === REMOTE_CONFIG_STATUS.applying && now.getTime() - sentAt.getTime() >= UNANSWERED_MS;
+
+const wasReceived = ({ remoteConfigHash, failedConfigHash }: AgentRecord, hash: Buffer): boolean =>
+  remoteConfigHash?.equals(hash) === true || failedConfigHash?.equals(hash) === true;
+
+function messageFor(uid: string, what: Sendable, record: AgentRecord, issuedAtMs: number, deps: Deps): ServerToAgent {
+  if (what.kind === "config") return configMessage(uid, what.body, what.configHash);
+  const { agentBaseUrls, publicUrl } = deps.settings;
+  const endpoint = record.attributes[BRAND.attributes.serverEndpoint];
+  const base = chooseBaseUrl(typeof endpoint === "string" ? endpoint : undefined, agentBaseUrls, publicUrl);
+  const token = mintDownloadToken(keyInUse(deps.keys), { artifact: what.artifact.id, agent: uid, issuedAtMs });
+  return packageMessage(uid, what, { base, token });
+}

@@ -1,0 +1,98 @@
+/**
+ * Which schemas have a name of their own in the description, so that clients can name them too and nothing is written
+ * out twice. Whatever is missing here is described in place, which is right as well.
+ */
+import { z } from "zod";
+import * as agentConfig from "../../domain/rest/agent-config.ts";
+import * as agent from "../../domain/rest/agent.ts";
+import * as artifact from "../../domain/rest/artifact.ts";
+import * as audit from "../../domain/rest/auth/audit.ts";
+import * as depot from "../../domain/rest/depot.ts";
+import * as fleet from "../../domain/rest/fleet.ts";
+import * as freeze from "../../domain/rest/freeze.ts";
+import * as gitObjects from "../../domain/rest/gitops-objects.ts";
+import * as gitops from "../../domain/rest/gitops.ts";
+import * as notice from "../../domain/rest/notice.ts";
+import * as notification from "../../domain/rest/notification.ts";
+import * as overview from "../../domain/rest/overview.ts";
+import * as plan from "../../domain/rest/plan.ts";
+import { problem } from "../../domain/rest/problem.ts";
+import * as release from "../../domain/rest/release.ts";
+import * as retention from "../../domain/rest/retention.ts";
+import * as pages from "../../domain/rest/rollout-pages.ts";
+import * as rollout from "../../domain/rest/rollout.ts";
+import * as system from "../../domain/rest/system.ts";
+import * as token from "../../domain/rest/auth/token.ts";
+import * as upload from "../../domain/rest/upload.ts";
+import * as choice from "../../domain/rest/version-choice.ts";
+
+/** Answers only: what a client sends is described where it is sent. */
+const NAMED = {
+  Problem: problem,
+  Agent: agent.agent,
+  AgentPage: agent.agentPage,
+  AgentDetail: agent.agentDetail,
+  Explanation: agent.explanation,
+  AgentConfig: agentConfig.agentConfig,
+  CommandAnswer: agentConfig.commandAnswer,
+  Artifact: artifact.artifact,
+  AuditVerdict: audit.auditVerdict,
+  Depot: depot.depot,
+  DepotList: depot.depotList,
+  DepotExplanation: depot.depotExplanation,
+  CopyMatrix: depot.copyMatrix,
+  ReplicationHistory: depot.replicationHistory,
+  Fleet: fleet.fleet,
+  RenderPreview: fleet.renderPreview,
+  Freeze: freeze.freeze,
+  FreezeSet: freeze.freezeSet,
+  FreezesLifted: freeze.freezesLifted,
+  AppliedCommits: gitops.appliedCommits,
+  GitIssue: gitops.issue,
+  GitIssues: gitops.gitopsIssues,
+  GitObject: gitObjects.gitObject,
+  GitObjectDetail: gitObjects.gitObjectDetail,
+  GitObjects: gitObjects.gitObjects,
+  GitStatus: gitops.gitopsStatus,
+  Notice: notice.notice,
+  NoticePage: notice.noticePage,
+  Notification: notification.notification,
+  NotificationTargets: notification.notificationTargets,
+  Overview: overview.overview,
+  SearchResult: overview.searchResult,
+  FleetPreview: plan.fleetPreview,
+  PlanPreview: plan.planPreview,
+  Release: release.release,
+  ReleaseChange: release.releaseChange,
+  ReleaseDeleted: release.releaseDeleted,
+  RetentionItem: retention.retentionItem,
+  RetentionList: retention.retentionList,
+  PinAnswer: retention.pinAnswer,
+  RolloutSummary: rollout.rolloutSummary,
+  RolloutDetail: rollout.rolloutDetail,
+  Attempt: rollout.attempt,
+  Target: rollout.target,
+  TargetDetail: rollout.targetDetail,
+  ShortRows: pages.shortRows,
+  Failures: pages.failures,
+  RolloutLog: pages.rolloutLog,
+  ControlAnswer: rollout.controlAnswer,
+  Me: system.me,
+  System: system.system,
+  CreatedApiToken: token.createdApiToken,
+  CreatedEnrollmentToken: token.createdEnrollmentToken,
+  DeniedCertificates: token.deniedCertificates,
+  EnrolmentSnippet: token.enrolmentSnippet,
+  Upload: upload.upload,
+  Uploaded: upload.uploaded,
+  VersionChoice: choice.versionChoice,
+  Choosable: choice.choosable,
+  ChoosableList: choice.choosableList,
+  ChoiceChange: choice.choiceChange,
+} as const;
+
+/** Gives them their names; what is said of them already stays. Naming them again changes nothing. */
+export function nameSchemas(): void {
+  for (const [id, schema] of Object.entries(NAMED))
+    z.globalRegistry.add(schema, { ...z.globalRegistry.get(schema), id });
+}

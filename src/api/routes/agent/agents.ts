@@ -1,0 +1,284 @@
+/** Agents: list, read, explain, delete. */
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { isSecretKey, MASK } from "../../../domain/agents/redact-config.ts";
+import { BRAND } from "../../../domain/brand.ts";
+import { CHANNELS } from "../../../domain/channels.ts";
+import { failure } from "../../../domain/errors.ts";
+import * as rest from "../../../domain/rest/agent.ts";
+import { uid } from "../../../domain/rest/common.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import type { HostAttempt } from "../../../domain/explain/explain-walk.ts";
+import {
+  countFacets,
+  countMatching,
+  listAgents,
+  readAgent,
+  type AgentDetailView,
+  type AgentView,
+} from "../../../store/agent/agent-list.ts";
+import { appendAudit } from "../../../store/auth/audit.ts";
+import { notify, transaction, type Pool } from "../../../store/database.ts";
+import { deleteAgent } from "../../../store/agent/forget-agents.ts";
+import { readHostAttempts } from "../../../store/views/host-attempts.ts";
+import { principalOf, type Principal } from "../../auth/auth.ts";
+import { chooseBaseUrl } from "../../downloads/base-url.ts";
+import { readCursor, writeCursor } from "../../http/cursor.ts";
+import { healthOf, restartsOf, stateOf, whyNow } from "../../views/explain-agent.ts";
+import { explainWhole } from "../../views/explain-host.ts";
+import { showFirstInstall } from "../../views/show-first-install.ts";
+
+type AgentDeps = {
+  pool: Pool;
+  now: () => Date;
+  settings: { server: { publicUrl: string }; artifacts?: { agentBaseUrls: readonly string[] } };
+};
+const params = z.object({ uid });
+const tags = ["agents"];
+
+export const agentRoutes =
+  (deps: AgentDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/agents",
+      schema: {
+        tags,
+        summary: "List agents",
+        querystring: rest.agentQuery,
+        response: { ...problems, 200: rest.agentPage },
+      },
+      handler: (request) => list(deps, request.query),
+    });
+    app.route({
+      method: "GET",
+      url: "/agents/:uid",
+      schema: { tags, summary: "Read one agent", params, response: { ...problems, 200: rest.agentDetail } },
+      handler: async (request) => showDetail(await must(deps.pool, request.params.uid), deps),
+    });
+    app.route({
+      method: "GET",
+      url: "/agents/:uid/explain",
+      schema: {
+        tags,
+        summary:
+          "Why it is not updated, or what it waits for, in one sentence; then from what runs back to artifact, commit and object",
+        params,
+        response: { ...problems, 200: rest.explanation },
+      },
+      handler: async (request) => {
+        const agent = await must(deps.pool, request.params.uid);
+        return explainWhole(deps.pool, agent, deps.now());
+      },
+    });
+    attemptsRoute(app, deps.pool);
+    app.route({
+      method: "DELETE",
+      url: "/agents/:uid",
+      config: { access: "admin" },
+      schema: {
+        tags,
+        summary:
+          "Delete an agent and free its rollout slot. Needs a reason, and force if its host is connected and being updated. If it returns, it is a new agent",
+        params,
+        body: rest.deleteBody,
+        response: { ...problems, 200: rest.deleted },
+      },
+      handler: async (request) => remove(deps, request.params.uid, request.body ?? {}, principalOf(request)),
+    });
+  };
+
+const attemptsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): unknown =>
+  app.route({
+    method: "GET",
+    url: "/agents/:uid/attempts",
+    schema: {
+      tags,
+      summary: "Every attempt to change it, in all rollouts and catch-ups: open ones, then the newest",
+      params,
+      response: { ...problems, 200: rest.agentAttempts },
+    },
+    handler: async (request) => {
+      const { uid: host } = await must(pool, request.params.uid);
+      return { items: (await readHostAttempts(pool, host)).map(showAttempt) };
+    },
+  });
+
+async function list(
+  deps: AgentDeps,
+  { cursor, limit, facets: isCounted = false, ...filter }: z.output<typeof rest.agentQuery>,
+): Promise<z.output<typeof rest.agentPage>> {
+  const [hostName, id] = cursor === undefined ? [] : readCursor(cursor, place);
+  const after = hostName === undefined || id === undefined ? undefined : { hostName, uid: id };
+  const [rows, matching, facets] = await Promise.all([
+    listAgents(deps.pool, { ...filter, after, limit: limit + 1 }),
+    countMatching(deps.pool, filter),
+    isCounted ? countFacets(deps.pool, filter) : undefined,
+  ]);
+  const items = rows.slice(0, limit);
+  const last = items.at(-1);
+  return {
+    items: items.map((it) => showAgent(it, deps)),
+    next: rows.length > limit && last !== undefined ? writeCursor([last.hostName, last.uid]) : null,
+    matching,
+    ...(facets !== undefined && { facets }),
+  };
+}
+
+async function must(pool: Pool, id: string): Promise<AgentDetailView> {
+  const agent = await readAgent(pool, id);
+  if (agent === undefined) throw failure("not_found", { what: `agent ${id}` });
+  return agent;
+}
+
+async function remove(
+  deps: AgentDeps,
+  id: string,
+  { reason = "", force = false }: { reason?: string | undefined; force?: boolean | undefined },
+  by: Principal,
+) {
+  if (reason === "") throw failure("reason_required", { action: "deleting an agent" });
+  return transaction(deps.pool, async (tx) => {
+    const row = await deleteAgent(tx, id, force, deps.now());
+    if (row === undefined) throw failure("not_found", { what: `agent ${id}` });
+    if (row.outcome === "in_flight")
+      throw failure("control_conflict", {
+        control: "delete",
+        because: `an update of ${row.hostName} is in flight and the host may still finish it; wait, or delete with force`,
+      });
+    const detail = { reason, hostName: row.hostName, ...(force && { force }) };
+    await appendAudit(
+      tx,
+      { principal: by.name, action: "agents.delete", object: id, outcome: "accepted", detail },
+      deps.now(),
+    );
+    await notify(tx, CHANNELS.agents);
+    return { uid: id, hostName: row.hostName };
+  });
+}
+
+const place = z.tuple([z.string(), uid]);
+
+const CONFIG_STATUS = ["unset", "applied", "applying", "failed"] as const;
+
+const showAgent = (it: AgentView, deps: AgentDeps): z.output<typeof rest.agent> => ({
+  uid: it.uid,
+  kind: it.kind,
+  kindReason: it.kindReason,
+  hostName: it.hostName,
+  serviceName: it.serviceName,
+  version: it.version,
+  os: it.os,
+  arch: it.arch,
+  connected: it.connected,
+  firstSeenAt: it.firstSeenAt.toISOString(),
+  lastSeenAt: it.lastSeenAt.toISOString(),
+  healthy: it.healthy,
+  healthySince: it.healthySince?.toISOString() ?? null,
+  healthStatus: it.healthStatus,
+  lastError: it.lastError,
+  remoteConfig: showConfig(it, deps.now()),
+  health: showHealth(it),
+  collectorRestarts: showRestarts(it, deps.now()),
+  updater: showUpdater(it, deps),
+  fleet: it.fleet,
+  fleetReason: it.fleetReason,
+  wants: { version: it.wantedVersion, configHash: it.wantedConfig, renderError: it.renderError },
+  offered: it.offer && {
+    ...it.offer,
+    openedAt: utc(it.offer.openedAt),
+    sentAt: it.offer.sentAt && utc(it.offer.sentAt),
+  },
+  phase: it.phase,
+  phaseSince: it.phaseSince?.toISOString() ?? null,
+  link: { state: it.link, reason: it.linkReason, uid: it.linkUid },
+  firstInstall: showFirstInstall(it),
+  why: whyNow(it, deps.now()),
+});
+
+function showConfig(it: AgentView, now: Date): z.output<typeof rest.agent>["remoteConfig"] {
+  const { state, text } = stateOf(it, now);
+  return {
+    hash: it.configHash,
+    status: CONFIG_STATUS[it.configStatus] ?? "unset",
+    error: it.configError,
+    state,
+    text,
+    missing: it.missing ?? [],
+    drift: it.drift,
+    sentHash: it.sentHash,
+    sentAt: it.sentAt?.toISOString() ?? null,
+  };
+}
+
+function showHealth(it: AgentView): z.output<typeof rest.agent>["health"] {
+  const verdict = healthOf(it);
+  return { ok: verdict.ok, because: verdict.ok ? "" : verdict.because };
+}
+
+function showRestarts(it: AgentView, now: Date): z.output<typeof rest.agent>["collectorRestarts"] {
+  const restarts = restartsOf(it, now);
+  if (restarts === null) return null;
+  const { count, lastAtMs } = restarts;
+  return { count, lastAt: lastAtMs === null ? null : new Date(lastAtMs).toISOString() };
+}
+
+function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof rest.agent>["updater"] {
+  if (it.updaterAttributes === null) return null;
+  const attributes = it.updaterAttributes;
+  const text = (key: string): string | null => {
+    const value = attributes[key];
+    return typeof value === "string" ? value : null;
+  };
+  const serverEndpoint = text(BRAND.attributes.serverEndpoint);
+  const bases = settings.artifacts?.agentBaseUrls ?? [];
+  return {
+    installMethod: text(BRAND.attributes.installMethod),
+    supervisorService: text(BRAND.attributes.supervisorService),
+    serverEndpoint,
+    imageCollectorVersion: text(BRAND.attributes.imageCollectorVersion),
+    downloadBase: chooseBaseUrl(serverEndpoint ?? undefined, bases, settings.server.publicUrl),
+    package: it.package && {
+      status: it.package.status,
+      version: it.package.version,
+      offeredVersion: it.package.offeredVersion,
+      error: it.package.error,
+    },
+  };
+}
+/** Times that come out of PostgreSQL inside JSON carry an offset. */
+const utc = (text: string): string => new Date(text).toISOString();
+
+const showDetail = (it: AgentDetailView, deps: AgentDeps): z.output<typeof rest.agentDetail> => ({
+  ...showAgent(it, deps),
+  attributes: masked(it.attributes),
+  labels: it.labels,
+  unhealthyComponents: it.unhealthyComponents,
+  packageStatus: it.packageStatus,
+  updateAttempt: it.updateAttempt,
+  connections: it.connections.map(({ at, event, detail }) => ({ at: at.toISOString(), event, detail })),
+});
+
+const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
+
+const showAttempt = (it: HostAttempt): z.output<typeof rest.agentAttempts>["items"][number] => ({
+  fleet: it.fleet,
+  n: it.n,
+  kind: it.kind,
+  rolloutState: it.state,
+  commit: it.commit,
+  attempt: it.attempt,
+  direction: it.direction,
+  wave: it.wave,
+  phase: it.phase,
+  since: new Date(it.sinceMs).toISOString(),
+  offeredAt: timeOf(it.offeredMs),
+  finishedAt: timeOf(it.finishedMs),
+  fromVersion: it.fromVersion,
+  toVersion: it.toVersion,
+  changesConfig: it.toConfig !== null && it.toConfig !== it.fromConfig,
+});
+
+/** What an agent reports may hold what somebody put into its environment by mistake. */
+const masked = (attributes: Record<string, unknown>): Record<string, unknown> =>
+  Object.fromEntries(Object.entries(attributes).map(([key, value]) => [key, isSecretKey(key) ? MASK : value]));

@@ -1,0 +1,96 @@
+/** The audit log: read by page, checked as a whole. */
+import { Readable } from "node:stream";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { auditPage, auditVerdict } from "../../../domain/rest/auth/audit.ts";
+import { pageQuery } from "../../../domain/rest/common.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import { exportAudit, listAudit, verifyAudit, type ChainVerdict } from "../../../store/auth/audit-read.ts";
+import type { Pool } from "../../../store/database.ts";
+
+const moment = z.iso.datetime({ offset: true });
+const dateOf = (text: string | undefined): Date | undefined => (text === undefined ? undefined : new Date(text));
+const filters = pageQuery.extend({
+  cursor: z
+    .string()
+    .regex(/^\d{1,18}$/)
+    .optional(),
+  action: z.string().max(200).optional(),
+  object: z.string().max(300).optional(),
+  principal: z.string().max(200).optional(),
+  outcome: z.enum(["accepted", "refused"]).optional(),
+  from: moment.optional().describe("from then on"),
+  to: moment.optional().describe("before then"),
+});
+
+export const auditRoutes =
+  ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
+  async (app) => {
+    const tags = ["audit"];
+    app.route({
+      method: "GET",
+      url: "/audit",
+      schema: {
+        tags,
+        summary: "List what was changed or refused, newest first",
+        querystring: filters,
+        response: { ...problems, 200: auditPage },
+      },
+      handler: async (request) => {
+        const { cursor, limit, from, to, ...filter } = request.query;
+        const before = cursor === undefined ? undefined : BigInt(cursor);
+        const between = { from: dateOf(from), to: dateOf(to) };
+        const rows = await listAudit(pool, { ...filter, ...between, before, limit: limit + 1 });
+        const items = rows
+          .slice(0, limit)
+          .map((row) => ({ ...row, seq: row.seq.toString(), at: row.at.toISOString() }));
+        return { items, next: rows.length > limit ? (items.at(-1)?.seq ?? null) : null };
+      },
+    });
+    exportRoute(app, pool);
+    app.route({
+      method: "GET",
+      url: "/audit/verify",
+      schema: {
+        tags,
+        summary: "Recompute the hash chain: finds changed and removed rows, with a known head a cut tail too",
+        querystring: z.object({
+          head: z
+            .string()
+            .regex(/^[0-9a-f]{64}$/)
+            .optional(),
+        }),
+        response: { ...problems, 200: auditVerdict },
+      },
+      handler: async (request) => showVerdict(await verifyAudit(pool, request.query.head)),
+    });
+  };
+
+const exportRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): unknown =>
+  app.route({
+    method: "GET",
+    url: "/audit/export",
+    schema: {
+      tags: ["audit"],
+      summary: "Everything as JSON lines, oldest first, with the hashes of the chain",
+      querystring: filters.pick({ from: true, to: true }),
+      produces: ["application/x-ndjson"],
+      response: { ...problems, 200: { content: { "application/x-ndjson": { schema: z.string() } } } },
+    },
+    handler: async (request, reply) => {
+      const rows = exportAudit(pool, { from: dateOf(request.query.from), to: dateOf(request.query.to) });
+      reply.header("cache-control", "no-store").header("content-disposition", 'attachment; filename="audit.jsonl"');
+      // a stream is sent as it is
+      return reply.type("application/x-ndjson").send(Readable.from(linesOf(rows)) as never);
+    },
+  });
+
+async function* linesOf(rows: ReturnType<typeof exportAudit>): AsyncGenerator<string> {
+  for await (const row of rows)
+    yield `${JSON.stringify({ ...row, seq: row.seq.toString(), at: row.at.toISOString() })}\n`;
+}
+
+const showVerdict = (it: ChainVerdict): z.output<typeof auditVerdict> =>
+  it.ok
+    ? { ok: true, rows: it.rows, head: it.head && { seq: it.head.seq.toString(), hash: it.head.hash }, firstBad: null }
+    : { ok: false, rows: it.rows, head: null, firstBad: { seq: it.seq?.toString() ?? null, because: it.because } };

@@ -1,0 +1,161 @@
+/** Sessions of browsers: opened by an API token, ended by their person, listed and ended by admins. */
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { failure } from "../../../domain/errors.ts";
+import { uid } from "../../../domain/rest/common.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/rest/auth/session.ts";
+import { appendAudit } from "../../../store/auth/audit.ts";
+import { transaction, type Pool } from "../../../store/database.ts";
+import {
+  endSession,
+  endSessionById,
+  insertSession,
+  listSessions,
+  SESSION_MS,
+  type ListedSession,
+} from "../../../store/auth/sessions.ts";
+import { principalOf } from "../../auth/auth.ts";
+import { sessionSecretOf, setSessionCookie } from "../../auth/session-cookie.ts";
+import type { Identity } from "./sign-in.ts";
+
+type SessionDeps = {
+  pool: Pool;
+  now: () => Date;
+  /** Whether browsers reach us by https: the cookie is then sent nowhere else. */
+  secure: boolean;
+  identity?: Identity | undefined;
+};
+type App = Parameters<FastifyPluginAsyncZod>[0];
+const tags = ["system"];
+/** A repeated call would answer with somebody's cookie, and opens or ends nothing that the first did not. */
+const config = { access: "viewer", idempotency: "none" } as const;
+
+export const sessionRoutes =
+  (deps: SessionDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    openRoute(app, deps);
+    endRoute(app, deps);
+    adminRoutes(app, deps);
+  };
+
+const openRoute = (app: App, deps: SessionDeps): unknown =>
+  app.route({
+    method: "POST",
+    url: "/session",
+    config,
+    schema: {
+      tags,
+      summary: "Open a browser session with an API token; it ends with the token, after 12 hours at the latest",
+      response: { ...problems, 201: rest.openedSession },
+    },
+    handler: async (request, reply) => {
+      const by = principalOf(request);
+      const { token } = by;
+      if (token === undefined) throw failure("invalid_request", { message: "a session is opened with an API token" });
+      const now = deps.now();
+      const session = await transaction(deps.pool, async (tx) => {
+        const opened = await insertSession(tx, {
+          principal: by.name,
+          role: by.role,
+          via: "token",
+          token: token.id,
+          now,
+          address: request.ip,
+          agent: request.headers["user-agent"] ?? "",
+          replaces: sessionSecretOf(request, deps.secure),
+        });
+        const entry = { principal: by.name, action: "session.login", object: `api/${token.name}` };
+        await appendAudit(tx, { ...entry, outcome: "accepted", detail: { address: request.ip } }, now);
+        return opened;
+      });
+      setSessionCookie(reply, session.secret, SESSION_MS / 1_000, deps.secure);
+      const { principal, role, expiresAt } = session;
+      return reply.code(201).send({ principal, role, expiresAt: expiresAt.toISOString() });
+    },
+  });
+
+const endRoute = (app: App, deps: SessionDeps): unknown =>
+  app.route({
+    method: "DELETE",
+    url: "/session",
+    config,
+    schema: {
+      tags,
+      summary: "End the session",
+      description: "200 with an address after a sign-in by OIDC whose provider has a page for signing out there too.",
+      response: { ...problems, 200: rest.signedOut, 204: z.null() },
+    },
+    handler: async (request, reply) => {
+      const by = principalOf(request);
+      const secret = sessionSecretOf(request, deps.secure);
+      if (secret !== undefined)
+        await transaction(deps.pool, async (tx) => {
+          await endSession(tx, secret);
+          const entry = {
+            principal: by.name,
+            action: "session.logout",
+            object: "session",
+            outcome: "accepted",
+          } as const;
+          await appendAudit(tx, entry, deps.now());
+        });
+      setSessionCookie(reply, "", 0, deps.secure);
+      if (by.session?.via !== "oidc" || deps.identity === undefined) return reply.code(204).send(null);
+      // ended here whether or not the provider answers
+      const url = await deps.identity.provider.signOutUrl().catch((error: Error) => {
+        request.log.warn({ err: error }, "the provider's page for signing out is not known");
+        return undefined;
+      });
+      if (url === undefined) return reply.code(204).send(null);
+      return reply.code(200).send({ signOutUrl: url.href });
+    },
+  });
+
+function adminRoutes(app: App, deps: SessionDeps): void {
+  app.route({
+    method: "GET",
+    url: "/sessions",
+    config: { access: "admin" },
+    schema: { tags, summary: "List the sessions that are live", response: { ...problems, 200: rest.sessions } },
+    handler: async (request) => {
+      const mine = principalOf(request).session?.id;
+      return { items: (await listSessions(deps.pool, deps.now())).map((it) => show(it, mine)) };
+    },
+  });
+  app.route({
+    method: "DELETE",
+    url: "/sessions/:id",
+    config: { access: "admin" },
+    schema: {
+      tags,
+      summary: "End somebody's session: it is refused from the next request on",
+      params: z.object({ id: uid }),
+      response: { ...problems, 200: rest.endedSession },
+    },
+    handler: async (request) => {
+      const { id } = request.params;
+      return transaction(deps.pool, async (tx) => {
+        const ended = await endSessionById(tx, id);
+        if (ended === undefined) throw failure("not_found", { what: `session ${id}` });
+        const entry = { principal: principalOf(request).name, action: "session.end", object: `session/${id}` };
+        await appendAudit(tx, { ...entry, outcome: "accepted", detail: { of: ended.principal } }, deps.now());
+        return { id, principal: ended.principal };
+      });
+    },
+  });
+}
+
+const show = (it: ListedSession, mine: string | undefined): z.output<typeof rest.sessions>["items"][number] => ({
+  id: it.id,
+  principal: it.principal,
+  role: it.role,
+  via: it.via,
+  token: it.token,
+  address: it.address,
+  agent: it.agent,
+  createdAt: it.createdAt.toISOString(),
+  lastSeenAt: it.lastSeenAt.toISOString(),
+  expiresAt: it.expiresAt.toISOString(),
+  mine: it.id === mine,
+});

@@ -1,0 +1,250 @@
+/**
+ * Sign-in of people in a browser: by the identity provider (OIDC), or in development mode by a one-time link. Everything that
+ * happens is audited, refusals too. A browser gets a page that says what to do, everybody else a problem.
+ */
+import type { FastifyReply, FastifyRequest } from "fastify";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import type { ServerSettings } from "../../../domain/config/server-config.ts";
+import { failure, isFailure } from "../../../domain/errors.ts";
+import { isOwnPath } from "../../../domain/users/return-path.ts";
+import { judgeSignIn, type SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
+import { signInWays } from "../../../domain/rest/auth/session.ts";
+import { appendAudit, audit, type AuditEntry } from "../../../store/auth/audit.ts";
+import { transaction, type Pool } from "../../../store/database.ts";
+import { beginSignIn, bindPerson, SIGN_IN_MS, takeSignIn } from "../../../store/auth/users.ts";
+import { insertSession, openSession, SESSION_MS, type OpenedSession } from "../../../store/auth/sessions.ts";
+import { newSecret } from "../../../store/auth/tokens.ts";
+import { CALLBACK_PATH, stateOf, type Claims, type IdentityProvider } from "../../auth/identity-provider.ts";
+import { problemOf, toFailure } from "../../http/problem.ts";
+import {
+  clearSignInCookie,
+  sessionSecretOf,
+  setSessionCookie,
+  setSignInCookie,
+  signInSecretOf,
+} from "../../auth/session-cookie.ts";
+import { SIGN_IN_STYLE, signInProblemPage } from "../../auth/sign-in-page.ts";
+
+export type Identity = { provider: IdentityProvider; rules: SignInRules };
+export type SignInDeps = {
+  pool: Pool;
+  now: () => Date;
+  settings: Pick<ServerSettings, "mode" | "auth"> & { server: Pick<ServerSettings["server"], "publicUrl"> };
+  /** Absent: there is no sign-in by OIDC. */
+  identity?: Identity | undefined;
+  secure: boolean;
+};
+type App = Parameters<FastifyPluginAsyncZod>[0];
+
+/** Per address: a person needs one or two, also behind an address that many share. */
+const PER_MINUTE = { rateLimit: { max: 30, timeWindow: 60_000 } } as const;
+const LINKS_PER_MINUTE = { rateLimit: { max: 10, timeWindow: 60_000 } } as const;
+
+/** Below the root: `/login` with its link, `/login/oidc` and where the provider sends the browser back to. */
+export const signInRoutes =
+  (deps: SignInDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.setErrorHandler((error, request, reply) => {
+      const known = toFailure(error as Parameters<typeof toFailure>[0], 0);
+      request.log[known.status >= 500 ? "error" : "warn"]({ err: known, code: known.code }, "sign-in refused");
+      if (!(request.headers.accept ?? "").includes("text/html")) throw known;
+      const { title, detail, code, requestId } = problemOf(known, request);
+      const again = deps.identity === undefined ? undefined : againAt(request);
+      return reply
+        .code(known.status)
+        .header("cache-control", "no-store")
+        .type("text/html; charset=utf-8")
+        .send(signInProblemPage({ title, detail, code, requestId, again }));
+    });
+    app.get("/login/style.css", async (_request, reply) => reply.type("text/css; charset=utf-8").send(SIGN_IN_STYLE));
+    linkRoute(app, deps);
+    beginRoute(app, deps);
+    callbackRoute(app, deps);
+  };
+
+/** Where to begin again, to come back to the same page where that is known. */
+function againAt(request: FastifyRequest): string {
+  const { return: wanted } = request.query as { return?: unknown };
+  const isPage = typeof wanted === "string" && wanted !== "/" && isOwnPath(wanted);
+  return isPage ? `/login/oidc?return=${encodeURIComponent(wanted)}` : "/login/oidc";
+}
+
+/** Below `/api/v1`, for who has no credential yet: how to get one. */
+export const signInWaysRoutes =
+  ({ identity, settings }: Pick<SignInDeps, "identity" | "settings">): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/sign-in",
+      schema: {
+        tags: ["system"],
+        summary: "How people may sign in here",
+        response: { 200: signInWays },
+      },
+      handler: async () => ({
+        oidc: identity === undefined ? null : { url: "/login/oidc" },
+        apiTokens: settings.auth.apiTokens,
+      }),
+    });
+  };
+
+/** `GET /login?link=…` uses the link up and goes on to the page. Not by HEAD: what only looks must not use it up. */
+const linkRoute = (app: App, deps: SignInDeps): unknown =>
+  app.route({
+    method: "GET",
+    url: "/login",
+    exposeHeadRoute: false,
+    config: LINKS_PER_MINUTE,
+    schema: { querystring: z.object({ link: z.string().min(1).max(200) }) },
+    handler: async (request, reply) => {
+      const object = "login link";
+      if (deps.settings.mode !== "development") throw failure("not_found", { what: "sign-in by a link" });
+      if (!isLocal(request)) throw await refuse(deps, request, object, failure("login_link_not_local", undefined));
+      const session = await openSession(deps.pool, request.query.link, browserOf(request, deps), deps.now());
+      if (session === undefined) throw await refuse(deps, request, object, failure("login_link_invalid", undefined));
+      const entry = { principal: session.principal, action: "session.login", object, outcome: "accepted" } as const;
+      await audit(deps.pool, { ...entry, detail: { address: request.ip } }, deps.now());
+      return goOn(reply, deps, session, "/");
+    },
+  });
+
+const beginRoute = (app: App, deps: SignInDeps): unknown =>
+  app.route({
+    method: "GET",
+    url: "/login/oidc",
+    exposeHeadRoute: false,
+    config: PER_MINUTE,
+    schema: { querystring: z.object({ return: z.string().max(4_000).default("/") }) },
+    handler: async (request, reply) => {
+      if (deps.identity === undefined) throw failure("sign_in_not_configured", undefined);
+      const returnTo = request.query.return;
+      if (!isOwnPath(returnTo)) {
+        const message = "return must be the path of a page of this server, for example /rollouts";
+        throw await refuse(deps, request, "oidc", failure("invalid_request", { message }));
+      }
+      const secret = newSecret("myr_signin_");
+      const url = await deps.identity.provider.begin(secret);
+      await beginSignIn(deps.pool, { secret, returnTo, now: deps.now() });
+      setSignInCookie(request, reply, {
+        state: stateOf(secret),
+        secret,
+        maxAgeS: SIGN_IN_MS / 1_000,
+        secure: deps.secure,
+      });
+      return reply.header("cache-control", "no-store").redirect(url.href, 303);
+    },
+  });
+
+const callbackRoute = (app: App, deps: SignInDeps): unknown =>
+  app.route({
+    method: "GET",
+    url: CALLBACK_PATH,
+    exposeHeadRoute: false,
+    config: PER_MINUTE,
+    // the provider's answer as it stands: the library judges it
+    schema: { querystring: z.looseObject({ state: z.string().max(200).optional() }) },
+    handler: async (request, reply) => {
+      if (deps.identity === undefined) throw failure("sign_in_not_configured", undefined);
+      const begun = await takeBegun(deps, request, reply, request.query.state ?? "");
+      let claims: Claims;
+      try {
+        const url = new URL(request.url, deps.settings.server.publicUrl);
+        claims = await deps.identity.provider.finish(begun.secret, url);
+      } catch (error) {
+        throw isFailure(error) ? await refuse(deps, request, "oidc", error) : error;
+      }
+      const session = await openFor(deps, deps.identity.rules, claims, request);
+      return goOn(reply, deps, session, begun.returnTo);
+    },
+  });
+
+/** The sign-in that was begun in this browser with this state, used up: no answer of the provider counts twice. */
+async function takeBegun(
+  deps: SignInDeps,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  state: string,
+): Promise<{ secret: string; returnTo: string }> {
+  const secret = signInSecretOf(request, state, deps.secure);
+  // the cookie is found by the beginning of the state; all of it must fit
+  const isMine = secret !== undefined && stateOf(secret) === state;
+  const begun = isMine ? await takeSignIn(deps.pool, secret, deps.now()) : undefined;
+  if (isMine) clearSignInCookie(reply, state, deps.secure);
+  if (secret === undefined || begun === undefined)
+    throw await refuse(deps, request, "oidc", failure("sign_in_unknown", undefined));
+  return { secret, returnTo: begun.returnTo };
+}
+
+/** The session of whom the provider named, or a refusal that is audited under what it named. */
+async function openFor(
+  deps: SignInDeps,
+  rules: SignInRules,
+  claims: Claims,
+  request: FastifyRequest,
+): Promise<OpenedSession> {
+  const verdict = judgeSignIn(claims, rules);
+  const { iss: issuer, sub: subject } = claims;
+  if (verdict.do === "refuse") {
+    const error = verdict.code === "sign_in_no_role" ? failure(verdict.code, verdict) : failure(verdict.code, verdict);
+    const claimed = verdict.code === "sign_in_no_role" ? verdict.name : undefined;
+    throw await refuse(deps, request, "oidc", error, { claimed, subject });
+  }
+  const { name, role } = verdict;
+  const now = deps.now();
+  const session = await transaction(deps.pool, async (tx) => {
+    if (!(await bindPerson(tx, { issuer, subject, name, now }))) return undefined;
+    const opened = await insertSession(tx, { principal: name, role, via: "oidc", now, ...browserOf(request, deps) });
+    const entry = { principal: name, action: "session.login", object: "oidc", outcome: "accepted" } as const;
+    await appendAudit(tx, { ...entry, detail: { role, issuer, subject, address: request.ip } }, now);
+    return opened;
+  });
+  if (session !== undefined) return session;
+  const because = `somebody else of the provider is ${name} here`;
+  throw await refuse(deps, request, "oidc", failure("sign_in_name_refused", { because }), { claimed: name, subject });
+}
+
+const browserOf = (request: FastifyRequest, { secure }: SignInDeps) => ({
+  address: request.ip,
+  agent: request.headers["user-agent"] ?? "",
+  replaces: sessionSecretOf(request, secure),
+});
+
+/** Audits a refusal and gives it back, to be thrown. */
+async function refuse<F extends { code: string; message: string }>(
+  deps: SignInDeps,
+  request: FastifyRequest,
+  object: string,
+  error: F,
+  who: { claimed?: string | undefined; subject?: string } = {},
+): Promise<F> {
+  const detail = {
+    address: request.ip,
+    because: error.message,
+    ...(who.subject !== undefined && { subject: who.subject }),
+  };
+  const entry: AuditEntry = {
+    principal: "unknown",
+    claimed: who.claimed,
+    action: "session.login",
+    object,
+    outcome: "refused",
+  };
+  await audit(deps.pool, { ...entry, code: error.code, detail }, deps.now());
+  return error;
+}
+
+/** The browser has its session, and goes to where it wanted to. */
+const goOn = (reply: FastifyReply, deps: SignInDeps, session: OpenedSession, to: string): FastifyReply =>
+  setSessionCookie(reply, session.secret, SESSION_MS / 1_000, deps.secure)
+    .header("referrer-policy", "no-referrer")
+    .header("cache-control", "no-store")
+    .redirect(to, 303);
+
+const LOOPBACK = /^(127\.\d+\.\d+\.\d+|::1|::ffff:127\.\d+\.\d+\.\d+)$/;
+/** Whoever was forwarded sits somewhere else, whether or not the proxy is one of ours. */
+const isLocal = (request: FastifyRequest): boolean =>
+  LOOPBACK.test(request.ip) &&
+  LOOPBACK.test(request.socket.remoteAddress ?? "") &&
+  request.headers["x-forwarded-for"] === undefined &&
+  request.headers.forwarded === undefined;

@@ -1,0 +1,127 @@
+/** What a fleet would give to one agent by the snapshot in force, beside what runs there or what was proven. Writes nothing. */
+import { createHash } from "node:crypto";
+import { createTwoFilesPatch } from "diff";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { failure } from "../../../domain/errors.ts";
+import { identifier } from "../../../domain/fleet/assign.ts";
+import { desiredVersion } from "../../../domain/fleet/desired-version.ts";
+import { renderConfig } from "../../../domain/fleet/render.ts";
+import { maskedText } from "../../../domain/gitops/excerpt.ts";
+import { findObject, type Snapshot } from "../../../domain/gitops/snapshot.ts";
+import { dnsName } from "../../../domain/rest/common.ts";
+import * as rest from "../../../domain/rest/fleet.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import { readChoices } from "../../../store/fleet/choices.ts";
+import type { Pool } from "../../../store/database.ts";
+import { readSnapshot } from "../../../store/gitops/gitops.ts";
+import { findCollectors, readRunningConfig, type Chosen } from "../../../store/fleet/render-comparison.ts";
+import { readFleet } from "../../../store/rollout/rollouts.ts";
+import { readPlanAgents, readSnapshotOf } from "../../../store/fleet/desired-state.ts";
+
+type Preview = z.output<typeof rest.renderPreview>;
+type Side = Preview["rendered"];
+type Query = z.output<typeof rest.renderQuery>;
+
+export const fleetRenderRoutes =
+  ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/fleets/:name/render",
+      schema: {
+        tags: ["fleets"],
+        summary: "Render for one agent by the snapshot in force, with the difference to what runs or was proven",
+        params: z.object({ name: dnsName }),
+        querystring: rest.renderQuery,
+        response: { ...problems, 200: rest.renderPreview },
+      },
+      handler: (request) => preview(pool, request.params.name, request.query),
+    });
+  };
+
+async function preview(pool: Pool, name: string, { agent, against }: Query): Promise<Preview> {
+  const snapshot = await readSnapshot(pool);
+  if (snapshot === undefined || findObject(snapshot, "Fleet", name) === undefined)
+    throw failure("not_found", { what: `fleet ${name} of the snapshot in force` });
+  const chosen = await choose(pool, agent);
+  const choice = (await readChoices(pool)).get(name);
+  const version = (fleet: Parameters<typeof desiredVersion>[0]) => desiredVersion(fleet, choice)?.version ?? null;
+  const rendered = await render(pool, snapshot, name, chosen, version);
+  const other = await otherSide(pool, name, chosen, against);
+  return { fleet: name, agent: chosen, rendered, against: other, ...compare(other, rendered) };
+}
+
+async function choose(pool: Pool, agent: string): Promise<Chosen> {
+  const named = z.uuid().safeParse(agent).success ? { uid: agent } : { hostName: agent };
+  const [found, other] = await findCollectors(pool, named);
+  if (found === undefined) throw failure("not_found", { what: `collector ${agent}` });
+  if (other !== undefined)
+    throw failure("invalid_request", {
+      message: `${agent} names two collectors: ask for ${found.uid} or ${other.uid}`,
+    });
+  return found;
+}
+
+type Fleet = NonNullable<ReturnType<typeof findObject<"Fleet">>>;
+
+async function render(
+  pool: Pool,
+  snapshot: Snapshot,
+  name: string,
+  { uid, hostName }: Chosen,
+  versionOf: (fleet: Fleet) => string | null,
+): Promise<Side> {
+  const fleet = findObject(snapshot, "Fleet", name);
+  const none = { commit: snapshot.commit, version: null, hash: null, yaml: null };
+  if (fleet === undefined) return { ...none, note: `commit ${snapshot.commit} has no fleet ${name}` };
+  // who else claims the host name decides whether the inventory's entry counts
+  const namesakes = await readPlanAgents(pool, hostName);
+  const agent = namesakes.find((it) => it.uid === uid);
+  if (agent === undefined) return { ...none, note: `${hostName} is gone` };
+  const version = versionOf(fleet);
+  const identity = identifier(snapshot, namesakes)(agent);
+  const made = renderConfig(snapshot, fleet, agent, version ?? agent.version, sha256, identity);
+  if (!made.ok) return { ...none, version, note: `${made.code}: ${made.message}` };
+  return {
+    commit: snapshot.commit,
+    version,
+    hash: Buffer.from(made.hash).toString("hex"),
+    yaml: maskedText(Buffer.from(made.bytes).toString("utf8")),
+    note: null,
+  };
+}
+
+const sha256 = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest();
+
+async function otherSide(pool: Pool, name: string, chosen: Chosen, against: Query["against"]): Promise<Side | null> {
+  if (against === "none") return null;
+  const none = { commit: null, version: null, hash: null, yaml: null };
+  if (against === "runs") {
+    const running = await readRunningConfig(pool, chosen.uid);
+    if (running === undefined) return { ...none, note: `${chosen.hostName} reports no configuration of ours` };
+    const yaml = maskedText(running.body.toString("utf8"));
+    return { commit: null, version: running.version, hash: running.hash, yaml, note: null };
+  }
+  const { provenCommit, provenVersion } = await readFleet(pool, name);
+  if (provenCommit === null) return { ...none, note: "no rollout of this fleet has succeeded yet" };
+  const proven = await readSnapshotOf(pool, provenCommit);
+  if (proven === undefined) return { ...none, commit: provenCommit, note: "the commit is not kept any more" };
+  return render(pool, proven, name, chosen, () => provenVersion);
+}
+
+/** Longer comparisons are given up: nobody reads them. */
+const DIFF_MS = 1_000;
+
+function compare(from: Side | null, to: Side): Pick<Preview, "diff" | "added" | "removed"> {
+  if (from === null || from.yaml === null || to.yaml === null) return { diff: null, added: 0, removed: 0 };
+  if (from.yaml === to.yaml) return { diff: "", added: 0, removed: 0 };
+  const options = { context: 3, timeout: DIFF_MS };
+  const diff = createTwoFilesPatch("against", "rendered", from.yaml, to.yaml, "", "", options);
+  if (diff === undefined) return { diff: null, added: 0, removed: 0 };
+  const lines = diff.split("\n").slice(HEAD_LINES);
+  const count = (mark: string): number => lines.filter((line) => line.startsWith(mark)).length;
+  return { diff, added: count("+"), removed: count("-") };
+}
+/** A line of equals signs, and the names of both sides. */
+const HEAD_LINES = 3;

@@ -1,0 +1,120 @@
+/** Freezes: list, set, lift. These routes need only the database, so they work while Temporal is down. */
+import type { FastifyBaseLogger } from "fastify";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import type { z } from "zod";
+import { failure } from "../../../domain/errors.ts";
+import * as rest from "../../../domain/rest/freeze.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import { isActive } from "../../../domain/rollout/freeze.ts";
+import { transaction, type Db, type Pool } from "../../../store/database.ts";
+import { liftFreezes, lockAppliedFleet, setFreeze } from "../../../store/freeze/freeze-changes.ts";
+import { readFreezes } from "../../../store/freeze/freezes.ts";
+import { openRolloutsOf, refreshRollout } from "../../../store/freeze/frozen-rollouts.ts";
+import { principalOf } from "../../auth/auth.ts";
+import { showFreeze, showFreezes } from "../../views/show-freezes.ts";
+import { within } from "../../http/timeout.ts";
+
+type Deps = { pool: Pool; now: () => Date };
+const tags = ["rollouts"];
+
+export const freezeRoutes =
+  (deps: Deps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/freezes",
+      schema: { tags, summary: "List active and scheduled freezes", response: { ...problems, 200: rest.freezeList } },
+      handler: async () => {
+        const at = deps.now();
+        return { items: showFreezes(await readFreezes(deps.pool, at), at) };
+      },
+    });
+    app.route({
+      method: "POST",
+      url: "/freezes",
+      schema: {
+        tags,
+        summary: "Freeze one fleet or all fleets",
+        description:
+          "No new update starts after the response. Hosts finish what they have begun. Rollbacks, reverts and first configurations still pass.",
+        body: rest.freezeBody,
+        response: { ...problems, 200: rest.freezeSet },
+      },
+      handler: async (request) => {
+        const answer = await freeze(deps, request.body, principalOf(request).name);
+        await refreshRollouts(deps, request.body.fleet ?? null, request.log);
+        return answer;
+      },
+    });
+    app.route({
+      method: "POST",
+      url: "/freezes/lift",
+      schema: {
+        tags,
+        summary: "Lift the freezes of one fleet, or the freezes of all fleets",
+        description: "Freezes of another scope and periods of policies stay. The response lists them.",
+        body: rest.liftBody,
+        response: { ...problems, 200: rest.freezesLifted },
+      },
+      handler: async (request) => {
+        const answer = await lift(deps, request.body, principalOf(request).name);
+        if (answer.changed) await refreshRollouts(deps, request.body.fleet ?? null, request.log);
+        return answer;
+      },
+    });
+  };
+
+async function freeze(
+  { pool, now }: Deps,
+  body: z.output<typeof rest.freezeBody>,
+  by: string,
+): Promise<z.output<typeof rest.freezeSet>> {
+  const at = now();
+  const fleet = body.fleet ?? null;
+  const until = body.until === undefined ? null : new Date(body.until);
+  if (until !== null && until <= at)
+    throw failure("invalid_request", { message: `until ${body.until} is in the past, so nothing was frozen` });
+  const set = await transaction(pool, async (tx) => {
+    await requireFleet(tx, fleet);
+    return setFreeze(tx, { fleet, by, reason: body.reason, until }, at);
+  });
+  return { changed: set.changed, freeze: showFreeze(set.freeze, at) };
+}
+
+async function lift(
+  { pool, now }: Deps,
+  body: z.output<typeof rest.liftBody>,
+  by: string,
+): Promise<z.output<typeof rest.freezesLifted>> {
+  const at = now();
+  const fleet = body.fleet ?? null;
+  return transaction(pool, async (tx) => {
+    const before = await readFreezes(tx, at, fleet === null ? undefined : [fleet]);
+    // The freeze of a fleet that has left Git can still be lifted.
+    if (!before.some((it) => it.fleet === fleet)) await requireFleet(tx, fleet);
+    const lifted = await liftFreezes(tx, { fleet, by, reason: body.reason ?? "" }, at);
+    const remaining = before.filter((it) => isActive(it, at.getTime()) && !lifted.some(({ id }) => id === it.id));
+    return {
+      changed: lifted.length > 0,
+      lifted: lifted.map((it) => ({ ...showFreeze(it, at), active: false })),
+      remaining: showFreezes(remaining, at),
+    };
+  });
+}
+
+/** A misspelled name must not look like a stop that worked. */
+async function requireFleet(tx: Db, fleet: string | null): Promise<void> {
+  if (fleet !== null && !(await lockAppliedFleet(tx, fleet))) throw failure("not_found", { what: `fleet ${fleet}` });
+}
+
+const REFRESH_MS = 2_000;
+
+/** Shows the change on the rollouts at once. It is already in effect, and a worker repeats this, so a failure is only logged. */
+async function refreshRollouts({ pool, now }: Deps, fleet: string | null, log: FastifyBaseLogger): Promise<void> {
+  const refreshAll = async (): Promise<void> => {
+    for (const rollout of await openRolloutsOf(pool, [fleet])) await refreshRollout(pool, rollout, now());
+  };
+  await within(REFRESH_MS, refreshAll()).catch((error: unknown) =>
+    log.warn({ err: error }, "not every rollout shows the change of a freeze yet"),
+  );
+}

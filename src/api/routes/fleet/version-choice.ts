@@ -1,0 +1,132 @@
+/** Version choices: what may be chosen for a fleet, choosing it, taking that back. Git's frame decides. */
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import type { z } from "zod";
+import { frameText } from "../../../domain/choice/choice.ts";
+import { failure } from "../../../domain/errors.ts";
+import { findObject } from "../../../domain/gitops/snapshot.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/rest/version-choice.ts";
+import { audit } from "../../../store/auth/audit.ts";
+import { chooseVersion, unchooseVersion, type ChoiceChange } from "../../../store/fleet/choices-change.ts";
+import { choosableVersions } from "../../../store/fleet/choices-read.ts";
+import { readChoices, readDropped } from "../../../store/fleet/choices.ts";
+import type { Pool } from "../../../store/database.ts";
+import { readSnapshot } from "../../../store/gitops/gitops.ts";
+import { principalOf } from "../../auth/auth.ts";
+import { showChoice, showChosen } from "../../views/show-choice.ts";
+
+export type VersionChoiceDeps = {
+  pool: Pool;
+  now: () => Date;
+  /** Wakes the planner. Rejects when Temporal does not answer: the row is there, and the planner finds it. */
+  wake: (cause: string) => Promise<void>;
+};
+const tags = ["fleets"];
+
+export const versionChoiceRoutes =
+  (deps: VersionChoiceDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/fleets/:name/versions",
+      schema: {
+        tags,
+        summary: "What may be chosen for a fleet, what is there of it, and what is revoked",
+        params: rest.choiceParams,
+        response: { ...problems, 200: rest.choosableList },
+      },
+      handler: async (request) => listVersions(deps.pool, request.params.name),
+    });
+    app.route({
+      method: "PUT",
+      url: "/fleets/:name/version",
+      schema: {
+        tags,
+        summary: "Choose the version of a fleet, inside the frame that Git gives. Needs a reason",
+        description: "The same version with another reason lifts a hold. The same again changes nothing.",
+        params: rest.choiceParams,
+        body: rest.chooseBody,
+        response: { ...problems, 200: rest.choiceChange },
+      },
+      handler: async (request) => {
+        const { version, reason = "" } = request.body;
+        const by = principalOf(request).name;
+        return change(deps, "choose", { fleet: request.params.name, by, reason }, version, request.log);
+      },
+    });
+    app.route({
+      method: "DELETE",
+      url: "/fleets/:name/version",
+      schema: {
+        tags,
+        summary: "Take a version choice back: the fleet should run what Git says. Needs a reason",
+        params: rest.choiceParams,
+        body: rest.unchooseBody,
+        response: { ...problems, 200: rest.choiceChange },
+      },
+      handler: async (request) => {
+        const reason = request.body?.reason ?? "";
+        const by = principalOf(request).name;
+        return change(deps, "unchoose", { fleet: request.params.name, by, reason }, null, request.log);
+      },
+    });
+  };
+
+type Log = { warn: (facts: object, message: string) => void };
+
+async function change(
+  { pool, now, wake }: VersionChoiceDeps,
+  action: "choose" | "unchoose",
+  asked: { fleet: string; by: string; reason: string },
+  version: string | null,
+  log: Log,
+): Promise<z.output<typeof rest.choiceChange>> {
+  const { fleet, by, reason } = asked;
+  const at = now();
+  if (reason === "") {
+    const entry = { principal: by, action: `fleet.version.${action}`, object: `fleet/${fleet}` };
+    await audit(pool, { ...entry, outcome: "refused", code: "reason_required", detail: { version } }, at);
+    throw failure("reason_required", { action });
+  }
+  const done =
+    version === null ? await unchooseVersion(pool, asked, at) : await chooseVersion(pool, { ...asked, version }, at);
+  const woken = await wake(`version of ${fleet}`).then(
+    () => true,
+    (err: unknown) => {
+      log.warn({ err, fleet }, "the planner was not woken; it finds the choice by itself");
+      return false;
+    },
+  );
+  return { fleet, ...show(done), woken };
+}
+
+const show = ({ changed, choice, gitVersion }: ChoiceChange) => ({
+  changed,
+  version: choice?.version ?? gitVersion,
+  gitVersion,
+  choice: choice === null ? null : showChosen(choice),
+});
+
+async function listVersions(pool: Pool, name: string): Promise<z.output<typeof rest.choosableList>> {
+  const snapshot = await readSnapshot(pool);
+  const fleet = snapshot && findObject(snapshot, "Fleet", name);
+  if (fleet === undefined) throw failure("not_found", { what: `fleet ${name}` });
+  const shown = showChoice(name, fleet, { choices: await readChoices(pool), dropped: await readDropped(pool) });
+  const { version } = fleet.spec;
+  if (version?.choice === undefined) {
+    const says = version === undefined ? "manages its configuration only" : `sets its version to ${version.target}`;
+    return { fleet: name, says: `nothing: Git ${says} (${fleet.source.file})`, ...shown, items: [] };
+  }
+  const { choice: frame, distribution } = version;
+  const known = await choosableVersions(pool, { fleet: name, distribution, frame });
+  return {
+    fleet: name,
+    says: `Git allows ${frameText(frame)} of ${distribution}, and ${frame.default} without a choice`,
+    ...shown,
+    items: known.map((it) => ({
+      ...it,
+      isDefault: it.version === frame.default,
+      isChosen: it.version === shown.chosen?.version,
+    })),
+  };
+}

@@ -1,0 +1,154 @@
+/** The repository: which commit is in force, what is wrong with the newest, and a sync on demand. Read only otherwise. */
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import type { z } from "zod";
+import { objectsOf } from "../../../domain/gitops/snapshot.ts";
+import { KINDS } from "../../../domain/gitops/kinds.ts";
+import {
+  appliedCommits,
+  appliedCommitsQuery,
+  gitopsIssues,
+  gitopsIssuesQuery,
+  gitopsStatus,
+  syncAsked,
+  type GitopsStatus,
+} from "../../../domain/rest/gitops.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import { appendAudit } from "../../../store/auth/audit.ts";
+import { transaction, type Pool } from "../../../store/database.ts";
+import {
+  listApplied,
+  noteDelivery,
+  readGitopsState,
+  readHead,
+  readIssues,
+  readSnapshot,
+  type GitopsState,
+} from "../../../store/gitops/gitops.ts";
+import { countIssues, listIssues } from "../../../store/gitops/gitops-issues.ts";
+import { principalOf } from "../../auth/auth.ts";
+
+export type GitopsRouteDeps = {
+  pool: Pool;
+  now: () => Date;
+  /** Wakes the sync. Rejects when Temporal does not answer: the delivery's row is then what starts it. */
+  poke: (cause: string) => Promise<void>;
+};
+
+const tags = ["gitops"];
+
+export const gitopsRoutes =
+  (deps: GitopsRouteDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/gitops/status",
+      schema: {
+        tags,
+        summary: "State of the sync and the commit in force",
+        response: { ...problems, 200: gitopsStatus },
+      },
+      handler: () => readStatus(deps),
+    });
+    commitsRoute(app, deps);
+    app.route({
+      method: "GET",
+      url: "/gitops/issues",
+      schema: {
+        tags,
+        summary: "What validation found in the newest revision, with file, line and the lines around",
+        querystring: gitopsIssuesQuery,
+        response: { ...problems, 200: gitopsIssues },
+      },
+      handler: (request) => listOf(deps, request.query),
+    });
+    app.route({
+      method: "POST",
+      url: "/gitops/sync",
+      schema: {
+        tags,
+        summary: "Fetch, validate and apply the head now; a refused head is judged once more",
+        response: { ...problems, 202: syncAsked },
+      },
+      handler: async (request, reply) => {
+        const at = deps.now();
+        const principal = principalOf(request).name;
+        await transaction(deps.pool, async (tx) => {
+          await noteDelivery(tx, at);
+          await appendAudit(tx, { principal, action: "gitops.sync", object: "gitops", outcome: "accepted" }, at);
+        });
+        return reply.code(202).send(await askForSync(deps, at, `asked by ${principal}`));
+      },
+    });
+  };
+
+const commitsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], deps: GitopsRouteDeps): unknown =>
+  app.route({
+    method: "GET",
+    url: "/gitops/commits",
+    schema: {
+      tags,
+      summary: "List the commits that were in force, newest first, with what each changed",
+      querystring: appliedCommitsQuery,
+      response: { ...problems, 200: appliedCommits },
+    },
+    handler: async (request) => {
+      const { cursor, limit } = request.query;
+      const rows = await listApplied(deps.pool, cursor === undefined ? undefined : Number(cursor), limit + 1);
+      const items = rows.slice(0, limit).map((row) => ({ ...row, appliedAt: row.appliedAt.toISOString() }));
+      return { items, next: rows.length > limit ? String(items.at(-1)?.generation ?? 0) : null };
+    },
+  });
+
+async function listOf(
+  { pool }: GitopsRouteDeps,
+  { cursor, limit, ...filter }: z.output<typeof gitopsIssuesQuery>,
+): Promise<z.output<typeof gitopsIssues>> {
+  const commit = issuesCommitOf(await readGitopsState(pool));
+  if (commit === null)
+    return { commit, items: [], next: null, matching: 0, facets: { severity: {}, code: {}, file: {} } };
+  const after = cursor === undefined ? undefined : Number(cursor);
+  const rows = await listIssues(pool, commit, { ...filter, after, limit: limit + 1 });
+  const { matching, ...facets } = await countIssues(pool, commit, filter);
+  const items = rows.slice(0, limit);
+  return { commit, items, next: rows.length > limit ? String(items.at(-1)?.n ?? 0) : null, matching, facets };
+}
+
+/** The delivery is a row by now, so an unreachable Temporal costs time and loses nothing. */
+export async function askForSync(deps: GitopsRouteDeps, at: Date, cause: string) {
+  const isAwake = await deps.poke(cause).then(
+    () => true,
+    () => false,
+  );
+  const note = isAwake ? "starts now" : "starts when Temporal answers";
+  return { accepted: true, at: at.toISOString(), note };
+}
+
+/** The refused revision, else the one in force (its warnings). */
+const issuesCommitOf = (state: GitopsState): string | null => state.rejectedCommit ?? state.appliedCommit;
+
+async function readStatus({ pool, now }: GitopsRouteDeps): Promise<GitopsStatus> {
+  const [state, snapshot] = await Promise.all([readGitopsState(pool), readSnapshot(pool)]);
+  const head = state.seenCommit === null ? undefined : await readHead(pool, state.seenCommit);
+  const issuesCommit = issuesCommitOf(state);
+  const ageMs = state.appliedAt === null ? null : now().getTime() - state.appliedAt.getTime();
+  return {
+    state: state.state,
+    error: state.errorCode === null ? null : { code: state.errorCode, message: state.errorMessage ?? "" },
+    seenCommit: state.seenCommit,
+    appliedCommit: state.appliedCommit,
+    appliedAt: state.appliedAt?.toISOString() ?? null,
+    appliedAgeS: ageMs === null ? null : Math.max(0, Math.floor(ageMs / 1000)),
+    checkedAt: state.checkedAt?.toISOString() ?? null,
+    generation: state.generation,
+    rev: state.rev,
+    deliveryWaiting: state.deliveryAt !== null,
+    author: snapshot?.author ?? null,
+    subject: snapshot?.subject ?? null,
+    objects: Object.fromEntries(
+      KINDS.map((kind) => [kind, snapshot === undefined ? 0 : objectsOf(snapshot, kind).length]),
+    ),
+    head: head === undefined ? null : { ...head, judgedAt: head.judgedAt?.toISOString() ?? null },
+    issues: issuesCommit === null ? [] : await readIssues(pool, issuesCommit),
+    issuesCommit,
+  };
+}

@@ -1,0 +1,184 @@
+/** What people have to be told, each occasion once; to whom it was sent, and what became of that. */
+import { randomUUID } from "node:crypto";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import type { z } from "zod";
+import type { NotifyTarget } from "../../../domain/config/notifications.ts";
+import { failure } from "../../../domain/errors.ts";
+import { describeNotification } from "../../../domain/notify/describe.ts";
+import * as rest from "../../../domain/rest/notification.ts";
+import { badGateway, problems } from "../../../domain/rest/problem.ts";
+import { appendAudit, audit } from "../../../store/auth/audit.ts";
+import { transaction, type Pool } from "../../../store/database.ts";
+import { readDeliveries, resendFailed } from "../../../store/notify/deliveries.ts";
+import {
+  listNotifications,
+  noteTest,
+  readNotification,
+  type DeliveryRow,
+  type NotificationRow,
+} from "../../../store/notify/notifications.ts";
+import { principalOf } from "../../auth/auth.ts";
+
+type NotificationDeps = {
+  pool: Pool;
+  now: () => Date;
+  settings: { server: { publicUrl: string }; notifications?: readonly NotifyTarget[] };
+};
+type Shown = z.output<typeof rest.notification>;
+const tags = ["notifications"];
+
+export const notificationRoutes =
+  (deps: NotificationDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/notifications",
+      schema: {
+        tags,
+        summary: "What people have to be told, newest first, and what became of it at each receiver",
+        querystring: rest.notificationQuery,
+        response: { ...problems, ...badGateway, 200: rest.notificationPage },
+      },
+      handler: async (request) => list(deps, request.query),
+    });
+    app.route({
+      method: "GET",
+      url: "/notifications/:id",
+      schema: {
+        tags,
+        summary: "One of them",
+        params: rest.notificationParams,
+        response: { ...problems, ...badGateway, 200: rest.notification },
+      },
+      handler: async (request) => one(deps, request.params.id),
+    });
+    app.route({
+      method: "POST",
+      url: "/notifications/:id/resend",
+      config: { access: "admin" },
+      schema: {
+        tags,
+        summary: "Send it again to the receivers for which it failed; who has it gets it no second time",
+        params: rest.notificationParams,
+        response: { ...problems, ...badGateway, 202: rest.resendStarted },
+      },
+      handler: async (request, reply) =>
+        reply.code(202).send(await resend(deps, request.params.id, principalOf(request).name)),
+    });
+    targetRoutes(app, deps);
+  };
+
+function targetRoutes(app: Parameters<FastifyPluginAsyncZod>[0], deps: NotificationDeps): void {
+  app.route({
+    method: "GET",
+    url: "/notifications/targets",
+    schema: {
+      tags,
+      summary: "The receivers of the server's configuration, by name",
+      response: { ...problems, ...badGateway, 200: rest.notificationTargets },
+    },
+    handler: async () => ({
+      items: targetsOf(deps).map(({ name, type, events }) => ({ name, type, events: [...events] })),
+    }),
+  });
+  app.route({
+    method: "POST",
+    url: "/notifications/targets/:name/test",
+    config: { access: "admin" },
+    schema: {
+      tags,
+      summary: "Send this receiver a message that says that it arrives",
+      params: rest.targetParams,
+      response: { ...problems, ...badGateway, 202: rest.testStarted },
+    },
+    handler: async (request, reply) =>
+      reply.code(202).send(await sendTest(deps, request.params.name, principalOf(request).name)),
+  });
+}
+
+const targetsOf = ({ settings }: NotificationDeps): readonly NotifyTarget[] => settings.notifications ?? [];
+
+async function list(deps: NotificationDeps, { cursor, kind, limit }: z.output<typeof rest.notificationQuery>) {
+  const before = cursor === undefined ? undefined : BigInt(cursor);
+  const found = await listNotifications(deps.pool, { before, kind, limit: limit + 1 });
+  const rows = found.slice(0, limit);
+  const deliveries = await readDeliveries(
+    deps.pool,
+    rows.map(({ id }) => id),
+  );
+  const items = rows.map((row) => show(deps, row, deliveries.get(row.id) ?? []));
+  return { items, next: found.length > limit ? (items.at(-1)?.id ?? null) : null };
+}
+
+async function one(deps: NotificationDeps, id: string): Promise<Shown> {
+  const row = await readNotification(deps.pool, BigInt(id));
+  if (row === undefined) throw failure("not_found", { what: `notification ${id}` });
+  return show(deps, row, (await readDeliveries(deps.pool, [row.id])).get(row.id) ?? []);
+}
+
+/** The row, and who asked, are one commit; a worker sends it. */
+async function sendTest(
+  deps: NotificationDeps,
+  target: string,
+  by: string,
+): Promise<z.output<typeof rest.testStarted>> {
+  const { pool, now } = deps;
+  const entry = { principal: by, action: "notification.test", object: `notification-target/${target}` } as const;
+  if (!targetsOf(deps).some(({ name }) => name === target)) {
+    await audit(pool, { ...entry, outcome: "refused", code: "not_found" }, now());
+    throw failure("not_found", { what: `notification target ${target}` });
+  }
+  return transaction(pool, async (tx) => {
+    const id = await noteTest(tx, randomUUID(), { by, target }, now());
+    await appendAudit(tx, { ...entry, outcome: "accepted", detail: { notification: id.toString() } }, now());
+    return { id: id.toString() };
+  });
+}
+
+/** The rows, and who asked, are one commit; a worker sends it. */
+async function resend(
+  { pool, now }: NotificationDeps,
+  id: string,
+  by: string,
+): Promise<z.output<typeof rest.resendStarted>> {
+  const entry = { principal: by, action: "notification.resend", object: `notification/${id}` } as const;
+  const row = await readNotification(pool, BigInt(id));
+  const targets = await transaction(pool, async (tx) => {
+    const again = row === undefined ? [] : await resendFailed(tx, row.id, now());
+    if (again.length > 0) await appendAudit(tx, { ...entry, outcome: "accepted", detail: { targets: again } }, now());
+    return again;
+  });
+  if (targets.length > 0) return { id, targets };
+  const code = row === undefined ? "not_found" : "control_conflict";
+  await audit(pool, { ...entry, outcome: "refused", code }, now());
+  if (row === undefined) throw failure("not_found", { what: `notification ${id}` });
+  throw failure("control_conflict", { control: "resend", because: "it has failed for no receiver" });
+}
+
+function show({ settings }: NotificationDeps, row: NotificationRow, deliveries: readonly DeliveryRow[]): Shown {
+  const { title, todo, path } = describeNotification(row.kind, row.data);
+  return {
+    id: row.id.toString(),
+    kind: row.kind,
+    at: row.at.toISOString(),
+    title,
+    todo,
+    link: `${settings.server.publicUrl}${path}`,
+    data: row.data,
+    state: stateOf(row, deliveries),
+    deliveredAt: row.deliveredAt?.toISOString() ?? null,
+    deliveries: deliveries.map(({ lastAt, nextAt, deliveredAt, errorCode, errorMessage, ...it }) => ({
+      ...it,
+      lastAt: lastAt?.toISOString() ?? null,
+      nextAt: nextAt?.toISOString() ?? null,
+      deliveredAt: deliveredAt?.toISOString() ?? null,
+      error: errorCode === null ? null : { code: errorCode, message: errorMessage ?? "" },
+    })),
+  };
+}
+
+function stateOf({ routedAt }: NotificationRow, deliveries: readonly DeliveryRow[]): Shown["state"] {
+  if (deliveries.some(({ state }) => state === "failed")) return "failed";
+  if (routedAt === null || deliveries.some(({ state }) => state === "waiting")) return "waiting";
+  return deliveries.length === 0 ? "nobody" : "delivered";
+}

@@ -1,0 +1,176 @@
+/** What the page of a rollout shows beside the rollout: targets as short rows, failures in groups, the log. */
+import { createHash } from "node:crypto";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { FAILURE_CLASSES, STEPS } from "../../../domain/brand.ts";
+import { failure } from "../../../domain/errors.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import { rolloutParams } from "../../../domain/rest/rollout.ts";
+import * as rest from "../../../domain/rest/rollout-pages.ts";
+import { describeLog, LOG_KINDS } from "../../../domain/explain/describe-log.ts";
+import {
+  groupFailures,
+  groupKey,
+  type FailureCount,
+  type FailureGroup,
+} from "../../../domain/explain/group-failures.ts";
+import { PHASES } from "../../../domain/rollout/phases.ts";
+import { siftRows, type Facets, type ShortRow } from "../../../domain/explain/short-rows.ts";
+import type { Pool } from "../../../store/database.ts";
+import { readFailed, readFailures } from "../../../store/views/rollout-failures.ts";
+import { readRolloutLog } from "../../../store/views/rollout-log.ts";
+import { readShortRows } from "../../../store/views/rollout-rows.ts";
+import { readRollout } from "../../../store/rollout/rollouts.ts";
+import { readCursor, writeCursor } from "../../http/cursor.ts";
+
+const tags = ["rollouts"];
+type App = Parameters<FastifyPluginAsyncZod>[0];
+type Asked = z.output<typeof rolloutParams>;
+
+export const rolloutPageRoutes =
+  ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
+  async (app) => {
+    rowsRoute(app, pool);
+    app.route({
+      method: "GET",
+      url: "/rollouts/:fleet/:n/failures",
+      schema: {
+        tags,
+        summary: "Group failed targets by class and message, the largest group first",
+        params: rolloutParams,
+        response: { ...problems, 200: rest.failures },
+      },
+      handler: async (request) => {
+        await must(pool, request.params);
+        const rows = await readFailures(pool, request.params.fleet, request.params.n);
+        const { groups, rest: left } = groupFailures(rows);
+        return { count: sumOf(rows), groups: groups.map(showGroup), rest: left };
+      },
+    });
+    logRoute(app, pool);
+  };
+
+const rowsRoute = (app: App, pool: Pool): unknown =>
+  app.route({
+    method: "GET",
+    url: "/rollouts/:fleet/:n/rows",
+    schema: {
+      tags,
+      summary: "List targets as short rows, with facets: the compact form of `…/targets`",
+      description:
+        "Rows are tuples, and words stand in the lists beside them: ten thousand targets are below one megabyte. " +
+        "Each facet counts the rows that its values have under the other filters, so that without a filter they are the counts of the rollout.",
+      params: rolloutParams,
+      querystring: rest.shortQuery,
+      response: { ...problems, 200: rest.shortRows },
+    },
+    handler: async (request, reply) => {
+      await must(pool, request.params);
+      const { fleet, n } = request.params;
+      const {
+        phase,
+        wave,
+        class: classes,
+        step,
+        host,
+        offline,
+        failure: isFailure,
+        group,
+        cursor,
+        limit,
+      } = request.query;
+      const ids = group === undefined ? undefined : await hostsOf(pool, request.params, group);
+      const filter = { phases: phase, waves: wave, classes, steps: step, host, offline, failure: isFailure, ids };
+      const afterOrd = cursor === undefined ? -1 : Number(cursor);
+      const all = await readShortRows(pool, fleet, n);
+      const { rows, facets, matching } = siftRows(all, filter, { afterOrd, limit });
+      const last = rows.at(-1);
+      // ten thousand tuples are checked by tests, not each time
+      reply.type("application/json; charset=utf-8").serializer((body: unknown) => JSON.stringify(body));
+      return {
+        phases: [...PHASES],
+        classes: [...FAILURE_CLASSES],
+        steps: [...STEPS],
+        rows: rows.map(showRow),
+        next: rows.length === limit && last !== undefined ? String(last.ord) : null,
+        total: all.length,
+        matching,
+        facets: showFacets(facets),
+      };
+    },
+  });
+
+const indexes = (words: readonly string[]): Map<string | null, number> => new Map(words.map((word, at) => [word, at]));
+const PHASE_AT = indexes(PHASES);
+const CLASS_AT = indexes(FAILURE_CLASSES);
+const STEP_AT = indexes(STEPS);
+
+const showRow = (it: ShortRow): z.output<typeof rest.shortRows>["rows"][number] => [
+  it.id,
+  it.host,
+  it.wave,
+  PHASE_AT.get(it.phase) ?? 0,
+  it.sinceMs,
+  CLASS_AT.get(it.failureClass) ?? null,
+  STEP_AT.get(it.step) ?? null,
+  (it.offline ? rest.MARKS.offline : 0) + (it.failure ? rest.MARKS.failure : 0),
+];
+
+const showFacets = ({ failureClass, ...facets }: Facets): z.output<typeof rest.shortRows>["facets"] => ({
+  ...facets,
+  class: failureClass,
+});
+
+/** Hosts of one group, or of all that the list of groups does not name. */
+async function hostsOf(pool: Pool, { fleet, n }: Asked, group: string): Promise<string[]> {
+  const failed = await readFailed(pool, fleet, n);
+  if (group !== REST) return failed.filter((it) => keyOf(groupKey(it)) === group).map(({ host }) => host);
+  const named = new Set(groupFailures(await readFailures(pool, fleet, n)).groups.map(({ key }) => key));
+  return failed.filter((it) => !named.has(groupKey(it))).map(({ host }) => host);
+}
+const REST = "rest";
+
+/** Short enough for a link, the same on every replica. */
+const keyOf = (key: string): string => createHash("sha256").update(key).digest("base64url").slice(0, 16);
+
+const sumOf = (rows: readonly FailureCount[]): number => rows.reduce((sum, { count }) => sum + count, 0);
+
+const showGroup = ({ key, failureClass, first, last, ...group }: FailureGroup) => ({
+  ...group,
+  key: keyOf(key),
+  class: failureClass,
+  first: first.toISOString(),
+  last: last.toISOString(),
+});
+
+const place = z.tuple([z.string().regex(/^-?\d{1,18}$/), z.string().max(100)]);
+const logRoute = (app: App, pool: Pool): unknown =>
+  app.route({
+    method: "GET",
+    url: "/rollouts/:fleet/:n/log",
+    schema: {
+      tags,
+      summary: "What happened, newest first: states, holds, waves and controls; hosts when they are asked for",
+      params: rolloutParams,
+      querystring: rest.logQuery,
+      response: { ...problems, 200: rest.rolloutLog },
+    },
+    handler: async (request) => {
+      await must(pool, request.params);
+      const { fleet, n } = request.params;
+      const { kinds = LOG_KINDS.filter((kind) => kind !== "host"), cursor, limit } = request.query;
+      const [at, key] = cursor === undefined ? [] : readCursor(cursor, place);
+      const before = at === undefined || key === undefined ? undefined : { at, key };
+      const rows = await readRolloutLog(pool, fleet, n, { kinds, before, limit: limit + 1 });
+      const items = rows.slice(0, limit);
+      const last = items.at(-1);
+      return {
+        items: items.map(({ at, kind, data }) => ({ at: at.toISOString(), kind, ...describeLog(kind, data), data })),
+        next: rows.length > limit && last !== undefined ? writeCursor([last.mark, last.key]) : null,
+      };
+    },
+  });
+
+async function must(pool: Pool, { fleet, n }: Asked): Promise<void> {
+  if ((await readRollout(pool, fleet, n)) === undefined) throw failure("not_found", { what: `rollout ${fleet}/${n}` });
+}

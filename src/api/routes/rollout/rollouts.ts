@@ -1,0 +1,161 @@
+/** Rollouts: list, read with waves and controls, targets, and the controls themselves. */
+import { randomUUID } from "node:crypto";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { failure } from "../../../domain/errors.ts";
+import type { SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/rest/rollout.ts";
+import type { SignIn } from "../../../domain/rollout/check-control.ts";
+import type { Pool } from "../../../store/database.ts";
+import { getRollout, listRollouts, listTargets, type RolloutDetail } from "../../../store/rollout/rollouts.ts";
+import { readTargetOffers } from "../../../store/views/target-offers.ts";
+import { principalOf, type Principal } from "../../auth/auth.ts";
+import { readCursor, writeCursor } from "../../http/cursor.ts";
+import type { RolloutControls } from "../../temporal/rollout-controls.ts";
+import { showDetail, showSummary, type TemporalLinks } from "../../views/show-rollout.ts";
+import { readExplainedRollout, showTarget, showTargetDetail } from "../../views/show-target.ts";
+
+export type RolloutRouteDeps = {
+  pool: Pool;
+  controls: RolloutControls;
+  temporalLinks: TemporalLinks;
+  now: () => Date;
+  identity?: { rules: SignInRules } | undefined;
+};
+const tags = ["rollouts"];
+const place = z.object({ createdUs: z.string().regex(/^\d{1,17}$/), fleet: z.string(), n: z.int().max(2_147_483_647) });
+const KEY = z.string().min(1).max(200);
+
+/** A token never counts as a sign-in, nor does a session opened with one: an admin chooses a token's owner. */
+const signInOf = ({ session }: Principal, { identity }: RolloutRouteDeps): SignIn => ({
+  isOidc: session?.via === "oidc",
+  isOidcRequired: identity?.rules.requiredForTwoPerson === true,
+});
+
+export const rolloutRoutes =
+  (deps: RolloutRouteDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/rollouts",
+      schema: {
+        tags,
+        summary: "List rollouts, newest first",
+        querystring: rest.rolloutQuery,
+        response: { ...problems, 200: rest.rolloutPage },
+      },
+      handler: async (request) => {
+        const { fleet, state, kind, limit, cursor } = request.query;
+        const after = cursor === undefined ? undefined : readCursor(cursor, place);
+        const rows = await listRollouts(deps.pool, { fleet, states: state, kind, after, limit: limit + 1 });
+        const items = rows.slice(0, limit);
+        const last = items.at(-1);
+        return {
+          items: items.map((row) => showSummary(row, deps.temporalLinks)),
+          next: rows.length > limit && last !== undefined ? writeCursor(last.place) : null,
+        };
+      },
+    });
+    app.route({
+      method: "GET",
+      url: "/rollouts/:fleet/:n",
+      schema: {
+        tags,
+        summary: "Read one rollout with its waves and controls",
+        params: rest.rolloutParams,
+        response: { ...problems, 200: rest.rolloutDetail },
+      },
+      handler: async (request) => {
+        const it = await must(deps.pool, request.params);
+        const who = principalOf(request);
+        return showDetail(it, { ...deps, now: deps.now(), principal: who.name, signIn: signInOf(who, deps) });
+      },
+    });
+    targetsRoute(app, deps);
+    targetRoute(app, deps);
+    controlRoute(app, deps);
+  };
+
+type App = Parameters<FastifyPluginAsyncZod>[0];
+
+const targetsRoute = (app: App, deps: RolloutRouteDeps): unknown =>
+  app.route({
+    method: "GET",
+    url: "/rollouts/:fleet/:n/targets",
+    schema: {
+      tags,
+      summary: "List targets in the order of the plan, with phase, since and why",
+      params: rest.rolloutParams,
+      querystring: rest.targetQuery,
+      response: { ...problems, 200: rest.targetPage },
+    },
+    handler: async (request) => {
+      const { fleet, n } = request.params;
+      const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
+      const { cursor, limit, ...filter } = request.query;
+      const afterOrd = cursor === undefined ? undefined : Number(cursor);
+      const rows = await listTargets(deps.pool, fleet, n, { ...filter, limit, afterOrd });
+      const last = rows.at(-1);
+      const items = rows.map((row) => showTarget(row, rollout, deps.now()));
+      return { items, next: rows.length === limit && last ? String(last.ord) : null };
+    },
+  });
+
+const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
+  app.route({
+    method: "GET",
+    url: "/rollouts/:fleet/:n/targets/:host",
+    schema: {
+      tags,
+      summary: "Read one target: why it is where it is, what happens next, every attempt and every offer",
+      params: rest.targetParams,
+      response: { ...problems, 200: rest.targetDetail },
+    },
+    handler: async (request) => {
+      const { fleet, n, host } = request.params;
+      const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
+      const which = z.uuid().safeParse(host).success ? { host } : { hostName: host };
+      const [found, other] = await listTargets(deps.pool, fleet, n, { ...which, limit: 2 });
+      if (found === undefined) throw failure("not_found", { what: `target ${host} of rollout ${fleet}/${n}` });
+      if (other !== undefined)
+        throw failure("invalid_request", {
+          message: `${host} names two targets: ask for ${found.host} or ${other.host}`,
+        });
+      const offers = await readTargetOffers(deps.pool, fleet, n, found.host);
+      return showTargetDetail(found, offers, rollout, deps.now());
+    },
+  });
+
+const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
+  app.route({
+    method: "POST",
+    url: "/rollouts/:fleet/:n/:control",
+    config: { idempotency: "own" },
+    schema: {
+      tags,
+      summary: "Send a control: approve, pause, resume, retry, rollback, abort",
+      description:
+        "Answered after the workflow accepted or refused it (409 with the reason). Without a worker pause and abort " +
+        "answer 202: the hold stands already; the others 503 control_unanswered. Repeating with the same Idempotency-Key is safe.",
+      params: rest.rolloutParams.extend({ control: z.enum(rest.CONTROL_NAMES) }),
+      headers: z.object({ "idempotency-key": KEY.optional() }),
+      body: rest.controlBody,
+      response: { ...problems, 200: rest.controlAnswer, 202: rest.controlAnswer },
+    },
+    handler: async (request, reply) => {
+      const { fleet, n, control } = request.params;
+      request.subject = { fleet, n };
+      const key = request.headers["idempotency-key"] ?? randomUUID();
+      const input = { reason: request.body?.reason, wave: request.body?.wave };
+      const who = principalOf(request);
+      const result = await deps.controls.control(fleet, n, control, input, who.name, key, signInOf(who, deps));
+      return reply.code(result.status).send(result.answer);
+    },
+  });
+
+async function must(pool: Pool, { fleet, n }: { fleet: string; n: number }): Promise<RolloutDetail> {
+  const found = await getRollout(pool, fleet, n);
+  if (found === undefined) throw failure("not_found", { what: `rollout ${fleet}/${n}` });
+  return found;
+}

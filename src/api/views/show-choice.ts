@@ -1,0 +1,35 @@
+/** A fleet's version choice as the API shows it: Git's frame, who chose what and why, what Git dropped. */
+import type { z } from "zod";
+import { chosenIn, type Choice, type Choices } from "../../domain/choice/choice.ts";
+import type { Fleet } from "../../domain/gitops/kinds.ts";
+import type * as rest from "../../domain/rest/version-choice.ts";
+import type { DroppedChoice } from "../../store/fleet/choices.ts";
+
+type View = z.output<typeof rest.versionChoice>;
+export type ChoiceFacts = { choices: Choices; dropped: ReadonlyMap<string, DroppedChoice> };
+
+/** A choice that Git does not allow counts for nothing, and is not shown as one. */
+export function showChoice(name: string, fleet: Fleet | undefined, { choices, dropped }: ChoiceFacts): View {
+  const frame = fleet?.spec.version?.choice;
+  const choice = fleet === undefined ? null : chosenIn(fleet, choices.get(name));
+  return {
+    frame:
+      frame === undefined ? null : { range: frame.range ?? null, list: frame.list ?? null, default: frame.default },
+    chosen: choice === null ? null : showChosen(choice),
+    dropped: showDropped(dropped.get(name)),
+  };
+}
+
+export const showChosen = ({ version, by, at, reason, defaultThen }: Choice): NonNullable<View["chosen"]> => ({
+  version,
+  by,
+  at,
+  reason,
+  defaultThen,
+});
+
+function showDropped(it: DroppedChoice | undefined): View["dropped"] {
+  if (it === undefined) return null;
+  const { version, by, at, reason, because, commit, droppedAt, chosenFor } = it;
+  return { version, by, at, reason, because, commit, droppedAt, chosenFor };
+}

@@ -1,0 +1,13 @@
+/** The state of the sync in short, as the server and the overview show it. */
+import type { z } from "zod";
+import type { system } from "../../domain/rest/system.ts";
+import type { GitSummary } from "../../store/views/system.ts";
+
+export const showGit = (git: GitSummary): z.output<typeof system>["git"] => ({
+  state: git.state,
+  seenCommit: git.seenCommit,
+  appliedCommit: git.appliedCommit,
+  appliedAt: git.appliedAt?.toISOString() ?? null,
+  checkedAt: git.checkedAt?.toISOString() ?? null,
+  error: git.errorCode === null ? null : { code: git.errorCode, message: git.errorMessage ?? "" },
+});

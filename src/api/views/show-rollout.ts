@@ -1,0 +1,205 @@
+/** Rollouts as the API shows them: the summary of lists, and everything that the page of one has to say. */
+import type { z } from "zod";
+import type * as rest from "../../domain/rest/rollout.ts";
+import { CONTROL_NAMES } from "../../domain/rest/rollout.ts";
+import { allowDown, type Share } from "../../domain/gitops/share.ts";
+import { controlButtons } from "../../domain/rollout/control-view.ts";
+import { affectedHosts, type EffectFacts } from "../../domain/explain/describe-effect.ts";
+import { groupCauses } from "../../domain/explain/explain-groups.ts";
+import type { SignIn } from "../../domain/rollout/check-control.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import { broughtBy, waitsForOf } from "../../domain/explain/state-cause.ts";
+import { previewCounts, previewWaves, type MemberCounts } from "../../domain/rollout/waves.ts";
+import { showWindow } from "../../domain/rollout/window/window-text.ts";
+import type { Pool } from "../../store/database.ts";
+import { readWaveFacts, type WaveFacts } from "../../store/views/rollout-facts.ts";
+import { readFromVersions, readOrigin } from "../../store/views/rollout-origin.ts";
+import { readSlots } from "../../store/rollout/rollout-state.ts";
+import { readEnds, readNoWayBack } from "../../store/views/rollout-groups.ts";
+import type { RolloutDetail, RolloutSummary, WaveView } from "../../store/rollout/rollouts.ts";
+import { readMembers } from "../../store/rollout/targets.ts";
+import { readMeasured, readRolloutFreeze } from "../../store/rollout/window-gate.ts";
+import { WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { showFreezes } from "./show-freezes.ts";
+import { showWindowTimes } from "./show-window.ts";
+
+export type TemporalLinks = { uiUrl?: string; namespace: string };
+type Summary = z.output<typeof rest.rolloutSummary>;
+type Detail = z.output<typeof rest.rolloutDetail>;
+
+export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
+  const workflowId = it.kind === "catch_up" ? WORKFLOW_IDS.catchUp(it.fleet) : WORKFLOW_IDS.rollout(it.fleet, it.n);
+  return {
+    fleet: it.fleet,
+    n: it.n,
+    kind: it.kind,
+    commit: it.commit,
+    distribution: it.distribution,
+    version: it.version,
+    rev: it.rev,
+    state: it.state,
+    since: it.stateAt.toISOString(),
+    reason: it.reason,
+    by: broughtBy(it),
+    // Only a freeze without an end leaves a waiting rollout without a time.
+    waitsFor: it.state === "waiting_window" && it.next?.at === null ? "person" : waitsForOf(it.state),
+    next: it.next && { what: it.next.what, at: it.next.at?.toISOString() ?? null },
+    holds: it.holds,
+    ending: it.ending,
+    endedBy: it.endedBy,
+    chosen:
+      it.chosenBy === null
+        ? null
+        : { by: it.chosenBy, reason: it.chosenReason ?? "", at: (it.chosenAt ?? it.createdAt).toISOString() },
+    run: it.run,
+    wave: it.wave,
+    waveName: it.waveName,
+    waveCount: it.waveCount,
+    total: it.total,
+    counts: it.counts,
+    createdAt: it.createdAt.toISOString(),
+    startedAt: it.startedAt?.toISOString() ?? null,
+    finishedAt: it.finishedAt?.toISOString() ?? null,
+    workflowId,
+    temporalUrl: temporalUrl(workflowId, links),
+  };
+}
+
+/** Null: the configuration names no Temporal UI. */
+const temporalUrl = (workflowId: string, { uiUrl, namespace }: TemporalLinks): string | null =>
+  uiUrl === undefined
+    ? null
+    : `${uiUrl}/namespaces/${encodeURIComponent(namespace)}/workflows/${encodeURIComponent(workflowId)}`;
+
+/** `principal`: the controls are judged as if that person pressed them. */
+export type ShownFor = { pool: Pool; temporalLinks: TemporalLinks; now: Date; principal: string; signIn: SignIn };
+
+export async function showDetail(
+  it: RolloutDetail,
+  { pool, temporalLinks, now, principal, signIn }: ShownFor,
+): Promise<Detail> {
+  const [ends, noWayBack, byWave, window, slots, from, origin, frozen] = await Promise.all([
+    readEnds(pool, it.fleet, it.n),
+    readNoWayBack(pool, it.fleet, it.n),
+    readWaveFacts(pool, it, now),
+    readWindow(pool, it, now),
+    readSlots(pool, it),
+    readFromVersions(pool, it.fleet, it.n),
+    readOrigin(pool, it.commit),
+    readRolloutFreeze(pool, it, now),
+  ]);
+  const expected = await expectedSizes(pool, it, byWave);
+  const facts = effectFacts(it, byWave, expected);
+  const buttons = controlButtons(it.control, facts, principal, signIn);
+  return {
+    ...showSummary(it, temporalLinks),
+    policy: it.policy.name,
+    healthWaitMs: it.policy.healthWaitMs,
+    onThreshold: it.policy.onThreshold,
+    window,
+    freezes: showFreezes(frozen?.freezes ?? [], now),
+    ...sumFacts(byWave),
+    allowed: allowedOf(it.policy.threshold.rollout, it.size),
+    maxConcurrent: slots.cap,
+    from,
+    origin,
+    inFlight: affectedHosts(facts).inFlight,
+    inFlightUntil: latest(byWave, "inFlightUntil")?.toISOString() ?? null,
+    waves: it.waves.map((wave) => showWave(wave, it, byWave, expected.get(wave.k) ?? 0)),
+    controls: CONTROL_NAMES.flatMap((name) => buttons.filter((button) => button.name === name)),
+    groups: groupCauses(ends),
+    noWayBack,
+  };
+}
+
+function showWave(
+  wave: WaveView,
+  { approvals, policy }: RolloutDetail,
+  byWave: readonly WaveFacts[],
+  expected: number,
+): Detail["waves"][number] {
+  const until = wave.state === "waiting_approval" && wave.askedAt !== null ? policy.approvalTimeoutMs : null;
+  return {
+    k: wave.k,
+    name: wave.name,
+    approval: wave.approval,
+    approvals: approvals[String(wave.k)] ?? [],
+    bakeMs: wave.bakeMs,
+    state: wave.state,
+    size: wave.size,
+    expected,
+    askedAt: wave.askedAt?.toISOString() ?? null,
+    approvalUntil: until === null ? null : new Date((wave.askedAt?.getTime() ?? 0) + until).toISOString(),
+    bakeUntil: wave.bakeUntil?.toISOString() ?? null,
+    startedAt: wave.startedAt?.toISOString() ?? null,
+    finishedAt: wave.finishedAt?.toISOString() ?? null,
+    counts: wave.counts,
+    ...sumFacts(byWave.filter((facts) => facts.wave === wave.k)),
+    allowed: allowedOf(policy.threshold.wave, wave.size ?? expected),
+  };
+}
+
+const allowedOf = (share: Share | null, size: number): number | null =>
+  share === null ? null : allowDown(share, size);
+
+type Numbers = Pick<WaveFacts, "offline" | "failures" | "counted" | "regressed" | "back">;
+const sumFacts = (all: readonly WaveFacts[]): Numbers => ({
+  offline: total(all, "offline"),
+  failures: total(all, "failures"),
+  counted: total(all, "counted"),
+  regressed: total(all, "regressed"),
+  back: total(all, "back"),
+});
+const total = (all: readonly WaveFacts[], key: keyof Numbers | keyof MemberCounts | "noWayBack"): number =>
+  all.reduce((sum, one) => sum + one[key], 0);
+const latest = (all: readonly WaveFacts[], key: "inFlightUntil" | "retryFrom"): Date | undefined =>
+  all.flatMap((one) => one[key] ?? []).toSorted((a, b) => b.getTime() - a.getTime())[0];
+
+function effectFacts(
+  it: RolloutDetail,
+  byWave: readonly WaveFacts[],
+  expected: ReadonlyMap<number, number>,
+): EffectFacts {
+  const wave = it.waves.find(({ name }) => name === it.control.waiting?.name);
+  return {
+    counts: it.counts,
+    holds: it.holds,
+    waiting: wave === undefined ? null : { name: wave.name, expected: expected.get(wave.k) ?? 0 },
+    unsuccessful: it.control.unsuccessful,
+    retryFrom: latest(byWave, "retryFrom")?.toISOString() ?? null,
+    updated: it.control.updated,
+    noWayBack: total(byWave, "noWayBack"),
+  };
+}
+
+/** Targets of each wave: those that it has, and of one that has not begun those that it would take now. */
+async function expectedSizes(
+  pool: Pool,
+  it: RolloutDetail,
+  byWave: readonly WaveFacts[],
+): Promise<Map<number, number>> {
+  const sizes = new Map(it.waves.map((wave) => [wave.k, sumOf(wave)]));
+  const open = it.waves.filter(({ state }) => state === "pending" || state === "waiting_approval");
+  if (isFinalState(it.state) || open.length === 0) return sizes;
+  const last = it.waves.at(-1)?.k;
+  const rules = open.map(({ k, upTo, selects }) => ({ k, upTo, selects, last: k === last }));
+  const counts = {
+    taken: total(byWave, "taken"),
+    free: total(byWave, "free"),
+    freeJoined: total(byWave, "freeJoined"),
+  };
+  const taken = rules.some(({ selects }) => selects)
+    ? previewWaves(rules, await readMembers(pool, it.fleet, it.n))
+    : previewCounts(rules, counts);
+  // a wave that begins again after a retry has some of its targets already
+  for (const [at, { k }] of open.entries()) sizes.set(k, (sizes.get(k) ?? 0) + (taken[at] ?? 0));
+  return sizes;
+}
+
+const sumOf = ({ counts }: WaveView): number => Object.values(counts).reduce((sum, count) => sum + count, 0);
+
+/** Of a rollout that has ended nothing begins any more. */
+async function readWindow(pool: Pool, it: RolloutDetail, now: Date): Promise<Detail["window"]> {
+  if (isFinalState(it.state)) return null;
+  return showWindowTimes(showWindow(it.policy, await readMeasured(pool, it), now.getTime()));
+}

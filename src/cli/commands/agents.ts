@@ -1,0 +1,118 @@
+import { Option, type Command } from "commander";
+import { answered, ApiProblem, everyPage, given, type Api, type Schemas } from "../../client/client.ts";
+import { limitOf, type Context } from "../command.ts";
+import { explainAgent } from "./explain.ts";
+import { addOneAgent, configWord, stateWord } from "./one-agent.ts";
+import { shortTime, table, type Column } from "../output/print.ts";
+
+type ListOptions = {
+  fleet?: string;
+  kind: "collector" | "updater" | "unknown";
+  runs?: string;
+  host?: string;
+  connected?: boolean;
+  unassigned?: boolean;
+  withoutCollector?: boolean;
+  limit: string;
+};
+
+/** `myrctl agents list|show|explain|config|restart|resync|delete`. */
+export function addAgents(program: Command, context: Context): void {
+  const agents = program.command("agents").description("what the agents report, should have and are offered");
+  agents
+    .command("list")
+    .description("list agents by host name")
+    .option("--fleet <name>", "of this fleet")
+    .addOption(
+      new Option("--kind <kind>", "what they are").choices(["collector", "updater", "unknown"]).default("collector"),
+    )
+    .option("--runs <version>", "that report this version")
+    .option("--host <text>", "whose host name contains this")
+    .option("--connected", "that are connected")
+    .option("--unassigned", "that belong to no fleet")
+    .addOption(
+      new Option("--without-collector", "list only the hosts that have no collector yet").conflicts(["kind", "runs"]),
+    )
+    .option("--limit <n>", "at most so many", "10000")
+    .action(async (options: ListOptions) => list(context, options));
+  agents
+    .command("explain")
+    .argument("<host>", "UID or host name")
+    .description("the same as myrctl explain agent: why it is not updated, and where what it runs comes from")
+    .action(async (host: string) => explainAgent(context, host));
+  addOneAgent(agents, context);
+}
+
+type AgentFilter = {
+  fleet?: string;
+  host?: string;
+  version?: string;
+  connected?: "true";
+  unassigned?: "true";
+  view?: "no_collector";
+};
+
+/** Agents of a kind, by host name; at most `max`. */
+export function readAgents(api: Api, kind: Schemas["Agent"]["kind"], filter: AgentFilter, max: number) {
+  const limit = Math.min(max, 500);
+  return everyPage(
+    (cursor) =>
+      answered(api.GET("/api/v1/agents", { params: { query: { ...filter, ...given({ cursor }), kind, limit } } })),
+    max,
+  );
+}
+
+export const AGENT_COLUMNS: Column<Schemas["Agent"]>[] = [
+  ["HOST", (it) => it.hostName],
+  ["UID", (it) => it.uid],
+  ["FLEET", (it) => it.fleet],
+  ["WANTS", (it) => it.wants.version],
+  ["OFFERED", (it) => it.offered && (it.offered.version ?? it.offered.kind)],
+  ["RUNS", (it) => it.version],
+  ["CONFIG", (it) => configWord(it)],
+  ["STATE", (it) => stateWord(it)],
+  ["PHASE", (it) => it.phase],
+  ["UPDATER", (it) => it.link.state],
+  ["LAST SEEN", (it) => shortTime(it.lastSeenAt)],
+];
+const NEW_HOST_COLUMNS: Column<Schemas["Agent"]>[] = [
+  ["HOST", (it) => it.hostName],
+  ["UPDATER UID", (it) => it.uid],
+  ["FLEET", (it) => it.fleet],
+  ["VERSION", (it) => it.firstInstall?.version],
+  ["STATE", (it) => (it.connected ? it.firstInstall?.state : "offline")],
+  ["WHY", (it) => it.why],
+];
+export const NO_AGENTS = "no agent matches";
+
+async function list(context: Context, options: ListOptions): Promise<void> {
+  const { limit, runs: version, fleet, host, kind } = options;
+  const max = limitOf(limit);
+  const filter: AgentFilter = {
+    ...given({ fleet, host, version }),
+    ...(options.connected === true && { connected: "true" }),
+    ...(options.unassigned === true && { unassigned: "true" }),
+  };
+  const api = await context.api();
+  const readNewHosts = () => readAgents(api, "updater", { ...filter, view: "no_collector" }, max);
+  if (options.withoutCollector === true) {
+    const hosts = await readNewHosts();
+    context.show(hosts, (fit) => table(hosts, NEW_HOST_COLUMNS, NO_AGENTS, fit));
+    return;
+  }
+  const rows = await readAgents(api, kind, filter, max);
+  // Programs get the kind that they asked for. People also see the hosts that a list of collectors would hide.
+  const hosts = kind === "collector" && version === undefined ? await readNewHosts().catch(noneIfRefused) : [];
+  context.show(rows, (fit) => {
+    const listed = table(rows, AGENT_COLUMNS, NO_AGENTS, fit);
+    if (hosts.length === 0) return listed;
+    const waiting = `Hosts without a collector:\n${table(hosts, NEW_HOST_COLUMNS, "", fit)}`;
+    return rows.length === 0 ? waiting : `${listed}\n\n${waiting}`;
+  });
+}
+
+/** A server of 0.1.0 does not know the view. */
+function noneIfRefused(error: unknown): never[] {
+  if (error instanceof ApiProblem && error.problem.code === "invalid_request") return [];
+  throw error;
+}

@@ -1,0 +1,80 @@
+/** Everything about one thing, by the singular of its kind. */
+import { answered, type Api, type Schemas } from "../../client/client.ts";
+import { showArtifact } from "./artifact/artifacts.ts";
+import { ARTIFACT_COLUMNS } from "../output/artifact-text.ts";
+import type { Context } from "../command.ts";
+import { explanationText as depotExplanation } from "../output/depot-text.ts";
+import { uidOf } from "./explain.ts";
+import { notificationOf, notificationText } from "./notifications.ts";
+import { agentText } from "./one-agent.ts";
+import { plain, table, type Fit } from "../output/print.ts";
+import { RELEASE_COLUMNS } from "./artifact/releases.ts";
+import { oneTarget, showRollout } from "./rollouts.ts";
+import { UsageError } from "../usage-error.ts";
+import { fleetText } from "./version-choice.ts";
+
+type Describe = (context: Context, name: string) => Promise<void>;
+
+export const describers: Readonly<Record<string, Describe>> = {
+  agent: async (context, name) => {
+    const api = await context.api();
+    const path = { uid: await uidOf(api, name) };
+    const it = await answered(api.GET("/api/v1/agents/{uid}", { params: { path } }));
+    context.show(it, () => agentText(it));
+  },
+  fleet: async (context, name) => {
+    const it = await answered((await context.api()).GET("/api/v1/fleets/{name}", { params: { path: { name } } }));
+    context.show(it, () => fleetText(it));
+  },
+  /** `FLEET/N`, or `FLEET/N/HOST` for one of its targets. */
+  rollout: async (context, name) => {
+    const [, rollout = "", host] = /^([^/#]+[/#]\d+)(?:\/(.+))?$/.exec(name) ?? [];
+    if (host !== undefined) return oneTarget(context, rollout, host);
+    return showRollout(context, name, false);
+  },
+  release: async (context, name) => {
+    const it = await releaseOf(await context.api(), name);
+    context.show(it, (fit) => releaseText(it, fit));
+  },
+  artifact: showArtifact,
+  depot: async (context, name) => {
+    const params = { path: { nodeId: name } };
+    const it = await answered((await context.api()).GET("/api/v1/depots/{nodeId}/explain", { params }));
+    context.show(it, () => depotExplanation(it));
+  },
+  notification: async (context, name) => {
+    const it = await notificationOf(await context.api(), name);
+    context.show(it, () => notificationText(it));
+  },
+};
+
+type ReleaseDetail = Schemas["Release"] & {
+  retention: Schemas["RetentionItem"] | null;
+  artifacts: Schemas["Artifact"][];
+};
+
+async function releaseOf(api: Api, name: string): Promise<ReleaseDetail> {
+  const [distribution, version] = name.split("/");
+  const isMeant = (it: { distribution: string; version: string }): boolean =>
+    it.distribution === distribution && it.version === version;
+  const { items } = await answered(api.GET("/api/v1/releases"));
+  const found = items.find(isMeant);
+  if (found === undefined)
+    throw new UsageError(`there is no release ${name}: write DISTRIBUTION/VERSION; myrctl get releases lists them`);
+  const retention = await answered(api.GET("/api/v1/releases/retention"));
+  const artifacts = await answered(api.GET("/api/v1/artifacts"));
+  return {
+    ...found,
+    retention: retention.items.find(isMeant) ?? null,
+    artifacts: artifacts.items.filter(isMeant),
+  };
+}
+
+function releaseText(it: ReleaseDetail, fit: Fit): string {
+  const stays = it.retention === null ? "depots keep nothing of it" : `${it.retention.decision}: ${it.retention.says}`;
+  return [
+    table([it], RELEASE_COLUMNS, "", fit),
+    plain(stays),
+    table(it.artifacts, ARTIFACT_COLUMNS, "no artifact of it was ever asked for", fit),
+  ].join("\n\n");
+}

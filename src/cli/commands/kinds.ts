@@ -1,0 +1,155 @@
+/** What `get` and `describe` know: for each kind how it is read, shown as a table, named, and told in full. */
+import { answered, type Api } from "../../client/client.ts";
+import { AGENT_COLUMNS, NO_AGENTS, readAgents } from "./agents.ts";
+import { ARTIFACT_COLUMNS, NO_ARTIFACTS } from "../output/artifact-text.ts";
+import type { Context } from "../command.ts";
+import { DEPOT_COLUMNS, NO_DEPOTS } from "../output/depot-text.ts";
+import { describers } from "./describe.ts";
+import { FLEET_COLUMNS, NO_FLEETS } from "./fleets.ts";
+import { didYouMean } from "../suggest.ts";
+import { NOTICE_COLUMNS, readNotices } from "./notices.ts";
+import { NO_NOTIFICATIONS, NOTIFICATION_COLUMNS, readNotifications } from "./notifications.ts";
+import { table, type Column } from "../output/print.ts";
+import { NO_RELEASES, RELEASE_COLUMNS } from "./artifact/releases.ts";
+import { NO_ROLLOUTS, readRollouts, ROLLOUT_COLUMNS } from "./rollouts.ts";
+import { UsageError } from "../usage-error.ts";
+
+export type Kind = {
+  /** The plural first, which is how it is listed; then what else it is called. */
+  names: readonly [plural: string, singular: string, ...short: string[]];
+  /** Prints all, or the one of that name as a row. */
+  get: (context: Context, name: string | undefined, max: number) => Promise<void>;
+  /** Prints everything about one; absent where a row is everything. */
+  describe?: (context: Context, name: string) => Promise<void>;
+  /** What it can be called, for whoever types. */
+  complete: (api: Api) => Promise<string[]>;
+};
+
+type Listed<T> = {
+  names: Kind["names"];
+  /** At most `max`; `name` only saves what need not be read. */
+  rows: (api: Api, max: number, name?: string) => Promise<readonly T[]>;
+  nameOf: (row: T) => string;
+  /** Other names of the same. */
+  alsoNamed?: (row: T) => readonly string[];
+  columns: readonly Column<T>[];
+  none: string;
+};
+
+/** Every one is looked through for a name: they are at most as many as hosts. */
+const ALL = 1_000_000;
+const COMPLETED = 500;
+
+function kind<T>(it: Listed<T>): Kind {
+  const describe = describers[it.names[1]];
+  return {
+    names: it.names,
+    ...(describe !== undefined && { describe }),
+    complete: async (api) => (await it.rows(api, COMPLETED)).map(it.nameOf),
+    get: async (context, name, max) => {
+      const api = await context.api();
+      if (name === undefined) {
+        const rows = await it.rows(api, max);
+        return context.show(rows, (fit) => table(rows, it.columns, it.none, fit));
+      }
+      const row = await find(it, api, name);
+      context.show(row, (fit) => table([row], it.columns, it.none, fit));
+    },
+  };
+}
+
+async function find<T>(it: Listed<T>, api: Api, name: string): Promise<T> {
+  const rows = await it.rows(api, ALL, name);
+  const wanted = name.toLowerCase();
+  const found = rows.filter((row) =>
+    [it.nameOf(row), ...(it.alsoNamed?.(row) ?? [])].some((one) => one.toLowerCase() === wanted),
+  );
+  const [first, ...others] = found;
+  const [plural, singular] = it.names;
+  if (first === undefined) {
+    const hint = didYouMean(name, rows.map(it.nameOf));
+    throw new UsageError(`there is no ${singular} ${name}.${hint} myrctl get ${plural} lists them`);
+  }
+  if (others.length === 0) return first;
+  const ids = found.map((row) => it.alsoNamed?.(row).at(0) ?? it.nameOf(row));
+  throw new UsageError(`${name} names ${found.length} ${plural}; say which: ${ids.join(", ")}`);
+}
+
+export const KINDS: readonly Kind[] = [
+  kind({
+    names: ["agents", "agent", "ag"],
+    rows: (api, max, name) =>
+      readAgents(api, "collector", name === undefined || UID.test(name) ? {} : { host: name }, max),
+    nameOf: (it) => it.hostName,
+    alsoNamed: (it) => [it.uid],
+    columns: AGENT_COLUMNS,
+    none: NO_AGENTS,
+  }),
+  kind({
+    names: ["fleets", "fleet", "fl"],
+    rows: async (api) => (await answered(api.GET("/api/v1/fleets"))).items,
+    nameOf: (it) => it.name,
+    columns: FLEET_COLUMNS,
+    none: NO_FLEETS,
+  }),
+  kind({
+    names: ["rollouts", "rollout", "ro"],
+    rows: (api, max, name) => readRollouts(api, name?.split(/[/#]/)[0], max),
+    nameOf: (it) => `${it.fleet}/${it.n}`,
+    alsoNamed: (it) => [`${it.fleet}#${it.n}`],
+    columns: ROLLOUT_COLUMNS,
+    none: NO_ROLLOUTS,
+  }),
+  kind({
+    names: ["releases", "release", "rel"],
+    rows: async (api) => (await answered(api.GET("/api/v1/releases"))).items,
+    nameOf: (it) => `${it.distribution}/${it.version}`,
+    alsoNamed: (it) => [it.version],
+    columns: RELEASE_COLUMNS,
+    none: NO_RELEASES,
+  }),
+  kind({
+    names: ["artifacts", "artifact", "ar"],
+    rows: async (api) => (await answered(api.GET("/api/v1/artifacts"))).items,
+    nameOf: (it) => it.fileName,
+    alsoNamed: (it) => [it.id],
+    columns: ARTIFACT_COLUMNS,
+    none: NO_ARTIFACTS,
+  }),
+  kind({
+    names: ["depots", "depot", "de"],
+    rows: async (api) => (await answered(api.GET("/api/v1/depots"))).items,
+    nameOf: (it) => it.nodeId,
+    columns: DEPOT_COLUMNS,
+    none: NO_DEPOTS,
+  }),
+  kind({
+    names: ["notices", "notice"],
+    // a name may be that of one that is settled
+    rows: async (api, max, name) =>
+      (await readNotices(api, { state: name === undefined ? "open" : "all" })).items.slice(0, max),
+    nameOf: (it) => it.id,
+    columns: NOTICE_COLUMNS,
+    none: "nothing new",
+  }),
+  kind({
+    names: ["notifications", "notification"],
+    rows: (api, max) => readNotifications(api, undefined, max),
+    nameOf: (it) => it.id,
+    columns: NOTIFICATION_COLUMNS,
+    none: NO_NOTIFICATIONS,
+  }),
+];
+const UID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+
+/** The kind that is called `text`. Throws `UsageError` with what there is. */
+export function kindOf(text: string, kinds: readonly Kind[] = KINDS): Kind {
+  const found = kinds.find(({ names }) => names.includes(text.toLowerCase()));
+  if (found !== undefined) return found;
+  const plurals = kinds.map(({ names }) => names[0]);
+  const hint = didYouMean(
+    text,
+    kinds.flatMap(({ names }) => names.slice(0, 2)),
+  );
+  throw new UsageError(`there is no kind ${text}.${hint} Kinds: ${plurals.join(", ")}`);
+}

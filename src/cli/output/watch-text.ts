@@ -1,0 +1,172 @@
+/** A rollout as it goes: a frame that a terminal redraws, and a line for logs. Pure. */
+import type { Schemas } from "../../client/client.ts";
+import { isFinalState, isInFlight, PHASES, type FinalState } from "../../domain/rollout/phases.ts";
+import { cut, plain, shortTime } from "./print.ts";
+import { widthOf, type Paint } from "./terminal.ts";
+
+export type Rollout = Schemas["RolloutDetail"];
+type Wave = Rollout["waves"][number];
+type Counts = Rollout["counts"];
+
+/** How current the picture is. */
+export type Live = { is: true; at: string } | { is: false; since: string; why: string };
+export type Look = { columns: number; rows: number; paint: Paint; isUnicode: boolean };
+
+/** Shape and word say the state, colour only helps. */
+const MARKS: Readonly<Record<string, readonly [mark: string, ascii: string, style: Parameters<Paint>[0]]>> = {
+  succeeded: ["✓", "+", "green"],
+  ended: ["✓", "+", "green"],
+  running: ["►", ">", "cyan"],
+  preparing: ["►", ">", "cyan"],
+  baking: ["◷", "~", "cyan"],
+  waiting_window: ["◷", "~", "yellow"],
+  waiting_approval: ["!", "!", "yellow"],
+  paused: ["■", "#", "yellow"],
+  failed: ["✕", "x", "red"],
+  rolling_back: ["↩", "<", "yellow"],
+  rolled_back: ["↩", "<", "yellow"],
+  pending: ["○", "o", "dim"],
+};
+
+function stateText(state: string, { paint, isUnicode }: Look): string {
+  const [mark, ascii, style] = MARKS[state] ?? ["–", "-", "dim"];
+  return paint(style, `${isUnicode ? mark : ascii} ${state}`);
+}
+
+const inFlight = (counts: Counts): number =>
+  PHASES.filter((phase) => isInFlight(phase)).reduce((sum, phase) => sum + counts[phase], 0);
+const failures = ({ failed, rolled_back }: Counts): number => failed + rolled_back;
+const sizeOf = ({ size, counts }: Wave): number => size ?? PHASES.reduce((sum, phase) => sum + counts[phase], 0);
+
+const BAR = 24;
+/** Done, in flight, failed and the rest, each at least one cell where it is not nothing. */
+export function bar(counts: Counts, all: number, isUnicode: boolean, width = BAR): string {
+  const signs = isUnicode ? ["█", "▒", "✕", "·"] : ["#", "+", "x", "."];
+  if (all === 0) return (signs[3] ?? "").repeat(width);
+  const cells = [counts.succeeded, inFlight(counts), failures(counts)].map((count) =>
+    count === 0 ? 0 : Math.max(1, Math.floor((count / all) * width)),
+  );
+  const used = cells.reduce((sum, cell) => sum + cell, 0);
+  // one cell each may be more than there are
+  if (used > width) cells[0] = Math.max(0, (cells[0] ?? 0) - (used - width));
+  const rest = Math.max(0, width - cells.reduce((sum, cell) => sum + cell, 0));
+  return [...cells, rest].map((cell, i) => (signs[i] ?? "").repeat(cell)).join("");
+}
+
+const nextText = ({ next }: Rollout): string =>
+  next === null ? "nothing by itself" : `${next.what}${next.at === null ? "" : `, at ${shortTime(next.at)}`}`;
+
+/** What a terminal shows, a line each; none is wider than the terminal, and together they are not higher. */
+export function frame(it: Rollout, live: Live, look: Look): string[] {
+  const { columns, rows, paint, isUnicode } = look;
+  const line = (text: string): string => cut(plain(text), columns);
+  const name = `${it.fleet}/${it.n}  ${it.version ?? "configuration"}  commit ${it.commit.slice(0, 7)}`;
+  const liveText = live.is
+    ? paint("green", line(`${isUnicode ? "● " : ""}live ${shortTime(live.at)}`))
+    : paint("yellow", line(`${isUnicode ? "○ " : ""}NOT LIVE: as of ${shortTime(live.since)}; ${live.why}`));
+  const holds = Object.entries(it.holds).map(([hold, by]) =>
+    line(`held     ${hold} by ${by.by} since ${shortTime(by.at)}: ${by.reason || "no reason given"}`),
+  );
+  const groups = it.groups.map((group) =>
+    line(
+      `  ${group.cause} ${group.count}: ${group.says}  ${group.hosts.slice(0, 3).join(", ")}${group.count > 3 ? ", …" : ""}`,
+    ),
+  );
+  const counts = PHASES.filter((phase) => it.counts[phase] > 0).map((phase) => `${phase} ${it.counts[phase]}`);
+  const possible = it.controls.filter(({ allowed }) => allowed).map((control) => control.name);
+  const head = [
+    paint("bold", line(name)),
+    liveText,
+    `${stateText(it.state, look)}${cut(plain(`  ${it.reason}`), Math.max(0, columns - it.state.length - 2))}`,
+    line(`next     ${nextText(it)}`),
+    ...holds,
+    "",
+  ];
+  const tail = [
+    "",
+    line(`targets  ${it.total}: ${counts.join(", ") || "none"}`),
+    ...(groups.length === 0 ? [] : ["did not arrive", ...groups.slice(0, MAX_GROUPS)]),
+    ...(groups.length > MAX_GROUPS ? [line(`  and ${groups.length - MAX_GROUPS} more causes`)] : []),
+    line(`controls ${possible.join(", ") || "none is possible"}`),
+  ];
+  const room = Math.max(1, rows - head.length - tail.length - 1);
+  return [...head, ...waveLines(it, room, look), ...tail].slice(0, Math.max(1, rows - 1));
+}
+const MAX_GROUPS = 4;
+
+/** All waves, or as many as there is room for with the current one among them. */
+function waveLines(it: Rollout, room: number, look: Look): string[] {
+  const name = Math.min(20, Math.max(...it.waves.map((wave) => wave.name.length), 4));
+  // all bars are as long as the longest numbers leave room for, so that they can be compared
+  const tail = Math.max(0, ...it.waves.map((wave) => numbersOf(wave).length));
+  const lines = it.waves.map((wave) => waveLine(wave, name, tail, look));
+  if (lines.length <= room) return lines;
+  const shown = Math.max(1, room - 1);
+  const from = Math.min(Math.max(0, (it.wave ?? 0) - Math.floor(shown / 2)), lines.length - shown);
+  const hidden = lines.length - shown;
+  return [...lines.slice(from, from + shown), `  and ${hidden} more waves`];
+}
+
+const numbersOf = (wave: Wave): string => {
+  // hosts are counted when it begins: 0/0 would say that it has none
+  if (wave.size === null && sizeOf(wave) === 0) return "  not begun";
+  const failed = failures(wave.counts) === 0 ? "" : `  ${failures(wave.counts)} failed`;
+  return `  ${wave.counts.succeeded}/${sizeOf(wave)}${failed}`;
+};
+
+/** Numbers are never cut: the bar gives first, then the word of the state (its mark stays), then the name. */
+function waveLine(wave: Wave, width: number, tail: number, { columns, isUnicode }: Look): string {
+  const [mark = "–", ascii = "-"] = MARKS[wave.state] ?? [];
+  const front = `${isUnicode ? mark : ascii} ${String(wave.k + 1).padStart(2)} `;
+  const state = columns < NARROW ? "" : `  ${wave.state.padEnd(STATE_WIDTH)}`;
+  const shown = Math.max(1, Math.min(width, columns - front.length - state.length - tail));
+  const name = cut(plain(wave.name), shown);
+  const before = `${front}${name}${" ".repeat(shown - widthOf(name))}${state}`;
+  const room = Math.min(BAR, columns - widthOf(before) - tail - 2);
+  const drawn = room < MIN_BAR ? "" : `  ${bar(wave.counts, sizeOf(wave), isUnicode, room)}`;
+  return cut(`${before}${drawn}${numbersOf(wave)}`, columns);
+}
+const NARROW = 50;
+const MIN_BAR = 6;
+const STATE_WIDTH = "waiting_approval".length;
+
+/** One line for a log. */
+export function logLine(it: Rollout, at: string): string {
+  const wave = it.wave === null ? undefined : it.waves[it.wave];
+  const where = wave === undefined ? ":" : `  wave ${wave.k + 1} of ${it.waves.length} ${wave.name} ${wave.state}:`;
+  const { counts } = it;
+  const numbers = `${counts.succeeded} of ${it.total} ok, ${inFlight(counts)} in flight, ${failures(counts)} failed`;
+  return plain(`${shortTime(at)}  ${it.state}${where} ${numbers}; ${it.reason}; next: ${nextText(it)}`);
+}
+
+/** Says whether a log needs another line: a new state, wave, reason, failure, or tenth of the hosts. */
+export const stepOf = (it: Rollout): string =>
+  JSON.stringify([
+    it.state,
+    it.reason,
+    it.waves.map(({ state }) => state),
+    failures(it.counts),
+    it.total === 0 ? 0 : Math.floor((it.counts.succeeded / it.total) * 10),
+  ]);
+
+/** Of `rollouts watch`: what became of it. */
+export const OUTCOME_EXIT: Readonly<Record<FinalState, number>> = {
+  succeeded: 0,
+  failed: 10,
+  aborted: 11,
+  rolled_back: 12,
+  superseded: 13,
+};
+
+/** The last line: what became of it, and what did not arrive. */
+export function outcomeText(it: Rollout): string {
+  const { counts } = it;
+  const missed = failures(counts) + counts.cancelled;
+  const rest =
+    missed === 0
+      ? ""
+      : `; ${failures(counts)} failed, ${counts.cancelled} cancelled: myrctl describe rollout ${it.fleet}/${it.n}`;
+  return plain(`${it.fleet}/${it.n} ${it.state}: ${counts.succeeded} of ${it.total} hosts${rest}`);
+}
+
+export const finalOf = ({ state }: Rollout): FinalState | undefined => (isFinalState(state) ? state : undefined);

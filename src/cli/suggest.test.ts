@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { didYouMean, nearest } from "./suggest.ts";
+
+const KINDS = ["agents", "fleets", "rollouts", "releases", "notices", "notifications"];
+test.each([
+  ["flets", ["fleets"]],
+  ["rolluots", ["rollouts"]],
+  ["ROLLOUT", ["rollouts"]],
+  ["notif", ["notifications"]],
+  ["xyz", []],
+])("%s: %j", (text, found) => {
+  expect(nearest(text, KINDS)).toEqual(found);
+});
+test("says it in words, or not at all", () => {
+  expect([didYouMean("flets", KINDS), didYouMean("xyz", KINDS)]).toEqual([expect.stringContaining("fleets"), ""]);
+});

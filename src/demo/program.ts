@@ -1,0 +1,115 @@
+/** Our own programs as children: `node src/bin/x.ts …`, with a log file, a ready line, and an end no later than ours. */
+import { existsSync } from "node:fs";
+import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { logTail, startChild, within, type Child, type StopStep } from "../embedded/child.ts";
+import { endProcess, inspectProcess, type ProcessInfo } from "../embedded/processes.ts";
+
+export type ProgramOptions = {
+  /** Unique in the data folder: names the log file and, for the next start, the process. */
+  name: string;
+  /** Absolute path of the TypeScript file, for example of `src/bin/myriarch-depot.ts`. */
+  script: string;
+  args: readonly string[];
+  dataDir: string;
+  /** Added to our own environment. */
+  env?: Readonly<Record<string, string>>;
+  cwd?: string;
+  readyMs?: number;
+  /** Aborting ends the start: the program is stopped, and the abort's reason is thrown. */
+  signal?: AbortSignal | undefined;
+  /** For a program that keeps running after a failed start: the cause, if these log lines show one. */
+  failure?: LogWait["failure"];
+};
+
+/** What a program prints on standard output once it serves: `{"ready":true,"url":"http://127.0.0.1:4711"}`. */
+type ReadyLine = { ready: true; url?: string } & Readonly<Record<string, unknown>>;
+export type Program = Child & { ready: ReadyLine };
+
+const STOP: readonly StopStep[] = [
+  { signal: "SIGTERM", waitMs: 15_000 },
+  { signal: "SIGKILL", waitMs: 5_000 },
+];
+const READ_EVERY_MS = 50;
+const END_WITH_PARENT = new URL("./end-with-parent.ts", import.meta.url).href;
+export const programPath = (name: string): string => fileURLToPath(new URL(`../bin/${name}.ts`, import.meta.url));
+
+/** Starts the program and waits for its ready line. One of this name that an earlier run left is ended first. */
+export async function startProgram(options: ProgramOptions): Promise<Program> {
+  const { name, dataDir, signal, failure, readyMs = 60_000 } = options;
+  signal?.throwIfAborted();
+  await Promise.all(["logs", "run"].map((folder) => mkdir(join(dataDir, folder), { recursive: true, mode: 0o700 })));
+  const note = join(dataDir, "run", `${name}.json`);
+  await endEarlier(note);
+  // An installation may have replaced the program we run from; then its path has the new one, or nothing.
+  if (!existsSync(process.execPath)) throw new Error(`${process.execPath} is gone: start again`);
+  const child = await startChild({
+    name,
+    command: process.execPath,
+    args: ["--import", END_WITH_PARENT, options.script, ...options.args],
+    env: { ...process.env, ...options.env, MYRIARCH_PARENT_PID: String(process.pid) },
+    cwd: options.cwd ?? dataDir,
+    logFile: join(dataDir, "logs", `${name}.log`),
+    stopSteps: STOP,
+    endsBy: "stdin",
+  });
+  await remember(note, child.pid);
+  try {
+    return { ...child, ready: await untilLogged(child, readyLineOf, { withinMs: readyMs, signal, failure }) };
+  } catch (error) {
+    await child.stop();
+    throw error;
+  }
+}
+
+type LogWait = {
+  withinMs: number;
+  signal?: AbortSignal | undefined;
+  failure?: ((lines: readonly string[]) => string | undefined) | undefined;
+};
+
+/** Waits until `find` finds something in the log of this start. Throws as soon as the program has exited or failed. */
+export async function untilLogged<T>(
+  child: Child,
+  find: (lines: readonly string[]) => T | undefined,
+  { withinMs, signal, failure }: LogWait,
+): Promise<T> {
+  const deadline = performance.now() + withinMs;
+  for (;;) {
+    signal?.throwIfAborted();
+    const exit = child.exit(); // before the log is read: an exited program has written everything
+    const lines = (await readFile(child.logFile)).subarray(child.logStart).toString("utf8").split("\n").slice(0, -1);
+    const cause = failure?.(lines);
+    if (cause !== undefined) throw new Error(`${child.name} cannot start: ${cause}`);
+    const found = find(lines);
+    if (found !== undefined) return found;
+    if (exit !== undefined || performance.now() > deadline) {
+      const why = exit === undefined ? `is not ready after ${withinMs} ms` : `ended (${exit.signal ?? exit.code})`;
+      throw new Error(`${child.name} ${why}; its log ends:\n${logTail(child)}`);
+    }
+    await within(child.exited, READ_EVERY_MS);
+  }
+}
+
+function readyLineOf(lines: readonly string[]): ReadyLine | undefined {
+  const line = lines.find((text) => text.startsWith('{"ready":true'));
+  return line === undefined ? undefined : (JSON.parse(line) as ReadyLine);
+}
+
+async function remember(note: string, pid: number): Promise<void> {
+  const process = inspectProcess(pid);
+  if (process === undefined) return; // ended already; whoever waits for ready says why
+  await writeFile(`${note}.tmp`, JSON.stringify(process));
+  await rename(`${note}.tmp`, note);
+}
+
+async function endEarlier(note: string): Promise<void> {
+  const text = await readFile(note, "utf8").catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error;
+  });
+  if (text === undefined) return;
+  const earlier = JSON.parse(text) as ProcessInfo;
+  if (inspectProcess(earlier.pid)?.started === earlier.started) await endProcess(earlier, STOP);
+  await rm(note, { force: true });
+}

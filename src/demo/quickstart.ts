@@ -1,0 +1,136 @@
+/**
+ * `npm run quickstart`: everything of Myriarch on this machine, with the main job running in it. `--once` runs the scripted
+ * tour on a data folder of its own and exits 0, or 1 naming the first fact that failed.
+ */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { ensureWebBuilt } from "../../scripts/web-build.mjs";
+import { openPool } from "../store/database.ts";
+import { createLoginLink } from "../store/auth/sessions.ts";
+import { defaultDataDir } from "../embedded/data-folder.ts";
+import { explainFailure } from "./explain-failure.ts";
+import { openStage, type Stage } from "./stage/stage.ts";
+import { createTourApi } from "./tour/api.ts";
+import { showLive } from "./tour/screen.ts";
+import { beginFleet } from "./tour/begin.ts";
+import { runTour } from "./tour/script.ts";
+import { untilEnd } from "./until-end.ts";
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+const HELP = `npm run quickstart [-- OPTIONS]
+
+Starts PostgreSQL, Temporal, three depots, myriarchd, two demo hosts and 60 simulated ones on 127.0.0.1, commits a first
+version to a local Git repository and shows the rollout. Ctrl-C stops everything; starting again resumes.
+A demo host runs the real updater with a stand-in supervisor and a demo collector.
+
+  --once           run the scripted tour in a new folder, check every fact from outside, exit 0 or 1; the folder is
+                   removed afterwards, unless MYRIARCH_DATA names it
+  --first-rollout  end when the first rollout has succeeded (approving it); says how long it took
+  --keep           with --once: leave the folder of the tour
+  --record DIR     with --once: write the Temporal histories of the tour, for replay tests
+  --hosts N        simulated hosts (default 60)
+`;
+const say = (line: string): void => console.log(line);
+/** Since this process began. */
+const seconds = (): number => performance.now() / 1000;
+
+const { values } = parseArgs({
+  options: {
+    once: { type: "boolean", default: false },
+    "first-rollout": { type: "boolean", default: false },
+    keep: { type: "boolean", default: false },
+    record: { type: "string" },
+    hosts: { type: "string", default: "60" },
+    help: { type: "boolean", short: "h", default: false },
+  },
+});
+const simulated = Number(values.hosts);
+const ending = new AbortController();
+const ended = untilEnd(() => process.exit(130)).then(({ reason }) => {
+  say(`Stopping (${reason}) …`);
+  ending.abort();
+});
+if (values.help) {
+  say(HELP);
+  process.exit(0);
+} else if (!Number.isInteger(simulated) || simulated < 1 || simulated > 5_000) {
+  console.error("--hosts takes a whole number from 1 to 5000");
+  process.exit(2);
+} else if (values.once) process.exit(await once());
+else process.exit(await stay());
+
+/** The tour. A folder that it made itself is removed when it went well; one that somebody named is theirs and stays. */
+async function once(): Promise<number> {
+  const named = process.env["MYRIARCH_DATA"];
+  const dataDir = named || (await mkdtemp(join(tmpdir(), "myriarch-tour-")));
+  const outcome = await onStage(dataDir, (stage) => runTour(stage, say, values.record));
+  if (outcome !== "done") return outcome === "failed" ? 1 : 130;
+  if (!named && !values.keep) await rm(dataDir, { recursive: true, force: true });
+  say(`\nThe tour went well: every fact was checked from outside, in ${Math.round(seconds())} s.`);
+  return 0;
+}
+
+/** Starts everything and stays until Ctrl-C, or until the first rollout has succeeded. */
+async function stay(): Promise<number> {
+  const isFirstOnly = values["first-rollout"];
+  const outcome = await onStage(defaultDataDir(), async (stage) => {
+    const api = createTourApi(stage.server.url, stage.credentials.adminToken);
+    const links = await linksOf(stage);
+    for (const line of links) say(line);
+    if (isFirstOnly) {
+      await beginFleet(stage, api, true);
+      return say(`The first rollout has succeeded ${seconds().toFixed(1)} s after the start.`);
+    }
+    const live = showLive(api, links, say, () => stage.server.lastFailure(stage.programs.get("myriarchd")));
+    await Promise.race([beginFleet(stage, api, false).then(() => ended), ended]).finally(() => live.stop());
+  });
+  if (outcome === "failed") return 1;
+  return outcome === "interrupted" && isFirstOnly ? 130 : 0;
+}
+
+/** Starts everything, runs `work`, and stops everything. Prints why it failed, if it did. */
+async function onStage(
+  dataDir: string,
+  work: (stage: Stage) => Promise<void>,
+): Promise<"done" | "failed" | "interrupted"> {
+  const { signal } = ending;
+  const step = (title: string): void => say(`${seconds().toFixed(1).padStart(5)} s  ${title}`);
+  let stage: Stage | undefined;
+  try {
+    stage = await openStage({ dataDir, log: say, simulated, hosts: {}, beforeServer: buildPages, step, signal });
+    step("Ready");
+    for (const line of stage.services.describe()) say(line);
+    await Promise.race([work(stage), ended]);
+    return signal.aborted ? "interrupted" : "done";
+  } catch (error) {
+    if (signal.aborted) return "interrupted";
+    say(`\n✗ ${explainFailure(error)}\nLogs: ${join(dataDir, "logs")}`);
+    return "failed";
+  } finally {
+    await stage?.stop();
+  }
+}
+
+async function buildPages(signal: AbortSignal): Promise<void> {
+  if (!(await ensureWebBuilt(ROOT, signal)) && !signal.aborted)
+    say("The web UI could not be built from these sources. The API works without it.");
+}
+
+async function linksOf(stage: Stage): Promise<string[]> {
+  const pool = openPool(stage.services.databaseUrl, () => undefined, 1);
+  try {
+    const link = await createLoginLink(pool, { principal: "admin", role: "admin", now: new Date() });
+    return [
+      `Page        ${stage.server.url}/login?link=${link}  (once, within 15 minutes, on this machine; then ${stage.server.url}/)`,
+      `API docs    ${stage.server.url}/api/docs`,
+      `Temporal UI ${stage.services.temporalUiUrl ?? "the one of your own Temporal"}`,
+      `Git         ${stage.repository.work}  (edit, commit, push)`,
+      "Commands    npx myrctl rollouts list, npx myrctl agents list, npx myrctl --help",
+    ];
+  } finally {
+    await pool.end();
+  }
+}

@@ -1,0 +1,103 @@
+/** The server of the quickstart: its configuration, and its processes. */
+import { join } from "node:path";
+import { logTail } from "../../embedded/child.ts";
+import { programPath, startProgram, untilLogged, type Program } from "../program.ts";
+import { keptSecret, writeFileWhole, writeYaml } from "./files.ts";
+import { isWorkerReady, roleFailure } from "./server-log.ts";
+
+export type ServerOptions = {
+  dataDir: string;
+  port: number;
+  metricsPort: number;
+  databaseUrl: string;
+  temporalAddress: string;
+  temporalUiUrl: string | undefined;
+  gitUrl: string;
+  webhookSecretFile: string;
+  mirror: string;
+  trustedRootFile: string;
+  depots: { controlTokenFile: string; readTokenFile: string };
+};
+
+export type DemoServer = {
+  url: string;
+  configFile: string;
+  /** Resolves when the API listens; throws as soon as a role exits. `aheadMs`: how far its clock is put forward. */
+  start(aheadMs?: number, signal?: AbortSignal): Promise<Program>;
+  /** Resolves when the worker of that start is ready too; throws as soon as a role exits. */
+  untilWorkerReady(program: Program, signal?: AbortSignal): Promise<void>;
+  /** Why a role of that start exited last, if one did. */
+  lastFailure(program: Program | undefined): string | undefined;
+};
+
+/** The environment of a program, and of what it starts, whose clock is put forward. */
+function clockAhead(ms: number): Record<string, string> {
+  const given = process.env["NODE_OPTIONS"] ?? "";
+  return { NODE_OPTIONS: `${given} --import=${CLOCK_AHEAD}`.trim(), MYRIARCH_CLOCK_AHEAD_MS: String(ms) };
+}
+const CLOCK_AHEAD = new URL("../clock-ahead.ts", import.meta.url).href;
+
+/** Three Node processes on a machine that may be busy. */
+const READY_MS = 180_000;
+
+/** Writes the configuration; nothing is started yet. */
+export async function prepareServer(options: ServerOptions): Promise<DemoServer> {
+  const folder = join(options.dataDir, "server");
+  const url = `http://127.0.0.1:${options.port}`;
+  const keyFile = join(folder, "key");
+  await keptSecret(keyFile);
+  await keptSecret(options.webhookSecretFile);
+  const urlFile = join(folder, "database-url");
+  // Written at each start: the port may have changed.
+  await writeFileWhole(urlFile, `${options.databaseUrl}\n`, 0o600);
+  const configFile = join(folder, "server.yaml");
+  await writeYaml(configFile, {
+    mode: "development",
+    server: { listen: `127.0.0.1:${options.port}`, publicUrl: url },
+    secrets: { keyFile },
+    gitops: {
+      url: options.gitUrl,
+      pollInterval: "1s",
+      cloneDir: join(folder, "clone"),
+      webhookSecretFile: options.webhookSecretFile,
+    },
+    artifacts: {
+      sourceBaseUrl: `file://${options.mirror}`,
+      trustedRootFile: options.trustedRootFile,
+      stagingDir: join(folder, "staging"),
+      // The depots stop right after the server, and the next start resumes replication.
+      drainTimeout: "5s",
+    },
+    // what examples/quickstart names; its executors serve fleets that have no hosts in the demo
+    executors: {
+      secrets: [
+        { file: "awx-token", urlPrefixes: ["https://awx.example.com/"] },
+        { env: "DEPLOY_HOOK_SECRET", urlPrefixes: ["https://deploy.example.com/"] },
+      ],
+    },
+    depots: options.depots,
+    database: { urlFile },
+    temporal: { address: options.temporalAddress, ...(options.temporalUiUrl && { uiUrl: options.temporalUiUrl }) },
+    telemetry: { metricsListen: `127.0.0.1:${options.metricsPort}` },
+  });
+  return {
+    url,
+    configFile,
+    start: (aheadMs = 0, signal) =>
+      startProgram({
+        name: "myriarchd",
+        script: programPath("myriarchd"),
+        args: ["--config", configFile],
+        dataDir: options.dataDir,
+        readyMs: READY_MS,
+        signal,
+        failure: roleFailure,
+        ...(aheadMs > 0 && { env: clockAhead(aheadMs) }),
+      }),
+    untilWorkerReady: async (program, signal) => {
+      const wait = { withinMs: READY_MS, signal, failure: roleFailure };
+      await untilLogged(program, (lines) => isWorkerReady(lines) || undefined, wait);
+    },
+    lastFailure: (program) => program && roleFailure(logTail(program, 200).split("\n")),
+  };
+}

@@ -1,0 +1,101 @@
+/**
+ * A rollout in Markdown for the details page of its workflow: a person who sees only the Temporal UI learns from it what
+ * happens, why it does not go on, who decided what, and what comes next. What people wrote is shown as they wrote it.
+ */
+import { HOLDS, type HoldEntry, type Holds } from "../rollout/holds.ts";
+import type { ApprovalEntry } from "../rollout/check-control.ts";
+import { isFinalState, type Ending, type PhaseCounts, type RolloutState, type WaveState } from "../rollout/phases.ts";
+import type { Approval } from "../rollout/policy.ts";
+
+type DescribedWave = {
+  k: number;
+  name: string;
+  approval: Approval;
+  state: WaveState;
+  /** Counted when it starts. */
+  size?: number | null;
+  counts?: Partial<PhaseCounts>;
+};
+export type Described = {
+  fleet: string;
+  n: number;
+  version: string | null;
+  commit: string;
+  run: number;
+  state: RolloutState;
+  reason: string;
+  next: { what: string; at: string | null } | null;
+  holds: Holds;
+  ending: Ending | null;
+  endedBy?: HoldEntry | null;
+  approvals: Record<string, ApprovalEntry[]>;
+  counts: Partial<PhaseCounts>;
+  total: number;
+  waves: readonly DescribedWave[];
+  /** When the rows were read. */
+  readAt?: string;
+};
+
+export function describeNext(it: Described): string {
+  const { fleet, n, state, reason, next, commit, run, readAt } = it;
+  const what = n === 0 ? "catch-up" : `rollout ${n}`;
+  const waiting =
+    next === null ? [] : [`**Next:** ${text(next.what)}${next.at === null ? "" : `, at ${time(next.at)}`}`];
+  const again = run > 1 ? `, run ${run}` : "";
+  const moves = isFinalState(state) ? "." : ": while a wave runs, its hosts move on.";
+  const read = readAt === undefined ? "" : ` Read at ${time(readAt)}${moves}`;
+  return [
+    `### Fleet ${text(fleet)}, ${what} → ${targetText(it.version)}`,
+    `**${state}**: ${reason === "" ? "…" : text(reason)}`,
+    ...waiting,
+    ...held(it),
+    ...asked(it),
+    ...approved(it),
+    `**Hosts:** ${it.total}${countsText(it.counts)}`,
+    ...(it.waves.length === 0 ? [] : [it.waves.map((wave) => waveText(wave, it)).join("\n")]),
+    `Commit \`${commit.slice(0, 12)}\`${again}.${read}`,
+    `What is possible now, and why not: \`myrctl rollouts show ${fleet}/${n}\``,
+  ].join("\n\n");
+}
+
+export const targetText = (version: string | null): string => (version === null ? "configuration" : `v${version}`);
+
+const held = ({ holds }: Described): string[] =>
+  HOLDS.flatMap((hold) => {
+    const entry = holds[hold];
+    return entry === undefined ? [] : [`**Held** (\`${hold}\`) ${entryText(entry)}`];
+  });
+
+const asked = ({ ending, endedBy = null }: Described): string[] =>
+  ending === null || endedBy === null ? [] : [`**Asked to end** (\`${ending}\`) ${entryText(endedBy)}`];
+
+const approved = ({ waves, approvals }: Described): string[] =>
+  waves.flatMap(({ k, name }) =>
+    (approvals[String(k)] ?? []).map(
+      ({ principal, at, reason }) => `**Approved** wave ${text(name)} ${entryText({ by: principal, at, reason })}`,
+    ),
+  );
+
+const entryText = ({ by, at, reason }: HoldEntry): string =>
+  `by ${text(by)} at ${time(at)}: ${reason === "" ? "no reason given" : text(reason)}`;
+
+function waveText({ k, name, approval, state, size, counts = {} }: DescribedWave, { approvals }: Described): string {
+  const given = (approvals[String(k)] ?? []).length;
+  const needs = approval === "two_person" ? 2 : 1;
+  const gate = approval === "none" ? "" : `, approvals ${Math.min(given, needs)} of ${needs}`;
+  const hosts = size === undefined || size === null ? "" : `, ${size} ${size === 1 ? "host" : "hosts"}`;
+  return `${k + 1}. ${text(name)}: \`${state}\`${gate}${hosts}${countsText(counts)}`;
+}
+
+const countsText = (counts: Partial<PhaseCounts>): string => {
+  const parts = Object.entries(counts).filter(([, count]) => count > 0);
+  return parts.length === 0
+    ? ""
+    : `: ${parts.map(([phase, count]) => `${count} ${phase.replaceAll("_", " ")}`).join(", ")}`;
+};
+
+/** A person's text is no markup, and stays on its line. */
+const text = (written: string): string =>
+  written.replaceAll(/\s+/g, " ").replaceAll(/[\\`*_~[\]<>#|!&]/g, String.raw`\$&`);
+
+const time = (iso: string): string => (iso === "" ? "an unknown time" : `${iso.slice(0, 19).replace("T", " ")} UTC`);

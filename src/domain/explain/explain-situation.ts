@@ -1,0 +1,116 @@
+/** What an explanation of a target is made from, and what it says. Times in ms since 1970, hashes hexadecimal. */
+import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import { BASE_CONFIG } from "../agents/base-config.ts";
+import type { FailureClass } from "../brand.ts";
+import type { Frozen } from "../rollout/freeze.ts";
+import type { Holds } from "../rollout/holds.ts";
+import type { Direction, Ending, Part, Phase, RolloutState, WaveState } from "../rollout/phases.ts";
+
+export type WaitsFor = "host" | "person" | "server" | "nobody";
+export type Explained = {
+  /** Where it is and why. */
+  what: string;
+  /** What happens next, and the moment if one is known; null: nothing happens any more, or only a person moves it. */
+  next: { what: string; atMs: number | null } | null;
+  waitsFor: WaitsFor;
+  /** What an operator can do about it; null: nothing is needed. */
+  todo: string | null;
+};
+export type ExplainRollout = {
+  fleet: string;
+  n: number;
+  kind: "change" | "catch_up";
+  state: RolloutState;
+  reason: string;
+  next: { what: string; atMs: number | null } | null;
+  holds: Holds;
+  ending: Ending | null;
+  /** k of the wave that it is in. */
+  wave: number | null;
+  waves: readonly { k: number; name: string; state: WaveState }[];
+  healthWaitMs: number;
+  /** False: `rollback` would be refused. */
+  canRollBack?: boolean;
+  /** What keeps it from its artifacts. */
+  artifacts?: ArtifactsNote | null;
+  /** The freeze that stops its new offers. */
+  frozen?: Frozen | null;
+};
+/** Where an executor other than the updater is with a host. */
+export type ShownHandover = {
+  type: "awx" | "webhook";
+  executor: string;
+  /** Of AWX. */
+  job: string | null;
+  status: string | null;
+  state: "waiting" | "handed" | "failed";
+  /** What stands in the way, if anything does. */
+  error: string;
+};
+export type Situation = {
+  target: {
+    fromVersion: string | null;
+    toVersion: string | null;
+    fromConfig: string | null;
+    toConfig: string | null;
+    awaitsBake?: boolean;
+    /** Windows and freezes do not delay it. */
+    firstConfig?: boolean;
+  };
+  attempt: {
+    phase: Phase;
+    direction: Direction;
+    part: Part | null;
+    wave: number | null;
+    sinceMs: number;
+    deadlineMs: number | null;
+    notBeforeMs: number | null;
+    /** Start of the unbroken health that counts. */
+    healthFromMs: number | null;
+    failureClass: FailureClass | null;
+    code: string | null;
+    error: string;
+    handover?: ShownHandover | null;
+    /** The updater replaces version and configuration together. */
+    paired?: boolean;
+    /** What a failure reverts to when the target has no `fromConfig`. */
+    fallbackConfig?: string | null;
+  };
+  rollout: ExplainRollout;
+  /** Null: the agent is gone. */
+  host: {
+    connected: boolean;
+    lastSeenMs: number;
+    version: string;
+    /** Nobody who answers has the archive that it needs. */
+    isArtifactLost?: boolean;
+    /** As its supervisor reported last. */
+    healthy?: boolean;
+  } | null;
+  nowMs: number;
+};
+
+const SHORT = 12;
+/** Null: the attempt leaves the version as it is. */
+export const wantedVersion = ({ target, attempt: { direction } }: Situation): string | null =>
+  target.toVersion === null ? null : direction === "back" ? target.fromVersion : target.toVersion;
+const wantedConfig = ({ target, attempt: { direction } }: Situation): string | null =>
+  target.toConfig === null ? null : direction === "back" ? target.fromConfig : target.toConfig;
+
+/** The configuration that a failure reverts to, in words. */
+export const configBeforeText = ({ target, attempt }: Situation): string =>
+  (target.fromConfig ?? attempt.fallbackConfig) === BASE_CONFIG.hash
+    ? "its base configuration"
+    : "the configuration before";
+
+/** What the attempt brings the host to, in words: all of it, or one part. */
+export function goalText(at: Situation, part?: Part): string {
+  const version = part === "config" ? null : wantedVersion(at);
+  const config = part === "package" ? null : wantedConfig(at);
+  const parts = [
+    ...(version === null ? [] : [version]),
+    ...(config === null ? [] : [`configuration ${config.slice(0, SHORT)}`]),
+  ];
+  if (parts.length > 0) return parts.join(" with ");
+  return at.attempt.direction === "back" ? "what it had before" : "the new state";
+}

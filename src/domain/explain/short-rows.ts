@@ -1,0 +1,93 @@
+/** Targets of a rollout as short rows: filters, and facets that count what each value has under the other filters. */
+import type { Phase } from "../rollout/phases.ts";
+
+/** `ord` is the place in the plan's order; `sinceMs` in ms since 1970. */
+export type ShortRow = {
+  ord: number;
+  id: string;
+  host: string;
+  wave: number | null;
+  phase: Phase;
+  sinceMs: number;
+  failureClass: string | null;
+  step: string | null;
+  offline: boolean;
+  failure: boolean;
+};
+export type RowFilter = {
+  phases?: readonly Phase[] | undefined;
+  waves?: readonly (number | null)[] | undefined;
+  classes?: readonly string[] | undefined;
+  steps?: readonly string[] | undefined;
+  /** Part of the host name; case does not count. */
+  host?: string | undefined;
+  offline?: boolean | undefined;
+  failure?: boolean | undefined;
+  /** Only these hosts. */
+  ids?: readonly string[] | undefined;
+};
+type Facet<T> = { value: T; count: number }[];
+export type Facets = {
+  phase: Facet<Phase>;
+  wave: Facet<number | null>;
+  failureClass: Facet<string>;
+  step: Facet<string>;
+  offline: number;
+  failure: number;
+};
+export type Sifted = { rows: ShortRow[]; matching: number; facets: Facets };
+
+/** Filters that have a facet, each a bit of what speaks against a row. */
+const BITS = { phase: 1, wave: 2, failureClass: 4, step: 8, offline: 16, failure: 32, other: 64 } as const;
+
+/** `all` in the order of the plan. Rows after `afterOrd`, at most `limit`; facets and `matching` over all that fit. */
+export function siftRows(
+  all: readonly ShortRow[],
+  filter: RowFilter,
+  { afterOrd, limit }: { afterOrd: number; limit: number },
+): Sifted {
+  const against = judgeBy(filter);
+  const [phase, wave, failureClass, step] = [tally<Phase>(), tally<number | null>(), tally<string>(), tally<string>()];
+  const sifted = { rows: [] as ShortRow[], matching: 0, offline: 0, failure: 0 };
+  for (const row of all) {
+    const bits = against(row);
+    if ((bits & ~BITS.phase) === 0) phase.add(row.phase);
+    if ((bits & ~BITS.wave) === 0) wave.add(row.wave);
+    if ((bits & ~BITS.failureClass) === 0 && row.failureClass !== null) failureClass.add(row.failureClass);
+    if ((bits & ~BITS.step) === 0 && row.step !== null) step.add(row.step);
+    if ((bits & ~BITS.offline) === 0 && row.offline) sifted.offline += 1;
+    if ((bits & ~BITS.failure) === 0 && row.failure) sifted.failure += 1;
+    if (bits !== 0) continue;
+    sifted.matching += 1;
+    if (row.ord > afterOrd && sifted.rows.length < limit) sifted.rows.push(row);
+  }
+  const { rows, matching, offline, failure } = sifted;
+  const facets = { phase: phase.list(), wave: wave.list(), failureClass: failureClass.list(), step: step.list() };
+  return { rows, matching, facets: { ...facets, offline, failure } };
+}
+
+/** Zero for a row that fits. */
+function judgeBy({ phases, waves, classes, steps, host, offline, failure, ids }: RowFilter): (row: ShortRow) => number {
+  const part = host?.toLowerCase();
+  const only = ids === undefined ? undefined : new Set(ids);
+  return (row) =>
+    (phases === undefined || phases.includes(row.phase) ? 0 : BITS.phase) |
+    (waves === undefined || waves.includes(row.wave) ? 0 : BITS.wave) |
+    (classes === undefined || (row.failureClass !== null && classes.includes(row.failureClass))
+      ? 0
+      : BITS.failureClass) |
+    (steps === undefined || (row.step !== null && steps.includes(row.step)) ? 0 : BITS.step) |
+    (offline === undefined || row.offline === offline ? 0 : BITS.offline) |
+    (failure === undefined || row.failure === failure ? 0 : BITS.failure) |
+    ((part === undefined || row.host.toLowerCase().includes(part)) && (only === undefined || only.has(row.id))
+      ? 0
+      : BITS.other);
+}
+
+function tally<T>() {
+  const counts = new Map<T, number>();
+  return {
+    add: (value: T): void => void counts.set(value, (counts.get(value) ?? 0) + 1),
+    list: (): Facet<T> => Array.from(counts, ([value, count]) => ({ value, count })),
+  };
+}

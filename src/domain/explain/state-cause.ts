@@ -1,0 +1,36 @@
+/** Who or what brought a rollout into its state, and whom it waits for (ui: "since, why, next, when" of each non-final thing). */
+import { heldBy, isHeld, type HoldEntry, type Holds } from "../rollout/holds.ts";
+import { isFinalState, type RolloutState } from "../rollout/phases.ts";
+
+/** `time`: a window or a bake, nobody has to act. */
+export const WAITS_FOR = ["person", "host", "server", "time", "nobody"] as const;
+export type WaitsFor = (typeof WAITS_FOR)[number];
+
+const WAITS: Record<RolloutState, WaitsFor> = {
+  preparing: "server",
+  waiting_window: "time",
+  waiting_approval: "person",
+  running: "host",
+  baking: "time",
+  paused: "person",
+  rolling_back: "host",
+  succeeded: "nobody",
+  failed: "nobody",
+  aborted: "nobody",
+  rolled_back: "nobody",
+  superseded: "nobody",
+};
+export const waitsForOf = (state: RolloutState): WaitsFor => WAITS[state];
+
+type Standing = { state: RolloutState; holds: Holds; endedBy: HoldEntry | null };
+
+/** Null: nobody, it went by itself. Of several holds the first one that was set. */
+export function broughtBy({ state, holds, endedBy }: Standing): string | null {
+  if (state === "paused" || (isHeld(holds) && !isFinalState(state))) {
+    const set = heldBy(holds)
+      .flatMap((hold) => holds[hold] ?? [])
+      .toSorted((a, b) => (a.at < b.at ? -1 : a.at > b.at ? 1 : 0));
+    return set[0]?.by ?? null;
+  }
+  return endedBy?.by ?? null;
+}

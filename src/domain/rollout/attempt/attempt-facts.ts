@@ -1,0 +1,174 @@
+/** What is known of one attempt when it is judged: its row, its open offer, and what the host reports. Times in ms. */
+import type { FailureClass } from "../../brand.ts";
+import type { StepReport, UpdateAttempt } from "../../update/health-report.ts";
+import { compareVersions } from "../../update/version.ts";
+import type { Direction, InFlightPhase, Part, Phase } from "../phases.ts";
+
+/** RemoteConfigStatuses of OpAMP. */
+export const CONFIG_STATUS = { unset: 0, applied: 1, applying: 2, failed: 3 } as const;
+
+/** Hashes are hexadecimal. */
+export type TargetChange = {
+  fromVersion: string | null;
+  toVersion: string | null;
+  fromConfig: string | null;
+  toConfig: string | null;
+  unhealthyBefore: readonly string[];
+  /** In this attempt the updater replaces version and configuration together. */
+  paired?: boolean;
+};
+export type AttemptFacts = {
+  phase: InFlightPhase;
+  direction: Direction;
+  part: Part;
+  sinceMs: number;
+  deadlineMs: number | null;
+  offeredMs: number;
+  hostAttemptNanos: bigint | null;
+  percent: number;
+  steps: readonly StepReport[];
+  healthFromMs: number | null;
+  silentFromMs: number | null;
+  /** Collector processes that exited unexpectedly during the health wait. */
+  exitedPids?: readonly string[];
+  failureClass: FailureClass | null;
+  error: string;
+  /** Start times of host attempts that other attempts have taken, and of the one that was known when this one was offered. */
+  takenNanos: readonly bigint[];
+};
+export type OfferFacts = {
+  direction: "forward" | "back" | "take_back";
+  packagesHash: string | null;
+  sent: boolean;
+  /** Who carries it out, if that is not the updater. */
+  handover?: HandoverFacts | null;
+};
+/** Where an executor other than the updater is with one host. */
+export type HandoverFacts = {
+  type: "awx" | "webhook";
+  executor: string;
+  /** `waiting`: not handed over yet. `failed`: the host does not get it this way. */
+  state: "waiting" | "handed" | "failed";
+  /** Of what was handed over, for people: `job 42`. Null: it has no name. */
+  name: string | null;
+  handedMs: number | null;
+  /** When the job is over at the latest. */
+  deadlineMs: number | null;
+  endedMs: number | null;
+  /** Why it failed, or what stands in the way. */
+  error: string;
+};
+export type CollectorFacts = {
+  connected: boolean;
+  version: string;
+  healthy: boolean;
+  healthySinceMs: number | null;
+  unhealthyComponents: readonly string[];
+  lastSeenMs: number;
+  lastError: string;
+  configHash: string | null;
+  configStatus: number;
+  configError: string;
+  /** Pipelines in its health report, and those of the configuration that it should run; null: not known. */
+  pipelines?: readonly string[] | null;
+  expectedPipelines?: readonly string[] | null;
+  /** It refused this configuration, whatever it says now. */
+  failedConfig?: { hash: string; error: string } | null;
+  /** The configuration of ours that its effective one holds in full. */
+  effectiveOf?: string | null;
+  /** Components of the configuration that it should get, and does not have. */
+  missing?: readonly string[] | null;
+};
+export type PackageStatus = {
+  allPackagesHash: string;
+  status: string;
+  version: string;
+  offeredVersion: string;
+  error: string;
+  percent: number | null;
+};
+/**
+ * Whether the updater was restarted during an update to `version`, and its recovery finished that update. The protocol
+ * has it report such an attempt as failed, although the version is active and has passed the health check.
+ */
+export const isRecovered = (status: PackageStatus | null, version: string | null): boolean =>
+  status?.version === version && /\binterrupted\b.* is active and healthy/.test(status.error);
+export type UpdaterFacts = { attempt: UpdateAttempt | null; packageStatus: PackageStatus | null };
+export type Timing = { healthWaitMs: number; targetTimeoutMs: number; targetMaxTimeMs: number | null };
+
+export type Evidence = {
+  target: TargetChange;
+  attempt: AttemptFacts;
+  offer: OfferFacts | null;
+  collector: CollectorFacts | null;
+  updater: UpdaterFacts | null;
+  timing: Timing;
+  nowMs: number;
+};
+
+export type Opening = {
+  kind: Part;
+  direction: "forward" | "back" | "take_back";
+  version: string | null;
+  config: string | null;
+};
+/** The next row of the attempt. What is not named stays. Written by compare-and-set on the phase that was judged. */
+export type Transition = {
+  phase: Phase;
+  part?: Part;
+  /** Something moved: the deadline starts again. */
+  progress?: boolean;
+  deadlineMs?: number | null;
+  hostAttemptNanos?: bigint;
+  percent?: number;
+  steps?: readonly StepReport[];
+  healthFromMs?: number | null;
+  silentFromMs?: number | null;
+  exitedPids?: readonly string[];
+  notBeforeMs?: number;
+  failureClass?: FailureClass;
+  error?: string;
+  /** The open offer closes, because of this. */
+  close?: string;
+  open?: Opening;
+  /** The host may still take the attempt back: offer it what it runs. */
+  withdraw?: true;
+};
+
+export type Goal = { version: string | null; config: string | null };
+/** What the attempt brings the host to: forward to the new state, back to the one before. */
+export const goalOf = (target: TargetChange, direction: Direction): Goal => {
+  const back = direction === "back";
+  return {
+    version: target.toVersion === null ? null : back ? target.fromVersion : target.toVersion,
+    config: target.toConfig === null ? null : back ? target.fromConfig : target.toConfig,
+  };
+};
+
+/**
+ * Order of the parts. Paired, the package comes first and carries the configuration; the second part only confirms it.
+ * Otherwise an upgrade starts with the package, a downgrade with the configuration.
+ */
+export function partsOf(target: TargetChange, direction: Direction): Part[] {
+  const goal = goalOf(target, direction);
+  if (goal.version === null) return goal.config === null ? [] : ["config"];
+  if (goal.config === null) return ["package"];
+  if (target.paired === true) return ["package", "config"];
+  const start = direction === "back" ? target.toVersion : target.fromVersion;
+  const isDown = start !== null && start !== "" && compareVersions(goal.version, start) < 0;
+  return isDown ? ["config", "package"] : ["package", "config"];
+}
+
+/** The configuration that a package offer of `version` carries; null: none. */
+export function configPairedWith(target: TargetChange, version: string | null): string | null {
+  if (target.paired !== true || version === null) return null;
+  if (version === target.toVersion) return target.toConfig;
+  return version === target.fromVersion ? target.fromConfig : null;
+}
+
+export const openingOf = (target: TargetChange, direction: Direction, part: Part): Opening => {
+  const goal = goalOf(target, direction);
+  return part === "package"
+    ? { kind: "package", direction, version: goal.version, config: configPairedWith(target, goal.version) }
+    : { kind: "config", direction, version: null, config: goal.config };
+};

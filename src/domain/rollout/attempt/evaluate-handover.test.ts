@@ -1,0 +1,180 @@
+/** An attempt that an executor other than the updater carries out, through `judgeAttempt` as the engine does. */
+import { describe, expect, test } from "vitest";
+import { CONFIG_STATUS, type CollectorFacts, type Evidence, type HandoverFacts } from "./attempt-facts.ts";
+import { judgeAttempt } from "./evaluate-attempt.ts";
+import { isWithdrawable } from "./evaluate-handover.ts";
+import type { Part } from "../phases.ts";
+
+const NOW = 1_000_000_000;
+const timing = { healthWaitMs: 10_000, targetTimeoutMs: 60_000, targetMaxTimeMs: null };
+
+const handover = (more: Partial<HandoverFacts> = {}): HandoverFacts => ({
+  type: "awx",
+  executor: "awx",
+  state: "handed",
+  name: "job 42",
+  handedMs: NOW - 10_000,
+  deadlineMs: NOW + 600_000,
+  endedMs: null,
+  error: "",
+  ...more,
+});
+const collector = (more: Partial<CollectorFacts> = {}): CollectorFacts => ({
+  connected: true,
+  version: "0.161.0",
+  healthy: true,
+  healthySinceMs: NOW - 500_000,
+  unhealthyComponents: [],
+  lastSeenMs: NOW,
+  lastError: "",
+  configHash: "aa",
+  configStatus: CONFIG_STATUS.applied,
+  configError: "",
+  ...more,
+});
+type Change = {
+  handover?: Partial<HandoverFacts>;
+  collector?: Partial<CollectorFacts>;
+  nowMs?: number;
+  deadlineMs?: number;
+  toConfig?: string;
+  direction?: "forward" | "take_back";
+};
+const evidence = (change: Change = {}): Evidence => ({
+  target: {
+    fromVersion: "0.161.0",
+    toVersion: "0.162.0",
+    fromConfig: change.toConfig === undefined ? null : "aa",
+    toConfig: change.toConfig ?? null,
+    unhealthyBefore: [],
+  },
+  attempt: {
+    phase: change.direction === "take_back" ? "rolling_back" : "offered",
+    direction: "forward",
+    part: "package" satisfies Part,
+    sinceMs: NOW - 20_000,
+    deadlineMs: change.deadlineMs ?? NOW + 40_000,
+    offeredMs: NOW - 20_000,
+    hostAttemptNanos: null,
+    percent: 0,
+    steps: [],
+    healthFromMs: null,
+    silentFromMs: null,
+    failureClass: null,
+    error: "",
+    takenNanos: [],
+  },
+  offer: {
+    direction: change.direction ?? "forward",
+    packagesHash: null,
+    sent: true,
+    handover: handover(change.handover),
+  },
+  collector: collector(change.collector),
+  // an updater that says something else has no part in it
+  updater: {
+    attempt: null,
+    packageStatus: {
+      allPackagesHash: "",
+      status: "install_failed",
+      version: "",
+      offeredVersion: "0.162.0",
+      error: "install: no",
+      percent: null,
+    },
+  },
+  timing,
+  nowMs: change.nowMs ?? NOW,
+});
+
+describe("only the collector ends it well [U56][V41]", () => {
+  test.each<[string, Partial<HandoverFacts>]>([
+    ["a job that runs", {}],
+    ["a job that ended well", { endedMs: NOW - 1_000 }],
+    ["a job that failed meanwhile", { state: "failed", error: "job 42 of awx ended failed" }],
+    ["a job that was never launched, and the version came otherwise", { state: "waiting", name: null }],
+  ])("%s, and the collector reports the version: the health wait begins", (_name, more) => {
+    expect(judgeAttempt(evidence({ handover: more, collector: { version: "0.162.0" } }))).toMatchObject({
+      phase: "health_wait",
+    });
+  });
+
+  test("a job that ended well moves a deadline, and nothing else", () => {
+    const seen = judgeAttempt(evidence({ handover: { endedMs: NOW - 1_000 } }));
+    expect(seen).toEqual({ phase: "offered", deadlineMs: NOW + 59_000, progress: true });
+    expect(judgeAttempt(evidence({ handover: { endedMs: NOW - 1_000 }, deadlineMs: NOW + 59_000 }))).toBeUndefined();
+  });
+
+  test("with a configuration too: it is offered when the collector has the version", () => {
+    const at = evidence({ toConfig: "bb", collector: { version: "0.162.0" }, handover: { endedMs: NOW } });
+    expect(judgeAttempt(at)).toMatchObject({
+      phase: "offered",
+      part: "config",
+      open: { kind: "config", config: "bb" },
+    });
+  });
+});
+
+test("a job that failed ends it at once, with the class of executors", () => {
+  const at = evidence({ handover: { state: "failed", error: "job 42 of awx ended failed" } });
+  expect(judgeAttempt(at)).toMatchObject({
+    phase: "failed",
+    failureClass: "executor",
+    error: expect.stringMatching(/^executor: (?=.*42)(?=.*awx).*failed/) as string,
+    close: "failed",
+  });
+});
+
+describe("deadlines", () => {
+  test("a job that runs has its own time first, also when nobody looked since it began", () => {
+    const late = { deadlineMs: NOW - 1 };
+    expect(judgeAttempt(evidence(late))).toMatchObject({ phase: "offered", deadlineMs: NOW + 660_000 });
+    const over = evidence({ ...late, nowMs: NOW + 660_000 });
+    expect(judgeAttempt(over)).toMatchObject({ phase: "failed", failureClass: "timeout", withdraw: true });
+  });
+
+  test("nothing handed over until the deadline: what stood in the way is the cause", () => {
+    const at = evidence({
+      handover: {
+        state: "waiting",
+        name: null,
+        handedMs: null,
+        deadlineMs: null,
+        error: "the executor awx did not answer: ECONNREFUSED",
+      },
+      deadlineMs: NOW,
+    });
+    expect(judgeAttempt(at)).toMatchObject({
+      phase: "failed",
+      failureClass: "executor",
+      error: "executor: the executor awx did not answer: ECONNREFUSED",
+      withdraw: true,
+    });
+  });
+
+  test("a request that was taken has the policy's time", () => {
+    const taken = { type: "webhook", name: null, deadlineMs: null, endedMs: NOW } as const;
+    expect(judgeAttempt(evidence({ handover: taken }))).toMatchObject({ deadlineMs: NOW + 50_000 });
+    const over = evidence({ handover: taken, nowMs: NOW + 50_000 });
+    expect(judgeAttempt(over)).toMatchObject({
+      failureClass: "timeout",
+      error: expect.stringMatching(/^timeout: .*awx.*0\.161\.0/) as string,
+    });
+  });
+});
+
+test("a take-back that the executor fails could not be taken back", () => {
+  const at = evidence({ toConfig: "bb", direction: "take_back", handover: { state: "failed", error: "no" } });
+  expect(judgeAttempt({ ...at, collector: collector({ version: "0.162.0" }) })).toMatchObject({
+    phase: "failed",
+    failureClass: "rollback_failed",
+  });
+});
+
+test("what can still be taken back", () => {
+  expect(isWithdrawable(null)).toBe(true);
+  expect(isWithdrawable(handover())).toBe(true);
+  expect(isWithdrawable(handover({ endedMs: NOW }))).toBe(false);
+  expect(isWithdrawable(handover({ type: "webhook" }))).toBe(false);
+  expect(isWithdrawable(handover({ type: "webhook", state: "waiting" }))).toBe(true);
+});

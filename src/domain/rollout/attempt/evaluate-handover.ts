@@ -1,0 +1,50 @@
+/**
+ * An attempt that an executor other than the updater carries out. It only hands over: what ends the attempt well is the
+ * collector's own report of the version, whatever the job says of itself; a job that failed ends it badly at once.
+ */
+import { goalOf, type Evidence, type HandoverFacts, type Transition } from "./attempt-facts.ts";
+import { failOrTakeBack } from "./revert.ts";
+
+type Timing = Pick<Evidence["timing"], "targetTimeoutMs">;
+
+/**
+ * When the collector must have reported the version: the policy's time after the job has ended, or after a request was
+ * taken. While a job runs its own time counts first. Null: nothing was handed over yet, the attempt's own deadline counts.
+ */
+export function handoverDeadlineMs(it: HandoverFacts, { targetTimeoutMs }: Timing): number | null {
+  if (it.state === "waiting") return null;
+  const fromMs = it.type === "webhook" ? it.handedMs : (it.endedMs ?? it.deadlineMs ?? it.handedMs);
+  return fromMs === null ? null : fromMs + targetTimeoutMs;
+}
+
+/** Can it still be taken back? A request that was taken cannot, nor can a job that is over. */
+export const isWithdrawable = (it: HandoverFacts | null): boolean =>
+  it === null || it.state === "waiting" || (it.type === "awx" && it.endedMs === null);
+
+/** `done`: what follows when the collector reports the version. */
+export function judgeHandover(
+  at: Evidence,
+  handover: HandoverFacts,
+  done: (at: Evidence) => Transition | undefined,
+): Transition | undefined {
+  const { target, attempt, collector, timing } = at;
+  if (collector !== null && collector.version === goalOf(target, attempt.direction).version) return done(at);
+  if (handover.state === "failed") return failOrTakeBack(at, "executor", `executor: ${handover.error}`);
+  const deadlineMs = handoverDeadlineMs(handover, timing);
+  if (deadlineMs === null || deadlineMs === attempt.deadlineMs) return undefined;
+  return { phase: attempt.phase, deadlineMs, progress: true };
+}
+
+/** Why an attempt that was to be handed over is too late. */
+export function whyHandoverLate(
+  { collector }: Evidence,
+  it: HandoverFacts,
+): { failureClass: "executor" | "timeout"; error: string } {
+  if (it.state === "waiting") {
+    const because = it.error === "" ? "nothing could be handed over until the deadline" : it.error;
+    return { failureClass: "executor", error: `executor: ${because}` };
+  }
+  const reports = collector?.version || "no version";
+  const what = it.name === null ? `${it.executor} took the request` : `${it.name} of ${it.executor} was to install it`;
+  return { failureClass: "timeout", error: `timeout: ${what}, and the collector still reports ${reports}` };
+}

@@ -1,0 +1,97 @@
+/**
+ * The health wait: the collector itself reports the version (and the configuration APPLIED) and stays healthy unbroken
+ * for `healthWait`. Silence stops the clock and does not reset it; a restart or an unhealthy report starts it again.
+ * Repeated exits end it at once.
+ */
+import { judgeHealth, type HealthVerdict } from "../../agents/evaluate-health.ts";
+import { hasConfig } from "./applied-config.ts";
+import {
+  CONFIG_STATUS,
+  goalOf,
+  type AttemptFacts,
+  type CollectorFacts,
+  type Evidence,
+  type TargetChange,
+  type Transition,
+} from "./attempt-facts.ts";
+import { failAndRevertAll, failOrTakeBack } from "./revert.ts";
+
+/** Components that are unhealthy now and were not before the update. */
+export const newlyUnhealthy = (collector: CollectorFacts, target: TargetChange): string[] =>
+  collector.unhealthyComponents.filter((name) => !target.unhealthyBefore.includes(name));
+
+export function judgeHealthWait(at: Evidence): Transition | undefined {
+  const { attempt, collector, nowMs, timing } = at;
+  if (collector === null || !collector.connected) {
+    if (attempt.silentFromMs !== null) return undefined;
+    return { phase: "health_wait", silentFromMs: Math.max(collector?.lastSeenMs ?? nowMs, attempt.sinceMs) };
+  }
+  const refusal = whyConfigFailed(at, collector);
+  if (refusal !== undefined)
+    return failOrTakeBack(at, "configuration", `configuration: ${refusal || "the host could not apply it"}`);
+  const exit = judgeExit(at, collector);
+  if (exit !== undefined) return exit;
+  const from = healthyFrom(at, collector);
+  if (from !== null && nowMs - from >= timing.healthWaitMs) return { phase: "succeeded", close: "succeeded" };
+  if (from === attempt.healthFromMs && attempt.silentFromMs === null) return undefined;
+  return { phase: "health_wait", healthFromMs: from, silentFromMs: null };
+}
+
+/** One exit may be an accident. A release that exits every half minute passes the updater's short health check. */
+const MAX_EXITS = 2;
+/** The supervisor's health error for the five seconds until it restarts the collector. */
+const EXITED = /PID=(\d+) exited unexpectedly/;
+
+/** Undefined unless the supervisor reports an exit that was not counted yet. */
+function judgeExit(at: Evidence, { healthy, lastError }: CollectorFacts): Transition | undefined {
+  const { exitedPids: known = [] } = at.attempt;
+  const pid = healthy ? undefined : EXITED.exec(lastError)?.[1];
+  if (pid === undefined || known.includes(pid)) return undefined;
+  const exitedPids = [...known, pid];
+  if (exitedPids.length < MAX_EXITS)
+    return { phase: "health_wait", exitedPids, healthFromMs: null, silentFromMs: null };
+  return failAndRevertAll(
+    at,
+    "health",
+    `health: the collector exited ${MAX_EXITS} times during the health wait: ${lastError}`,
+  );
+}
+
+/** Undefined: it has not failed. A supervisor that rolled back automatically reports another hash by now. */
+function whyConfigFailed({ target, attempt }: Evidence, collector: CollectorFacts): string | undefined {
+  const { config } = goalOf(target, attempt.direction);
+  if (config === null) return undefined;
+  if (collector.configHash === config)
+    return collector.configStatus === CONFIG_STATUS.failed ? collector.configError : undefined;
+  return collector.failedConfig?.hash === config ? collector.failedConfig.error : undefined;
+}
+
+/** Start of the unbroken health that counts, shifted by silence; null while it is not as it should be. */
+function healthyFrom({ attempt, target, nowMs }: Evidence, collector: CollectorFacts): number | null {
+  if (!isAsItShouldBe(attempt, target, collector, nowMs) || collector.healthySinceMs === null) return null;
+  if (attempt.healthFromMs === null)
+    return collector.healthySinceMs > attempt.sinceMs ? collector.healthySinceMs : nowMs;
+  const silentMs = attempt.silentFromMs === null ? 0 : Math.max(0, nowMs - attempt.silentFromMs);
+  return Math.max(attempt.healthFromMs + silentMs, collector.healthySinceMs);
+}
+
+function isAsItShouldBe(
+  { direction, offeredMs }: AttemptFacts,
+  target: TargetChange,
+  collector: CollectorFacts,
+  nowMs: number,
+): boolean {
+  const goal = goalOf(target, direction);
+  if (goal.config !== null && !hasConfig(collector, goal.config, nowMs - offeredMs)) return false;
+  return healthOf(collector, goal.version).ok && newlyUnhealthy(collector, target).length === 0;
+}
+
+/** The collector's own health: running what it should run, not only saying so. */
+export const healthOf = (collector: CollectorFacts, wantedVersion: string | null): HealthVerdict =>
+  judgeHealth({
+    healthy: collector.healthy,
+    version: collector.version,
+    wantedVersion,
+    pipelines: collector.pipelines ?? null,
+    expected: collector.expectedPipelines ?? null,
+  });

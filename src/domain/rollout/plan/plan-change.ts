@@ -1,0 +1,123 @@
+/** The rollout that a new change needs: its targets, whether it is a revert, and the stops that it inherits. */
+import type { Holds } from "../holds.ts";
+import { goalOfHost, rollbackTargetOf, withRollbackTarget, type FleetGoal } from "./host-goal.ts";
+import type { PlanInput } from "./plan.ts";
+import {
+  inOrder,
+  isDowngradeAllowed,
+  leave,
+  leaveAsDowngrade,
+  targetOf,
+  type LeftOut,
+  type PlanHost,
+  type PlanTarget,
+} from "./plan-target.ts";
+import { carries, inheritedHolds, type Stop } from "./stops.ts";
+
+export type Change = {
+  targets: PlanTarget[];
+  leftOut: LeftOut[];
+  /** It returns to the last known good state from a change that did not succeed. */
+  isRevert: boolean;
+  /** It starts with these. */
+  holds: Holds;
+  stops: Stop[];
+  config: FleetGoal["config"];
+};
+export type Baseline = Pick<FleetGoal, "baseline" | "hasBaselineRun">;
+
+/** Every stop that nobody has lifted, marked where the desired state carries it. */
+export function markStops({ stops = [], hosts, version = null, settingsOf = () => new Map() }: PlanInput): Stop[] {
+  return stops.map((stop) => ({ ...stop, isCarried: carries(stop, hosts, version, settingsOf) }));
+}
+
+export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]): Change {
+  const hosts = input.hosts.filter(({ supersededBy = null }) => supersededBy === null);
+  const isCarried = stops.some((stop) => stop.isCarried === true);
+  const isUnfinished = input.newest !== null && input.newest.state !== "succeeded";
+  const isRevert = isUnfinished && !isCarried && hosts.every((host) => wantsRollbackTarget(baseline, host));
+  const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
+    some.flatMap((host) => changeTargetOf(input, baseline, host) ?? []);
+  // A revert skips the gates, so it takes only the changed hosts. Others that differ catch up.
+  const changed = targetsOf(hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host))));
+  const isStopped = stops.some((stop) => stop.isCarried === true && stop.configs.length > 0);
+  const changesConfig = changed.some(({ toConfig, backConfig }) => toConfig !== null || backConfig !== undefined);
+  const config = isStopped ? "stopped" : changesConfig ? "changed" : "unchanged";
+  // A new host that first gets another configuration joins afterwards.
+  const fleet: FleetGoal = { ...baseline, stage: "rolling_out", config };
+  const isDue = (host: PlanHost): boolean =>
+    isRevert ? wasChanged(host) : goalOfHost(fleet, host)?.state.config === host.want.config;
+  const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
+  const targets = inOrder([...changed, ...fresh], input.order);
+  return {
+    targets: afterEarlierRollouts(input, targets),
+    leftOut: inOrder(leftOutOf(input), input.order),
+    isRevert,
+    holds: isRevert ? {} : inheritedHolds(stops, input.pause ?? null),
+    stops,
+    config,
+  };
+}
+
+/** Hosts that cannot get the desired state, or all of it, whatever becomes of its rollout. */
+export const leftOutOf = ({ hosts, allowDowngrade }: PlanInput): LeftOut[] =>
+  hosts.flatMap((host) => ((host.supersededBy ?? null) === null ? (whyLeftOut(allowDowngrade, host) ?? []) : []));
+
+function whyLeftOut(allowDowngrade: boolean, host: PlanHost): LeftOut | undefined {
+  const target = targetOf(host, host.want);
+  if (target !== undefined && !isDowngradeAllowed(allowDowngrade, host, target)) return leaveAsDowngrade(host, target);
+  return host.renderError === null ? undefined : leave(host, "render_failed", host.renderError);
+}
+
+const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === true;
+
+function wantsRollbackTarget(baseline: Baseline, host: PlanHost): boolean {
+  const { version, config } = rollbackTargetOf(baseline, host);
+  const { want } = host;
+  return (want.version ?? version) === version && (config === null || (want.config ?? config) === config);
+}
+
+function changeTargetOf({ allowDowngrade }: PlanInput, baseline: Baseline, host: PlanHost): PlanTarget | undefined {
+  // The first configuration is catch-up's: a rollout changes what an agent has.
+  const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
+  const target = targetOf(host, want);
+  if (whyLeftOut(allowDowngrade, host)?.code === "downgrade_not_allowed") return undefined;
+  if (target !== undefined) return withRollbackTarget(baseline, host, target);
+  // After a restore, a host may run what no known rollout brought.
+  const isBrought = host.origin?.brought.some((part) => part === host.is.version || part === host.is.config) === true;
+  if (!wasChanged(host) || !isBrought) return undefined;
+  // It has the change already. As a target it is watched, and a rollback returns it.
+  const back = rollbackTargetOf(baseline, host);
+  const is = { version: back.version ?? "", config: back.config, hasConfig: true };
+  const carried = targetOf({ ...host, is }, want);
+  return carried && withRollbackTarget(baseline, host, carried);
+}
+
+/**
+ * Hosts that have the most of the change already go first, so that their health and their bake are checked before any other
+ * host gets it. A host that would gain a part whose bake was interrupted waits until that bake would have ended.
+ */
+function afterEarlierRollouts(input: PlanInput, targets: PlanTarget[]): PlanTarget[] {
+  if (!targets.some((target) => target.wasChanged === true)) return targets;
+  const { hosts, version = null, settingsOf = () => new Map() } = input;
+  const bakes = (input.bakes ?? []).filter(({ of }) => of === null || carries(of, hosts, version, settingsOf));
+  const atVersion = new Set(hosts.filter(({ is }) => is.version === version).map(({ uid }) => uid));
+  const rankOf = (target: PlanTarget): number =>
+    target.wasChanged === true ? 1 + Number(atVersion.has(target.host)) + Number(target.backConfig !== undefined) : 0;
+  return targets
+    .toSorted((a, b) => rankOf(b) - rankOf(a))
+    .map((target) => {
+      const gainsVersion = target.toVersion !== null && !atVersion.has(target.host);
+      const gainsConfig = target.toConfig !== null && target.backConfig === undefined;
+      const bakeUntil = bakes
+        .filter(({ of }) =>
+          of === null
+            ? target.wasChanged !== true
+            : (gainsVersion && of.version === version) || (gainsConfig && of.configs.length > 0),
+        )
+        .map(({ until }) => until)
+        .toSorted()
+        .at(-1);
+      return bakeUntil === undefined ? target : { ...target, bakeUntil };
+    });
+}

@@ -1,0 +1,253 @@
+/**
+ * The planner: what a fleet's agents should have, what they have and what was planned
+ * already → what to do now. Pure; a plan also says why it does nothing.
+ *
+ * A change is what a commit, or a version choice, made different for some agent. Each change is planned once: whatever becomes of its rollout,
+ * syncs, sweeps, joiners and restarts never plan it again. What no commit caused is catch-up's.
+ */
+import { isHeld, type HoldEntry } from "../holds.ts";
+import { runsConfig, type FleetGoal, type Stage } from "./host-goal.ts";
+import { HELD_STATES, type Ending } from "../phases.ts";
+import { leftOutOf, markStops, planChange, type Baseline, type Change } from "./plan-change.ts";
+import { planStragglers } from "./plan-stragglers.ts";
+import type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
+import type { ReadSettings, RolloutChange, Stop } from "./stops.ts";
+
+export type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
+export type ActiveRollout = {
+  n: number;
+  wantedKey: string;
+  ending: Ending | null;
+  onNewChange: "supersede" | "queue";
+  isRevert?: boolean;
+};
+export type NewestRollout = { n?: number; wantedKey: string; state: string; config?: FleetGoal["config"] };
+export type FleetState = {
+  changeKey: string | null;
+  plannedKey: string | null;
+  seenCommit: string | null;
+  /** The change during which a person aborted the catch-up. */
+  catchUpAbortedKey?: string | null;
+  /** The version choice that was compared last. */
+  seenChoice?: string | null;
+  /** `n` null: no rollout ended badly, a version choice was dropped. */
+  held?: { n: number | null; wantedKey: string } | null;
+};
+export type PlanInput = {
+  fleet: string;
+  commit: string;
+  /** The version choice in force (its id); null: Git's own version. */
+  choice?: string | null;
+  /** Git dropped the choice, and nothing was planned since: why. */
+  dropped?: string | null;
+  allowDowngrade: boolean;
+  hosts: readonly PlanHost[];
+  state: FleetState;
+  active: ActiveRollout | null;
+  /** State of the newest rollout of kind `change`, and the change that it was for. */
+  newest: NewestRollout | null;
+  /** The last known good state of a host; null without one. */
+  proven: ((uid: string) => WantedState | null) | null;
+  /** False: no host is known to have run its configuration. */
+  hasProvenRun?: boolean;
+  /** The desired version. */
+  version?: string | null;
+  /** Stops that nobody has lifted, oldest first. */
+  stops?: readonly Stop[];
+  /** Bakes that were interrupted. `of` null: one that the last rollout had taken over itself. */
+  bakes?: readonly { until: string; of: RolloutChange | null }[];
+  /** A person's pause of the rollout that a new change replaces. */
+  pause?: HoldEntry | null;
+  settingsOf?: ReadSettings;
+  /** All its hosts come from other fleets with this commit. */
+  isRenamed?: boolean;
+  /** The rollout under its former name, which has to end first. */
+  awaits?: string | null;
+  /** Stable order that spreads a wave over the fleet. */
+  order: (uid: string) => string;
+  /** Name of a change. */
+  keyOf: (text: string) => string;
+};
+export type FleetPlan = {
+  changeKey: string;
+  /** The change counts as planned from now on, though no rollout was needed for it. */
+  settles: boolean;
+  action:
+    | ({ do: "create" } & Omit<Change, "config">)
+    | { do: "supersede"; n: number; isRevert: boolean }
+    | { do: "nothing"; because: string };
+  stage: Stage;
+  /** The parts of the desired state that are known to be good from now on; null: the baseline stays. */
+  good: { hasVersion: boolean; hasRun: boolean } | null;
+  /** Why the change is not planned although nothing of it was tried: a dropped choice would take hosts down. */
+  hold: string | null;
+  /** Targets that join the last wave of the active rollout. */
+  joiners: PlanTarget[];
+  catchUp: PlanTarget[];
+  /** How many more catch up when one host has tried their first configuration. */
+  followers: number;
+  /** Hosts whose catch-up waits for what they are not to have any more. */
+  obsolete: string[];
+  /** Every host that is not as Git wants it and that nothing moves by itself, with the reason. */
+  leftOut: LeftOut[];
+};
+
+export function planFleet(input: PlanInput): FleetPlan {
+  const stops = unliftedStops(input);
+  const changeKey = nameChange(input, stops);
+  const isNew = changeKey !== input.state.plannedKey;
+  const baseline = baselineOf(input);
+  const change = isNew ? planChange(input, baseline, stops) : undefined;
+  const isFree = input.active === null && (input.awaits ?? null) === null;
+  const hold = change !== undefined && isFree ? whyDropHolds(input, changeKey, change.leftOut) : null;
+  const action: FleetPlan["action"] =
+    hold === null ? decideAction(input, changeKey, change) : { do: "nothing", because: hold };
+  const settles = isNew && action.do === "nothing" && isFree && hold === null;
+  const stage =
+    hold !== null ? "choice_dropped" : isNew ? stageOfNew(action, settles) : stageOfPlanned(input, changeKey);
+  const config = configOf(input, stage, change);
+  const planned = action.do === "create" ? new Set(action.targets.map(({ host }) => host)) : undefined;
+  const rest = planStragglers(input, {
+    fleet: { ...baseline, stage, config },
+    allowDowngrade: input.allowDowngrade,
+    planned,
+    isAborted: (input.state.catchUpAbortedKey ?? null) === changeKey,
+  });
+  const left = change?.leftOut ?? leftOutOf(input);
+  const named = new Set(left.map(({ host }) => host));
+  return {
+    ...rest,
+    changeKey,
+    settles,
+    stage,
+    good: goodOf(input, stage, action, config),
+    action: action.do === "create" ? { ...action, leftOut: withoutPlace(left, planned ?? new Set()) } : action,
+    hold,
+    // A rollout that is created now takes its joiners in the next plan.
+    joiners: planned === undefined ? rest.joiners : [],
+    leftOut: [...left, ...rest.leftOut.filter(({ host }) => !named.has(host))],
+  };
+}
+
+/** A person who chooses the blocked version again has lifted its stop. */
+function unliftedStops(input: PlanInput): Stop[] {
+  const stops = markStops(input);
+  return isChosenAgain(input) ? stops.filter((stop) => stop.isCarried !== true || stop.configs.length > 0) : stops;
+}
+
+function baselineOf({ proven, hasProvenRun = true, hosts }: PlanInput): Baseline {
+  const baseline: Baseline["baseline"] = proven ?? (() => null);
+  let hasRun: boolean | undefined;
+  const isRun = (host: PlanHost): boolean =>
+    host.is.hasConfig && !host.hasFailed && host.is.config === baseline(host.uid)?.config;
+  return { baseline, hasBaselineRun: () => (hasRun ??= proven !== null && (hasProvenRun || hosts.some(isRun))) };
+}
+
+function stageOfNew(action: FleetPlan["action"], settles: boolean): Stage {
+  if (action.do === "create") return action.isRevert ? "good" : "rolling_out";
+  return settles ? "good" : "queued";
+}
+
+function stageOfPlanned({ active, newest }: PlanInput, changeKey: string): Stage {
+  if (active?.ending === "rollback") return "rolled_back";
+  if (active !== null && active.ending !== null) return active.ending === "abort" ? "stopped" : "queued";
+  if (active !== null) return active.isRevert === true ? "good" : "rolling_out";
+  if (!isHeldChange(newest, changeKey)) return "good";
+  return newest?.state === "rolled_back" ? "rolled_back" : "stopped";
+}
+
+function configOf({ newest }: PlanInput, stage: Stage, change: Change | undefined): FleetGoal["config"] {
+  if (change === undefined) return newest?.config ?? (stage === "rolling_out" ? "changed" : "stopped");
+  if (stage === "choice_dropped" || (change.config === "changed" && change.holds.operator !== undefined))
+    return "stopped";
+  return stage === "queued" && change.config === "unchanged" ? "changed" : change.config;
+}
+
+/** A fleet's first rollout may change only the version: the configuration that catch-up brings beside it is the baseline. */
+function goodOf(
+  { hosts, proven, active }: PlanInput,
+  stage: Stage,
+  action: FleetPlan["action"],
+  config: FleetGoal["config"],
+): FleetPlan["good"] {
+  const isGood = stage === "good" && active === null && action.do !== "create";
+  if (!isGood && !(action.do === "create" && proven === null && config === "unchanged")) return null;
+  return {
+    hasVersion: isGood && hosts.some(({ is, want }) => (want.version ?? is.version) === is.version),
+    hasRun: hosts.some((host) => runsConfig(host, host.want.config)),
+  };
+}
+
+/** Is this change blocked: its rollout ended without success, and nobody has changed their mind since? */
+export const isHeldChange = (newest: PlanInput["newest"], changeKey: string | null): boolean =>
+  newest !== null && newest.wantedKey === changeKey && (HELD_STATES as readonly string[]).includes(newest.state);
+
+function isChosenAgain({ choice = null, newest, state }: PlanInput): boolean {
+  const isBlocked = isHeldChange(newest, state.changeKey) || (state.held ?? null)?.wantedKey === state.changeKey;
+  return choice !== null && choice !== (state.seenChoice ?? null) && isBlocked;
+}
+
+/** Of those left out: who belongs to the rollout's page, ended before it began. A host that gets the rest is a target. */
+const withoutPlace = (leftOut: readonly LeftOut[], planned: ReadonlySet<string>): LeftOut[] =>
+  leftOut.filter(({ host }) => !planned.has(host));
+
+/**
+ * The change of the last plan, or a new one when this commit or choice makes something different for an agent that it knew.
+ * A choice made while the change is held is a new one too: a person has changed their mind.
+ */
+function nameChange(input: PlanInput, stops: readonly Stop[]): string {
+  const { fleet, commit, choice = null, newest, active, hosts, state, keyOf } = input;
+  const seenChoice = state.seenChoice ?? null;
+  const isSame = state.seenCommit === null || (state.seenCommit === commit && seenChoice === choice);
+  const differs = ({ before, want }: PlanHost): boolean =>
+    before !== null && (before.version !== want.version || before.config !== want.config);
+  // No known host differs, but new hosts would get a stopped change.
+  const isBlocked = active !== null || isHeldChange(newest, state.changeKey);
+  const revivesStop = !isBlocked && stops.some(({ isCarried }) => isCarried === true);
+  // Its rollout was cancelled while the fleet was missing from Git.
+  const isOrphaned = newest?.state === "superseded" && newest.wantedKey === state.changeKey;
+  const isRenewed = isChosenAgain(input) || input.isRenamed === true || isOrphaned;
+  if (state.changeKey !== null && !isRenewed && (isSame || !(revivesStop || hosts.some(differs))))
+    return state.changeKey;
+  const wanted = hosts
+    .map(({ uid, want }) => `${uid} ${want.version ?? "-"} ${want.config ?? "-"}`)
+    .toSorted()
+    .join("\n");
+  const chosen = choice !== null ? `choice ${choice}\n` : seenChoice === null ? "" : `after choice ${seenChoice}\n`;
+  const after = isOrphaned || input.isRenamed === true ? `after ${state.changeKey ?? ""}\n` : "";
+  return keyOf(`${fleet}\n${commit}\n${chosen}${after}${wanted}`);
+}
+
+/**
+ * Dropping a choice plans no downgrade that the fleet does not allow (gitops-schema, `version.choice`): the change is held as
+ * long as it needs one. The next change, by a commit or a choice, is planned like any other.
+ */
+function whyDropHolds({ dropped = null, hosts, state }: PlanInput, changeKey: string, left: LeftOut[]): string | null {
+  const forbidden = left.filter(({ code }) => code === "downgrade_not_allowed").length;
+  if (dropped === null || forbidden === 0) return null;
+  const { held = null } = state;
+  if (held !== null && held.n === null && held.wantedKey !== changeKey) return null;
+  return `${dropped}; ${forbidden} of ${hosts.length} hosts would go down, which the fleet does not allow`;
+}
+
+function decideAction(
+  { active, newest, awaits = null }: PlanInput,
+  changeKey: string,
+  change: Change | undefined,
+): FleetPlan["action"] {
+  if (change === undefined)
+    return {
+      do: "nothing",
+      because: newest?.wantedKey === changeKey ? `planned: ${newest.state}` : "nothing to change",
+    };
+  const { targets, leftOut, isRevert, holds, stops } = change;
+  if (active !== null) {
+    if (active.ending !== null || (active.onNewChange === "queue" && !isRevert))
+      return { do: "nothing", because: `rollout ${active.n} ends first` };
+    return { do: "supersede", n: active.n, isRevert };
+  }
+  if (awaits !== null) return { do: "nothing", because: `rollout ${awaits} ends first` };
+  // A stopped change needs a rollout even without targets: resuming it is how a person lifts the stop.
+  if (targets.length === 0 && !isHeld(holds)) return { do: "nothing", because: "no agent would change" };
+  return { do: "create", targets, leftOut, isRevert, holds, stops };
+}

@@ -1,0 +1,199 @@
+/**
+ * The plan that would be made, as people read it before a merge (rollouts, "From commit to plan"): waves with counts, who
+ * cannot be offered and why, times, approvals, who has no way back. Made by the planner itself, so it cannot say otherwise.
+ */
+import type { CarrierKind } from "../../executor/executors.ts";
+import { takeUp, type Share } from "../../gitops/share.ts";
+import { compareVersions } from "../../update/version.ts";
+import { NOTHING_MEASURED } from "./estimate-host.ts";
+import { estimateWaves } from "./estimate.ts";
+import { describeHolds, isHeld, type HoldEntry } from "../holds.ts";
+import { refuseOffer, type OfferHost, type Refusal } from "../attempt/check-offer.ts";
+import { isHeldChange, planFleet, type FleetPlan, type LeftOut, type PlanInput, type PlanTarget } from "./plan.ts";
+import { passGates, revertPolicy, type Approval, type FrozenPolicy } from "../policy.ts";
+import { assignWaves, type Member, type WaveRule } from "../waves.ts";
+import { showWindow, type WindowShown } from "../window/window-text.ts";
+
+export type PreviewHost = OfferHost & {
+  connected: boolean;
+  /** Of the wanted version for its platform; null: not fetched yet. */
+  artifactState: string | null;
+};
+export type PreviewInput = {
+  plan: PlanInput;
+  policy: FrozenPolicy;
+  distribution: string | null;
+  version: string | null;
+  /** What decides whether a host can be offered; undefined when its agent has just gone. */
+  hostOf: (uid: string) => PreviewHost | undefined;
+  /** Why the fleet's change is held. */
+  held: { n: number | null; because: string } | null;
+  /** The wanted release was revoked: by whom, and why. */
+  revoked: HoldEntry | null;
+  /** Who would bring the version; the updater when absent. */
+  carrier?: CarrierKind;
+  nowMs: number;
+};
+export type PreviewWave = {
+  k: number;
+  name: string;
+  approval: Approval;
+  bakeMs: number;
+  size: number;
+  /** Of those: not connected now. */
+  offline: number;
+  startsMs: number | null;
+  endsMs: number | null;
+  hosts: string[];
+};
+export type Outcome = "rollout" | "supersedes" | "waits" | "held" | "nothing";
+export type FleetPreview = {
+  fleet: string;
+  version: string | null;
+  policy: string;
+  outcome: Outcome;
+  because: string;
+  targets: PlanTarget[];
+  up: number;
+  down: number;
+  configs: number;
+  waves: PreviewWave[];
+  maxConcurrent: number;
+  startsMs: number | null;
+  endsMs: number | null;
+  /** The window that is open, or the next one; null: the policy has none. */
+  window: WindowShown | null;
+  withoutWayBack: PlanTarget[];
+  refused: (Refusal & { host: string; hostName: string })[];
+  leftOut: LeftOut[];
+  joiners: number;
+  catchUp: number;
+  held: { n: number | null; because: string } | null;
+  /** A rollout of it is held from its first moment. */
+  revoked: HoldEntry | null;
+};
+
+export function previewFleet(asked: PreviewInput): FleetPreview {
+  const now = planFleet(asked.plan);
+  const { outcome, because, follows } = judgeOutcome(asked.plan, now, asked.held);
+  const { targets = [], holds = {}, isRevert = false } = follows.action.do === "create" ? follows.action : {};
+  const input = isRevert ? { ...asked, policy: revertPolicy(asked.policy) } : asked;
+  const refused = targets.flatMap((target) => {
+    const why = whyNotOffered(input, target);
+    return why === undefined ? [] : [{ host: target.host, hostName: target.hostName, ...why }];
+  });
+  const cap = capOf(input.policy.maxConcurrent, input.plan.hosts.length, targets.length);
+  const waves = wavesOf(input, targets, new Set(refused.map(({ host }) => host)), cap);
+  const moves = targets.filter(({ toVersion }) => toVersion !== null);
+  const down = moves.filter(isDown).length;
+  return {
+    fleet: input.plan.fleet,
+    version: input.version,
+    policy: input.policy.name,
+    outcome,
+    because: isHeld(holds) ? `${because}; the rollout starts paused (${describeHolds(holds)})` : because,
+    targets,
+    up: moves.length - down,
+    down,
+    configs: targets.filter(({ toConfig }) => toConfig !== null).length,
+    waves,
+    maxConcurrent: cap,
+    // Nobody knows when a revoked release is allowed again: its waves have no times either.
+    startsMs: waves.find(({ size }) => size > 0)?.startsMs ?? null,
+    endsMs: waves.findLast(({ size }) => size > 0)?.endsMs ?? null,
+    window: showWindow(input.policy, NOTHING_MEASURED, input.nowMs),
+    withoutWayBack: targets.filter(({ wayBack }) => wayBack !== "yes"),
+    refused,
+    leftOut: follows.leftOut.filter(({ code }) => code !== "awaiting_first_host"),
+    joiners: now.joiners.length,
+    catchUp: follows.catchUp.length + follows.followers,
+    held: outcome !== "held" ? null : follows.hold === null ? input.held : { n: null, because: follows.hold },
+    revoked: moves.length > 0 ? input.revoked : null,
+  };
+}
+
+const isDown = ({ fromVersion, toVersion }: PlanTarget): boolean =>
+  fromVersion !== null && toVersion !== null && compareVersions(toVersion, fromVersion) < 0;
+
+/** As the engine counts it when it offers. */
+const capOf = (share: Share, hosts: number, size: number): number =>
+  "count" in share ? Math.max(1, share.count) : takeUp(share, Math.max(hosts, size, 1));
+
+/** What happens now, and the plan that follows: a rollout that is under way ends first, and what it brought is not known yet. */
+function judgeOutcome(
+  plan: PlanInput,
+  now: FleetPlan,
+  held: PreviewInput["held"],
+): { outcome: Outcome; because: string; follows: FleetPlan } {
+  const { action } = now;
+  if (action.do === "create")
+    return { outcome: "rollout", because: "the commit changes what hosts should have", follows: now };
+  const isNew = now.changeKey !== plan.state.plannedKey;
+  const first = plan.active?.n ?? plan.awaits ?? null;
+  if (first !== null && isNew) {
+    const after = planFleet({
+      ...plan,
+      active: null,
+      awaits: null,
+      hosts: plan.hosts.map((host) => ({ ...host, isTarget: false, openIn: "none" })),
+    });
+    const then = after.hold === null ? "this follows" : `the change is held: ${after.hold}`;
+    return action.do === "supersede"
+      ? { outcome: "supersedes", because: `rollout ${first} takes no new host, then ${then}`, follows: after }
+      : { outcome: "waits", because: `rollout ${first} ends first`, follows: after };
+  }
+  const because = action.do === "nothing" ? action.because : "";
+  if (now.hold !== null) return { outcome: "held", because, follows: now };
+  if (!isNew && isHeldChange(plan.newest, now.changeKey))
+    return { outcome: "held", because: held?.because ?? because, follows: now };
+  return { outcome: "nothing", because, follows: now };
+}
+
+function whyNotOffered(
+  { hostOf, distribution, carrier = "updater" }: PreviewInput,
+  target: PlanTarget,
+): Refusal | undefined {
+  const host = hostOf(target.host);
+  if (host === undefined) return undefined;
+  const refusal = refuseOffer(host, { version: target.toVersion, config: target.toConfig }, distribution, carrier);
+  if (refusal !== undefined || target.toVersion === null || host.artifactState !== "failed") return refusal;
+  return {
+    code: "artifact_incomplete",
+    message: `the artifact of ${target.toVersion} for this platform cannot be had`,
+  };
+}
+
+function wavesOf(
+  { policy, hostOf, revoked, nowMs }: PreviewInput,
+  targets: readonly PlanTarget[],
+  out: ReadonlySet<string>,
+  cap: number,
+): PreviewWave[] {
+  if (targets.length === 0) return [];
+  const rules = policy.waves.map(({ upTo, selector }, k): WaveRule => ({
+    k,
+    upTo,
+    selects: selector !== null,
+    last: k === policy.waves.length - 1,
+  }));
+  const members = targets.map(({ host, matches }, ord): Member => ({
+    host,
+    ord,
+    matches,
+    joined: false,
+    state: out.has(host) ? "out" : "free",
+  }));
+  const picked = assignWaves(rules, members);
+  const sizes = policy.waves.map((wave, k) => ({ ...wave, size: picked[k]?.length ?? 0 }));
+  for (const [k, wave] of sizes.entries()) {
+    const next = sizes[k + 1];
+    if (wave.size === 0 && next !== undefined) Object.assign(next, passGates(wave, next));
+  }
+  const times = revoked === null ? estimateWaves(policy, sizes, cap, nowMs) : [];
+  return sizes.map(({ name, approval, bakeMs }, k) => {
+    const hosts = picked[k] ?? [];
+    const offline = hosts.filter((host) => hostOf(host)?.connected === false).length;
+    const { startsMs = null, endsMs = null } = times[k] ?? {};
+    return { k, name, approval, bakeMs, size: hosts.length, offline, startsMs, endsMs, hosts };
+  });
+}

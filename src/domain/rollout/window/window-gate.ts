@@ -1,0 +1,64 @@
+/**
+ * Whether forward offers may be made now: inside a maintenance window and, with `finishInWindow`, early enough that a host
+ * is expected to finish in it (gitops-schema, RolloutPolicy). One answer for offers, state and plan.
+ */
+import { expectedHostMs, type Measured } from "../plan/estimate-host.ts";
+import type { Frozen } from "../freeze.ts";
+import type { FrozenPolicy } from "../policy.ts";
+import { spansFrom, type Span } from "./windows.ts";
+
+export type WindowRules = Pick<FrozenPolicy, "healthWaitMs" | "windows" | "finishInWindow">;
+/** What a host is expected to take, and how many hosts of the rollout say so; 0: none has ended yet. */
+export type Need = { ms: number; hosts: number };
+/** What the maintenance windows alone allow. */
+export type WindowVerdict =
+  /** Until then; null: always. */
+  | { open: true; untilMs: number | null }
+  /** Outside all windows. `opensMs` null: none opens within two weeks. */
+  | { open: false; why: "closed"; opensMs: number | null }
+  /** Inside one, and a host that began now would not finish in it. */
+  | { open: false; why: "too_late"; opensMs: number; closesMs: number; need: Need }
+  /** No window of two weeks is as long as a host takes. */
+  | { open: false; why: "never_fits"; opensMs: null; longestMs: number; need: Need };
+/** `opensMs`: when the freeze ends, and the windows decide again; null: when a person lifts it. */
+export type FrozenGate = { open: false; why: "frozen"; opensMs: number | null; frozen: Frozen };
+export type WindowGate = WindowVerdict | FrozenGate;
+export type ClosedGate = Extract<WindowVerdict, { open: false }>;
+/** Nothing has to be done about the rollout itself to open it. */
+export type WaitingGate = Exclude<ClosedGate, { why: "never_fits" }> | FrozenGate;
+
+export const frozenGate = (frozen: Frozen): FrozenGate => ({
+  open: false,
+  why: "frozen",
+  opensMs: frozen.endsMs,
+  frozen,
+});
+
+/** A host that takes just as long as the window is begun when it has opened, though a clock is never read at once. */
+const GRACE_MS = 60_000;
+
+/** `measured`: what hosts of this rollout took so far. */
+export function judgeWindow(policy: WindowRules, measured: Measured, nowMs: number): WindowVerdict {
+  if (policy.windows.length === 0) return { open: true, untilMs: null };
+  const needMs = policy.finishInWindow === true ? expectedHostMs(policy, measured) : 0;
+  const need = { ms: needMs, hosts: measured.p90Ms === null ? 0 : measured.hosts };
+  const spans = spansFrom(policy.windows, nowMs);
+  const [first] = spans;
+  const usable = spans.find((span) => nowMs < lastStart(span, needMs));
+  if (first === undefined) return { open: false, why: "closed", opensMs: null };
+  if (usable === undefined) {
+    const longestMs = Math.max(...spans.map(({ fromMs, toMs }) => toMs - fromMs));
+    return { open: false, why: "never_fits", opensMs: null, longestMs, need };
+  }
+  if (usable.fromMs <= nowMs) return { open: true, untilMs: lastStart(usable, needMs) };
+  const opensMs = usable.fromMs;
+  return first.fromMs <= nowMs
+    ? { open: false, why: "too_late", opensMs, closesMs: first.toMs, need }
+    : { open: false, why: "closed", opensMs };
+}
+
+/** A host begins before it. */
+function lastStart({ fromMs, toMs }: Span, needMs: number): number {
+  if (toMs - fromMs < needMs) return Number.NEGATIVE_INFINITY;
+  return Math.min(toMs, Math.max(toMs - needMs, fromMs + GRACE_MS));
+}

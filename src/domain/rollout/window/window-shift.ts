@@ -1,0 +1,66 @@
+/** What a change of the clock (daylight saving) makes of a window, in words: people plan by the hours that the policy says. */
+import { DateTime } from "luxon";
+import { lengthText } from "../../explain/explain-time.ts";
+import type { Window } from "../policy.ts";
+import { windowDays, type Span, type Stretch, type WindowDay } from "./windows.ts";
+
+/**
+ * What changes of the clock make of this time in which windows are open: of a day whose window is not as long as it says, and
+ * of one between `nowMs` and its opening that is left out. Null: nothing.
+ */
+export function shiftText(windows: readonly Window[], nowMs: number, { fromMs, toMs }: Span): string | null {
+  const days = windows.flatMap((window) => windowDays(window, nowMs));
+  const said = days.flatMap((day): string[] => {
+    if (day.spans.length === 0) {
+      const atMs = gapOf(day)?.atMs;
+      return atMs !== undefined && nowMs < atMs && atMs < toMs ? [leftOutText(day)] : [];
+    }
+    const isPart = day.spans.some((span) => span.fromMs < toMs && fromMs < span.toMs);
+    return isPart ? changedText(day) : [];
+  });
+  const sentences = Array.from(new Set(said));
+  return sentences.length === 0 ? null : sentences.join("; ");
+}
+
+const leftOutText = ({ clock, window }: WindowDay): string =>
+  `the window of ${dayText(clock.fromMs)} does not open: the clocks of ${window.timezone} go forward over it`;
+
+function changedText(day: WindowDay): string[] {
+  const { clock, spans } = day;
+  const isMs = spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0);
+  const saysMs = clock.toMs - clock.fromMs;
+  const parts = spans.length > 1 ? ` in ${spans.length} parts` : "";
+  const length = `it is open for ${lengthText(isMs)}${parts}, not ${lengthText(saysMs)}`;
+  if (isMs === saysMs) return [];
+  if (isMs > saysMs) return [`${twiceText(day)}, the clocks go back: ${length}`];
+  const gap = gapOf(day);
+  const missing = [clock.fromMs, clock.toMs].find((ms) => gap !== undefined && gap.fromMs <= ms && ms < gap.toMs);
+  if (missing === undefined) return [`the clocks go forward in it: ${length}`];
+  return [`${hourText(missing)} does not exist on ${dayText(missing)}, the clocks go forward`];
+}
+
+function twiceText({ clock, stretches }: WindowDay): string {
+  const again = changesOf(stretches).find(
+    ({ byMs, fromMs, toMs }) => byMs < 0 && fromMs < clock.toMs && clock.fromMs < toMs,
+  );
+  return again === undefined
+    ? "a part of it exists twice"
+    : `${hourText(again.fromMs)} to ${hourText(again.toMs)} exists twice on ${dayText(again.fromMs)}`;
+}
+
+/** What clocks leave out of this window. */
+const gapOf = ({ clock, stretches }: WindowDay): Change | undefined =>
+  changesOf(stretches).find(({ byMs, fromMs, toMs }) => byMs > 0 && fromMs < clock.toMs && clock.fromMs < toMs);
+
+/** The hours, as clocks show them, that are left out (`byMs` above zero) or come again (below), and the instant of it. */
+type Change = Span & { byMs: number; atMs: number };
+
+const changesOf = (stretches: readonly Stretch[]): Change[] =>
+  stretches.slice(1).map(({ fromMs: atMs, offsetMs }, i) => {
+    const before = stretches[i]?.offsetMs ?? offsetMs;
+    const [low, high] = [Math.min(before, offsetMs), Math.max(before, offsetMs)];
+    return { fromMs: atMs + low, toMs: atMs + high, byMs: offsetMs - before, atMs };
+  });
+
+const hourText = (clockMs: number): string => DateTime.fromMillis(clockMs, { zone: "utc" }).toFormat("HH:mm");
+const dayText = (clockMs: number): string => DateTime.fromMillis(clockMs, { zone: "utc" }).toFormat("yyyy-MM-dd");

@@ -1,0 +1,122 @@
+/**
+ * Maintenance windows (gitops-schema): an instant is in a window when the wall clock of the window's zone is, counted from
+ * the day of the start, over midnight and the week's end. So what the clock leaves out is not open, a start or an end in
+ * such a gap is the gap's end, and of an hour that exists twice the part that is in the window is open twice.
+ */
+import { IANAZone } from "luxon";
+import type { Window } from "../policy.ts";
+
+export const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] as const;
+const MINUTE_MS = 60_000;
+export const DAY_MS = 86_400_000;
+/** A window that opens once a week opens within eight days, also when a gap swallowed one opening. */
+const LOOK_AHEAD_DAYS = 15;
+/** One that began yesterday may end today, and by another offset than it began. */
+const LOOK_BACK_DAYS = 2;
+/** Far closer together than a zone changes its offset. */
+const STEP_MS = DAY_MS / 2;
+
+export type WindowState = { open: true; closesMs: number | null } | { open: false; opensMs: number | null };
+/** From an instant on, and not at `toMs` any more. */
+export type Span = { fromMs: number; toMs: number };
+/** A time in which a zone has one offset: an instant plus `offsetMs` is what its clocks show, as if that were UTC. */
+export type Stretch = Span & { offsetMs: number };
+/** What a window makes of one day on which it starts: the hours that it says, and when it really is open. */
+export type WindowDay = {
+  window: Window;
+  /** As clocks show them, as if that were UTC. */
+  clock: Span;
+  /** In order. None: the clocks leave all of it out. Two: a part of it comes again. */
+  spans: Span[];
+  stretches: readonly Stretch[];
+};
+
+/** Whether offers may be made at `nowMs`, and when that changes. No windows: always. */
+export function windowsAt(windows: readonly Window[], nowMs: number): WindowState {
+  if (windows.length === 0) return { open: true, closesMs: null };
+  const [first] = spansFrom(windows, nowMs);
+  if (first === undefined) return { open: false, opensMs: null };
+  return first.fromMs <= nowMs ? { open: true, closesMs: first.toMs } : { open: false, opensMs: first.fromMs };
+}
+
+/** The times in which any of them is open, merged: the present one and those that begin within two weeks, in order. */
+export const spansFrom = (windows: readonly Window[], nowMs: number): Span[] =>
+  merge(windows.flatMap((window) => windowDays(window, nowMs).flatMap(({ spans }) => spans))).filter(
+    ({ toMs }) => toMs > nowMs,
+  );
+
+/** Every day on which the window starts, from two days before `nowMs` to two weeks after, in order. */
+export function windowDays(window: Window, nowMs: number): WindowDay[] {
+  const { days, start, end, timezone } = window;
+  const stretches = stretchesOf(timezone, nowMs);
+  const today = Math.floor((nowMs + offsetAt(IANAZone.create(timezone), nowMs)) / DAY_MS);
+  const from = minuteOf(start) * MINUTE_MS;
+  const to = minuteOf(end) * MINUTE_MS + (minuteOf(end) <= minuteOf(start) ? DAY_MS : 0);
+  const found: WindowDay[] = [];
+  for (let day = today - LOOK_BACK_DAYS; day <= today + LOOK_AHEAD_DAYS; day += 1) {
+    if (!days.includes(weekdayOf(day))) continue;
+    const clock = { fromMs: day * DAY_MS + from, toMs: day * DAY_MS + to };
+    found.push({ window, clock, spans: instantsOf(clock, stretches), stretches });
+  }
+  return found;
+}
+
+const minuteOf = (clock: string): number => {
+  const [hour = 0, minute = 0] = clock.split(":").map(Number);
+  return hour * 60 + minute;
+};
+/** 1970-01-01 was a Thursday. */
+const weekdayOf = (day: number): (typeof DAYS)[number] => DAYS[(((day + 3) % 7) + 7) % 7] ?? "mon";
+
+function instantsOf(clock: Span, stretches: readonly Stretch[]): Span[] {
+  const spans = stretches.flatMap(({ fromMs, toMs, offsetMs }): Span[] => {
+    const span = { fromMs: Math.max(fromMs, clock.fromMs - offsetMs), toMs: Math.min(toMs, clock.toMs - offsetMs) };
+    return span.toMs > span.fromMs ? [span] : [];
+  });
+  return merge(spans);
+}
+
+/** The offsets of a zone around `nowMs`, further than any window looks. */
+function stretchesOf(timezone: string, nowMs: number): Stretch[] {
+  const zone = IANAZone.create(timezone);
+  const endMs = nowMs + (LOOK_AHEAD_DAYS + 3) * DAY_MS;
+  let atMs = nowMs - (LOOK_BACK_DAYS + 3) * DAY_MS;
+  let current: Stretch = { fromMs: atMs, toMs: endMs, offsetMs: offsetAt(zone, atMs) };
+  const stretches = [current];
+  while (atMs < endMs) {
+    const nextMs = Math.min(atMs + STEP_MS, endMs);
+    const offsetMs = offsetAt(zone, nextMs);
+    if (offsetMs !== current.offsetMs) {
+      const changeMs = changeBetween(zone, atMs, nextMs);
+      current.toMs = changeMs;
+      current = { fromMs: changeMs, toMs: endMs, offsetMs };
+      stretches.push(current);
+    }
+    atMs = nextMs;
+  }
+  return stretches;
+}
+
+const offsetAt = (zone: IANAZone, ms: number): number => zone.offset(ms) * MINUTE_MS;
+
+/** The first instant of the offset that holds at `high`. */
+function changeBetween(zone: IANAZone, low: number, high: number): number {
+  const after = offsetAt(zone, high);
+  let [before, since] = [low, high];
+  while (since - before > 1) {
+    const middle = Math.floor((before + since) / 2);
+    if (offsetAt(zone, middle) === after) since = middle;
+    else before = middle;
+  }
+  return since;
+}
+
+function merge(spans: readonly Span[]): Span[] {
+  const merged: Span[] = [];
+  for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const last = merged.at(-1);
+    if (last !== undefined && span.fromMs <= last.toMs) last.toMs = Math.max(last.toMs, span.toMs);
+    else merged.push({ ...span });
+  }
+  return merged;
+}

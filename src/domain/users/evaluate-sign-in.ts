@@ -1,0 +1,59 @@
+/** Who somebody is here, and what they may, from what the identity provider says of them. */
+import { ROLES, type Role } from "../rest/auth/roles.ts";
+
+export type SignInRules = {
+  /** The claim whose text is the principal's name. */
+  nameClaim: string;
+  /** The claim with groups or roles; dots lead into objects (`realm_access.roles`). */
+  roleClaim: string;
+  /** Values of that claim for each role; `*`: everybody whom the provider lets sign in. */
+  roles: Readonly<Record<Role, readonly string[]>>;
+  /** Only people who signed in this way count for `two_person`. */
+  requiredForTwoPerson?: boolean;
+};
+type Claims = Readonly<Record<string, unknown>>;
+export type SignInVerdict =
+  | { do: "sign_in"; name: string; role: Role }
+  | { do: "refuse"; code: "sign_in_name_refused"; because: string }
+  | { do: "refuse"; code: "sign_in_no_role"; name: string; claim: string };
+
+/** Names that the audit log uses for who is no person. */
+const RESERVED = new Set(["admin", "system", "unknown", "temporal-signal", "temporal-update", "temporal-cancel"]);
+const MAX_NAME_CHARS = 200;
+
+/**
+ * The highest role of which any value of the claim is named, or why there is none. A name that is missing, reserved, not
+ * printable, or an address that the provider has not verified is refused: it would stand in approvals and in the audit log.
+ */
+export function judgeSignIn(claims: Claims, rules: SignInRules): SignInVerdict {
+  const said = claimOf(claims, rules.nameClaim);
+  const name = typeof said === "string" ? said.trim() : "";
+  const because = refusedName(name, claims, rules);
+  if (because !== undefined) return { do: "refuse", code: "sign_in_name_refused", because };
+  const values = textsOf(claimOf(claims, rules.roleClaim));
+  const role = ROLES.findLast((it) => rules.roles[it].some((value) => value === "*" || values.includes(value)));
+  if (role === undefined) return { do: "refuse", code: "sign_in_no_role", name, claim: rules.roleClaim };
+  return { do: "sign_in", name, role };
+}
+
+function refusedName(name: string, claims: Claims, { nameClaim }: SignInRules): string | undefined {
+  if (name === "") return `the provider names no ${nameClaim}; give the client its scope, or set auth.oidc.nameClaim`;
+  // oxlint-disable-next-line no-control-regex -- what is looked for
+  if (name.length > MAX_NAME_CHARS || /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2066-\u2069]/.test(name))
+    return `the ${nameClaim} is longer than ${MAX_NAME_CHARS} characters or has some that do not print`;
+  if (RESERVED.has(name.toLowerCase())) return `${name} is reserved`;
+  if (nameClaim === "email" && claims["email_verified"] === false) return "the provider has not verified the address";
+  return undefined;
+}
+
+/** A claim by its own name (which may hold dots: some providers use URLs), else along its dots. */
+function claimOf(claims: Claims, name: string): unknown {
+  if (Object.hasOwn(claims, name)) return claims[name];
+  return name.split(".").reduce<unknown>((at, key) => {
+    if (at === null || typeof at !== "object" || !Object.hasOwn(at, key)) return undefined;
+    return (at as Claims)[key];
+  }, claims);
+}
+
+const textsOf = (value: unknown): string[] =>
+  (Array.isArray(value) ? (value as unknown[]) : [value]).filter((it) => typeof it === "string");

@@ -1,0 +1,38 @@
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { isOwnPath } from "./return-path.ts";
+
+describe("a path of this server", () => {
+  it.each(["/", "/rollouts/edge/9?tab=log#x", "/agents?q=a%20b", "/apis", "/login-help", "/@user", "/a//b"])(
+    "is %s",
+    (path) => {
+      expect(isOwnPath(path)).toBe(true);
+    },
+  );
+  it.each([
+    "",
+    "x",
+    "//evil",
+    "/\\evil",
+    "/../..//evil",
+    "/.//evil",
+    "/a b",
+    "/ä",
+    "/\n/evil",
+    "/login",
+    "/api/v1/me",
+    "/x/../api/v1",
+    `/${"a".repeat(2_000)}`,
+  ])("is not %j", (path) => {
+    expect(isOwnPath(path)).toBe(false);
+  });
+  it("leads to no other host, whatever is written [P3]", () => {
+    const piece = fc.constantFrom("/", "\\", ".", "..", "evil.example", ":", "@", "%2f", "?", "#", "\t", "a");
+    fc.assert(
+      fc.property(fc.array(piece, { maxLength: 8 }), (pieces) => {
+        const path = pieces.join("");
+        if (isOwnPath(path)) expect(new URL(path, "https://fleet.example.com").host).toBe("fleet.example.com");
+      }),
+    );
+  });
+});

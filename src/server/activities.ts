@@ -1,0 +1,138 @@
+/** Every activity of every part, with the real outside things behind them. */
+import { hostname } from "node:os";
+import { dirname, join } from "node:path";
+import type { Logger } from "pino";
+import { createArtifactSource } from "../activities/artifact/artifact-source.ts";
+import { createStaging } from "../activities/artifact/artifact-staging.ts";
+import { createArtifactActivities } from "../activities/artifact/artifacts.ts";
+import { createDepotClients } from "../activities/replication/depot-clients.ts";
+import { createGitRemote, type GitRemote } from "../git/remote.ts";
+import { createJudge, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
+import { createExecutorGate } from "../activities/executor/executor-gate.ts";
+import { createExecutorHttp } from "../activities/executor/executor-http.ts";
+import { createExecutorActivities } from "../activities/executor/executor-run.ts";
+import { createGitopsActivities } from "../activities/gitops/gitops.ts";
+import { createNoticeActivities } from "../activities/notify/notice-watch.ts";
+import { createNotifyActivities } from "../activities/notify/notify.ts";
+import { createSender, type Sender } from "../activities/notify/notify-send.ts";
+import { readCertificate } from "../activities/notify/read-certificate.ts";
+import { createDiscoveryActivities } from "../activities/artifact/release-discovery.ts";
+import { createReleaseIndex } from "../activities/artifact/release-index.ts";
+import { createReplicationActivities } from "../activities/replication/replication.ts";
+import { createRetentionActivities } from "../activities/artifact/retention.ts";
+import { createRolloutActivities } from "../activities/rollout/rollouts.ts";
+import { bandwidthOf } from "../depot/transfer/rate-limit.ts";
+import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
+import type { SecretRules } from "../domain/gitops/checks/check-secret-names.ts";
+import type { ServerSettings } from "../domain/config/server-config.ts";
+import type { Shared } from "./load.ts";
+import { pacedOpen } from "./paced-staging.ts";
+import { followDepotTokens, secretOf } from "./secrets.ts";
+
+const now = (): Date => new Date();
+
+export type WorkerActivities = {
+  activities: Record<string, (...args: never[]) => unknown>;
+  close: () => Promise<void>;
+};
+
+/** Opens staging and clients. `close` ends connections and threads; what activities left on disk stays. */
+export async function createActivities(
+  settings: ServerSettings,
+  shared: Shared,
+  log: Logger,
+): Promise<WorkerActivities> {
+  const { pool, listener, client } = shared;
+  const { artifacts, gitops, depots } = settings;
+  const { minCopies } = artifacts;
+  const staging = createStaging({
+    folder: artifacts.stagingDir,
+    holder: hostname(),
+    pool,
+    maxBytes: CONTRACT_DEFAULTS.maxArchiveBytes,
+  });
+  await staging.prepare();
+  const source = createArtifactSource();
+  const index = createReleaseIndex();
+  const nodes = createDepotClients(await followDepotTokens(depots, log));
+  const paced = { ...staging, open: pacedOpen(staging.open.bind(staging), bandwidthOf(depots.bytesPerSecond)) };
+  const judge = createJudge({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
+  const { secrets } = settings.executors;
+  const executing = executors(secrets, { pool, listener, log });
+  const sender = createSender({ publicUrl: settings.server.publicUrl, secretOf, now });
+  return {
+    activities: {
+      ...createGitopsActivities({
+        pool,
+        remote: remoteOf(settings),
+        limits: limitsOf(gitops),
+        pollIntervalMs: gitops.pollIntervalMs,
+        validate: (files, at, signal) => judge.validate(files, at, { secrets, signal }),
+        now,
+        log,
+      }),
+      ...createArtifactActivities({ pool, client, now, log, staging, source, settings: artifacts }),
+      ...createDiscoveryActivities({ pool, now, log, index, source, settings: artifacts }),
+      ...createReplicationActivities({ pool, listener, client, depots: nodes, staging: paced, minCopies, log }),
+      ...telling(settings, { pool, log, sender }),
+      ...createRetentionActivities({ pool, now, log, keepForMs: artifacts.keepForMs }),
+      ...executing.activities,
+      ...createRolloutActivities({ pool, listener, client, now, log, minCopies, executors: executing.gate }),
+    },
+    close: async () => {
+      await Promise.all([
+        source.close(),
+        index.close(),
+        nodes.close(),
+        judge.close(),
+        sender.close(),
+        executing.close(),
+      ]);
+    },
+  };
+}
+
+const limitsOf = ({ maxFiles, maxYamlBytes, path: base }: ServerSettings["gitops"]) => ({
+  maxFiles,
+  maxYamlBytes,
+  maxFileBytes: CONTRACT_DEFAULTS.maxFileBytes,
+  base,
+});
+
+/** Executors other than the updater, with the secrets that the configuration lets them use. */
+function executors(rules: SecretRules, deps: Pick<Shared, "pool" | "listener"> & { log: Logger }) {
+  const gate = createExecutorGate({ rules, secretOf });
+  const http = createExecutorHttp(now);
+  return { activities: createExecutorActivities({ ...deps, now, gate, http }), gate, close: () => http.close() };
+}
+
+/** What people are told, and what is looked at for them. */
+function telling(
+  { notifications: targets, server, artifacts }: ServerSettings,
+  { sender, ...it }: Pick<Shared, "pool"> & { log: Logger; sender: Sender },
+) {
+  const addresses = { publicUrl: server.publicUrl, agentBaseUrls: artifacts.agentBaseUrls };
+  return {
+    ...createNotifyActivities({ ...it, now, targets, sender }),
+    ...createNoticeActivities({ ...it, now, readCertificate, addresses }),
+  };
+}
+
+function remoteOf({ gitops, artifacts }: ServerSettings): GitRemote {
+  const { credentials } = gitops;
+  const token = credentials?.token;
+  return createGitRemote({
+    url: gitops.url,
+    branch: gitops.branch,
+    path: gitops.path,
+    timeoutMs: gitops.timeoutMs,
+    cloneDir: gitops.cloneDir ?? join(dirname(artifacts.stagingDir), "clone"),
+    ...(credentials && {
+      credentials: {
+        token: token && (() => secretOf(token)),
+        sshKeyFile: credentials.sshKeyFile,
+        knownHostsFile: credentials.knownHostsFile,
+      },
+    }),
+  });
+}

@@ -1,0 +1,99 @@
+/** `myriarchd after-restore`: brings depots and Temporal in line with a database that is older than they are. */
+import { WorkflowNotFoundError, type Client } from "@temporalio/client";
+import type { Logger } from "pino";
+import { createDepotClients } from "../activities/replication/depot-clients.ts";
+import { startFetch } from "../activities/start-workflows.ts";
+import type { DepotClient, DepotTokens } from "../depot/client.ts";
+import type { ServerSettings } from "../domain/config/server-config.ts";
+import { failure, isFailure } from "../domain/errors.ts";
+import { listDepots, readWantedSet, type WantedSet } from "../store/depot/depots.ts";
+import { countOtherListeners } from "../store/listen.ts";
+import { beginRestore, finishRestore, forgottenArtifacts } from "../store/restore.ts";
+import { QUEUES } from "../temporal/messages.ts";
+import { openShared, type Shared } from "./load.ts";
+import { followDepotTokens } from "./secrets.ts";
+
+export type RestoreOptions = { finish?: boolean; withoutDepot?: string[] };
+/** `unknown`: digests that it keeps and the restored rows do not want. */
+type Asked = { node: DepotClient; generation: number; unknown: string[] };
+
+const POOL_SIZE = 2;
+const refused = (because: string) => failure("restore_refused", { because });
+const listed = (names: readonly string[]): string => (names.length === 0 ? "none" : names.join(", "));
+
+/** Returns what to tell the operator, line by line. A run that was cut off is completed by the next one. */
+export async function afterRestore(settings: ServerSettings, options: RestoreOptions, log: Logger): Promise<string[]> {
+  const shared = await openShared(settings, log, POOL_SIZE);
+  try {
+    if (options.finish !== true)
+      return await begin(shared, await followDepotTokens(settings.depots, log), options.withoutDepot ?? []);
+    for (const ref of await forgottenArtifacts(shared.pool)) await startFetch(shared.client, ref);
+    const paused = await finishRestore(shared.pool, new Date());
+    return ["The restore is finished: new rollouts start by themselves.", `Left to resume or abort: ${listed(paused)}`];
+  } finally {
+    await shared.close();
+  }
+}
+
+/** Asks everybody before it changes anything. */
+async function begin({ pool, listener, client }: Shared, tokens: DepotTokens, without: readonly string[]) {
+  const others = await countOtherListeners(pool, listener.id);
+  if (others > 0) throw refused(`${others} server processes use this database; stop every myriarchd first`);
+  const [wanted, all] = await Promise.all([readWantedSet(pool), listDepots(pool)]);
+  const names = all.map(({ nodeId }) => nodeId);
+  const stranger = without.find((name) => !names.includes(name));
+  if (stranger !== undefined) throw refused(`there is no depot ${stranger}; registered are: ${listed(names)}`);
+  const nodes = createDepotClients(tokens);
+  try {
+    const present = all.filter(({ nodeId }) => !without.includes(nodeId));
+    const asked = await Promise.all(present.map((depot) => askDepot(depot.nodeId, nodes.of(depot), wanted)));
+    const workflows = await listOpenWorkflows(client);
+    const paused = await beginRestore(pool, Math.max(0, ...asked.map((it) => it.generation)), new Date());
+    // A depot refuses to drop what is in use, and no row is left that could release these.
+    for (const { node, unknown } of asked) if (unknown.length > 0) await node.adopt(wanted.epoch, unknown);
+    for (const id of workflows) await terminate(client, id);
+    return [
+      `Paused: ${listed(paused)}`,
+      `Workflows ended, to be started again from the rows: ${workflows.length}`,
+      `Archives that the backup does not know, to be fetched or uploaded again: ${new Set(asked.flatMap((it) => it.unknown)).size}`,
+      "Start the servers now. New rollouts begin paused until you run this again with --finish.",
+    ];
+  } finally {
+    await nodes.close();
+  }
+}
+
+async function askDepot(name: string, node: DepotClient, wanted: WantedSet): Promise<Asked> {
+  const config = await node.config().catch((error: unknown) => {
+    if (!isFailure(error)) throw error;
+    if (error.code === "not_found") return undefined; // empty disks take any generation
+    throw refused(`${name}: ${error.message}; repair that, or leave it out with --without-depot ${name}`);
+  });
+  if (config === undefined) return { node, generation: 0, unknown: [] };
+  if (config.epoch !== wanted.epoch)
+    throw refused(`${name} belongs to another installation than this database; check that the backup is the right one`);
+  const known = new Set(wanted.artifacts);
+  return { node, generation: config.generation, unknown: config.artifacts.filter((sha256) => !known.has(sha256)) };
+}
+
+/** Ours only: the namespace may be shared. They remember rollouts and commits that the rows do not have. */
+async function listOpenWorkflows(client: Client): Promise<string[]> {
+  const query = `ExecutionStatus = 'Running' and TaskQueue = '${QUEUES.control}'`;
+  const ids: string[] = [];
+  try {
+    for await (const { workflowId } of client.workflow.list({ query })) ids.push(workflowId);
+  } catch (error) {
+    const because = "Temporal does not list the workflows; see that it runs and that temporal.namespace exists";
+    throw failure("restore_refused", { because }, error);
+  }
+  return ids;
+}
+
+async function terminate(client: Client, id: string): Promise<void> {
+  try {
+    await client.workflow.getHandle(id).terminate("the database was restored");
+  } catch (error) {
+    // a child has ended with its parent
+    if (!(error instanceof WorkflowNotFoundError)) throw error;
+  }
+}

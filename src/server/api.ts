@@ -1,0 +1,92 @@
+/** The API process: REST, page, webhook, OpAMP, downloads. Keeps nothing that `kill -9` could lose. */
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import type { Logger } from "pino";
+import { buildApi, type ApiDeps } from "../api/app.ts";
+import { createEventHub } from "../api/observe/event-hub.ts";
+import { createIdentityProvider } from "../api/auth/identity-provider.ts";
+import { createGitSyncPoke } from "../api/temporal/wake-workflows.ts";
+import { LISTEN_BACKLOG } from "../api/listener.ts";
+import { createMetrics, serveMetrics } from "../api/observe/metrics.ts";
+import { keepResealing } from "../api/opamp/effective-config/reencrypt.ts";
+import { createOpampServer } from "../api/opamp/server.ts";
+import { repeatDeliveries } from "../api/temporal/repeat-deliveries.ts";
+import { opampRoutes } from "../api/routes/agent/opamp.ts";
+import { createRolloutControls } from "../api/temporal/rollout-controls.ts";
+import type { ServerSettings } from "../domain/config/server-config.ts";
+import { openShared } from "./load.ts";
+import { createPlugins } from "./plugins.ts";
+import { secretOf } from "./secrets.ts";
+import { endsGracefully } from "./supervise.ts";
+import { startTracing } from "./telemetry.ts";
+import { readListenerTls } from "./tls-files.ts";
+
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+const POOL_SIZE = 20;
+const now = (): Date => new Date();
+
+/** Serves until the process is told to end. Prints one ready line on stdout when it listens. */
+export async function runApi(settings: ServerSettings, log: Logger): Promise<void> {
+  const { onEnd, signal: ending } = endsGracefully(log);
+  const shared = await openShared(settings, log, POOL_SIZE);
+  onEnd(() => shared.close());
+  const { pool, listener, client, keys } = shared;
+  const recordWork = await startTracing(settings, "api", { pool, log, onEnd });
+  onEnd(keepResealing(pool, keys, log));
+  const hub = await createEventHub({ pool, listener, now, onError: (err) => log.warn({ err }, "events not read") });
+  onEnd(() => hub.close());
+  const opamp = createOpampServer({ pool, listener, settings, keys, log, now });
+  const plugins = await createPlugins(settings, shared, log);
+  const deliveries = repeatDeliveries({
+    pool,
+    poke: createGitSyncPoke(client),
+    now,
+    onError: (err) => log.warn({ err }, "a delivery still waits"),
+  });
+  onEnd(() => deliveries.stop());
+  const { version } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as { version: string };
+  const temporal = { reachable: shared.temporalReachable };
+  const onError = (err: Error): void => log.warn({ err }, "metrics not read");
+  const metrics = createMetrics({ pool, version, temporal, opamp, onError });
+  const app = await buildApi({
+    settings,
+    pool,
+    hub,
+    now,
+    keys,
+    log,
+    version,
+    controls: createRolloutControls({ pool, client, now }),
+    temporal,
+    ending,
+    onAnswered: metrics.answered,
+    recordWork,
+    webDir: `${ROOT}web/dist`,
+    identity: await identityOf(settings),
+    tls: await readListenerTls(settings.server.tls),
+    plugins: { ...plugins, root: [...plugins.root, opampRoutes(opamp)] },
+  });
+  onEnd(() => app.close());
+  opamp.attach(app.server);
+  onEnd(() => opamp.close());
+  const scraped = await serveMetrics(metrics, settings.telemetry.metricsListen, onError);
+  onEnd(() => scraped.close());
+  const { host, port } = settings.server.listen;
+  const address = await app.listen({ host, port, backlog: LISTEN_BACKLOG });
+  // fastify does not know what a listener that it was given speaks.
+  const url = settings.server.tls === undefined ? address : address.replace(/^http:/, "https:");
+  log.info({ url, metrics: scraped.url }, "listening");
+  console.log(JSON.stringify({ ready: true, role: "api", url, metrics: scraped.url }));
+}
+
+/** The identity provider, when one is configured. It is not asked before somebody signs in. */
+async function identityOf({ auth, mode, server }: ServerSettings): Promise<ApiDeps["identity"]> {
+  const { oidc } = auth;
+  if (oidc === undefined) return undefined;
+  const clientSecret = oidc.clientSecret && (await secretOf(oidc.clientSecret));
+  const allowHttp = mode === "development";
+  return {
+    provider: createIdentityProvider({ settings: oidc, clientSecret, publicUrl: server.publicUrl, allowHttp, now }),
+    rules: oidc,
+  };
+}

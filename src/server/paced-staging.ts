@@ -1,0 +1,30 @@
+/** `depots.bandwidth`: what a worker sends to depots is read from staging, so the limit is applied there. */
+import { Readable } from "node:stream";
+import type { Staging } from "../activities/artifact/artifact-staging.ts";
+import { UNLIMITED, type Bandwidth } from "../depot/transfer/rate-limit.ts";
+
+/** Like `open`, but all bodies together flow no faster than `bandwidth` allows. */
+export function pacedOpen(open: Staging["open"], bandwidth: Bandwidth): Staging["open"] {
+  if (bandwidth === UNLIMITED) return open;
+  return async (sha256, offset) => {
+    const { size, body } = await open(sha256, offset);
+    const closed = new AbortController();
+    const paced = Readable.from(slices(body, bandwidth, closed.signal), { objectMode: false });
+    body.once("error", (error) => paced.destroy(error));
+    paced.once("close", () => {
+      closed.abort();
+      body.destroy();
+    });
+    return { size, body: paced };
+  };
+}
+
+/** Small pieces take turns, so that no transfer is silent for so long that its depot gives up. */
+async function* slices(body: AsyncIterable<Buffer>, { take, slice }: Bandwidth, signal: AbortSignal) {
+  for await (const chunk of body)
+    for (let at = 0; at < chunk.length; at += slice) {
+      const piece = chunk.subarray(at, at + slice);
+      await take(piece.length, signal);
+      yield piece;
+    }
+}

@@ -1,0 +1,72 @@
+/** The workflows of which one installation has exactly one: uniqueness comes from the workflow id, not from an election. */
+import type { Client } from "@temporalio/client";
+import type { Logger } from "pino";
+import { startOnce } from "../activities/start-workflows.ts";
+import type { ServerSettings } from "../domain/config/server-config.ts";
+import { QUEUES, WORKFLOW_IDS } from "../temporal/messages.ts";
+
+/** One that has ended, or that Temporal has lost, is missed for no longer. */
+const KEEP_MS = 30_000;
+
+export type Singleton = { type: string; workflowId: string; args: [object]; summary: string };
+
+type Settings = { gitops: Pick<ServerSettings["gitops"], "pollIntervalMs"> };
+
+export const singletons = ({ gitops }: Settings): Singleton[] => [
+  { type: "reconcile", workflowId: WORKFLOW_IDS.reconcile, args: [{}], summary: "plans rollouts and catch-up" },
+  {
+    type: "artifactReplication",
+    workflowId: WORKFLOW_IDS.artifactReplication,
+    args: [{}],
+    summary: "keeps every artifact on every depot",
+  },
+  {
+    type: "artifactRetention",
+    workflowId: WORKFLOW_IDS.artifactRetention,
+    args: [{}],
+    summary: "removes releases that nothing needs any more",
+  },
+  {
+    type: "releaseDiscovery",
+    workflowId: WORKFLOW_IDS.releaseDiscovery,
+    args: [{}],
+    summary: "looks for new releases",
+  },
+  {
+    type: "noticeWatch",
+    workflowId: WORKFLOW_IDS.noticeWatch,
+    args: [{}],
+    summary: "looks for certificates and tokens that end, and at the audit chain",
+  },
+  {
+    type: "gitSync",
+    workflowId: WORKFLOW_IDS.gitSync,
+    args: [{ pollIntervalMs: gitops.pollIntervalMs }],
+    summary: `reads the repository every ${gitops.pollIntervalMs / 1000} s`,
+  },
+];
+
+/** Starts those that do not run. Every replica does it: whoever comes second finds them running. */
+export async function startSingletons(client: Client, settings: Settings): Promise<void> {
+  for (const { type, workflowId, args, summary: staticSummary } of singletons(settings)) {
+    const options = { taskQueue: QUEUES.control, workflowId, args, staticSummary };
+    await startOnce(() => client.workflow.start(type, { ...options, workflowIdConflictPolicy: "USE_EXISTING" }));
+  }
+}
+
+/** Goes on starting what has ended. Returns what ends that, when the last start has answered. */
+export function keepSingletons(start: () => Promise<void>, log: Pick<Logger, "warn">): () => Promise<void> {
+  let running: Promise<void> | undefined;
+  const timer = setInterval(() => {
+    running ??= start()
+      .catch((err: unknown) => log.warn({ err }, "cannot start the singletons; tried again"))
+      .finally(() => {
+        running = undefined;
+      });
+  }, KEEP_MS);
+  timer.unref();
+  return async () => {
+    clearInterval(timer);
+    await running;
+  };
+}

@@ -1,0 +1,62 @@
+/** The certificate files that the configuration names. Whatever is wrong with one fails with `config_invalid`. */
+import { X509Certificate } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { createSecureContext } from "node:tls";
+import type { TLSConfig } from "@temporalio/client";
+import type { ListenerTls } from "../api/listener.ts";
+import type { ServerSettings } from "../domain/config/server-config.ts";
+import { failure } from "../domain/errors.ts";
+import { secretOf } from "./secrets.ts";
+
+/** The files of `server.tls`. */
+export async function readListenerTls(tls: ServerSettings["server"]["tls"]): Promise<ListenerTls | undefined> {
+  if (tls === undefined) return undefined;
+  const pair = await readPair("server.tls", tls.certFile, tls.keyFile);
+  if (tls.clientCaFile === undefined) return pair;
+  return { ...pair, clientCa: await readAuthority("server.tls.clientCaFile", tls.clientCaFile) };
+}
+
+/** Address, TLS and API key, in the form that both Temporal's client and its worker take. */
+export async function readTemporalAccess(
+  temporal: ServerSettings["temporal"],
+): Promise<{ address: string; tls: TLSConfig | false; apiKey?: string }> {
+  const { address, apiKey, caFile, certFile, keyFile, serverName } = temporal;
+  if (!temporal.tls) return { address, tls: false };
+  const pair = certFile && keyFile && (await readPair("temporal", certFile, keyFile));
+  const tls = {
+    ...(caFile && { serverRootCACertificate: Buffer.from(await readAuthority("temporal.caFile", caFile)) }),
+    ...(pair && { clientCertPair: { crt: Buffer.from(pair.cert), key: Buffer.from(pair.key) } }),
+    ...(serverName && { serverNameOverride: serverName }),
+  };
+  return { address, tls, ...(apiKey && { apiKey: await secretOf(apiKey) }) };
+}
+
+async function readPair(section: string, certFile: string, keyFile: string): Promise<{ cert: string; key: string }> {
+  const pair = { cert: await read(`${section}.certFile`, certFile), key: await read(`${section}.keyFile`, keyFile) };
+  check(`${section}: the files cannot be used`, () => createSecureContext(pair));
+  return pair;
+}
+
+async function readAuthority(key: string, path: string): Promise<string> {
+  const pem = await read(key, path);
+  // A secure context takes any text as its authority, and then trusts nobody.
+  check(`${key}: ${path} holds no PEM certificate`, () => new X509Certificate(pem));
+  return pem;
+}
+
+async function read(key: string, path: string): Promise<string> {
+  try {
+    return await readFile(path, "utf8");
+  } catch (error) {
+    throw failure("config_invalid", { issues: `${key}: ${path} cannot be read` }, error);
+  }
+}
+
+function check(problem: string, parse: () => unknown): void {
+  try {
+    parse();
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    throw failure("config_invalid", { issues: `${problem}: ${why}` }, error);
+  }
+}

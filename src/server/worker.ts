@@ -1,0 +1,182 @@
+/** The worker process: the Temporal workers of every queue, and the singletons that any replica may start. */
+import { hostname } from "node:os";
+import { Connection } from "@temporalio/client";
+import { NativeConnection, Worker, type WorkerOptions } from "@temporalio/worker";
+import type { Logger } from "pino";
+import { keepStartingJobs } from "../activities/executor/executor-start.ts";
+import { keepNotifying } from "../activities/notify/notify-start.ts";
+import { claimStagingId } from "../activities/artifact/artifact-upload.ts";
+import type { ServerSettings } from "../domain/config/server-config.ts";
+import type { RecordWork } from "../domain/trace.ts";
+import { raiseRetention, registerSearchAttributes } from "../temporal/namespace.ts";
+import { observeActivities, observeWorkflows } from "../telemetry/observe-worker.ts";
+import { oldRootWarning } from "../verify/root-age.ts";
+import { noteWorker } from "../store/workers.ts";
+import { QUEUES, stagingQueue } from "../temporal/messages.ts";
+import { createActivities, type WorkerActivities } from "./activities.ts";
+import { drainStaging } from "./drain.ts";
+import { FAILS_WORKFLOW } from "./failing-workflows.ts";
+import { openShared, type Shared } from "./load.ts";
+import { keepSingletons, startSingletons } from "./singletons.ts";
+import { endsGracefully } from "./supervise.ts";
+import { startRuntime, startTracing } from "./telemetry.ts";
+import { readTemporalAccess } from "./tls-files.ts";
+import { workflowBundle } from "./workflow-bundle.ts";
+
+const POOL_SIZE = 20;
+const RETRY_MS = 1_000;
+/** About 400 KB each: a quarter of a thousand rollouts in memory are enough, others are replayed. */
+const CACHED_WORKFLOWS = 250;
+const IO_SLOTS = 4;
+const OBSERVE_SLOTS = 200;
+const CONTROL_SLOTS = 40;
+const NOTIFY_SLOTS = 10;
+/** Each follows one job, and mostly waits. */
+const EXECUTOR_SLOTS = 100;
+/** gRPC status codes */
+const PERMISSION_DENIED = 7;
+const UNIMPLEMENTED = 12;
+const SHUTDOWN_MS = 10_000;
+/** Activities of the observe queue wait rather than work, so they would sit out any grace time. The next worker resumes them. */
+const OBSERVE_SHUTDOWN_MS = 500;
+/** After this an activity that does not hear is left to another worker. */
+const FORCE_MS = 20_000;
+
+/** Works until the process is told to end. Temporal away at the start or later: it waits and tries again. */
+export async function runWorker(settings: ServerSettings, log: Logger): Promise<void> {
+  const { onEnd, signal } = endsGracefully(log);
+  await startRuntime(settings, { log, onEnd });
+  const oldRoot = await oldRootWarning(settings.artifacts.trustedRootFile, Date.now());
+  if (oldRoot !== undefined) log.warn({}, `artifacts.trustedRootFile: ${oldRoot}`);
+  const shared = await openShared(settings, log, POOL_SIZE);
+  onEnd(() => shared.close());
+  const record = await startTracing(settings, "worker", { pool: shared.pool, log, onEnd });
+  const connection = await connect(settings, log, signal);
+  onEnd(() => connection.close());
+  const { activities, close } = await createActivities(settings, shared, log);
+  onEnd(close);
+  await prepareNamespace(shared, settings, log, signal);
+  const { io, ...others } = await createWorkers(connection, settings, activities, await workflowBundle(log), record);
+  const workers = [io, ...Object.values(others)];
+  const running = Promise.all(workers.map((worker) => worker.run()));
+  const shutDown = (them: readonly Worker[]): void => {
+    for (const worker of them) if (worker.getState() === "RUNNING") worker.shutdown();
+  };
+  onEnd(async () => {
+    shutDown(workers);
+    await running;
+  });
+  await joinStaging(settings, shared);
+  onEnd(async (cause) => {
+    // staging is durable, and whoever started us starts a new one that goes on
+    if (cause === "parent gone") return;
+    shutDown([io]); // nothing new comes in; what replicates goes on
+    await drainStaging({ ...shared, holder: hostname(), settings: settings.artifacts, log });
+  });
+  const startAll = (): Promise<void> => startSingletons(shared.client, settings);
+  await untilItWorks("cannot start the singletons", startAll, log, signal);
+  log.info({ queues: workers.length }, "worker ready");
+  onEnd(keepSingletons(startAll, log));
+  onEnd(keepNotifying({ ...shared, log, now: () => new Date() }));
+  onEnd(keepStartingJobs({ ...shared, log, now: () => new Date() }));
+  await running;
+}
+
+/** From now on the API of this host takes uploads into the same folder. */
+async function joinStaging({ artifacts }: ServerSettings, { pool, listener }: Shared): Promise<void> {
+  const staging = await claimStagingId(artifacts.stagingDir);
+  await noteWorker(pool, { id: listener.id, holder: hostname(), staging });
+}
+
+async function connect(settings: ServerSettings, log: Logger, signal: AbortSignal): Promise<NativeConnection> {
+  const options = await readTemporalAccess(settings.temporal);
+  return untilItWorks("Temporal does not answer yet", () => NativeConnection.connect(options), log, signal);
+}
+
+/** Typed search attributes and retention; where this account may not set them, the log says what to run. */
+async function prepareNamespace(
+  { client }: Shared,
+  settings: ServerSettings,
+  log: Logger,
+  signal: AbortSignal,
+): Promise<void> {
+  const { namespace, retentionMs } = settings.temporal;
+  const { connection } = client;
+  if (!(connection instanceof Connection)) return;
+  await untilItWorks(
+    "search attributes are not registered yet",
+    () =>
+      registerSearchAttributes(connection, namespace).catch((err: { code?: number }) => {
+        if (err.code !== PERMISSION_DENIED && err.code !== UNIMPLEMENTED) throw err;
+        // Somebody who may has to do it; waiting would not.
+        log.warn({ err }, "cannot register search attributes; run: temporal operator search-attribute create");
+      }),
+    log,
+    signal,
+  );
+  await raiseRetention(connection, namespace, retentionMs / 86_400_000).catch((err: unknown) =>
+    log.warn({ err }, "cannot raise the retention; run: temporal operator namespace update --retention 90d"),
+  );
+}
+
+async function createWorkers(
+  connection: NativeConnection,
+  settings: ServerSettings,
+  activities: WorkerActivities["activities"],
+  workflowBundle: NonNullable<WorkerOptions["workflowBundle"]>,
+  record: RecordWork | undefined,
+): Promise<Record<"control" | "io" | "observe" | "notify" | "executor" | "staging", Worker>> {
+  const base: Omit<WorkerOptions, "taskQueue"> = {
+    connection,
+    namespace: settings.temporal.namespace,
+    shutdownGraceTime: SHUTDOWN_MS,
+    shutdownForceTime: FORCE_MS,
+    // An activity hears of its cancellation with a heartbeat: let them through often.
+    maxHeartbeatThrottleInterval: "2s",
+    interceptors: { activity: [observeActivities(record)] },
+  };
+  const slots = (
+    taskQueue: string,
+    maxConcurrentActivityTaskExecutions: number,
+    shutdownGraceTime = SHUTDOWN_MS,
+  ): Promise<Worker> =>
+    Worker.create({
+      ...base,
+      shutdownGraceTime,
+      taskQueue,
+      activities,
+      maxConcurrentActivityTaskExecutions,
+      activityTaskPollerBehavior: { type: "autoscaling" },
+    });
+  return {
+    control: await Worker.create({
+      ...base,
+      taskQueue: QUEUES.control,
+      activities,
+      workflowBundle,
+      sinks: observeWorkflows(record),
+      workflowFailureErrorTypes: FAILS_WORKFLOW,
+      maxCachedWorkflows: CACHED_WORKFLOWS,
+      maxConcurrentActivityTaskExecutions: CONTROL_SLOTS,
+      workflowTaskPollerBehavior: { type: "autoscaling" },
+      activityTaskPollerBehavior: { type: "autoscaling" },
+    }),
+    io: await slots(QUEUES.io, IO_SLOTS),
+    observe: await slots(QUEUES.observe, OBSERVE_SLOTS, OBSERVE_SHUTDOWN_MS),
+    notify: await slots(QUEUES.notify, NOTIFY_SLOTS),
+    executor: await slots(QUEUES.executor, EXECUTOR_SLOTS),
+    staging: await slots(stagingQueue(hostname()), IO_SLOTS),
+  };
+}
+
+async function untilItWorks<T>(trouble: string, work: () => Promise<T>, log: Logger, signal: AbortSignal): Promise<T> {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (signal.aborted) throw error;
+      log.warn({ err: error }, trouble);
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
+  }
+}

@@ -1,0 +1,230 @@
+/** Agents as pages and myrctl read them: what they report, what they should have, what is offered to them, and why. */
+import type { FirstInstall } from "../../domain/first-install/explain.ts";
+import type { AgentGroup } from "../../domain/rest/agent.ts";
+import type { Db } from "../database.ts";
+
+export type AgentView = {
+  uid: string;
+  kind: "collector" | "updater" | "unknown";
+  kindReason: string;
+  hostName: string;
+  serviceName: string;
+  version: string;
+  os: string;
+  arch: string;
+  connected: boolean;
+  firstSeenAt: Date;
+  lastSeenAt: Date;
+  healthy: boolean;
+  healthySince: Date | null;
+  healthStatus: string;
+  lastError: string;
+  configHash: string | null;
+  configStatus: number;
+  configError: string;
+  sentHash: string | null;
+  sentAt: Date | null;
+  sentBy: "offer" | "resync" | "take_back" | null;
+  failedHash: string | null;
+  failedError: string;
+  /** Null: not judged. */
+  drift: string[] | null;
+  driftOf: string | null;
+  /** Of the wanted configuration; null: not known. */
+  missing: string[] | null;
+  pipelines: string[] | null;
+  expectedPipelines: string[] | null;
+  /** Of the updater: the agent itself, or the one that names this collector. */
+  updaterAttributes: Record<string, unknown> | null;
+  /** The encoded health report of that updater, if it is linked. */
+  updaterHealth: Buffer | null;
+  package: { status: string; version: string; offeredVersion: string; error: string } | null;
+  fleet: string | null;
+  fleetReason: string;
+  /** A planning has seen it. */
+  isPlanned: boolean;
+  wantedVersion: string | null;
+  wantedConfig: string | null;
+  renderError: string | null;
+  /** Why the planner leaves it as it is; null: nothing keeps it from moving. */
+  leftCode: string | null;
+  leftNote: string;
+  offer: {
+    kind: "package" | "config" | "withdraw";
+    version: string | null;
+    openedAt: string;
+    sentAt: string | null;
+  } | null;
+  phase: string | null;
+  phaseSince: Date | null;
+  link: "none" | "linked" | "mismatch";
+  linkReason: string;
+  linkUid: string | null;
+  /** An updater whose host has no collector yet. */
+  lacksCollector: boolean;
+  /** Null: none has been decided. */
+  firstInstall: FirstInstall | null;
+};
+export type AgentDetailView = AgentView & {
+  attributes: Record<string, unknown>;
+  labels: Record<string, string>;
+  unhealthyComponents: string[];
+  packageStatus: unknown;
+  updateAttempt: unknown;
+  connections: { at: Date; event: string; detail: string }[];
+};
+
+export type AgentFilter = {
+  kind?: string | undefined;
+  fleet?: string | undefined;
+  unassigned?: boolean | undefined;
+  connected?: boolean | undefined;
+  healthy?: boolean | undefined;
+  version?: string | undefined;
+  host?: string | undefined;
+  view?: AgentGroup | undefined;
+  /** The last row of the page before. */
+  after?: { hostName: string; uid: string } | undefined;
+  limit: number;
+};
+
+/** `w`: what a collector should have. `i`: the first install of an updater's host. */
+const PLANNED = "agents a left join wanted w on w.host = a.uid left join first_installs i on i.updater = a.uid";
+const FLEET = "coalesce(w.fleet, i.fleet)";
+const LACKS_COLLECTOR = `(a.kind = 'updater' and (i.updater is not null
+  or (a.link = 'none' and not exists (select from agents m where m.uid = a.collector_uid))))`;
+
+const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "hostName", a.service_name as "serviceName",
+  a.version, a.os, a.arch, a.connected, a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.healthy,
+  a.healthy_since as "healthySince", a.health_status as "healthStatus", a.last_error as "lastError",
+  encode(a.remote_config_hash, 'hex') as "configHash", a.remote_config_status as "configStatus",
+  a.remote_config_error as "configError", encode(a.sent_config_hash, 'hex') as "sentHash", a.sent_config_at as "sentAt",
+  a.sent_config_by as "sentBy", encode(a.failed_config_hash, 'hex') as "failedHash",
+  a.failed_config_error as "failedError", a.drift, encode(a.drift_of, 'hex') as "driftOf",
+  missing_components(case when w.version is null or w.version = a.version then w.config_hash end, a.credential,
+    a.components_hash) as missing, a.pipelines,
+  (select x.pipelines from configs x where x.hash = a.remote_config_hash) as "expectedPipelines",
+  case a.kind when 'collector' then u.attributes when 'updater' then a.attributes end as "updaterAttributes",
+  case when u.link = 'linked' then u.health when a.kind = 'updater' then a.health end as "updaterHealth",
+  case a.kind when 'collector' then u.package_status when 'updater' then a.package_status end as package,
+  ${FLEET} as fleet, coalesce(w.fleet_reason, i.fleet_reason, 'not planned yet') as "fleetReason",
+  ${LACKS_COLLECTOR} as "lacksCollector",
+  case when i.updater is not null then jsonb_build_object('state', i.state, 'message', i.message, 'version', i.version,
+    'sinceMs', floor(extract(epoch from i.since) * 1000), 'failure', i.failure) end as "firstInstall",
+  w.host is not null as "isPlanned",
+  w.version as "wantedVersion", encode(w.config_hash, 'hex') as "wantedConfig", w.render_error as "renderError",
+  w.left_code as "leftCode", coalesce(w.left_note, '') as "leftNote",
+  case when o.id is null then null else jsonb_build_object('kind', o.kind, 'version', o.version, 'openedAt', o.opened_at,
+    'sentAt', o.sent_at) end as offer,
+  p.phase, p.since as "phaseSince",
+  case when a.kind = 'collector' then coalesce(u.link, 'none') else a.link end as link,
+  case when a.kind = 'collector' then coalesce(u.link_reason, 'no updater names this collector') else a.link_reason end
+    as "linkReason",
+  case when a.kind = 'collector' then u.uid else a.collector_uid end as "linkUid"`;
+const FROM = `${PLANNED}
+  left join offers o on o.host = a.uid and o.closed_at is null
+  left join (select distinct on (host) host, phase, since from attempts where finished_at is null
+    order by host, since desc) p on p.host = a.uid
+  left join lateral (select c.uid, c.link, c.link_reason, c.attributes, c.health, c.package_status from agents c where c.collector_uid = a.uid and c.kind = 'updater'
+    order by c.link = 'linked' desc, c.last_seen_at desc limit 1) u on a.kind = 'collector'`;
+
+const NOT_AS_WANTED = `a.kind = 'collector' and w.fleet is not null and (w.render_error is not null or a.version is distinct from coalesce(w.version, a.version)
+  or (w.config_hash is not null and (a.remote_config_hash is distinct from w.config_hash or a.remote_config_status <> 1)))`;
+const GROUPS: Record<AgentGroup, string> = {
+  unassigned: "a.kind = 'collector' and w.fleet is null",
+  unmanageable: `a.kind = 'unknown' or (a.kind = 'collector' and not exists (select from agents m
+    where m.collector_uid = a.uid and m.kind = 'updater' and m.link = 'linked'))`,
+  not_as_wanted: NOT_AS_WANTED,
+  held: `${NOT_AS_WANTED} and exists (select from fleets f where f.name = w.fleet and f.held is not null)`,
+  no_collector: LACKS_COLLECTOR,
+  hosts: `a.kind = 'collector' or ${LACKS_COLLECTOR}`,
+  drifted: "cardinality(a.drift) > 0",
+};
+
+const fitting = (
+  view: AgentGroup | undefined,
+): string => `($1::text is null or a.kind = $1) and ($2::text is null or ${FLEET} = $2)
+  and ($3::boolean is null or $3 = (${FLEET} is null)) and ($4::boolean is null or a.connected = $4)
+  and ($5::boolean is null or a.healthy = $5) and ($6::text is null or a.version = $6)
+  and ($7::text is null or position(lower($7) in lower(a.host_name)) > 0) ${view === undefined ? "" : `and (${GROUPS[view]})`}`;
+const valuesOf = ({
+  kind,
+  fleet,
+  unassigned,
+  connected,
+  healthy,
+  version,
+  host,
+}: Omit<AgentFilter, "limit">): unknown[] => [
+  kind ?? null,
+  fleet ?? null,
+  unassigned ?? null,
+  connected ?? null,
+  healthy ?? null,
+  version ?? null,
+  host ?? null,
+];
+
+/** By host name, then UID. */
+export async function listAgents(db: Db, filter: AgentFilter): Promise<AgentView[]> {
+  const { rows } = await db.query<AgentView>(
+    `select ${VIEW} from ${FROM}
+      where ${fitting(filter.view)} and ($8::text is null or (a.host_name, a.uid) > ($8, $9::uuid))
+      order by a.host_name, a.uid limit $10`,
+    [...valuesOf(filter), filter.after?.hostName ?? null, filter.after?.uid ?? null, filter.limit],
+  );
+  return rows;
+}
+
+/** How many fit, on whichever page they stand. */
+export async function countMatching(db: Db, filter: Omit<AgentFilter, "limit">): Promise<number> {
+  const { rows } = await db.query<{ count: number }>(
+    `select count(*)::int as count from ${PLANNED} where ${fitting(filter.view)}`,
+    valuesOf(filter),
+  );
+  return rows[0]?.count ?? 0;
+}
+
+export type AgentFacet = "kind" | "fleet" | "version" | "connected" | "healthy";
+type FacetCount = { value: string | null; count: number };
+const MOST_VALUES = 100;
+
+/** How many of those that fit have which value, the most frequent first. Of a fleet null: unassigned. */
+export async function countFacets(
+  db: Db,
+  filter: Omit<AgentFilter, "limit">,
+): Promise<Record<AgentFacet, FacetCount[]>> {
+  const part = (facet: AgentFacet, value: string): string =>
+    `(select '${facet}' as facet, ${value} as value, count(*)::int as count from x group by 2 order by 3 desc, 2 limit ${MOST_VALUES})`;
+  const { rows } = await db.query<FacetCount & { facet: AgentFacet }>(
+    `with x as materialized (select a.kind, ${FLEET} as fleet, a.version, a.connected, a.healthy
+         from ${PLANNED} where ${fitting(filter.view)})
+     ${part("kind", "kind")} union all ${part("fleet", "fleet")} union all ${part("version", "version")}
+     union all ${part("connected", "connected::text")} union all ${part("healthy", "healthy::text")}`,
+    valuesOf(filter),
+  );
+  const of = (facet: AgentFacet): FacetCount[] =>
+    rows.filter((row) => row.facet === facet).map(({ value, count }) => ({ value, count }));
+  return {
+    kind: of("kind"),
+    fleet: of("fleet"),
+    version: of("version"),
+    connected: of("connected"),
+    healthy: of("healthy"),
+  };
+}
+
+/** Everything about one agent, with its newest connection events. */
+export async function readAgent(db: Db, uid: string): Promise<AgentDetailView | undefined> {
+  const { rows } = await db.query<Omit<AgentDetailView, "connections">>(
+    `select ${VIEW}, a.attributes, a.credential_labels as labels, a.unhealthy_components as "unhealthyComponents",
+       a.package_status as "packageStatus", a.update_attempt as "updateAttempt" from ${FROM} where a.uid = $1`,
+    [uid],
+  );
+  if (rows[0] === undefined) return undefined;
+  const connections = await db.query<{ at: Date; event: string; detail: string }>(
+    "select at, event, detail from agent_connections where uid = $1 order by at desc limit 20",
+    [uid],
+  );
+  return { ...rows[0], connections: connections.rows };
+}

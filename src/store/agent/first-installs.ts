@@ -1,0 +1,170 @@
+/** Hosts that have an updater and no collector yet: what their first install is decided from, and what is written of it. */
+import { BRAND } from "../../domain/brand.ts";
+import { CHANNELS } from "../../domain/channels.ts";
+import type { FleetFacts } from "../../domain/first-install/choose-release.ts";
+import type { HostFacts } from "../../domain/first-install/decide.ts";
+import type { UpdaterAgent } from "../../domain/first-install/match.ts";
+import type { InstallFailure, Status } from "../../domain/first-install/state.ts";
+import type { FleetAgent } from "../../domain/fleet/agent.ts";
+import { notify, type Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+
+export type FirstInstallRow = Status & {
+  updater: string;
+  fleet: string | null;
+  fleetReason: string;
+  distribution: string | null;
+  version: string | null;
+  failure: InstallFailure | null;
+};
+export type NewHost = UpdaterAgent &
+  Omit<HostFacts, "offer"> & {
+    acceptsPackages: boolean;
+    offer: (NonNullable<HostFacts["offer"]> & { fleet: string; distribution: string }) | null;
+    /** What was written of it last. */
+    row: FirstInstallRow | null;
+  };
+
+/** Of the advisory lock under which first installs are decided. */
+const LOCK = 7_319_046;
+
+/** False: another transaction decides first installs now. */
+export async function tryLockFirstInstalls(tx: Db): Promise<boolean> {
+  const { rows } = await tx.query<{ locked: boolean }>("select pg_try_advisory_xact_lock($1) as locked", [LOCK]);
+  return rows[0]?.locked === true;
+}
+
+/** Of OpAMP's AgentCapabilities. */
+const ACCEPTS_PACKAGES = 0x8;
+const INSTALLED = `u.attributes->>'${BRAND.attributes.collectorInstalled}'`;
+const msOf = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::float8`;
+const agentColumns = (a: string): string =>
+  `${a}.uid, ${a}.host_name as "hostName", ${a}.os, ${a}.arch, ${a}.service_name as "serviceName", ${a}.version,
+   ${a}.credential, coalesce((select e.name from enrollment_tokens e where ${a}.credential = 'token:' || e.id::text), '')
+     as "credentialName", ${a}.credential_labels as "credentialLabels", ${a}.attributes, ${a}.connected as live`;
+
+/**
+ * Updaters whose first install is under way or due, the first to connect first. A collector that the updater did not install
+ * is left to rollouts, unless it has been offline for five minutes while its updater was connected.
+ */
+export async function readNewHosts(db: Db): Promise<NewHost[]> {
+  const { rows } = await db.query<NewHost>(
+    `with due as (
+       select updater as uid from first_installs union
+       select u.uid from agents u left join agents c on c.uid = u.collector_uid
+        where u.kind = 'updater' and (u.link <> 'linked' or ${INSTALLED} = 'false')
+          and (c.uid is null and ${INSTALLED} in ('true', 'false')
+            or ${INSTALLED} = 'false' and not c.connected and c.last_seen_at < u.last_seen_at - interval '5 minutes'))
+     select ${agentColumns("u")}, u.connected, ${msOf("u.last_seen_at")} as "lastSeenMs",
+         u.capabilities & ${ACCEPTS_PACKAGES} <> 0 as "acceptsPackages",
+         case when u.link <> 'mismatch' then u.collector_uid end as "collectorUid",
+         ${INSTALLED} is distinct from 'false' as "isInstalled", u.package_status as report, f.failure,
+         case when c.connected then 'connected' when c.uid is not null then 'offline' else 'none' end as collector,
+         case when o.id is not null then jsonb_build_object('fleet', o.fleet, 'version', o.version,
+           'distribution', (select distribution from artifacts where id = o.artifact),
+           'packagesHash', encode(o.packages_hash, 'hex'), 'openedMs', ${msOf("o.opened_at")},
+           'sentMs', ${msOf("o.sent_at")}) end as offer,
+         case when f.updater is not null then
+           to_jsonb(f) - 'since' - 'fleet_reason' || jsonb_build_object('fleetReason', f.fleet_reason) end as row
+       from due join agents u using (uid) left join agents c on c.uid = u.collector_uid
+         left join first_installs f on f.updater = u.uid
+         left join offers o on o.host = u.uid and o.n is null and o.closed_at is null
+      order by u.first_seen_at, u.uid`,
+  );
+  return rows;
+}
+
+/** Connected collectors with one of these host names, whatever its case. */
+export async function readLiveNamesakes(db: Db, hostNames: readonly string[]): Promise<FleetAgent[]> {
+  const { rows } = await db.query<FleetAgent>(
+    `select ${agentColumns("c")} from agents c
+      where c.kind = 'collector' and c.connected and lower(c.host_name) in (select lower(name) from unnest($1::text[]) as name)
+      order by c.uid`,
+    [hostNames],
+  );
+  return rows;
+}
+
+export type FleetRows = Omit<FleetFacts, "desired" | "executor" | "isCompared"> & {
+  seenCommit: string | null;
+  seenChoice: string | null;
+};
+
+/** What the planner and the rollouts have written of these fleets, as of one instant. A fleet never planned is absent. */
+export async function readFleetFacts(db: Db, names: readonly string[]): Promise<Map<string, FleetRows>> {
+  const { rows } = await db.query<FleetRows>(
+    `select f.name, f.seen_commit as "seenCommit", f.seen_choice::text as "seenChoice", f.change_key as "changeKey",
+         f.planned_key as "plannedKey", f.held, (select restore_hold is not null from installation) as "isRestoring",
+         (select jsonb_build_object('holds', r.holds, 'ending', r.ending) from rollouts r
+           where r.fleet = f.name and r.n = 0 and r.finished_at is null) as "catchUp",
+         (select jsonb_build_object('distribution', r.distribution, 'version', r.version) from rollouts r
+           where r.fleet = f.name and r.kind = 'change' and r.state = 'succeeded' order by r.n desc limit 1) as "lastSucceeded",
+         (select jsonb_build_object('n', r.n, 'wantedKey', r.wanted_key, 'version', r.version, 'state', r.state,
+             'holds', r.holds, 'ending', r.ending,
+             'movesVersion', exists (select from targets t where t.fleet = r.fleet and t.n = r.n and t.to_version is not null),
+             'needsApproval', exists (select from waves w where w.fleet = r.fleet and w.n = r.n and w.approval <> 'none'
+               and w.state in ('pending', 'waiting_approval')))
+           from rollouts r where r.fleet = f.name and r.kind = 'change' order by r.n desc limit 1) as newest
+       from fleets f where f.name = any($1)`,
+    [names],
+  );
+  return new Map(rows.map((row) => [row.name, row]));
+}
+
+export type FirstOffer = { updater: string; fleet: string; version: string; artifact: string; packagesHash: string };
+export type FirstInstallChanges = {
+  rows: FirstInstallRow[];
+  /** Updaters whose collector has connected. */
+  ended: string[];
+  opened: FirstOffer[];
+  closed: { updater: string; reason: string }[];
+};
+
+/** Writes what was decided and wakes the updaters that have a new offer. */
+export async function writeFirstInstalls(tx: Db, changes: FirstInstallChanges, now: Date): Promise<void> {
+  const { rows, ended, opened, closed } = changes;
+  if (rows.length + ended.length + opened.length + closed.length === 0) return;
+  await tx.query(
+    `insert into first_installs (updater, fleet, fleet_reason, distribution, version, state, message, failure, since)
+     select r.updater, r.fleet, r."fleetReason", r.distribution, r.version, r.state, r.message, r.failure, $2
+       from jsonb_to_recordset($1) as r(updater uuid, fleet text, "fleetReason" text, distribution text, version text,
+         state text, message text, failure jsonb) join agents a on a.uid = r.updater order by r.updater
+     on conflict (updater) do update set fleet = excluded.fleet, fleet_reason = excluded.fleet_reason,
+       distribution = excluded.distribution, version = excluded.version, state = excluded.state,
+       message = excluded.message, failure = excluded.failure,
+       since = case when first_installs.state = excluded.state then first_installs.since else excluded.since end`,
+    [jsonb(rows), now],
+  );
+  await tx.query("delete from first_installs where updater = any($1::uuid[])", [ended]);
+  await tx.query(
+    `update offers o set closed_at = $2, close_reason = c.reason from jsonb_to_recordset($1) as c(updater uuid, reason text)
+      where o.host = c.updater and o.n is null and o.closed_at is null`,
+    [jsonb(closed), now],
+  );
+  await tx.query(
+    `with opened as (
+       insert into offers (host, recipient, kind, direction, fleet, version, artifact, packages_hash, opened_at)
+       select r.updater, r.updater, 'package', 'forward', r.fleet, r.version, r.artifact, decode(r."packagesHash", 'hex'), $2
+         from jsonb_to_recordset($1) as r(updater uuid, fleet text, version text, artifact uuid, "packagesHash" text)
+           join first_installs f using (updater)
+       on conflict do nothing returning recipient)
+     select pg_notify($3, recipient::text) from opened`,
+    [jsonb(opened), now, CHANNELS.offers],
+  );
+  await notify(tx, CHANNELS.agents);
+}
+
+/** The first install that put this version on the collector's host; null: none did. */
+export async function readFirstInstalled(
+  db: Db,
+  collector: string,
+  version: string,
+): Promise<{ fleet: string; atMs: number } | null> {
+  const { rows } = await db.query<{ fleet: string; atMs: number }>(
+    `select o.fleet, ${msOf("o.closed_at")} as "atMs" from agents u join offers o on o.host = u.uid and o.n is null
+      where u.collector_uid = $1 and u.link = 'linked' and o.version = $2 and o.close_reason = 'installed'
+      order by o.closed_at desc limit 1`,
+    [collector, version],
+  );
+  return rows[0] ?? null;
+}

@@ -1,0 +1,84 @@
+/** The audit log: every change by a person, a token or the system, accepted or refused, as a hash chain. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createHash } from "node:crypto";
+import type { Db, Pool } from "../database.ts";
+import { transaction } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+
+export type AuditEntry = {
+  principal: string;
+  claimed?: string | undefined;
+  action: string;
+  object: string;
+  outcome: "accepted" | "refused";
+  code?: string | undefined;
+  /** Never a secret: what lands here is shown on pages and exported. */
+  detail?: Record<string, unknown>;
+};
+
+/** What was noted while one request was answered: whoever answers it knows whether its refusal is in the log already. */
+export type AuditScope = { refused: number };
+const scopes = new AsyncLocalStorage<AuditScope>();
+
+/** Runs `work` with everything that it appends counted in `scope`. */
+export const countingAudits = <T>(scope: AuditScope, work: () => T): T => scopes.run(scope, work);
+
+const LOCK = 7_319_043;
+const GENESIS = Buffer.alloc(32);
+
+/** What the hash of a row covers: key order is fixed, so that any reader computes the same bytes. */
+export const canonicalRow = (at: Date, entry: AuditEntry): string =>
+  jsonb([
+    at.toISOString(),
+    entry.principal,
+    entry.claimed ?? null,
+    entry.action,
+    entry.object,
+    entry.outcome,
+    entry.code ?? null,
+    // As it will be read back: a Date or an undefined inside is text or nothing in the row.
+    sortKeys(JSON.parse(jsonb(entry.detail ?? {})) as unknown),
+  ]);
+
+const sortKeys = (value: unknown): unknown => {
+  if (Array.isArray(value)) return value.map(sortKeys);
+  if (value === null || typeof value !== "object") return value;
+  return Object.fromEntries(
+    Object.entries(value)
+      .toSorted(([a], [b]) => (a < b ? -1 : 1))
+      .map(([k, v]) => [k, sortKeys(v)]),
+  );
+};
+
+/** Appends one entry inside the caller's transaction: the change and its audit row are one commit. */
+export const appendAudit = (tx: Db, entry: AuditEntry, at: Date): Promise<void> => appendAudits(tx, [entry], at);
+
+/**
+ * Appends these in their order. Until the transaction ends everyone else who appends waits: whoever has much to do does this
+ * last, and locks no row after it.
+ */
+export async function appendAudits(tx: Db, entries: readonly AuditEntry[], at: Date): Promise<void> {
+  if (entries.length === 0) return;
+  const scope = scopes.getStore();
+  if (scope !== undefined) scope.refused += entries.filter(({ outcome }) => outcome === "refused").length;
+  await tx.query("select pg_advisory_xact_lock($1)", [LOCK]);
+  const last = await tx.query<{ hash: Buffer }>("select hash from audit order by seq desc limit 1");
+  let prev = last.rows[0]?.hash ?? GENESIS;
+  const rows = entries.map((entry) => {
+    const hash = createHash("sha256").update(prev).update(canonicalRow(at, entry)).digest();
+    const row = { ...entry, detail: entry.detail ?? {}, prev: prev.toString("hex"), hash: hash.toString("hex") };
+    prev = hash;
+    return row;
+  });
+  await tx.query(
+    `insert into audit (at, principal, claimed, action, object, outcome, code, detail, prev_hash, hash)
+     select $1, e.principal, e.claimed, e.action, e.object, e.outcome, e.code, e.detail, decode(e.prev, 'hex'), decode(e.hash, 'hex')
+       from rows from (jsonb_to_recordset($2) as (principal text, claimed text, action text, object text, outcome text,
+         code text, detail jsonb, prev text, hash text)) with ordinality as e order by e.ordinality`,
+    [at, jsonb(rows)],
+  );
+}
+
+/** Appends one entry in a transaction of its own: for refusals, which change nothing else. */
+export const audit = (pool: Pool, entry: AuditEntry, at: Date): Promise<void> =>
+  transaction(pool, (tx) => appendAudit(tx, entry, at));

@@ -1,0 +1,139 @@
+/**
+ * Sessions of browsers, and the one-time links that open the first one in development mode. A session ends with sign-out,
+ * 12 hours after it was opened, after two hours in which no page of it was open, with the API token that opened it, or when
+ * an admin ends it: it is gone from the next request on.
+ */
+import type { Role } from "../../domain/rest/auth/roles.ts";
+import { transaction, type Db, type Pool } from "../database.ts";
+import { hashSecret, newSecret } from "./tokens.ts";
+
+export const SESSION_MS = 12 * 3_600_000;
+/** Without a request; an open page asks by itself, so this ends what was left behind. */
+export const SESSION_IDLE_MS = 2 * 3_600_000;
+export const LOGIN_LINK_MS = 15 * 60_000;
+/** How far `last_seen_at` may be behind: one write a minute, not one per request. */
+const SEEN_EVERY_MS = 60_000;
+const AGENT_CHARS = 200;
+
+export const SESSION_WAYS = ["link", "token", "oidc"] as const;
+export type SessionWay = (typeof SESSION_WAYS)[number];
+export type SessionRow = { principal: string; role: Role; expiresAt: Date };
+export type OpenedSession = SessionRow & { secret: string };
+/** Who and what opens a session: `replaces` is the secret of the one that the browser had, which ends. */
+export type NewSession = {
+  principal: string;
+  role: Role;
+  via: SessionWay;
+  now: Date;
+  address: string;
+  agent: string;
+  /** The API token that it ends with. */
+  token?: string;
+  replaces?: string | undefined;
+};
+type Browser = Pick<NewSession, "address" | "agent" | "replaces">;
+
+/** Makes a link secret that opens one session within 15 minutes. */
+export async function createLoginLink(db: Db, it: { principal: string; role: Role; now: Date }): Promise<string> {
+  const secret = newSecret("myr_link_");
+  await db.query("insert into login_links (hash, principal, role, expires_at) values ($1, $2, $3, $4)", [
+    hashSecret(secret),
+    it.principal,
+    it.role,
+    new Date(it.now.getTime() + LOGIN_LINK_MS),
+  ]);
+  return secret;
+}
+
+/** Uses a link up and opens a session; undefined when the link is unknown, used or too old. */
+export async function openSession(
+  pool: Pool,
+  link: string,
+  browser: Browser,
+  now: Date,
+): Promise<OpenedSession | undefined> {
+  return transaction(pool, async (tx) => {
+    const { rows } = await tx.query<{ principal: string; role: Role }>(
+      `update login_links set used_at = $2 where hash = $1 and used_at is null and expires_at > $2
+       returning principal, role`,
+      [hashSecret(link), now],
+    );
+    const user = rows[0];
+    return user && insertSession(tx, { ...user, ...browser, via: "link", now });
+  });
+}
+
+/** Opens a session; what the browser had before ends in the same transaction, so that a planted one is worth nothing. */
+export async function insertSession(tx: Db, it: NewSession): Promise<OpenedSession> {
+  const secret = newSecret("myr_session_");
+  const expiresAt = new Date(it.now.getTime() + SESSION_MS);
+  const idleSince = new Date(it.now.getTime() - SESSION_IDLE_MS);
+  await tx.query("delete from sessions where expires_at < $1 or last_seen_at < $2", [it.now, idleSince]);
+  if (it.replaces !== undefined) await endSession(tx, it.replaces);
+  await tx.query(
+    `insert into sessions (hash, principal, role, created_at, last_seen_at, expires_at, token, via, address, agent)
+     values ($1, $2, $3, $4, $4, $5, $6, $7, $8, $9)`,
+    [
+      hashSecret(secret),
+      it.principal,
+      it.role,
+      it.now,
+      expiresAt,
+      it.token ?? null,
+      it.via,
+      it.address,
+      it.agent.slice(0, AGENT_CHARS),
+    ],
+  );
+  return { principal: it.principal, role: it.role, expiresAt, secret };
+}
+
+/** Of a live session: neither too old, nor idle, nor of a token that was revoked or has expired. $1 is now, $2 idle since. */
+const LIVE = `s.expires_at > $1 and s.last_seen_at > $2
+  and (s.token is null or (t.revoked_at is null and (t.expires_at is null or t.expires_at > $1)))`;
+const liveAt = (now: Date): [Date, Date] => [now, new Date(now.getTime() - SESSION_IDLE_MS)];
+
+export type FoundSession = SessionRow & { id: string; via: SessionWay | null };
+
+/** The live session with this secret. It counts as used now. */
+export async function findSession(db: Db, secret: string, now: Date): Promise<FoundSession | undefined> {
+  const { rows } = await db.query<FoundSession & { lastSeenAt: Date }>(
+    `select s.id, s.principal, s.role, s.via, s.expires_at as "expiresAt", s.last_seen_at as "lastSeenAt"
+       from sessions s left join api_tokens t on t.id = s.token where ${LIVE} and s.hash = $3`,
+    [...liveAt(now), hashSecret(secret)],
+  );
+  const found = rows[0];
+  if (found !== undefined && now.getTime() - found.lastSeenAt.getTime() > SEEN_EVERY_MS)
+    await db.query("update sessions set last_seen_at = greatest(last_seen_at, $2) where id = $1", [found.id, now]);
+  return found;
+}
+
+export type ListedSession = FoundSession & {
+  createdAt: Date;
+  lastSeenAt: Date;
+  token: string | null;
+  address: string | null;
+  agent: string | null;
+};
+
+/** The live sessions, the newest first. */
+export async function listSessions(db: Db, now: Date): Promise<ListedSession[]> {
+  const { rows } = await db.query<ListedSession>(
+    `select s.id, s.principal, s.role, s.via, s.created_at as "createdAt", s.last_seen_at as "lastSeenAt",
+        s.expires_at as "expiresAt", t.name as token, s.address, s.agent
+       from sessions s left join api_tokens t on t.id = s.token where ${LIVE} order by s.created_at desc, s.id`,
+    liveAt(now),
+  );
+  return rows;
+}
+
+/** Ends a session at once. */
+export async function endSession(db: Db, secret: string): Promise<void> {
+  await db.query("delete from sessions where hash = $1", [hashSecret(secret)]);
+}
+
+/** Ends the session with this id at once; undefined when there is none. */
+export async function endSessionById(db: Db, id: string): Promise<{ principal: string } | undefined> {
+  return (await db.query<{ principal: string }>("delete from sessions where id = $1 returning principal", [id]))
+    .rows[0];
+}

@@ -1,0 +1,49 @@
+/** Sign-ins that have begun, and who came by them: which subject of the provider has which name here. */
+import type { Db } from "../database.ts";
+import { hashSecret } from "./tokens.ts";
+
+export const SIGN_IN_MS = 10 * 60_000;
+/** A name that nobody used for so long may go to another subject: people leave, and addresses are given again. */
+const NAME_KEPT_MS = 90 * 86_400_000;
+
+/** Notes that a sign-in has begun; `secret` is in the browser's cookie. */
+export async function beginSignIn(db: Db, it: { secret: string; returnTo: string; now: Date }): Promise<void> {
+  await db.query("delete from sign_ins where expires_at < $1", [it.now]);
+  await db.query("insert into sign_ins (hash, return_to, expires_at) values ($1, $2, $3)", [
+    hashSecret(it.secret),
+    it.returnTo,
+    new Date(it.now.getTime() + SIGN_IN_MS),
+  ]);
+}
+
+/** Uses a begun sign-in up, on whichever replica: undefined when there is none, it was used, or it is older than ten minutes. */
+export async function takeSignIn(db: Db, secret: string, now: Date): Promise<{ returnTo: string } | undefined> {
+  const { rows } = await db.query<{ returnTo: string; live: boolean }>(
+    `delete from sign_ins where hash = $1 returning return_to as "returnTo", expires_at > $2 as live`,
+    [hashSecret(secret), now],
+  );
+  return rows[0]?.live === true ? { returnTo: rows[0].returnTo } : undefined;
+}
+
+type Person = { issuer: string; subject: string; name: string; now: Date };
+
+/**
+ * Ties a name to a subject of the provider. False: another subject has it and signed in within the last 90 days, so that
+ * nobody acts under a colleague's name, nor approves twice under two. Names that differ only in case are one.
+ */
+export async function bindPerson(tx: Db, it: Person): Promise<boolean> {
+  await tx.query("select pg_advisory_xact_lock(hashtextextended($1, 17))", [it.name.toLowerCase()]);
+  const other = "lower(name) = lower($3) and not (issuer = $1 and subject = $2)";
+  const ids = [it.issuer, it.subject, it.name];
+  await tx.query(`delete from people where ${other} and last_seen_at < $4`, [
+    ...ids,
+    new Date(it.now.getTime() - NAME_KEPT_MS),
+  ]);
+  if ((await tx.query(`select from people where ${other}`, ids)).rowCount !== 0) return false;
+  await tx.query(
+    `insert into people (issuer, subject, name, first_seen_at, last_seen_at) values ($1, $2, $3, $4, $4)
+     on conflict (issuer, subject) do update set name = excluded.name, last_seen_at = excluded.last_seen_at`,
+    [...ids, it.now],
+  );
+  return true;
+}

@@ -1,0 +1,56 @@
+/** What may be chosen for a fleet: versions that the server has heard of inside the frame, what is there of each, what is revoked. */
+import type { Frame } from "../../domain/choice/choice.ts";
+import { isAllowedChoice } from "../../domain/gitops/kinds/fleet.ts";
+import { compareVersions, normalizeVersion } from "../../domain/update/version.ts";
+import type { Db } from "../database.ts";
+
+export type ChoosableVersion = {
+  version: string;
+  /** Of its archives that were verified and are kept, `linux_amd64` and the like; the others are fetched when they are needed. */
+  platforms: string[];
+  /** Collectors of the fleet that report it. */
+  hosts: number;
+  revoked: { at: string; by: string; reason: string } | null;
+};
+
+type Brought = { fleet: string; n: number; toVersion: string | null };
+
+/** Who chose the version that an attempt brought; a catch-up (n = 0) brings what a rollout brought before. Null: nobody did. */
+export async function readChosen(
+  db: Db,
+  { fleet, n, toVersion }: Brought,
+): Promise<{ by: string; at: string; reason: string } | null> {
+  const { rows } = await db.query<{ by: string | null; at: Date | null; reason: string | null }>(
+    `select chosen_by as by, chosen_at as at, chosen_reason as reason from rollouts
+      where fleet = $1 and version = $3 and (n = $2 or $2 = 0) order by n desc limit 1`,
+    [fleet, n, toVersion],
+  );
+  const { by = null, at = null, reason = null } = rows[0] ?? {};
+  return by === null ? null : { by, at: at?.toISOString() ?? "", reason: reason ?? "" };
+}
+
+/** Newest first. A range also allows versions that the server has not heard of. */
+export async function choosableVersions(
+  db: Db,
+  { fleet, distribution, frame }: { fleet: string; distribution: string; frame: Frame },
+): Promise<ChoosableVersion[]> {
+  const { rows } = await db.query<ChoosableVersion>(
+    `with known as (
+       select version from releases where distribution = $1
+       union select version from artifacts where distribution = $1
+       union select version from agents where kind = 'collector' and service_name = $1
+       union select jsonb_array_elements_text(d.versions) from (select versions from release_discovery
+         order by checked_at desc limit 1) d
+       union select unnest($3::text[]))
+     select k.version, revoked_hold($1, k.version)->'revoked' as revoked,
+       coalesce((select array_agg(distinct a.os || '_' || a.arch) from artifacts a
+         where a.distribution = $1 and a.version = k.version and a.state = 'verified'), '{}') as platforms,
+       (select count(*)::int from agents c join wanted w on w.host = c.uid where w.fleet = $2 and c.kind = 'collector'
+         and c.service_name = $1 and c.version = k.version) as hosts
+      from known k`,
+    [distribution, fleet, [...(frame.list ?? []), frame.default]],
+  );
+  return rows
+    .filter(({ version }) => normalizeVersion(version) === version && isAllowedChoice(frame, version))
+    .toSorted((a, b) => compareVersions(b.version, a.version));
+}

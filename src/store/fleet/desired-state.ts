@@ -1,0 +1,167 @@
+/** What each collector should have, and why; and what the planner reads of collectors. Never what is being offered. */
+import { parse } from "yaml";
+import { needsOf } from "../../domain/agents/config-needs.ts";
+import type { FleetAgent } from "../../domain/fleet/agent.ts";
+import type { Snapshot } from "../../domain/gitops/snapshot.ts";
+import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
+import type { Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+
+export type PlanAgent = FleetAgent & {
+  /** Hash of ours that it reports as applied. Hexadecimal. */
+  appliedConfig: string | null;
+  hasConfig: boolean;
+  unhealthy: string[];
+  /** Of its available components; hexadecimal. */
+  componentsHash: string | null;
+  firstSeenAt: Date;
+  lastSeenAt: Date;
+};
+
+/** Every collector; with a host name those that claim it, whatever its case. */
+export async function readPlanAgents(db: Db, hostName?: string): Promise<PlanAgent[]> {
+  const { rows } = await db.query<PlanAgent & { credentialName: string | null }>(
+    `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
+        e.name as "credentialName", a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
+        a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
+        case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
+       from agents a left join configs c on c.hash = a.remote_config_hash
+         left join enrollment_tokens e on a.credential = 'token:' || e.id::text
+      where a.kind = 'collector' and ($1::text is null or lower(a.host_name) = lower($1)) order by a.uid`,
+    [hostName ?? null],
+  );
+  return rows.map(({ credentialName, ...row }) => (credentialName === null ? row : { ...row, credentialName }));
+}
+
+/** The hosts of these fleets, as they were planned last. */
+export async function fleetMembers(db: Db, fleets: readonly string[]): Promise<{ host: string; fleet: string }[]> {
+  const { rows } = await db.query<{ host: string; fleet: string }>(
+    "select host, fleet from wanted where fleet = any($1) order by host",
+    [fleets],
+  );
+  return rows;
+}
+
+/** The hosts that were in this fleet last, also if they are in none now. */
+export async function formerMembers(db: Db, fleet: string): Promise<string[]> {
+  const { rows } = await db.query<{ host: string }>(
+    "select host from wanted where coalesce(fleet, former_fleet) = $1",
+    [fleet],
+  );
+  return rows.map(({ host }) => host);
+}
+
+/** A number that changes whenever planning could come to another result, except what a rollout itself moves. */
+export async function planFingerprint(db: Db): Promise<string> {
+  const { rows } = await db.query<{ print: string }>(
+    `select (select generation::text from gitops_state) || ':' ||
+        (select count(*)::text from attempts where finished_at is null and (n = 0 or code = 'moved')) || ':' ||
+        (select count(*)::text from rollouts where finished_at is null and (holds <> '{}' or ending is not null)) || ':' || coalesce((select
+        count(*)::text || ':' || sum(hashtextextended(concat_ws('|', uid, kind, host_name, service_name, os, arch, credential,
+          credential_labels, attributes, remote_config_hash is null, connected, components_hash), 0))::text
+        from agents where kind = 'collector'), '') || ':' || (select count(*)::text from component_sets) || ':' ||
+        (select count(*)::text || ':' || coalesce(sum(id), 0)::text from version_choices) as print`,
+  );
+  return rows[0]?.print ?? "";
+}
+
+/** The snapshot of a commit that was applied once. */
+export async function readSnapshotOf(db: Db, commit: string): Promise<Snapshot | undefined> {
+  const { rows } = await db.query<Omit<Snapshot, "generation"> & { generation: bigint }>(
+    "select commit, generation, author, subject, objects from snapshots where commit = $1",
+    [commit],
+  );
+  const row = rows[0];
+  return row === undefined ? undefined : { ...row, generation: Number(row.generation) };
+}
+
+/** Keeps rendered bytes under their hash, with what they ask of a collector. */
+export async function putConfigs(db: Db, configs: ReadonlyMap<string, Uint8Array>): Promise<void> {
+  if (configs.size === 0) return;
+  const { rows: known } = await db.query<{ hash: string }>(
+    `select encode(c.hash, 'hex') as hash from unnest($1::text[]) as h(hash) join configs c on c.hash = decode(h.hash, 'hex')
+      where c.components is not null`,
+    [[...configs.keys()]],
+  );
+  const kept = new Set(known.map((row) => row.hash));
+  const rows = [...configs].flatMap(([hash, bytes]) => (kept.has(hash) ? [] : [configRow(hash, bytes)]));
+  for (let at = 0; at < rows.length; at += PUT_ROWS)
+    await db.query(
+      `insert into configs (hash, body, components, pipelines)
+       select decode(c.hash, 'hex'), decode(c.body, 'hex'), c.components, c.pipelines
+         from jsonb_to_recordset($1) as c(hash text, body text, components text[], pipelines text[])
+       on conflict (hash) do update set components = excluded.components, pipelines = excluded.pipelines`,
+      [jsonb(rows.slice(at, at + PUT_ROWS))],
+    );
+}
+const PUT_ROWS = 500;
+
+const configRow = (hash: string, bytes: Uint8Array) => {
+  const body = Buffer.from(bytes);
+  return { hash, body: body.toString("hex"), ...needsOf(parse(body.toString("utf8"))) };
+};
+
+export type Wanted = {
+  host: string;
+  fleet: string | null;
+  reason: string;
+  distribution: string | null;
+  version: string | null;
+  config: string | null;
+  renderError: string | null;
+  commit: string;
+  /** Why it is left as it is; null: nothing keeps it from moving. */
+  left: { code: string; message: string } | null;
+};
+
+/** Does the row say all of it already? */
+export const isWanted = (row: Wanted | null, it: Wanted): boolean =>
+  row !== null &&
+  row.fleet === it.fleet &&
+  row.reason === it.reason &&
+  row.distribution === it.distribution &&
+  row.version === it.version &&
+  row.config === it.config &&
+  row.renderError === it.renderError &&
+  row.commit === it.commit &&
+  row.left?.code === it.left?.code &&
+  row.left?.message === it.left?.message;
+
+/** Writes what these hosts should have. `since` moves only when version or configuration do. A host that has gone gets no row. */
+export async function writeWanted(tx: Db, rows: readonly Wanted[], now: Date): Promise<void> {
+  if (rows.length === 0) return;
+  await tx.query(
+    `insert into wanted (host, fleet, fleet_reason, distribution, version, config_hash, render_error, commit, since, left_code,
+       left_note)
+     select w.host, w.fleet, w.reason, w.distribution, w.version, decode(w.config, 'hex'), w."renderError", w.commit, $2,
+         w."leftCode", w."leftNote"
+       from jsonb_to_recordset($1) as w(host uuid, fleet text, reason text, distribution text, version text, config text,
+         "renderError" text, commit text, "leftCode" text, "leftNote" text) join agents a on a.uid = w.host
+     on conflict (host) do update set fleet = excluded.fleet, fleet_reason = excluded.fleet_reason,
+       distribution = excluded.distribution, version = excluded.version, config_hash = excluded.config_hash,
+       render_error = excluded.render_error, commit = excluded.commit, left_code = excluded.left_code,
+       left_note = excluded.left_note,
+       since = case when wanted.version is not distinct from excluded.version
+         and wanted.config_hash is not distinct from excluded.config_hash then wanted.since else excluded.since end`,
+    [
+      jsonb(rows.map(({ left, ...row }) => ({ ...row, leftCode: left?.code ?? null, leftNote: left?.message ?? "" }))),
+      now,
+    ],
+  );
+}
+
+/** Unassigned hosts keep version and configuration: only the fleet and its reason change. */
+export async function writeUnassigned(
+  db: Db,
+  rows: readonly { host: string; reason: string }[],
+  commit: string,
+): Promise<void> {
+  if (rows.length === 0) return;
+  await db.query(
+    `insert into wanted (host, fleet, fleet_reason, commit)
+     select w.host, null, w.reason, $2 from jsonb_to_recordset($1) as w(host uuid, reason text) join agents a on a.uid = w.host
+     on conflict (host) do update set former_fleet = coalesce(wanted.fleet, wanted.former_fleet), fleet = null, fleet_reason = excluded.fleet_reason, left_code = null, left_note = ''
+      where (wanted.fleet, wanted.fleet_reason, wanted.left_code) is distinct from (null, excluded.fleet_reason, null)`,
+    [jsonb(rows), commit],
+  );
+}

@@ -1,0 +1,107 @@
+/** What the hosts of each fleet run and are offered, counted in the database. */
+import type { Db } from "../database.ts";
+
+export type FleetCounts = {
+  fleet: string | null;
+  version: string;
+  hosts: number;
+  connected: number;
+  healthy: number;
+  configPending: number;
+  renderErrors: number;
+  /** Whose effective configuration is not what they were sent. */
+  drift: number;
+};
+
+/** RemoteConfigStatuses_APPLIED of OpAMP. */
+const APPLIED = 1;
+
+/** Collectors by fleet (null: unassigned) and the version that they report. */
+export async function countFleetHosts(db: Db): Promise<FleetCounts[]> {
+  const { rows } = await db.query<FleetCounts>(
+    `select w.fleet, a.version, count(*)::int as hosts, count(*) filter (where a.connected)::int as connected,
+        count(*) filter (where a.connected and a.healthy)::int as healthy,
+        count(*) filter (where w.config_hash is not null and (a.remote_config_hash is distinct from w.config_hash
+          or a.remote_config_status <> ${APPLIED}))::int as "configPending",
+        count(*) filter (where w.render_error is not null)::int as "renderErrors",
+        count(*) filter (where cardinality(a.drift) > 0)::int as drift
+       from agents a left join wanted w on w.host = a.uid where a.kind = 'collector'
+      group by 1, 2 order by 1, 2`,
+  );
+  return rows;
+}
+
+export type ConfigUse = {
+  fleet: string;
+  /** Hexadecimal; null: none of ours, or none that they say is applied. */
+  hash: string | null;
+  hosts: number;
+  /** Of those: it is what they should have. */
+  wanted: number;
+  /** That wants it of one of them now; null: nobody is to have it any more. */
+  commit: string | null;
+  /** Different ones in the fleet. */
+  kinds: number;
+};
+/** Configurations by name of each fleet: where every host has its own there are as many as hosts. */
+const MOST_CONFIGS = 20;
+
+/** Configurations that collectors report as applied, by fleet, the most used first. */
+export async function countConfigs(db: Db): Promise<ConfigUse[]> {
+  const { rows } = await db.query<ConfigUse>(
+    `select fleet, encode(hash, 'hex') as hash, hosts, wanted, commit, kinds from (
+       select x.*, row_number() over (partition by fleet order by hosts desc, hash) as place, count(*) over (partition by fleet)::int as kinds
+         from (select w.fleet, case when a.remote_config_status = ${APPLIED} then a.remote_config_hash end as hash,
+             count(*)::int as hosts, count(*) filter (where w.config_hash = a.remote_config_hash)::int as wanted,
+             max(w.commit) filter (where w.config_hash = a.remote_config_hash) as commit
+           from agents a join wanted w on w.host = a.uid where a.kind = 'collector' and w.fleet is not null group by 1, 2) x) y
+      where place <= ${MOST_CONFIGS} order by fleet, place`,
+  );
+  return rows;
+}
+
+export type LeftCounts = { fleet: string; code: string; hosts: number; note: string };
+
+/** Collectors that are left as they are, by fleet and the code that says why; `note`: the text of one of them. Most first. */
+export async function countLeftOut(db: Db): Promise<LeftCounts[]> {
+  const { rows } = await db.query<LeftCounts>(
+    `select w.fleet, w.left_code as code, count(*)::int as hosts, min(w.left_note) as note
+       from wanted w where w.left_code is not null and w.fleet is not null
+      group by 1, 2 order by 1, 3 desc, 2`,
+  );
+  return rows;
+}
+
+export type OfferCounts = {
+  fleet: string;
+  kind: "package" | "config" | "withdraw";
+  version: string | null;
+  hosts: number;
+};
+
+/** Open offers by fleet, kind and version. */
+export async function countOpenOffers(db: Db): Promise<OfferCounts[]> {
+  const { rows } = await db.query<OfferCounts>(
+    `select fleet, kind, version, count(*)::int as hosts from offers where closed_at is null
+      group by 1, 2, 3 order by 1, 2, 3`,
+  );
+  return rows;
+}
+
+export type NewestRollout = {
+  fleet: string;
+  n: number;
+  state: string;
+  reason: string;
+  createdAt: Date;
+  finishedAt: Date | null;
+};
+
+/** The newest rollout of a change of each fleet. */
+export async function newestRollouts(db: Db): Promise<NewestRollout[]> {
+  const { rows } = await db.query<NewestRollout>(
+    `select distinct on (fleet) fleet, n, state, reason, created_at as "createdAt", finished_at as "finishedAt"
+       from rollouts where kind = 'change' order by fleet, n desc`,
+  );
+  return rows;
+}

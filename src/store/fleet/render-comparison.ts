@@ -1,0 +1,28 @@
+/** What a rendered configuration is compared with. */
+import type { Db } from "../database.ts";
+
+export type RunningConfig = { hash: string; body: Buffer; version: string };
+
+/** What the agent reports as applied, else what it applied last; undefined: nothing of ours. */
+export async function readRunningConfig(db: Db, uid: string): Promise<RunningConfig | undefined> {
+  const { rows } = await db.query<RunningConfig>(
+    `select encode(c.hash, 'hex') as hash, c.body, a.version from agents a
+       join configs c on c.hash = case when a.remote_config_status = 1 then a.remote_config_hash else a.applied_config_hash end
+      where a.uid = $1`,
+    [uid],
+  );
+  return rows[0];
+}
+
+export type Chosen = { uid: string; hostName: string; fleet: string | null };
+
+/** Collectors of this UID or host name, at most two: of two nobody can tell which one is meant. */
+export async function findCollectors(db: Db, named: { uid: string } | { hostName: string }): Promise<Chosen[]> {
+  const { rows } = await db.query<Chosen>(
+    `select a.uid, a.host_name as "hostName", w.fleet from agents a left join wanted w on w.host = a.uid
+      where a.kind = 'collector' and ($1::uuid is null or a.uid = $1) and ($2::text is null or lower(a.host_name) = lower($2))
+      order by a.uid limit 2`,
+    ["uid" in named ? named.uid : null, "hostName" in named ? named.hostName : null],
+  );
+  return rows;
+}

@@ -1,0 +1,56 @@
+/** What ends by itself: certificates as they were seen last, and tokens. */
+import type { CertificateFact, TokenFact } from "../../domain/notices.ts";
+import type { Db } from "../database.ts";
+
+/** Each of these places presents this now; what others presented is forgotten. */
+export async function forgetOtherPlaces(db: Db, places: readonly string[]): Promise<void> {
+  await db.query("delete from certificates where place <> all($1)", [places]);
+}
+
+export async function noteCertificate(db: Db, it: CertificateFact, now: Date): Promise<void> {
+  await db.query(
+    `insert into certificates (place, subject, fingerprint, starts_at, expires_at, seen_at) values ($1, $2, $3, $4, $5, $6)
+     on conflict (place) do update set subject = excluded.subject, fingerprint = excluded.fingerprint,
+       starts_at = excluded.starts_at, expires_at = excluded.expires_at, seen_at = excluded.seen_at`,
+    [it.place, it.subject, it.fingerprint, new Date(it.fromMs), new Date(it.toMs), now],
+  );
+}
+
+const MS = (column: string): string => `(extract(epoch from ${column}) * 1000)::float8`;
+
+export async function readCertificates(db: Db): Promise<CertificateFact[]> {
+  const { rows } = await db.query<CertificateFact>(
+    `select place, subject, fingerprint, ${MS("starts_at")} as "fromMs", ${MS("expires_at")} as "toMs"
+       from certificates order by place`,
+  );
+  return rows;
+}
+
+/** Tokens that have an end, revoked ones too. */
+export async function readEndingTokens(db: Db): Promise<TokenFact[]> {
+  const { rows } = await db.query<TokenFact>(
+    `select 'api' as what, id::text, name, ${MS("created_at")} as "fromMs", ${MS("expires_at")} as "toMs",
+        revoked_at is not null as revoked, null::text as successor
+       from api_tokens where expires_at is not null
+     union all
+     select 'enrollment', t.id::text, t.name, ${MS("t.created_at")}, ${MS("t.expires_at")}, t.revoked_at is not null,
+        (select min(n.name) from enrollment_tokens n where n.successor_of = t.id and n.revoked_at is null)
+       from enrollment_tokens t where t.expires_at is not null
+     order by 1, 3`,
+  );
+  return rows;
+}
+
+/** The head of the audit chain when it was whole last; undefined: it was not looked at yet. */
+export async function readWatchedHead(db: Db): Promise<string | undefined> {
+  const { rows } = await db.query<{ hash: string | null }>("select head_hash as hash from audit_watch");
+  return rows[0]?.hash ?? undefined;
+}
+
+export async function noteWatchedHead(db: Db, hash: string | null, now: Date): Promise<void> {
+  await db.query(
+    `insert into audit_watch (head_hash, checked_at) values ($1, $2)
+     on conflict (one) do update set head_hash = excluded.head_hash, checked_at = excluded.checked_at`,
+    [hash, now],
+  );
+}

@@ -1,0 +1,99 @@
+/** What people have to be told: an outbox, each occasion once, kept for pages; and what became of it at each receiver. */
+import { CHANNELS } from "../../domain/channels.ts";
+import type { NotificationData, NotificationKind } from "../../domain/notify/kinds.ts";
+import { notify, type Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+
+export type DeliveryRow = {
+  target: string;
+  type: string;
+  state: "waiting" | "delivered" | "failed";
+  attempts: number;
+  lastAt: Date | null;
+  nextAt: Date | null;
+  deliveredAt: Date | null;
+  errorCode: string | null;
+  errorMessage: string | null;
+};
+export type NotificationRow = {
+  id: bigint;
+  uid: string;
+  kind: string;
+  at: Date;
+  data: Record<string, unknown>;
+  onlyTarget: string | null;
+  /** When every receiver had it; null also when there is none. */
+  deliveredAt: Date | null;
+  routedAt: Date | null;
+  settledAt: Date | null;
+};
+
+const COLUMNS = `id, uid, kind, at, data, only_target as "onlyTarget", delivered_at as "deliveredAt",
+  routed_at as "routedAt", settled_at as "settledAt"`;
+
+type Note<K extends NotificationKind> = {
+  /** Names the occasion. */
+  key: string;
+  kind: K;
+  at: Date;
+  data: NotificationData[K];
+  onlyTarget?: string;
+};
+
+/**
+ * Notes an occasion inside the caller's transaction, so that it is told exactly when its change is. False when it was noted
+ * before. `data` never holds a secret.
+ */
+export const noteNotification = async <K extends NotificationKind>(tx: Db, note: Note<K>): Promise<boolean> =>
+  (await insert(tx, note)) !== undefined;
+
+/** A message for one receiver that says that it arrives; `uid` names the occasion. Its id. */
+export async function noteTest(tx: Db, uid: string, data: NotificationData["test"], at: Date): Promise<bigint> {
+  const id = await insert(tx, { key: `test:${uid}`, kind: "test", at, data, onlyTarget: data.target });
+  if (id === undefined) throw new Error("two tests have one id");
+  return id;
+}
+
+async function insert<K extends NotificationKind>(
+  tx: Db,
+  { key, kind, at, data, onlyTarget }: Note<K>,
+): Promise<bigint | undefined> {
+  const { rows } = await tx.query<{ id: bigint }>(
+    `insert into notifications (key, kind, at, data, only_target) values ($1, $2, $3, $4, $5)
+     on conflict (key) do nothing returning id`,
+    [key, kind, at, jsonb(data), onlyTarget ?? null],
+  );
+  if (rows[0] !== undefined) await notify(tx, CHANNELS.notifications);
+  return rows[0]?.id;
+}
+
+/**
+ * Git no longer allows a version that somebody chose: told once per choice, in the transaction that drops it. `chosenAt`
+ * names the choice; `because` says what changed in Git, for example "the range is >=0.163.0 now".
+ */
+export async function noteChoiceDropped(
+  tx: Db,
+  { chosenAt, ...data }: NotificationData["choice_dropped"] & { chosenAt: Date },
+  at: Date,
+): Promise<void> {
+  const key = `choice_dropped:${data.fleet}:${data.version}:${chosenAt.toISOString()}`;
+  await noteNotification(tx, { key, kind: "choice_dropped", at, data });
+}
+
+/** The newest first, those before `before` only. */
+export async function listNotifications(
+  db: Db,
+  { before, kind, limit }: { before?: bigint | undefined; kind?: string | undefined; limit: number },
+): Promise<NotificationRow[]> {
+  const { rows } = await db.query<NotificationRow>(
+    `select ${COLUMNS} from notifications
+      where ($1::bigint is null or id < $1) and ($2::text is null or kind = $2) order by id desc limit $3`,
+    [before ?? null, kind ?? null, limit],
+  );
+  return rows;
+}
+
+export async function readNotification(db: Db, id: bigint): Promise<NotificationRow | undefined> {
+  const { rows } = await db.query<NotificationRow>(`select ${COLUMNS} from notifications where id = $1`, [id]);
+  return rows[0];
+}

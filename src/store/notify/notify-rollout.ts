@@ -1,0 +1,79 @@
+/** What people are told of rollouts: each occasion once, in the transaction that makes it so. */
+import type { NotificationData } from "../../domain/notify/kinds.ts";
+import type { FinalState } from "../../domain/rollout/phases.ts";
+import type { Db } from "../database.ts";
+import { noteNotification } from "./notifications.ts";
+import type { HeldChange, RolloutRow, WaveRow } from "../rollout/rollouts.ts";
+
+type Name = Pick<RolloutRow, "fleet" | "n">;
+const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
+
+/** The wave waits for somebody: once each time it asks. */
+export async function noteApprovalNeeded(
+  tx: Db,
+  row: Name & { policy: Pick<RolloutRow["policy"], "approvalTimeoutMs"> },
+  wave: Pick<WaveRow, "k" | "name" | "approval" | "askedAt">,
+  at: Date,
+): Promise<void> {
+  const askedAt = wave.askedAt ?? at;
+  const { approvalTimeoutMs } = row.policy;
+  await noteNotification(tx, {
+    key: `approval_needed:${nameOf(row)}/${wave.k}:${askedAt.toISOString()}`,
+    kind: "approval_needed",
+    at,
+    data: {
+      fleet: row.fleet,
+      n: row.n,
+      wave: wave.name,
+      people: wave.approval === "two_person" ? 2 : 1,
+      until: approvalTimeoutMs === null ? null : new Date(askedAt.getTime() + approvalTimeoutMs).toISOString(),
+    },
+  });
+}
+
+/** More failures than the policy allows: once each time it stops for them. */
+export async function noteThreshold(
+  tx: Db,
+  row: Name,
+  { reason, action }: Pick<NotificationData["threshold_reached"], "reason" | "action">,
+  at: Date,
+): Promise<void> {
+  const key = `threshold_reached:${nameOf(row)}:${at.toISOString()}`;
+  const data = { fleet: row.fleet, n: row.n, reason, action };
+  await noteNotification(tx, { key, kind: "threshold_reached", at, data });
+}
+
+/** The rollout waits for a person although nobody paused it and no threshold is exceeded. */
+export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at: Date): Promise<void> {
+  const key = `rollout_paused:${nameOf({ fleet, n })}:${at.toISOString()}`;
+  await noteNotification(tx, { key, kind: "rollout_paused", at, data: { fleet, n, reason } });
+}
+
+/** What a newer change replaced is told by that one. */
+const ENDS = {
+  succeeded: "rollout_succeeded",
+  failed: "rollout_failed",
+  rolled_back: "rollout_rolled_back",
+  aborted: "rollout_aborted",
+  superseded: null,
+} as const satisfies Record<FinalState, string | null>;
+
+/** The end of a rollout of a change, once per run: one that is taken up again ends again. */
+export async function noteRolloutEnd(
+  tx: Db,
+  { kind, fleet, n, run, version, commit }: Pick<RolloutRow, "kind" | "fleet" | "n" | "run" | "version" | "commit">,
+  outcome: FinalState,
+  reason: string,
+  at: Date,
+): Promise<void> {
+  const told = ENDS[outcome];
+  if (kind !== "change" || told === null) return;
+  const data = { fleet, n, version, commit, reason };
+  await noteNotification(tx, { key: `rollout_end:${nameOf({ fleet, n })}:${run}`, kind: told, at, data });
+}
+
+/** The change is not planned again until somebody decides. */
+export async function noteHeld(tx: Db, fleet: string, { n, because, at }: HeldChange): Promise<void> {
+  const key = `change_held:${fleet}/${n ?? "none"}:${at}`;
+  await noteNotification(tx, { key, kind: "change_held", at: new Date(at), data: { fleet, n, because } });
+}

@@ -1,0 +1,238 @@
+/**
+ * A job as the activity that carries it out reads and writes it. Each write names the state that it was decided from: of two
+ * that work on it at once (one was believed dead) the second changes nothing. Locks: the rollout first, then the job.
+ */
+import { mayLeave } from "../../domain/agents/offer-gate.ts";
+import type { ExecutorSpec } from "../../domain/executor/executors.ts";
+import { appendAudit } from "../auth/audit.ts";
+import { transaction, notify, type Db, type Pool } from "../database.ts";
+import { CHANNELS } from "../../domain/channels.ts";
+import { lockAgainstFreeze } from "../freeze/freezes.ts";
+import { jsonb } from "../jsonb.ts";
+import { readRollout } from "../rollout/rollouts.ts";
+import { readWindowGate } from "../rollout/window-gate.ts";
+
+export type Job = {
+  id: string;
+  fleet: string;
+  n: number;
+  executor: string;
+  definition: ExecutorSpec;
+  params: Record<string, unknown>;
+  direction: "forward" | "back" | "take_back";
+  distribution: string;
+  version: string;
+  state: "waiting" | "launching" | "running" | "ended";
+  externalId: string | null;
+  externalStatus: string | null;
+  launchedAt: Date | null;
+  deadlineAt: Date | null;
+  cancelledAt: Date | null;
+  tries: number;
+  nextAt: Date | null;
+};
+export type JobTarget = {
+  host: string;
+  attempt: number;
+  hostName: string;
+  os: string;
+  arch: string;
+  state: "waiting" | "handed" | "failed";
+  tries: number;
+  nextMs: number | null;
+  /** Its offer is open, its host does not report the version yet, and it can still get it this way. */
+  isNeeded: boolean;
+  isWithdrawn: boolean;
+  /** Another job that has not ended works on the host. */
+  isBusy: boolean;
+  archive: { fileName: string; sha256: string } | null;
+};
+
+/** Undefined: there is none, or its rows are gone. */
+export async function readJob(db: Db, id: string): Promise<{ job: Job; targets: JobTarget[] } | undefined> {
+  const { rows } = await db.query<Job>(
+    `select id, fleet, n, executor, definition, params, direction, distribution, version, state, external_id as "externalId",
+        external_status as "externalStatus", launched_at as "launchedAt", deadline_at as "deadlineAt",
+        cancelled_at as "cancelledAt", tries, next_at as "nextAt" from executor_jobs where id = $1`,
+    [id],
+  );
+  const job = rows[0];
+  if (job === undefined) return undefined;
+  const targets = await db.query<JobTarget>(
+    `select t.host, t.attempt, t.host_name as "hostName", coalesce(c.os, '') as os, coalesce(c.arch, '') as arch, t.state,
+        t.tries, extract(epoch from t.next_at)::float8 * 1000 as "nextMs", t.withdrawn_at is not null as "isWithdrawn",
+        exists (select from executor_targets b join executor_jobs k on k.id = b.job where b.host = t.host and b.job <> t.job
+          and k.state in ('launching', 'running') and k.ended_at is null) as "isBusy",
+        coalesce(o.id is not null and t.state <> 'failed' and a.finished_at is null and a.phase in ('offered', 'rolling_back'), false) as "isNeeded",
+        case when f.sha256 is null then null else jsonb_build_object('fileName', f.file_name,
+          'sha256', encode(f.sha256, 'hex')) end as archive
+       from executor_targets t join executor_jobs j on j.id = t.job left join agents c on c.uid = t.host
+         left join offers o on o.job = t.job and o.host = t.host and o.closed_at is null
+         left join attempts a on a.fleet = j.fleet and a.n = j.n and a.host = t.host and a.attempt = t.attempt
+         left join artifacts f on f.distribution = j.distribution and f.version = j.version and f.os = c.os and f.arch = c.arch
+           and f.state = 'verified'
+      where t.job = $1 order by t.host_name, t.host`,
+    [id],
+  );
+  return { job, targets: targets.rows };
+}
+
+/**
+ * The moment before something leaves: its rollout locked against a new hold, these hosts' offers open. Notes that they are
+ * sent and returns those hosts; under a hold or a freeze none.
+ */
+async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date): Promise<string[]> {
+  await lockAgainstFreeze(tx);
+  const row = await readRollout(tx, job.fleet, job.n, "share");
+  if (row === undefined) return [];
+  const window = await readWindowGate(tx, row, now);
+  const outside = row.state === "waiting_window" || (!window.open && window.why === "frozen");
+  const gate = { direction: job.direction, holds: row.holds, ending: row.ending !== null, sentBefore: false, outside };
+  if (!mayLeave(gate)) return [];
+  const { rows } = await tx.query<{ host: string }>(
+    `update offers set sent_at = coalesce(sent_at, $3) where job = $1 and host = any($2::uuid[]) and closed_at is null
+      returning host`,
+    [job.id, hosts, now],
+  );
+  return rows.map(({ host }) => host);
+}
+
+/** Nothing left: it is held, or was closed meanwhile. Else the hosts whose launch begins now, and is noted before it does. */
+export async function beginLaunch(pool: Pool, job: Job, hosts: readonly string[], now: Date): Promise<string[]> {
+  return transaction(pool, async (tx) => {
+    const sending = await markSending(tx, job, hosts, now);
+    if (sending.length === 0) return [];
+    const { rowCount } = await tx.query(
+      `update executor_jobs set state = 'launching', launched_at = $3
+        where id = $1 and state = $2 and launched_at is not distinct from $4`,
+      [job.id, job.state, now, job.launchedAt],
+    );
+    if (rowCount !== 1) throw new Overtaken();
+    return sending;
+  });
+}
+
+/** Somebody else works on the same job, and was faster: read it again. */
+export class Overtaken extends Error {
+  override readonly name = "Overtaken";
+}
+
+const tell = (tx: Db, { fleet, n }: Job): Promise<unknown> => notify(tx, CHANNELS.rollouts, `${fleet}/${n}`);
+
+/** AWX has it. `deadline`: it is cancelled then. */
+export async function markLaunched(
+  pool: Pool,
+  job: Job,
+  launched: { id: string; status: string; deadline: Date },
+  now: Date,
+): Promise<void> {
+  await transaction(pool, async (tx) => {
+    const { rowCount } = await tx.query(
+      `update executor_jobs set state = 'running', external_id = $2, external_status = $3, deadline_at = $4, tries = 0,
+          next_at = null, error_code = null, error_message = null where id = $1 and state = 'launching'`,
+      [job.id, launched.id, launched.status, launched.deadline],
+    );
+    if (rowCount !== 1) throw new Overtaken();
+    const handed = await tx.query(
+      "update executor_targets set state = 'handed', handed_at = $2 where job = $1 and state = 'waiting'",
+      [job.id, now],
+    );
+    const object = `rollout/${job.fleet}/${job.n}`;
+    const detail = { executor: job.executor, job: launched.id, version: job.version, hosts: handed.rowCount };
+    await appendAudit(tx, { principal: "system", action: "executor.launch", object, outcome: "accepted", detail }, now);
+    await tell(tx, job);
+  });
+}
+
+/** What AWX said last. `deadline`: it runs now, and its time begins. */
+export async function markSeen(db: Db, job: Job, status: string, nextAt: Date, deadline?: Date): Promise<void> {
+  await db.query(
+    `update executor_jobs set external_status = $2, next_at = $3, deadline_at = coalesce($4, deadline_at), tries = 0,
+        error_code = null, error_message = null where id = $1 and state = 'running'`,
+    [job.id, status, nextAt, deadline ?? null],
+  );
+  if (deadline !== undefined) await tell(db, job);
+}
+
+type Why = { code: string; message: string };
+
+/** A try failed, and is made again at `nextAt`. */
+export async function markTrouble(db: Db, job: Job, why: Why, nextAt: Date): Promise<void> {
+  await db.query(
+    `update executor_jobs set tries = tries + 1, next_at = $2, error_code = $3, error_message = $4
+      where id = $1 and ended_at is null`,
+    [job.id, nextAt, why.code, why.message],
+  );
+}
+
+/** Looked at again then, for no failure. */
+export async function postponeJob(db: Db, job: Job, nextAt: Date): Promise<void> {
+  await db.query("update executor_jobs set next_at = $2 where id = $1 and ended_at is null", [job.id, nextAt]);
+}
+
+export async function markCancelled(db: Db, job: Job, now: Date): Promise<void> {
+  await db.query(
+    "update executor_jobs set cancelled_at = coalesce(cancelled_at, $2), next_at = null, tries = 0 where id = $1",
+    [job.id, now],
+  );
+}
+
+export type TargetFailure = Why & { host: string };
+
+/** These hosts do not get it this way. Their attempts are judged by it at once. */
+export async function failTargets(db: Db, job: Job, failures: readonly TargetFailure[]): Promise<void> {
+  if (failures.length === 0) return;
+  await db.query(
+    `update executor_targets t set state = 'failed', error_code = x.code, error_message = x.message
+       from jsonb_to_recordset($2) as x(host uuid, code text, message text)
+      where t.job = $1 and t.host = x.host and t.state <> 'failed'`,
+    [job.id, jsonb(failures)],
+  );
+  await tell(db, job);
+}
+
+/** Nothing more is done for it. */
+export async function endJob(
+  pool: Pool,
+  job: Job,
+  end: { status: string | null; failures: readonly TargetFailure[] },
+  now: Date,
+): Promise<void> {
+  await transaction(pool, async (tx) => {
+    await failTargets(tx, job, end.failures);
+    await tx.query(
+      `update executor_jobs set state = 'ended', ended_at = $2, external_status = coalesce($3, external_status), next_at = null
+        where id = $1 and ended_at is null`,
+      [job.id, now, end.status],
+    );
+    await tell(tx, job);
+  });
+}
+
+/** One request of a webhook begins. False: it is held, or its offer was closed meanwhile. */
+export async function beginRequest(pool: Pool, job: Job, host: string, now: Date): Promise<boolean> {
+  return transaction(pool, async (tx) => {
+    if ((await markSending(tx, job, [host], now)).length === 0) return false;
+    await tx.query("update executor_targets set tries = tries + 1, next_at = null where job = $1 and host = $2", [
+      job.id,
+      host,
+    ]);
+    return true;
+  });
+}
+
+export async function markHanded(db: Db, job: Job, host: string, now: Date): Promise<void> {
+  await db.query(
+    `update executor_targets set state = 'handed', handed_at = $3, error_code = null, error_message = null
+      where job = $1 and host = $2 and state = 'waiting'`,
+    [job.id, host, now],
+  );
+  await tell(db, job);
+}
+
+export async function markRequestFailed(db: Db, job: Job, why: TargetFailure, nextAt: Date): Promise<void> {
+  await db.query(
+    "update executor_targets set next_at = $3, error_code = $4, error_message = $5 where job = $1 and host = $2",
+    [job.id, why.host, nextAt, why.code, why.message],
+  );
+}

@@ -1,0 +1,172 @@
+/**
+ * Open offers as the process that holds the agent's connection reads them: complete, with the hold of their rollout. The
+ * rollout's row is locked in shared mode first: a pause that commits before us is seen, one that comes later finds
+ * `sent_at` set. A freeze is ordered the same way, by its own lock. Whoever opens or closes offers takes the same locks in the same order (rollout, then offer).
+ */
+import { CHANNELS } from "../../domain/channels.ts";
+import type { GateFacts, OfferDirection } from "../../domain/agents/offer-gate.ts";
+import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
+import { frozenAt } from "../../domain/rollout/freeze.ts";
+import type { Holds } from "../../domain/rollout/holds.ts";
+import type { Db } from "../database.ts";
+import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
+
+export type OfferedArtifact = { id: string; fileName: string; sha256: Buffer; bundle: string };
+export type OpenOffer = {
+  id: string;
+  /** UID of the collector. */
+  host: string;
+  kind: "package" | "config" | "withdraw";
+  direction: OfferDirection;
+  fleet: string;
+  /** Null: a first install, which belongs to no rollout. */
+  n: number | null;
+  version: string | null;
+  /** Of a package or a withdrawal: the configuration that it hands over. */
+  configHash: Buffer | null;
+  /** Rendered bytes of `configHash`. */
+  body: Buffer | null;
+  packagesHash: Buffer | null;
+  artifact: OfferedArtifact | null;
+  sentAt: Date | null;
+  tokenAt: Date | null;
+  holds: Holds;
+  ending: string | null;
+  waitsForWindow: boolean;
+  /** Its fleet is frozen, and its rollout is not a revert. */
+  isFrozen: boolean;
+  isFirstConfig: boolean;
+  /** The other part of this attempt was sent before: the host is between the two parts of its change. */
+  isSecondPart: boolean;
+};
+
+type Row = Omit<OpenOffer, "artifact" | "isFrozen"> & {
+  isRevert: boolean;
+  recipient: string;
+  artifactId: string | null;
+  fileName: string | null;
+  sha256: Buffer | null;
+  bundle: string | null;
+};
+
+/** `r`: the rollout whose hold and end count for the offer. */
+const selectOffers = (join: string): string =>
+  `select o.id, o.host, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash", c.body,
+     o.packages_hash as "packagesHash", a.id as "artifactId", a.file_name as "fileName", a.sha256, a.bundle,
+     o.sent_at as "sentAt", o.token_at as "tokenAt", coalesce(r.holds, '{}') as holds, r.ending,
+     coalesce(r.state = 'waiting_window', false) as "waitsForWindow", coalesce(r.is_revert, false) as "isRevert",
+     coalesce((select t.first_config from targets t where t.fleet = o.fleet and t.n = o.n and t.host = o.host), false)
+       as "isFirstConfig",
+     exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
+       and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null) as "isSecondPart"
+   from offers o ${join}
+     left join configs c on c.hash = o.config_hash left join artifacts a on a.id = o.artifact
+   where o.recipient = any($1::uuid[]) and o.closed_at is null`;
+
+const OF_ROLLOUTS = `${selectOffers("join rollouts r using (fleet, n)")} order by o.fleet, o.n, o.opened_at for share of r`;
+
+/** A first install is stopped with its fleet's catch-up, and with a rollout that moves hosts to the same version. */
+const OF_FIRST_INSTALLS = `with open as materialized (
+    select fleet, n, version, holds - 'revoked' as holds, ending from rollouts where finished_at is null
+      and fleet in (select fleet from offers where recipient = any($1::uuid[]) and closed_at is null and n is null)
+    order by fleet, n for share)
+  ${selectOffers(`left join lateral (select x.holds, x.ending, null::text as state, false as is_revert from open x
+    where x.fleet = o.fleet and (x.holds <> '{}' or x.ending is not null) and (x.n = 0 or (x.version = o.version
+      and exists (select from targets t where t.fleet = x.fleet and t.n = x.n and t.to_version is not null)))
+    limit 1) r on true`)} and o.n is null`;
+
+/**
+ * The open offers of these recipients, their rollouts locked against a new hold or freeze until the transaction ends. One
+ * for each recipient: a first install, else the oldest.
+ */
+export async function lockOpenOffers(
+  tx: Db,
+  recipients: readonly string[],
+  now = new Date(),
+): Promise<Map<string, OpenOffer>> {
+  await lockAgainstFreeze(tx);
+  const ofRollouts = await tx.query<Row>(OF_ROLLOUTS, [recipients]);
+  const ofFirstInstalls = await tx.query<Row>(OF_FIRST_INSTALLS, [recipients]);
+  const rows = [...ofFirstInstalls.rows, ...ofRollouts.rows];
+  const freezes = rows.length === 0 ? [] : await readFreezes(tx, now, [...new Set(rows.map(({ fleet }) => fleet))]);
+  const offers = new Map<string, OpenOffer>();
+  for (const { recipient, artifactId, fileName, sha256, bundle, isRevert, ...offer } of rows) {
+    const complete = artifactId !== null && fileName !== null && sha256 !== null && bundle !== null;
+    const artifact = complete ? { id: artifactId, fileName, sha256, bundle } : null;
+    const isFrozen = !isRevert && frozenAt(freezes, offer.fleet, now.getTime()) !== null;
+    if (!offers.has(recipient)) offers.set(recipient, { ...offer, artifact, isFrozen });
+  }
+  return offers;
+}
+
+/** The facts that decide whether this offer may be sent. */
+export const gateOf = (offer: OpenOffer): GateFacts => ({
+  direction: offer.direction,
+  holds: offer.holds,
+  ending: offer.ending !== null,
+  outside: (offer.waitsForWindow || offer.isFrozen) && !offer.isSecondPart && !offer.isFirstConfig,
+  sentBefore: offer.sentAt !== null,
+  followsPackage: offer.isSecondPart && offer.kind === "config",
+});
+
+export type Sending = { offer: string; withToken: boolean };
+
+/** Notes that these offers leave now. Returns those that do: the others were closed meanwhile and must not. */
+export async function markAllSent(tx: Db, sendings: readonly Sending[], now: Date): Promise<Set<string>> {
+  if (sendings.length === 0) return new Set();
+  const ordered = sendings.toSorted((a, b) => (a.offer < b.offer ? -1 : 1));
+  const { rows } = await tx.query<{ id: string }>(
+    `update offers o set sent_at = coalesce(o.sent_at, $3), token_at = case when s.token then $3 else o.token_at end
+     from unnest($1::uuid[], $2::boolean[]) as s(id, token) where o.id = s.id and o.closed_at is null returning o.id`,
+    [ordered.map((s) => s.offer), ordered.map((s) => s.withToken), now],
+  );
+  return new Set(rows.map((row) => row.id));
+}
+
+/**
+ * Offers that never arrived, under a hold: closed, and their attempts wait as if they had not been opened. Whoever calls
+ * holds the locks of `lockOpenOffers`.
+ */
+export async function takeBackLost(tx: Db, offers: readonly string[], now: Date): Promise<void> {
+  if (offers.length === 0) return;
+  await tx.query(
+    `with closed as (
+       update offers o set closed_at = $2, close_reason = 'held before it arrived'
+        where o.id = any($1::uuid[]) and o.closed_at is null
+        returning o.fleet, o.n, o.host, o.attempt),
+     waiting as (
+       update attempts a set phase = 'pending', part = null, since = $2, offered_at = null, deadline_at = null
+         from closed x where a.fleet = x.fleet and a.n = x.n and a.host = x.host and a.attempt = x.attempt
+          and a.phase = 'offered' returning a.fleet, a.n)
+     select pg_notify($3, fleet || '/' || n) from (select distinct fleet, n from waiting) x`,
+    [offers, now, CHANNELS.rollouts],
+  );
+}
+
+/** `lockOpenOffers` for one recipient. */
+export const lockOpenOffer = async (tx: Db, recipient: string, now = new Date()): Promise<OpenOffer | undefined> =>
+  (await lockOpenOffers(tx, [recipient], now)).get(recipient);
+
+/** `markAllSent` for one offer: false when it must not leave any more. */
+export const markSent = async (tx: Db, offer: string, now: Date, withToken: boolean): Promise<boolean> =>
+  (await markAllSent(tx, [{ offer, withToken }], now)).has(offer);
+
+/**
+ * Recipients with an open offer that was never sent, whose token was minted before `halfSpent` (null: tokens never age),
+ * or whose configuration left before `unanswered` and is still being applied. At most `limit`, oldest first.
+ */
+export async function recipientsDue(
+  db: Db,
+  before: { halfSpent: Date | null; unanswered: Date },
+  limit: number,
+): Promise<string[]> {
+  const { rows } = await db.query<{ recipient: string }>(
+    `select recipient from offers where closed_at is null and job is null
+       and (sent_at is null or (kind <> 'config' and token_at < $1::timestamptz)
+         or (kind = 'config' and sent_at < $3
+           and exists (select from agents a where a.uid = recipient and a.remote_config_status = $4)))
+     order by opened_at limit $2`,
+    [before.halfSpent, limit, before.unanswered, CONFIG_STATUS.applying],
+  );
+  return rows.map((row) => row.recipient);
+}

@@ -1,0 +1,204 @@
+/** New rollouts of many fleets, each with its waves, targets and those left out: one statement for each kind of row. */
+import { CHANNELS } from "../../domain/channels.ts";
+import { deriveState, type Derived } from "../../domain/rollout/derive-state.ts";
+import { isHeld, type Holds } from "../../domain/rollout/holds.ts";
+import type { LeftOut, PlanTarget } from "../../domain/rollout/plan/plan.ts";
+import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
+import type { Stop } from "../../domain/rollout/plan/stops.ts";
+import { windowsAt } from "../../domain/rollout/window/windows.ts";
+import type { AuditEntry } from "../auth/audit.ts";
+import type { Db } from "../database.ts";
+import { appendEvents } from "../events.ts";
+import { jsonb } from "../jsonb.ts";
+import { notePaused } from "../notify/notify-rollout.ts";
+import { readRestoreHolds } from "../restore.ts";
+import { tellStatistics } from "../statistics.ts";
+
+export type NewRollout = {
+  fleet: string;
+  n: number;
+  wantedKey: string;
+  commit: string;
+  distribution: string | null;
+  version: string | null;
+  policy: FrozenPolicy;
+  /** The version choice that caused it; null: a commit did. */
+  chosen: { by: string; reason: string; at: string } | null;
+  targets: readonly PlanTarget[];
+  /** Who would get it and may not: named on the rollout's page, ended before it begins. */
+  leftOut: readonly LeftOut[];
+  isRevert?: boolean;
+  /** Inherited from earlier stops. */
+  holds?: Holds;
+  stops?: readonly Stop[];
+};
+
+/**
+ * Creates rollouts of fleets whose rows the caller has locked, and takes their numbers. One of a revoked release is held from
+ * its first moment, and so is each during a restore. Returns what belongs into the audit log.
+ */
+export async function createRollouts(tx: Db, rollouts: readonly NewRollout[], now: Date): Promise<AuditEntry[]> {
+  if (rollouts.length === 0) return [];
+  const held = await readRevokedHolds(tx, rollouts);
+  const restoring = await readRestoreHolds(tx);
+  const begun = rollouts.map((it) => {
+    const holds = { ...restoring, ...it.holds, ...held.get(`${it.distribution} ${it.version}`) };
+    return { ...it, holds, isInheriting: isHeld(it.holds ?? {}), derived: beginState(it, holds, now) };
+  });
+  await insertRollouts(tx, begun, now);
+  await insertWaves(tx, rollouts);
+  const all = rollouts.flatMap(({ fleet, n, targets }) => targets.map((target, ord) => ({ ...target, fleet, n, ord })));
+  await insertTargets(tx, all, { joined: false, wave: null, now });
+  await insertLeftOut(tx, rollouts, now);
+  await tx.query("update fleets set next_n = next_n + 1, predecessors = '[]' where name = any($1)", [
+    rollouts.map(({ fleet }) => fleet),
+  ]);
+  await announceAll(tx, begun);
+  for (const it of begun) if (it.isInheriting) await notePaused(tx, it, it.derived.reason, now);
+  return rollouts.map(toAudit);
+}
+
+function beginState({ policy }: NewRollout, holds: Holds, now: Date): Derived {
+  const at = windowsAt(policy.windows, now.getTime());
+  return deriveState({
+    kind: "change",
+    state: "preparing",
+    reason: "",
+    holds,
+    ending: null,
+    prepared: false,
+    approvals: {},
+    waves: policy.waves.map(({ name, approval }, k) => ({
+      k,
+      name,
+      approval,
+      state: "pending",
+      askedMs: null,
+      bakeUntilMs: null,
+    })),
+    approvalTimeoutMs: policy.approvalTimeoutMs,
+    ...(at.open ? {} : { closedUntilMs: at.opensMs }),
+  });
+}
+
+/** The holds of what was revoked before, by distribution and version. */
+export async function readRevokedHolds(
+  db: Db,
+  of: readonly Pick<NewRollout, "distribution" | "version">[],
+): Promise<Map<string, Holds>> {
+  const { rows } = await db.query<{ distribution: string; version: string; holds: Holds }>(
+    `select distribution, version, revoked_hold(distribution, version) as holds from releases
+      where revoked_at is not null and (distribution, version) in (select * from unnest($1::text[], $2::text[]))`,
+    [of.map((it) => it.distribution), of.map((it) => it.version)],
+  );
+  return new Map(rows.map(({ distribution, version, holds }) => [`${distribution} ${version}`, holds]));
+}
+
+type Begun = NewRollout & { holds: Holds; derived: Derived };
+
+async function insertRollouts(tx: Db, begun: readonly Begun[], now: Date): Promise<void> {
+  const rows = begun.map(({ targets, leftOut: _named, derived, chosen, ...it }) => ({
+    ...it,
+    chosenBy: chosen?.by ?? null,
+    chosenReason: chosen?.reason ?? null,
+    chosenAt: chosen?.at ?? null,
+    size: targets.length,
+    state: derived.state,
+    reason: derived.reason,
+    nextWhat: derived.next?.what ?? null,
+    nextAt: timeOf(derived.next?.atMs ?? null),
+  }));
+  await tx.query(
+    `insert into rollouts (fleet, n, kind, wanted_key, commit, distribution, version, policy, size, created_at, holds, state,
+       reason, next_what, next_at, chosen_by, chosen_reason, chosen_at, is_revert, earlier_stops, baseline)
+     select r.fleet, r.n, 'change', r."wantedKey", r.commit, r.distribution, r.version, r.policy, r.size, $2, r.holds, r.state,
+         r.reason, r."nextWhat", r."nextAt", r."chosenBy", r."chosenReason", r."chosenAt",
+         coalesce(r."isRevert", false), coalesce(r.stops, '[]'), (select baseline from fleets where name = r.fleet)
+       from jsonb_to_recordset($1) as r(fleet text, n int, "wantedKey" text, commit text, distribution text, version text,
+         policy jsonb, size int, holds jsonb, state text, reason text, "nextWhat" text, "nextAt" timestamptz, "chosenBy" text,
+         "chosenReason" text, "chosenAt" timestamptz, "isRevert" boolean, stops jsonb)`,
+    [jsonb(rows), now],
+  );
+}
+
+const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
+
+async function insertWaves(tx: Db, rollouts: readonly NewRollout[]): Promise<void> {
+  const rows = rollouts.flatMap(({ fleet, n, policy }) =>
+    policy.waves.map((wave, k) => ({ ...wave, fleet, n, k, selects: wave.selector !== null })),
+  );
+  await tx.query(
+    `insert into waves (fleet, n, k, name, up_to, selects, approval, bake_ms)
+     select w.fleet, w.n, w.k, w.name, w."upTo", w.selects, w.approval, w."bakeMs"
+       from jsonb_to_recordset($1) as w(fleet text, n int, k int, name text, "upTo" jsonb, selects boolean, approval text,
+         "bakeMs" bigint)`,
+    [jsonb(rows)],
+  );
+}
+
+export type NewTarget = PlanTarget & { fleet: string; n: number; ord: number };
+
+/** Targets with their first attempt. One that is there already stays as it is. */
+export async function insertTargets(
+  tx: Db,
+  targets: readonly NewTarget[],
+  at: { joined: boolean; wave: number | null; now: Date },
+): Promise<void> {
+  if (targets.length === 0) return;
+  await tx.query(
+    `with t as (
+       insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
+         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until)
+       select t.fleet, t.n, t.host, t."hostName", t.ord, $3, t."fromVersion", decode(t."fromConfig", 'hex'), t."toVersion",
+         decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2, t."backVersion",
+         decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false), t."bakeUntil"
+         from jsonb_to_recordset($1) as t(fleet text, n int, host uuid, "hostName" text, ord int, "fromVersion" text,
+           "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[],
+           "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz)
+       on conflict do nothing returning fleet, n, host, attempt, bake_until)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before)
+     select fleet, n, host, attempt, 'forward', $3, $4, $4, bake_until from t`,
+    [jsonb(targets), at.joined, at.wave, at.now],
+  );
+  await tellStatistics(tx, targets.length);
+}
+
+/** Targets that were cancelled before the rollout began: they count for no share and no threshold. */
+async function insertLeftOut(tx: Db, rollouts: readonly NewRollout[], now: Date): Promise<void> {
+  const rows = rollouts.flatMap(({ fleet, n, version, targets, leftOut }) =>
+    leftOut.map((one, i) => ({ ...one, fleet, n, version, ord: targets.length + i })),
+  );
+  if (rows.length === 0) return;
+  await tx.query(
+    `with x as (select * from jsonb_to_recordset($1) as x(fleet text, n int, host uuid, "hostName" text, code text,
+         message text, version text, ord int)),
+     t as (
+       insert into targets (fleet, n, host, host_name, ord, from_version, from_config_hash, to_version)
+       select x.fleet, x.n, x.host, x."hostName", x.ord, nullif(c.version, ''), c.remote_config_hash,
+           case when x.code = 'downgrade_not_allowed' then x.version end
+         from x join agents c on c.uid = x.host on conflict do nothing returning fleet, n, host, attempt)
+     insert into attempts (fleet, n, host, attempt, direction, phase, code, error, since, progress_at, finished_at)
+     select t.fleet, t.n, t.host, t.attempt, 'forward', 'cancelled', x.code, x.message, $2, $2, $2
+       from t join x using (fleet, n, host)`,
+    [jsonb(rows), now],
+  );
+}
+
+const toAudit = ({ fleet, n, commit, version, targets, leftOut, chosen }: NewRollout): AuditEntry => {
+  const left = leftOut.length === 0 ? {} : { leftOut: leftOut.length };
+  const detail = { commit, version, targets: targets.length, ...left, ...(chosen !== null && { chosenBy: chosen.by }) };
+  return { principal: "system", action: "rollout.plan", object: `rollout/${fleet}/${n}`, outcome: "accepted", detail };
+};
+
+/** Observers and pages are told of each. */
+async function announceAll(tx: Db, begun: readonly Begun[]): Promise<void> {
+  const names = begun.map(({ fleet, n }) => `${fleet}/${n}`);
+  await tx.query("select pg_notify($1, name) from unnest($2::text[]) as r(name)", [CHANNELS.rollouts, names]);
+  await appendEvents(
+    tx,
+    begun.map(({ fleet, n, derived }) => ({
+      topic: `rollout:${fleet}/${n}`,
+      data: { fleet, n, state: derived.state },
+    })),
+  );
+}

@@ -1,0 +1,208 @@
+/**
+ * What a plan reads of many fleets at once. Each kind of row is one statement for all of them, joined here: a plan over two
+ * hundred fleets costs the database as many statements as a plan of one.
+ */
+import type { Phase } from "../../domain/rollout/phases.ts";
+import type { TriedChange } from "../../domain/rollout/plan/plan-target.ts";
+import type { Db } from "../database.ts";
+import { FLEET_COLUMNS, NEW_FLEET, type FleetRow } from "../rollout/rollouts.ts";
+import type { Wanted } from "../fleet/desired-state.ts";
+
+/**
+ * Settings for the statements of a plan, until the transaction ends. Their cost is guessed high, so compiling them would cost
+ * more than running them. What was planned while a table was small, also checks of foreign keys, would read all of it for each
+ * row of a rollout of a hundred thousand.
+ */
+export async function tunePlanning(tx: Db): Promise<void> {
+  await tx.query("discard plans");
+  await tx.query("select set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true)");
+}
+
+/** Releases that the plan is about, against being revoked meanwhile. Before fleets: whoever revokes locks in this order. */
+export async function holdReleases(
+  tx: Db,
+  releases: readonly { distribution: string; version: string }[],
+): Promise<void> {
+  await tx.query(
+    `select from releases where (distribution, version) in (select * from unnest($1::text[], $2::text[]))
+      order by distribution, version for share`,
+    [releases.map((one) => one.distribution), releases.map((one) => one.version)],
+  );
+}
+
+/** The rows of these fleets, made where there is none, locked in one order: one planner at a time for each fleet. */
+export async function lockFleets(tx: Db, names: readonly string[]): Promise<Map<string, FleetRow>> {
+  await tx.query(
+    "insert into fleets (name) select name from unnest($1::text[]) as f(name) order by name on conflict do nothing",
+    [names],
+  );
+  const { rows } = await tx.query<FleetRow>(
+    `select ${FLEET_COLUMNS} from fleets where name = any($1) order by name for update`,
+    [names],
+  );
+  return new Map(rows.map((row) => [row.name, row]));
+}
+
+/** The rows of these fleets as they are, or as they would be made. */
+export async function readFleetRows(db: Db, names: readonly string[]): Promise<Map<string, FleetRow>> {
+  const { rows } = await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = any($1)`, [names]);
+  const known = new Map(rows.map((row) => [row.name, row]));
+  return new Map(names.map((name) => [name, known.get(name) ?? { ...NEW_FLEET, name }]));
+}
+
+export type HostHistory = {
+  /** What was written of it last; null for a host that no plan has seen. */
+  wanted: Wanted | null;
+  /** The fleet that it was in last. */
+  formerFleet: string | null;
+  openIn: "none" | "catch_up" | "rollout";
+  /** Towards what its catch-up waits that has not begun. */
+  waiting: TriedChange | null;
+  /** Fleets whose active rollout has it as a target. */
+  targetIn: readonly string[];
+  stepDown: string | null;
+  last: (TriedChange & { phase: Phase; direction: string }) | null;
+  /** What its catch-up was refused a short while ago, for a reason that nobody has taken away. */
+  refused: TriedChange | null;
+  /** What its last attempt failed at, if that was a catch-up. */
+  failed: TriedChange | null;
+  /** What a person stopped its last catch-up from. */
+  aborted: TriedChange | null;
+};
+export const NO_HISTORY: HostHistory = {
+  wanted: null,
+  formerFleet: null,
+  openIn: "none",
+  waiting: null,
+  targetIn: [],
+  stepDown: null,
+  last: null,
+  refused: null,
+  failed: null,
+  aborted: null,
+};
+
+/** Refusals that only a change at the host ends; one that nobody sees is asked again after a while. */
+const LASTING_REFUSALS = [
+  "capability_off",
+  "updater_missing",
+  "updater_mismatch",
+  "wrong_distribution",
+  "unsupported_platform",
+];
+const UPDATER_REFUSALS = ["updater_missing", "updater_mismatch"];
+const REFUSED_MS = 10 * 60_000;
+
+/** What was planned for these hosts, and what the engine did with them before. */
+export async function readHistories(
+  db: Db,
+  hosts: readonly string[],
+  now: Date,
+): Promise<(host: string) => HostHistory> {
+  const histories = new Map<string, HostHistory>();
+  const note = (host: string, facts: Partial<HostHistory>): void => {
+    histories.set(host, { ...(histories.get(host) ?? NO_HISTORY), ...facts });
+  };
+  for (const { formerFleet, ...wanted } of await readWanted(db, hosts)) note(wanted.host, { wanted, formerFleet });
+  for (const { host, ...open } of await readOpen(db, hosts)) note(host, open);
+  for (const { host, ...facts } of await readEnded(db, hosts, now)) note(host, facts);
+  for (const { host, stepDown } of await readStepsDown(db, hosts)) note(host, { stepDown });
+  for (const { host, fleets } of await readTargetsOf(db, hosts)) note(host, { targetIn: fleets });
+  return (host) => histories.get(host) ?? NO_HISTORY;
+}
+
+type Former = Pick<HostHistory, "formerFleet">;
+
+async function readWanted(db: Db, hosts: readonly string[]): Promise<(Wanted & Former)[]> {
+  const { rows } = await db.query<Omit<Wanted, "left"> & Former & { leftCode: string | null; leftNote: string }>(
+    `select host, fleet, coalesce(fleet, former_fleet) as "formerFleet", fleet_reason as reason, distribution, version, encode(config_hash, 'hex') as config,
+        render_error as "renderError", commit, left_code as "leftCode", left_note as "leftNote"
+       from wanted where host = any($1::uuid[])`,
+    [hosts],
+  );
+  return rows.map(({ leftCode, leftNote, ...row }) => ({
+    ...row,
+    left: leftCode === null ? null : { code: leftCode, message: leftNote },
+  }));
+}
+
+type Open = { host: string } & Pick<HostHistory, "openIn" | "waiting">;
+
+/** Open attempts; of two for one host, that of a catch-up counts. */
+async function readOpen(db: Db, hosts: readonly string[]): Promise<Open[]> {
+  const { rows } = await db.query<Open>(
+    `select distinct on (a.host) a.host, case when r.kind = 'catch_up' then 'catch_up' else 'rollout' end as "openIn",
+        case when r.kind = 'catch_up' and a.phase = 'pending' then jsonb_build_object('toVersion', t.to_version,
+          'toConfig', encode(t.to_config_hash, 'hex')) end as waiting
+       from attempts a join rollouts r using (fleet, n) join targets t using (fleet, n, host)
+      where a.host = any($1::uuid[]) and a.finished_at is null and a.attempt = t.attempt
+        and (a.phase <> 'pending' or r.finished_at is null)
+      order by a.host, (r.kind = 'catch_up') desc`,
+    [hosts],
+  );
+  return rows;
+}
+
+type Ended = { host: string } & Pick<HostHistory, "last" | "refused" | "failed" | "aborted">;
+
+/** The attempt of each that ended last. */
+async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<Ended[]> {
+  const { rows } = await db.query<
+    Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted", boolean>
+  >(
+    `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and finished_at > $3
+          and not (code = any($4) and exists (select from agents u where u.collector_uid = l.host and u.link = 'linked'))
+          as "isRefused", n = 0 and phase in ('failed', 'rolled_back') as "isFailed",
+        n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted"
+       from (select distinct on (a.host) a.host, a.n, coalesce(a.code, '') as code, a.phase,
+             coalesce(a.failure_class, '') as failure_class, a.finished_at,
+             jsonb_build_object('fromVersion', t.from_version, 'fromConfig', encode(t.from_config_hash, 'hex'), 'phase', a.phase,
+               'direction', a.direction, 'toVersion', t.to_version, 'toConfig', encode(t.to_config_hash, 'hex')) as last
+           from attempts a join targets t using (fleet, n, host)
+          where a.host = any($1::uuid[]) and a.finished_at is not null order by a.host, a.finished_at desc) l`,
+    [hosts, LASTING_REFUSALS, new Date(now.getTime() - REFUSED_MS), UPDATER_REFUSALS],
+  );
+  return rows.map(({ host, last, isRefused, isFailed, isAborted }) => ({
+    host,
+    last,
+    refused: isRefused ? last : null,
+    failed: isFailed ? last : null,
+    aborted: isAborted ? last : null,
+  }));
+}
+
+/** Where the last success of each came from. */
+async function readStepsDown(db: Db, hosts: readonly string[]): Promise<{ host: string; stepDown: string | null }[]> {
+  const { rows } = await db.query<{ host: string; stepDown: string | null }>(
+    `select distinct on (a.host) a.host,
+        case when a.direction = 'back' then t.to_version else t.from_version end as "stepDown"
+       from attempts a join targets t using (fleet, n, host)
+      where a.host = any($1::uuid[]) and a.phase = 'succeeded' and t.to_version is not null
+      order by a.host, a.finished_at desc`,
+    [hosts],
+  );
+  return rows;
+}
+
+async function readTargetsOf(db: Db, hosts: readonly string[]): Promise<{ host: string; fleets: string[] }[]> {
+  const { rows } = await db.query<{ host: string; fleets: string[] }>(
+    `select t.host, array_agg(t.fleet) as fleets from rollouts r join targets t using (fleet, n)
+      where r.kind = 'change' and r.state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded')
+        and t.host = any($1::uuid[]) group by t.host`,
+    [hosts],
+  );
+  return rows;
+}
+
+export type Build = { distribution: string; version: string; os: string; arch: string };
+export const buildText = ({ distribution, version, os, arch }: Build): string =>
+  [distribution, version, os, arch].join(" ");
+
+/** Archives that a host can be given, as `buildText`: verified, kept and not revoked. A signed way back needs one. */
+export async function readOfferable(db: Db): Promise<Set<string>> {
+  const { rows } = await db.query<Build>(
+    `select f.distribution, f.version, f.os, f.arch from artifacts f left join releases r using (distribution, version)
+      where f.state = 'verified' and r.revoked_at is null`,
+  );
+  return new Set(rows.map(buildText));
+}

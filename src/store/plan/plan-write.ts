@@ -1,0 +1,165 @@
+/** What a plan writes besides new rollouts: joiners, the standing catch-up of a fleet, what is superseded, and its decision. */
+import type { Holds } from "../../domain/rollout/holds.ts";
+import type { PlanTarget } from "../../domain/rollout/plan/plan.ts";
+import type { AuditEntry } from "../auth/audit.ts";
+import type { Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+import { insertTargets, type NewRollout } from "./plan-create.ts";
+import { readRestoreHolds } from "../restore.ts";
+import { changeRollout } from "../rollout/rollout-state.ts";
+import { readRollout, type Baseline, type HeldChange, type RolloutName } from "../rollout/rollouts.ts";
+import { tellStatistics } from "../statistics.ts";
+import { unsend } from "../offer/withdraw-offers.ts";
+
+/** Hosts that came after the plan go to the last wave, at its end; they count for no share. */
+export async function joinRollout(
+  tx: Db,
+  fleet: string,
+  n: number,
+  targets: readonly PlanTarget[],
+  now: Date,
+): Promise<void> {
+  if (targets.length === 0) return;
+  const { rows } = await tx.query<{ last: number; next: number; running: boolean }>(
+    `select (select max(k) from waves where fleet = $1 and n = $2) as last,
+        (select coalesce(max(ord) + 1, 0) from targets where fleet = $1 and n = $2) as next,
+        exists (select from waves where fleet = $1 and n = $2 and state in ('running', 'baking')
+          and k = (select max(k) from waves where fleet = $1 and n = $2)) as running`,
+    [fleet, n],
+  );
+  const at = rows[0];
+  if (at === undefined) return;
+  const wave = at.running ? at.last : null;
+  const all = targets.map((target, i) => ({ ...target, fleet, n, ord: at.next + i }));
+  await changeRollout(tx, { fleet, n }, now, () => insertTargets(tx, all, { joined: true, wave, now }));
+}
+
+/** Hosts whose catch-up has not begun and must not any more. */
+export async function dropWaiting(tx: Db, fleet: string, hosts: readonly string[], now: Date): Promise<void> {
+  if (hosts.length === 0) return;
+  await changeRollout(tx, { fleet, n: 0 }, now, () =>
+    tx.query(
+      `update attempts a set phase = 'cancelled', code = 'superseded', error = '', since = $3, finished_at = $3
+       from targets t where a.fleet = $1 and a.n = 0 and a.host = any($2::uuid[]) and a.phase = 'pending'
+        and a.finished_at is null and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
+      [fleet, hosts, now],
+    ),
+  );
+}
+
+/**
+ * Standing catch-ups go by the policy that Git has now: a rollout keeps the one that it was planned with, a catch-up has no
+ * plan to keep to. One statement for all fleets.
+ */
+export async function followPolicies(
+  tx: Db,
+  policies: readonly { fleet: string; policy: NewRollout["policy"] }[],
+  now: Date,
+): Promise<void> {
+  const { rows } = await tx.query<{ fleet: string }>(
+    `update rollouts r set policy = p.policy from jsonb_to_recordset($1) as p(fleet text, policy jsonb)
+      where r.fleet = p.fleet and r.n = 0 and r.finished_at is null and r.policy is distinct from p.policy returning r.fleet`,
+    [jsonb(policies)],
+  );
+  for (const { fleet } of rows) await changeRollout(tx, { fleet, n: 0 }, now);
+}
+
+export type CatchUpPlan = Omit<NewRollout, "n" | "wantedKey" | "leftOut" | "chosen">;
+
+/**
+ * The standing catch-up of a fleet takes these hosts, each as its next attempt, behind those that it has: who came first is
+ * offered first. Hosts that it is busy with stay as they are.
+ */
+export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<void> {
+  const standing = await readRollout(tx, it.fleet, 0, "update");
+  // A person has aborted it: that ends first, and is seen by the next plan.
+  if (standing !== undefined && standing.ending !== null && standing.finishedAt === null) return;
+  // One that stood at a restore was paused then, and may have been resumed since.
+  const holds: Holds = { ...(standing === undefined && (await readRestoreHolds(tx))), ...it.holds };
+  await tx.query(
+    `insert into rollouts (fleet, n, kind, wanted_key, commit, distribution, version, policy, size, created_at, state, prepared_at, holds)
+     values ($1, 0, 'catch_up', 'catch-up', $2, $3, $4, $5, $6, $7, 'running', $7, coalesce(revoked_hold($3, $4), '{}') || $8::jsonb)
+     on conflict (fleet, n) do update set commit = excluded.commit, distribution = excluded.distribution,
+       version = excluded.version, policy = excluded.policy, size = excluded.size,
+       holds = (rollouts.holds - 'revoked') || excluded.holds, ending = null, ended_by = null, finished_at = null, state = case when rollouts.finished_at is null then rollouts.state else 'running' end`,
+    [it.fleet, it.commit, it.distribution, it.version, jsonb(it.policy), it.targets.length, now, jsonb(holds)],
+  );
+  await tx.query(
+    `insert into waves (fleet, n, k, name, state, started_at, size) values ($1, 0, 0, 'catch-up', 'running', $2, $3)
+     on conflict (fleet, n, k) do update set state = 'running', started_at = excluded.started_at, finished_at = null,
+       size = excluded.size`,
+    [it.fleet, now, it.targets.length],
+  );
+  await tx.query(
+    `with wanted as (
+       select * from jsonb_to_recordset($2) as t(host uuid, "hostName" text, ord int, "fromVersion" text, "fromConfig" text,
+           "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], "isFirstConfig" boolean)
+        where not exists (select from attempts a where a.fleet = $1 and a.n = 0 and a.host = t.host and a.finished_at is null)),
+     t as (
+       insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
+         way_back, unhealthy_before, first_config)
+       select $1, 0, w.host, w."hostName", w.ord + (select coalesce(max(ord) + 1, 0) from targets where fleet = $1 and n = 0), 0, w."fromVersion", decode(w."fromConfig", 'hex'), w."toVersion",
+         decode(w."toConfig", 'hex'), w."wayBack", w."unhealthyBefore", coalesce(w."isFirstConfig", false) from wanted w
+       on conflict (fleet, n, host) do update set attempt = targets.attempt + 1, host_name = excluded.host_name,
+         ord = excluded.ord, from_version = excluded.from_version, from_config_hash = excluded.from_config_hash,
+         to_version = excluded.to_version, to_config_hash = excluded.to_config_hash, way_back = excluded.way_back,
+         unhealthy_before = excluded.unhealthy_before, first_config = excluded.first_config
+       returning host, attempt)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
+     select $1, 0, host, attempt, 'forward', 0, $3, $3 from t`,
+    [it.fleet, jsonb(it.targets.map((target, ord) => ({ ...target, ord }))), now],
+  );
+  await tellStatistics(tx, it.targets.length);
+  await changeRollout(tx, { fleet: it.fleet, n: 0 }, now);
+}
+
+/** No new offers; what is in flight finishes, then the next change is planned. Returns what belongs into the audit log. */
+export async function supersedeRollout(
+  tx: Db,
+  fleet: string,
+  n: number,
+  because: string,
+  now: Date,
+): Promise<AuditEntry[]> {
+  const { rowCount } = await tx.query(
+    `update rollouts set ending = 'supersede', ended_by = $3
+      where fleet = $1 and n = $2 and ending is null and finished_at is null`,
+    [fleet, n, jsonb({ at: now.toISOString(), by: "system", reason: because })],
+  );
+  if (rowCount === 0) return [];
+  await changeRollout(tx, { fleet, n }, now, (row) => unsend(tx, row, now, "superseded"));
+  const object = `rollout/${fleet}/${n}`;
+  return [{ principal: "system", action: "rollout.supersede", object, outcome: "accepted", detail: { because } }];
+}
+
+export type FleetDecision = {
+  fleet: string;
+  commit: string;
+  /** The version choice that was compared. */
+  choice: string | null;
+  changeKey: string;
+  isPlanned: boolean;
+  isNew: boolean;
+  /** Held without a rollout that ended badly. */
+  hold: HeldChange | null;
+  baseline: Baseline | null;
+  predecessors: readonly RolloutName[];
+  /** It is the predecessor's after a rename. */
+  plannedKey: string | null;
+  catchUpAbortedKey: string | null;
+};
+
+/** What the planner has seen and decided of fleets. A new change, and one that is planned after all, lifts a hold. */
+export async function writeFleetStates(tx: Db, decisions: readonly FleetDecision[]): Promise<void> {
+  if (decisions.length === 0) return;
+  await tx.query(
+    `update fleets f set seen_commit = d.commit, seen_choice = d.choice, change_key = d."changeKey",
+        planned_key = case when d."isPlanned" then d."changeKey" else d."plannedKey" end,
+        baseline = d.baseline, predecessors = d.predecessors, catch_up_aborted_key = d."catchUpAbortedKey",
+        held = case when d.hold is not null then d.hold when d."isNew" or d."isPlanned" then null else f.held end
+       from jsonb_to_recordset($1) as d(fleet text, commit text, choice bigint, "changeKey" text, "isPlanned" boolean,
+         "isNew" boolean, hold jsonb, baseline jsonb, predecessors jsonb, "plannedKey" text, "catchUpAbortedKey" text)
+      where f.name = d.fleet`,
+    [jsonb(decisions)],
+  );
+}

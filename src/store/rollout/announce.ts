@@ -1,0 +1,40 @@
+/**
+ * Telling that a rollout changed. Observers are woken each time; pages get one event per second and rollout, and a new state
+ * at once. What a second swallowed is owed, and told by whoever watches (`announceDue`).
+ */
+import { CHANNELS } from "../../domain/channels.ts";
+import type { RolloutState } from "../../domain/rollout/phases.ts";
+import { notify, type Db } from "../database.ts";
+import { appendEvent, appendEvents } from "../events.ts";
+
+const topicOf = (fleet: string, n: number): string => `rollout:${fleet}/${n}`;
+
+/** Tells observers and pages that something of this rollout changed; they read the rows. Call it in its transaction. */
+export async function announce(tx: Db, fleet: string, n: number, state: RolloutState): Promise<void> {
+  await notify(tx, CHANNELS.rollouts, `${fleet}/${n}`);
+  const { rows } = await tx.query<{ isNow: boolean; rev: number }>(
+    `with a as (select announced_state is distinct from $3 or announced_at is null
+         or announced_at <= clock_timestamp() - interval '1 s' as is_now from rollouts where fleet = $1 and n = $2 for update)
+     update rollouts r set announced_state = $3, announce_due = not a.is_now,
+         announced_at = case when a.is_now then clock_timestamp() else r.announced_at end
+       from a where r.fleet = $1 and r.n = $2 returning a.is_now as "isNow", r.rev::float8 as rev`,
+    [fleet, n, state],
+  );
+  const [told] = rows;
+  if (told?.isNow === true) await appendEvent(tx, topicOf(fleet, n), { fleet, n, state, rev: told.rev });
+}
+
+/** Tells what is owed for a second. A rollout that is being changed at this moment is told by that change, or next time. */
+export async function announceDue(db: Db): Promise<void> {
+  const { rows } = await db.query<{ fleet: string; n: number; state: RolloutState; rev: number }>(
+    `update rollouts r set announce_due = false, announced_at = clock_timestamp(), announced_state = r.state
+       from (select fleet, n from rollouts where announce_due and announced_at <= clock_timestamp() - interval '1 s'
+         for update skip locked) d
+      where r.fleet = d.fleet and r.n = d.n returning r.fleet, r.n, r.state, r.rev::float8 as rev`,
+  );
+  if (rows.length === 0) return;
+  await appendEvents(
+    db,
+    rows.map(({ fleet, n, state, rev }) => ({ topic: topicOf(fleet, n), data: { fleet, n, state, rev } })),
+  );
+}

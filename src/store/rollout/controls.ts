@@ -1,0 +1,322 @@
+/**
+ * One control in one transaction: judged on the locked row, applied, audited, announced, and its answer kept under the
+ * idempotency key. API and worker both come here, so a pause holds whether or not a worker lives.
+ */
+import {
+  describeHolds,
+  clearedHolds,
+  isHeld,
+  needsReasonToResume,
+  type HoldEntry,
+  type Holds,
+} from "../../domain/rollout/holds.ts";
+import {
+  countedApprovals,
+  judgeControl,
+  type ApprovalEntry,
+  type ControlAsk,
+  type ControlName,
+} from "../../domain/rollout/check-control.ts";
+import { isFinalPhase, isFinalState, type Ending, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
+import { appendAudit } from "../auth/audit.ts";
+import { transaction, type Db, type Pool } from "../database.ts";
+import { readEvidence, waiveEvidence } from "./evidence.ts";
+import { jsonb } from "../jsonb.ts";
+import { answerKey, requestIdOf } from "./rollout-requests.ts";
+import { changeRollout } from "./rollout-state.ts";
+import {
+  IS_CHANGED,
+  lockFleet,
+  MAY_RETRY,
+  readControlView,
+  readRollout,
+  readWaves,
+  type RolloutRow,
+} from "./rollouts.ts";
+import { countWave } from "./targets.ts";
+import { unsend } from "../offer/withdraw-offers.ts";
+import { measureAnew } from "./window-gate.ts";
+
+export type ControlCall = ControlAsk & {
+  fleet: string;
+  n: number;
+  /** The same key never takes effect twice. */
+  key: string;
+  /** What a message to Temporal says of its sender. */
+  claimed?: string | undefined;
+  /** Names of fields in the message that are not ours. */
+  extraKeys?: string[] | undefined;
+  /** Why the message is refused as a whole, whatever the rollout's state. */
+  unreadable?: string | undefined;
+};
+export type Applied =
+  | { outcome: "applied"; changed: boolean; state: RolloutState; message: string; reopened: boolean }
+  | { outcome: "refused"; code: "control_conflict" | "reason_required" | "not_found"; because: string };
+
+/** Applies `call` at most once. A refusal is audited too and changes nothing. */
+export async function applyControl(pool: Pool, call: ControlCall, now: Date): Promise<Applied> {
+  return transaction(pool, async (tx) => {
+    const { fleet, n, control } = call;
+    const before = await recall(tx, call);
+    if (before !== undefined) return before;
+    // Planner, end of a rollout and this take their locks in one order: fleet, then rollout.
+    if (control === "retry" || control === "rollback") {
+      await lockFleet(tx, fleet);
+      // Reopening changes the catch-up too, and offer delivery locks a fleet's rollouts in the order of their numbers.
+      await readRollout(tx, fleet, 0, "update");
+    }
+    const row = await readRollout(tx, fleet, n, "update");
+    if (row === undefined) return refuse(tx, call, "not_found", `rollout ${fleet}/${n} does not exist`, now);
+    if (call.unreadable !== undefined) return refuse(tx, call, "control_conflict", call.unreadable, now);
+    const waves = await readWaves(tx, fleet, n);
+    const verdict = judgeControl(await readControlView(tx, row, waves), call);
+    if (verdict.do === "refuse") return refuse(tx, call, verdict.code, verdict.because, now);
+    const reopened = verdict.do === "apply" && isFinalState(row.state);
+    if (verdict.do === "apply") await changeRollout(tx, row, now, () => EFFECTS[control](tx, row, call, now));
+    const after = (await readRollout(tx, fleet, n)) ?? row;
+    const changed = verdict.do === "apply";
+    const message = verdict.do === "nothing" ? verdict.message : describe(control, row.holds, after);
+    const applied: Applied = { outcome: "applied", changed, state: after.state, message, reopened };
+    await appendAudit(tx, { ...auditOf(call), outcome: "accepted", detail: { ...detailOf(call), changed } }, now);
+    await tx.query("insert into idempotency (key, principal, action, answer, at) values ($1, $2, $3, $4, $5)", [
+      keyOf(call),
+      call.principal,
+      actionOf(call),
+      jsonb(applied),
+      now,
+    ]);
+    return applied;
+  });
+}
+
+const actionOf = ({ control }: ControlCall): string => `rollout.${control}`;
+/** A key is one person's and one action's: somebody else's key is another. */
+const keyOf = (call: ControlCall): string => answerKey(call, requestIdOf(call));
+/** As keys were written before principals were part of them. */
+const oldKeyOf = (call: ControlCall): string => answerKey(call, call.key);
+const detailOf = ({ wave, reason, via, extraKeys }: ControlCall): Record<string, unknown> => ({
+  via,
+  ...(extraKeys === undefined ? {} : { extraKeys }),
+  ...(wave === undefined ? {} : { wave }),
+  ...(reason === undefined || reason === "" ? {} : { reason }),
+});
+const auditOf = (call: ControlCall) => ({
+  principal: call.principal,
+  claimed: call.claimed,
+  action: actionOf(call),
+  object: `rollout/${call.fleet}/${call.n}`,
+});
+
+/** What the same call was answered before; undefined when it is new. */
+export async function recallControl(db: Db, call: ControlCall): Promise<Applied | undefined> {
+  const { rows } = await db.query<{ answer: Applied }>(
+    "select answer from idempotency where key = $1 or (key = $2 and principal = $3)",
+    [keyOf(call), oldKeyOf(call), call.principal],
+  );
+  return rows[0]?.answer;
+}
+
+async function recall(tx: Db, call: ControlCall): Promise<Applied | undefined> {
+  await tx.query("select pg_advisory_xact_lock(hashtextextended($1, 7))", [keyOf(call)]);
+  return recallControl(tx, call);
+}
+
+async function refuse(
+  tx: Db,
+  call: ControlCall,
+  code: "control_conflict" | "reason_required" | "not_found",
+  because: string,
+  now: Date,
+): Promise<Applied> {
+  await appendAudit(tx, { ...auditOf(call), outcome: "refused", code, detail: { ...detailOf(call), because } }, now);
+  return { outcome: "refused", code, because };
+}
+
+function describe(control: ControlName, holds: Holds, after: RolloutRow): string {
+  if (control === "resume") return `cleared: ${describeHolds(holds)}`;
+  return after.next === null ? after.reason : `${after.reason}; next: ${after.next.what}`;
+}
+
+type Effect = (tx: Db, row: RolloutRow, call: ControlCall, now: Date) => Promise<void>;
+const EFFECTS: Record<ControlName, Effect> = {
+  pause: async (tx, row, call, now) => {
+    await setHolds(tx, row, { ...row.holds, operator: entryOf(call, now) });
+    await unsend(tx, row, now);
+  },
+  resume: async (tx, row, _call, now) => {
+    await liftStops(tx, row);
+    await acceptMissingEvidence(tx, row, now);
+    await measureAnew(tx, row, now);
+    await setHolds(tx, row, clearedHolds(row.holds), row.holds.threshold === undefined ? undefined : now);
+    if (row.holds.operator?.by === "system")
+      await tx.query("update waves set resumed_at = $3 where fleet = $1 and n = $2 and state = 'running'", [
+        row.fleet,
+        row.n,
+        now,
+      ]);
+    if (row.holds.approval_timeout !== undefined)
+      await tx.query("update waves set asked_at = $3 where fleet = $1 and n = $2 and state = 'waiting_approval'", [
+        row.fleet,
+        row.n,
+        now,
+      ]);
+  },
+  abort: async (tx, row, call, now) => {
+    await setEnding(tx, row, "abort", entryOf(call, now));
+    await unsend(tx, row, now);
+  },
+  approve: async (tx, row, call, now) => {
+    const waves = await readWaves(tx, row.fleet, row.n);
+    const wave = waves.find(({ state }) => state === "waiting_approval");
+    if (wave === undefined) return;
+    const entry: ApprovalEntry = { principal: call.principal, at: now.toISOString(), reason: call.reason ?? "" };
+    if (call.signIn?.isOidc === true) entry.isOidc = true;
+    const earlier = countedApprovals(wave.approval, row.approvals[String(wave.k)] ?? [], call.signIn);
+    const approvals = { ...row.approvals, [wave.k]: [...earlier, entry] };
+    await tx.query("update rollouts set approvals = $3 where fleet = $1 and n = $2", [
+      row.fleet,
+      row.n,
+      jsonb(approvals),
+    ]);
+  },
+  retry: async (tx, row, _call, now) => {
+    await measureAnew(tx, row, now);
+    await liftStops(tx, row);
+    // Retrying a host while the rollout runs forgives no failure.
+    const isStopped = isHeld(row.holds) || isFinalState(row.state) || row.kind === "catch_up";
+    await setHolds(tx, row, clearedHolds(row.holds), isStopped ? now : undefined);
+    if (isFinalState(row.state)) await reopen(tx, row, now);
+    await retryTargets(tx, row, now);
+  },
+  rollback: async (tx, row, call, now) => {
+    await setHolds(tx, row, clearedHolds(row.holds), now);
+    await unsend(tx, row, now);
+    const entry = entryOf(call, now);
+    if (isFinalState(row.state)) await reopen(tx, row, now, { ending: "rollback", entry });
+    else await setEnding(tx, row, "rollback", entry);
+  },
+};
+
+/** Continuing a rollout that carries a stopped change lifts that stop for later rollouts too. */
+const liftStops = (tx: Db, { fleet, n }: RolloutRow): Promise<unknown> =>
+  tx.query(
+    `update rollouts set earlier_stops = jsonb_path_query_array(earlier_stops, '$[*] ? (@.isCarried == false)')
+      where fleet = $1 and n = $2 and earlier_stops <> '[]'`,
+    [fleet, n],
+  );
+
+/** One resume with a reason overrides both a threshold and the lack of a healthy host that the same failures caused. */
+async function acceptMissingEvidence(tx: Db, row: RolloutRow, now: Date): Promise<void> {
+  if (row.kind === "catch_up" || row.ending !== null || !needsReasonToResume(row.holds)) return;
+  const waves = await readWaves(tx, row.fleet, row.n);
+  const wave =
+    waves.find(({ state }) => state === "running" || state === "baking") ??
+    waves.findLast(({ state }) => state === "ended");
+  if (wave === undefined) return;
+  if (row.holds.no_evidence === undefined) {
+    const { phases } = await countWave(tx, { ...row, k: wave.k, direction: "forward", now });
+    const isOpen = wave.state === "running" && (Object.keys(phases) as Phase[]).some((phase) => !isFinalPhase(phase));
+    if (isOpen || (await readEvidence(tx, row, wave.k)).healthy > 0) return;
+  }
+  await waiveEvidence(tx, row, wave.k);
+}
+
+const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
+  at: now.toISOString(),
+  by: call.claimed === undefined ? call.principal : `${call.principal} (says ${call.claimed})`,
+  reason: call.reason ?? "",
+});
+
+/** `countFrom`: both failure counts start at zero from then on. */
+export async function setHolds(tx: Db, row: RolloutRow, holds: Holds, countFrom?: Date): Promise<void> {
+  await tx.query(
+    "update rollouts set holds = $3, failures_from = coalesce($4, failures_from) where fleet = $1 and n = $2",
+    [row.fleet, row.n, jsonb(holds), countFrom ?? null],
+  );
+}
+
+/** `entry`: who or what asked for it, and why. */
+export const setEnding = (tx: Db, row: RolloutRow, ending: Ending, entry: HoldEntry): Promise<unknown> =>
+  tx.query("update rollouts set ending = $3, ended_by = $4 where fleet = $1 and n = $2", [
+    row.fleet,
+    row.n,
+    ending,
+    jsonb(entry),
+  ]);
+
+/** A finished rollout runs again, as the next run of the same workflow id. Its hold on the change is lifted. */
+async function reopen(tx: Db, row: RolloutRow, now: Date, back?: { ending: Ending; entry: HoldEntry }): Promise<void> {
+  const ending = back?.ending ?? null;
+  await tx.query(
+    `update rollouts set run = run + 1, state = case when $3::text is null then 'preparing' else 'rolling_back' end,
+        ending = $3, ended_by = $4, finished_at = null, approvals = case when state = 'aborted' then '{}' else approvals end,
+        prepared_at = case when $3::text is null and kind = 'change' then null else prepared_at end
+      where fleet = $1 and n = $2`,
+    [row.fleet, row.n, ending, back === undefined ? null : jsonb(back.entry)],
+  );
+  if (ending === null)
+    await tx.query(
+      "update waves set asked_at = null, bake_until = null, evidence_waived = false where fleet = $1 and n = $2",
+      [row.fleet, row.n],
+    );
+  await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [row.fleet, row.n]);
+  if (row.kind === "change" && row.state === "succeeded") await withdrawSuccess(tx, row, now);
+}
+
+/** Its change is no longer known to be good: the baseline before it counts again, and catch-up must not spread it. */
+async function withdrawSuccess(tx: Db, { fleet, n }: RolloutRow, now: Date): Promise<void> {
+  await tx.query(
+    "update fleets set baseline = (select baseline from rollouts where fleet = $1 and n = $2) where name = $1",
+    [fleet, n],
+  );
+  await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
+    await unsend(tx, catchUp, now, "superseded");
+    await tx.query(
+      `update attempts set phase = 'cancelled', code = 'superseded', error = '', since = $2, finished_at = $2
+        where fleet = $1 and n = 0 and phase = 'pending' and finished_at is null`,
+      [fleet, now],
+    );
+  });
+}
+
+/**
+ * The next attempt for every target that did not succeed. While a rollout runs they join the wave that it is in; a finished
+ * one goes through the waves that they belong to again, and waves that never began begin.
+ */
+async function retryTargets(tx: Db, row: RolloutRow, now: Date): Promise<void> {
+  const ended = isFinalState(row.state);
+  const wave = ended ? null : await currentWave(tx, row);
+  await tx.query(
+    `with again as (
+       update targets t set attempt = t.attempt + 1, wave = coalesce($4, t.wave), was_changed = t.n > 0 and ${IS_CHANGED}
+         from attempts a
+        where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
+          and a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}
+        returning t.host, t.attempt, t.wave, a.not_before)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before)
+     select $1, $2, host, attempt, 'forward', wave, $3, $3, not_before from again`,
+    [row.fleet, row.n, now, wave],
+  );
+  // all waves are over and a threshold holds the end: the last one has something to do again
+  if (!ended)
+    return void (await tx.query(
+      `update waves w set state = 'pending', finished_at = null where w.fleet = $1 and w.n = $2 and w.k = $3 and w.n > 0
+          and w.state in ('ended', 'skipped', 'cancelled') and exists (select from attempts a
+            where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null)`,
+      [row.fleet, row.n, wave],
+    ));
+  await tx.query(
+    `update waves w set state = case when $2 = 0 then 'running' else 'pending' end, finished_at = null where w.fleet = $1 and w.n = $2
+        and (w.state in ('cancelled', 'skipped', 'waiting_approval', 'running', 'baking') or exists (select from attempts a
+          where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null))`,
+    [row.fleet, row.n],
+  );
+}
+
+/** k of the wave that is running, else of the next that will. */
+async function currentWave(tx: Db, row: RolloutRow): Promise<number | null> {
+  const waves = await readWaves(tx, row.fleet, row.n);
+  const running = waves.find(({ state }) => state === "running" || state === "baking");
+  const next = waves.find(({ state }) => state === "waiting_approval" || state === "pending");
+  return (running ?? next ?? waves.at(-1))?.k ?? null;
+}

@@ -1,0 +1,56 @@
+/** Rollouts that need a workflow, and those that have ended before some of their hosts. */
+import type { Db } from "../database.ts";
+
+export type OpenRollout = {
+  run: number;
+  fleet: string;
+  n: number;
+  kind: "change" | "catch_up";
+  commit: string;
+  version: string | null;
+  /** Aborted, superseded with nothing in flight, or with a rollback that has not begun: its workflow must read its rows. */
+  isOver: boolean;
+  /** It waits for a window that is open by now: it woke before the clock was put forward. */
+  isDue: boolean;
+  /** A change whose workflow has worked on it in this run: one that is started now replaces a lost one. */
+  isBegun: boolean;
+};
+
+/** Open changes, and catch-ups that end, or have a host that can be offered now or is in flight. */
+export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
+  const { rows } = await db.query<OpenRollout>(
+    `select r.fleet, r.n, r.kind, r.commit, r.version, r.run,
+        coalesce(r.ending = 'abort' or r.ending = 'rollback' and not exists (select from attempts a
+          where a.fleet = r.fleet and a.n = r.n and a.direction = 'back') or r.ending = 'supersede' and not exists (select from attempts a
+          where a.fleet = r.fleet and a.n = r.n and a.finished_at is null and a.phase <> 'pending'), false) as "isOver",
+        r.state = 'waiting_window' and coalesce(r.next_at <= $1, false) as "isDue",
+        r.kind = 'change' and r.prepared_at is not null and r.ending is null as "isBegun"
+       from rollouts r
+      where r.state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded')
+        and (r.kind = 'change' or r.ending is not null or exists (select from targets t join attempts a using (fleet, n, host, attempt)
+          join agents c on c.uid = t.host where t.fleet = r.fleet and t.n = r.n and a.finished_at is null
+            and (a.phase <> 'pending' or (c.connected and (a.not_before is null or a.not_before <= $1)))))
+      order by r.fleet, r.n`,
+    [now],
+  );
+  return rows;
+}
+
+/** Ended rollouts with attempts in flight: hosts past the stop, which always run to their end. */
+export async function stragglers(db: Db): Promise<{ fleet: string; n: number }[]> {
+  const { rows } = await db.query<{ fleet: string; n: number }>(
+    `select distinct a.fleet, a.n from attempts a join rollouts r using (fleet, n)
+      where a.finished_at is null and a.phase <> 'pending' and r.finished_at is not null`,
+  );
+  return rows;
+}
+
+/** Open changes of fleets that are not among these. */
+export async function orphanedRollouts(db: Db, fleets: readonly string[]): Promise<{ fleet: string; n: number }[]> {
+  const { rows } = await db.query<{ fleet: string; n: number }>(
+    `select fleet, n from rollouts where kind = 'change' and finished_at is null and ending is null
+       and not fleet = any($1::text[])`,
+    [fleets],
+  );
+  return rows;
+}

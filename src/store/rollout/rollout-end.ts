@@ -1,0 +1,138 @@
+/** The end of a rollout: targets not begun are closed, the change is held or proven, and pages learn why. */
+import { jsonb } from "../jsonb.ts";
+import type { HeldChange } from "./rollouts.ts";
+import { isResumable } from "../../domain/rollout/holds.ts";
+import type { FinalState } from "../../domain/rollout/phases.ts";
+import { appendAudit } from "../auth/audit.ts";
+import type { Db } from "../database.ts";
+import { announce } from "./announce.ts";
+import { noteHeld, noteRolloutEnd } from "../notify/notify-rollout.ts";
+import { getRollout, lockFleet, readRollout, type RolloutRow } from "./rollouts.ts";
+
+/** Waiting targets of an ending that is for good; after a success or failure those left offline go to catch-up as they are. */
+const CANCELS: Partial<Record<FinalState, string>> = {
+  aborted: "aborted",
+  superseded: "superseded",
+  rolled_back: "rolled_back",
+};
+
+/** Ends the rollout. Nothing happens when it has ended already, or a control came first. `because` is shown, if the outcome does not speak for itself. */
+export async function endRolloutRow(
+  tx: Db,
+  fleet: string,
+  n: number,
+  outcome: FinalState,
+  because: string | null,
+  now: Date,
+): Promise<void> {
+  const owner = await lockFleet(tx, fleet);
+  const row = await readRollout(tx, fleet, n, "update");
+  if (row === undefined || row.finishedAt !== null) return;
+  // An end with a reason of its own, such as that of a restore, does not wait for a hold.
+  if (isOvertaken(because === null ? row : { ...row, holds: {} }, outcome)) return;
+  const code = CANCELS[outcome];
+  if (code !== undefined) await cancelWaiting(tx, row, code, now);
+  await tx.query(
+    `update waves set state = 'cancelled', finished_at = $3
+      where fleet = $1 and n = $2 and state not in ('ended', 'skipped')`,
+    [fleet, n, now],
+  );
+  const reason = because ?? (await sentence(tx, row, outcome));
+  await tx.query(
+    `update rollouts set state = $3, reason = $4, next_what = null, next_at = null, wave = null, finished_at = $5,
+        ending = case when $3 = 'aborted' then 'abort' when $3 = 'superseded' then 'supersede' else ending end
+      where fleet = $1 and n = $2`,
+    [fleet, n, outcome, reason, now],
+  );
+  const isCurrent = owner.changeKey === row.wantedKey;
+  if (outcome !== "succeeded" && outcome !== "superseded" && isCurrent) await holdChange(tx, row, outcome, reason, now);
+  if (row.kind === "catch_up" && outcome === "aborted")
+    await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
+  await proveNewest(tx, fleet);
+  if (outcome === "succeeded") await makeBaseline(tx, row);
+  const object = `rollout/${fleet}/${n}`;
+  await appendAudit(
+    tx,
+    { principal: "system", action: "rollout.end", object, outcome: "accepted", detail: { outcome, reason } },
+    now,
+  );
+  await noteRolloutEnd(tx, row, outcome, reason, now);
+  await announce(tx, fleet, n, outcome);
+}
+
+/** Somebody paused, aborted or rolled back after this end was decided: what was promised to that person is done instead. */
+function isOvertaken({ ending, holds }: RolloutRow, outcome: FinalState): boolean {
+  if (outcome === "aborted" || outcome === "rolled_back") return false;
+  if (ending === "rollback" || ending === "abort") return true;
+  return outcome === "succeeded" && isResumable(holds);
+}
+
+async function cancelWaiting(tx: Db, { fleet, n }: RolloutRow, code: string, now: Date): Promise<void> {
+  await tx.query(
+    `update attempts a set phase = 'cancelled', code = $3, finished_at = $4, since = $4
+       from targets t where a.fleet = $1 and a.n = $2 and a.phase = 'pending' and a.finished_at is null
+        and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
+    [fleet, n, code, now],
+  );
+}
+
+async function sentence(tx: Db, row: RolloutRow, outcome: FinalState): Promise<string> {
+  const { fleet, n } = row;
+  const counts = (await getRollout(tx, fleet, n))?.counts;
+  if (counts === undefined) return outcome;
+  const back = row.ending === "rollback" ? await countBack(tx, row) : 0;
+  counts.succeeded -= back;
+  const phases = (["succeeded", "failed", "rolled_back", "cancelled", "pending"] as const)
+    .filter((phase) => counts[phase] > 0)
+    .map((phase) => `${counts[phase]} ${phase === "pending" ? "left offline" : phase.replace("_", " ")}`);
+  const parts = back === 0 ? phases : [`${back} back as before`, ...phases];
+  const list = parts.length === 0 ? "no targets" : parts.join(", ");
+  return outcome === "failed" ? `no target succeeded: ${list}` : `${whoEnded(row, outcome)}${list}`;
+}
+
+/** Hosts that run again what they ran before: their phase is `succeeded` too, and nobody may take it for the new version. */
+async function countBack(tx: Db, { fleet, n }: RolloutRow): Promise<number> {
+  const { rows } = await tx.query<{ back: number }>(
+    `select count(*)::int as back from targets t join attempts a using (fleet, n, host, attempt)
+      where t.fleet = $1 and t.n = $2 and a.direction = 'back' and a.phase = 'succeeded'`,
+    [fleet, n],
+  );
+  return rows[0]?.back ?? 0;
+}
+
+/** Who asked for this end, and why. A rollback that was aborted names who aborted it. */
+function whoEnded({ ending, endedBy }: RolloutRow, outcome: FinalState): string {
+  if (endedBy === null || outcome === "succeeded" || ending === null) return "";
+  const why = endedBy.reason === "" ? "" : `: ${endedBy.reason}`;
+  return `${endedBy.by === "system" ? `by itself${why}` : `by ${endedBy.by}${why}`}; `;
+}
+
+/** The same wanted state is not planned again until someone changes their mind; the fleet's page says so. */
+async function holdChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: string, now: Date): Promise<void> {
+  const held: HeldChange = {
+    n: row.n,
+    wantedKey: row.wantedKey,
+    because: `rollout ${row.n} was ${outcome.replace("_", " ")}: ${reason}`,
+    at: now.toISOString(),
+  };
+  await tx.query("update fleets set held = $2 where name = $1", [row.fleet, jsonb(held)]);
+  await noteHeld(tx, row.fleet, held);
+}
+
+/** Proven is what the newest rollout that succeeded, and was not rolled back since, has brought; nothing if there is none. */
+async function proveNewest(tx: Db, fleet: string): Promise<void> {
+  await tx.query(
+    `update fleets set (proven_version, proven_commit) = (select version, commit from rollouts
+         where fleet = $1 and kind = 'change' and state = 'succeeded' order by n desc limit 1)
+      where name = $1`,
+    [fleet],
+  );
+}
+
+async function makeBaseline(tx: Db, { fleet, n, commit, version }: RolloutRow): Promise<void> {
+  await tx.query(
+    `update fleets set baseline = $3::jsonb || jsonb_build_object('hasRun',
+         exists (select from attempts where fleet = $1 and n = $2 and phase = 'succeeded')) where name = $1`,
+    [fleet, n, jsonb({ fleet, commit, version, renderVersion: version })],
+  );
+}

@@ -1,0 +1,78 @@
+/**
+ * Who really asks (docs/adr/0014). The API writes what an authenticated person asked into a row and the update names that
+ * row; a message to Temporal that names none is automation and acts for nobody, whatever it claims.
+ */
+import { createHash } from "node:crypto";
+import type { ControlVia, SignIn } from "../../domain/rollout/check-control.ts";
+import type { ControlCall } from "./controls.ts";
+import type { Db } from "../database.ts";
+
+/** A control as it reaches the worker: nothing in it is proven but what a row says. */
+export type SentControl = ControlCall & {
+  /** Row that the API wrote. */
+  request?: string | undefined;
+};
+
+/** Principals of messages that no row stands behind. */
+const NOBODY: Record<Exclude<ControlVia, "api">, string> = {
+  signal: "temporal-signal",
+  update: "temporal-update",
+  cancel: "temporal-cancel",
+};
+const KEPT_DAYS = 30;
+
+/** One person's one control under one key, on one rollout: also the id of its update, so that no two of them meet there. */
+export const requestIdOf = ({ fleet, n, control, principal, key }: ControlCall): string =>
+  createHash("sha256")
+    .update(JSON.stringify([fleet, n, control, principal, key]))
+    .digest("hex")
+    .slice(0, 32);
+
+/** Where the answer to a request is stored in `idempotency`. Those rows never expire: a reset may come at any time. */
+export const answerKey = ({ fleet, n, control }: ControlCall, requestId: string): string =>
+  `control:${fleet}/${n}/${control}/${requestId}`;
+
+/** Writes what was asked; the same call again is the same row. Returns its id. */
+export async function writeRequest(db: Db, call: ControlCall, now: Date): Promise<string> {
+  const { fleet, n, control, principal, key, wave, reason, signIn } = call;
+  const id = requestIdOf(call);
+  await db.query(
+    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) on conflict (id) do nothing`,
+    [id, fleet, n, control, key, principal, wave ?? null, reason ?? null, now, signIn ?? null],
+  );
+  await db.query("delete from control_requests where at < $1", [new Date(now.getTime() - KEPT_DAYS * 86_400_000)]);
+  return id;
+}
+
+/** The call of the person whose row is named, with what the row says; else one of automation, with what it claims. */
+export async function identify(db: Db, { request, ...sent }: SentControl): Promise<ControlCall> {
+  const { fleet, n, control } = sent;
+  const asked = request === undefined ? undefined : await readRequest(db, request);
+  if (asked?.fleet === fleet && asked.n === n && asked.control === control)
+    return {
+      ...asked,
+      wave: asked.wave ?? undefined,
+      reason: asked.reason ?? undefined,
+      signIn: asked.signIn ?? undefined,
+      via: "api",
+    };
+  // A worker of the release before called its updates `api` and put the principal where only a claim can be.
+  const via = sent.via === "api" ? "update" : sent.via;
+  const claimed = sent.claimed ?? (sent.via === "api" ? sent.principal : undefined);
+  return { ...sent, via, claimed, principal: NOBODY[via] };
+}
+
+type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal"> & {
+  wave: string | null;
+  reason: string | null;
+  signIn: SignIn | null;
+};
+
+async function readRequest(db: Db, id: string): Promise<Asked | undefined> {
+  const { rows } = await db.query<Asked>(
+    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn" from control_requests where id = $1`,
+    [id],
+  );
+  return rows[0];
+}

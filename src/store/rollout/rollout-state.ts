@@ -1,0 +1,282 @@
+/**
+ * The state of a rollout as its workflow holds it, and the one writer of state, reason and next. Each change announces
+ * itself (store/rollout/announce).
+ */
+import { takeUp } from "../../domain/gitops/share.ts";
+import type { DecideView } from "../../domain/rollout/decide.ts";
+import { deriveState, type StateFacts } from "../../domain/rollout/derive-state.ts";
+import type { HoldEntry } from "../../domain/rollout/holds.ts";
+import type { ControlView } from "../../domain/rollout/check-control.ts";
+import type { PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
+import type { Gates } from "../../domain/rollout/policy.ts";
+import { judgeThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
+import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
+import { closedReason, openingText } from "../../domain/rollout/window/window-text.ts";
+import { announce } from "./announce.ts";
+import type { Db } from "../database.ts";
+import { countRegressed } from "./evidence.ts";
+import { noteApprovalNeeded } from "../notify/notify-rollout.ts";
+import {
+  getRollout,
+  readRollout,
+  readWaves,
+  type RolloutName,
+  type RolloutRow,
+  type WaveRow,
+  type WaveView,
+} from "./rollouts.ts";
+import { unsend } from "../offer/withdraw-offers.ts";
+import { holdWhenNothingFits, readWindowGate } from "./window-gate.ts";
+
+/** What the workflow carries: plain JSON, a few hundred bytes, never a list of hosts. */
+export type RolloutView = Omit<DecideView, "waves"> & {
+  waves: readonly (DecideView["waves"][number] & { size?: number | null; counts?: Partial<PhaseCounts> })[];
+  fleet: string;
+  n: number;
+  kind: "change" | "catch_up";
+  commit: string;
+  version: string | null;
+  run: number;
+  state: RolloutState;
+  reason: string;
+  next: { what: string; at: string | null } | null;
+  /** Who asked for the ending. Absent in histories of 0.1.0, like `readAt` and the sizes of waves. */
+  endedBy?: HoldEntry | null;
+  /** When the rows were read. */
+  readAt?: string;
+  counts: Partial<PhaseCounts>;
+  total: number;
+  control: ControlView;
+};
+
+/** Where no window is long enough a hold stops it, not the wait for one. */
+const opensMsOf = (gate: WindowGate): number | null =>
+  gate.open || gate.why === "never_fits" ? null : (gate.opensMs ?? Number.MAX_SAFE_INTEGER);
+
+/** Undefined when there is no such rollout. */
+export async function readView(db: Db, fleet: string, n: number, now: Date): Promise<RolloutView | undefined> {
+  const found = await getRollout(db, fleet, n);
+  if (found === undefined) return undefined;
+  const { counts, waves, total, policy } = found;
+  const asked = waves.find((wave) => wave.state === "waiting_approval")?.askedAt ?? null;
+  return {
+    fleet,
+    n,
+    kind: found.kind,
+    commit: found.commit,
+    version: found.version,
+    run: found.run,
+    state: found.state,
+    reason: found.reason,
+    next: found.next === null ? null : { what: found.next.what, at: found.next.at?.toISOString() ?? null },
+    holds: found.holds,
+    ending: found.ending,
+    endedBy: found.endedBy,
+    readAt: now.toISOString(),
+    prepared: found.preparedAt !== null,
+    approvals: found.approvals,
+    waves: waves.map(viewOfWave),
+    counts: withoutZeros(counts),
+    total,
+    inFlight: total - counts.pending - counts.succeeded - counts.failed - counts.rolled_back - counts.cancelled,
+    succeeded: counts.succeeded,
+    approvalDeadlineMs:
+      asked === null || policy.approvalTimeoutMs === null ? null : asked.getTime() + policy.approvalTimeoutMs,
+    windowOpensMs: opensMsOf(await readWindowGate(db, found, now)),
+    control: found.control,
+  };
+}
+
+const viewOfWave = ({ k, name, approval, state, bakeMs, size, counts }: WaveView): RolloutView["waves"][number] => ({
+  k,
+  name,
+  approval,
+  state,
+  bakeMs,
+  size,
+  counts: withoutZeros(counts),
+});
+const withoutZeros = (counts: PhaseCounts): Partial<PhaseCounts> =>
+  Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+
+/**
+ * The way to change a rollout: locks its row, runs `change`, then derives its state again and announces it. A change that
+ * returns false has changed nothing. Lock the fleet first where it is needed too.
+ */
+export async function changeRollout(
+  tx: Db,
+  { fleet, n }: RolloutName,
+  now: Date,
+  change?: (row: RolloutRow) => Promise<unknown>,
+): Promise<void> {
+  const row = await readRollout(tx, fleet, n, "update");
+  if (row !== undefined && (await change?.(row)) !== false) await refreshState(tx, fleet, n, now);
+}
+
+async function refreshState(tx: Db, fleet: string, n: number, now: Date): Promise<void> {
+  const row = await readRollout(tx, fleet, n);
+  if (row === undefined) return;
+  const waves = await readWaves(tx, fleet, n);
+  const gate = await readWindowGate(tx, row, now);
+  // What has not left begins in the next window; what a host has begun it finishes.
+  if (!gate.open && row.state === "running" && row.ending === null)
+    await unsend(tx, row, now, gate.why === "frozen" ? "frozen" : "its window closed");
+  const derived = deriveState({
+    ...row,
+    holds: await holdWhenNothingFits(tx, row, gate, now),
+    prepared: row.preparedAt !== null,
+    waves: waves.map(toFacts),
+    note: row.artifacts,
+    regressed: waves.some(({ state }) => state === "waiting_approval") ? await countRegressed(tx, row) : 0,
+    ...(await limits(tx, row, gate, now)),
+  });
+  const wave = waves.find(({ state }) => state === "running" || state === "baking" || state === "waiting_approval");
+  await tx.query(
+    `update rollouts set state = $3, reason = $4, next_what = $5, next_at = $6, wave = $7,
+        started_at = case when $3 in ('running', 'baking') then coalesce(started_at, $8) else started_at end
+      where fleet = $1 and n = $2`,
+    [
+      fleet,
+      n,
+      derived.state,
+      derived.reason,
+      derived.next?.what ?? null,
+      derived.next?.atMs === null || derived.next === null ? null : new Date(derived.next.atMs),
+      wave?.k ?? null,
+      now,
+    ],
+  );
+  if (derived.state === "paused" && row.state !== "paused") await unsend(tx, row, now);
+  const isAsked = derived.state === "waiting_approval" && row.state !== "waiting_approval";
+  if (isAsked && wave !== undefined) await noteApprovalNeeded(tx, row, wave, now);
+  await announce(tx, fleet, n, derived.state);
+}
+
+const toFacts = ({ k, name, approval, state, askedAt, bakeUntil }: WaveRow) => ({
+  k,
+  name,
+  approval,
+  state,
+  askedMs: askedAt?.getTime() ?? null,
+  bakeUntilMs: bakeUntil?.getTime() ?? null,
+});
+
+type Limits = Pick<StateFacts, "approvalTimeoutMs" | "closedUntilMs" | "closedSays">;
+
+async function limits(tx: Db, row: RolloutRow, gate: WindowGate, now: Date): Promise<Limits> {
+  const { approvalTimeoutMs, windows } = row.policy;
+  if (gate.open || gate.why === "never_fits") return { approvalTimeoutMs };
+  const why = closedReason(gate, windows, now.getTime(), await hasInFlight(tx, row));
+  const opening = openingText(gate, windows, now.getTime());
+  return { approvalTimeoutMs, closedUntilMs: gate.opensMs, closedSays: { why, opening } };
+}
+
+async function hasInFlight(tx: Db, { fleet, n }: RolloutRow): Promise<boolean> {
+  const { rows } = await tx.query<{ busy: boolean }>(
+    `select exists (select from attempts where fleet = $1 and n = $2 and finished_at is null and phase <> 'pending') as busy`,
+    [fleet, n],
+  );
+  return rows[0]?.busy === true;
+}
+
+/** Marks the artifacts as ready. */
+export async function markPrepared(tx: Db, fleet: string, n: number, now: Date): Promise<void> {
+  await changeRollout(tx, { fleet, n }, now, () =>
+    tx.query("update rollouts set prepared_at = coalesce(prepared_at, $3) where fleet = $1 and n = $2", [
+      fleet,
+      n,
+      now,
+    ]),
+  );
+}
+
+export async function setGates(tx: Db, { fleet, n }: RolloutName, k: number, gates: Gates): Promise<void> {
+  await tx.query("update waves set approval = $4, bake_ms = $5 where fleet = $1 and n = $2 and k = $3", [
+    fleet,
+    n,
+    k,
+    gates.approval,
+    gates.bakeMs,
+  ]);
+}
+
+export async function setWave(
+  tx: Db,
+  fleet: string,
+  n: number,
+  k: number,
+  state: WaveState,
+  now: Date,
+  size?: number,
+): Promise<void> {
+  await tx.query(
+    `update waves set state = $4, size = coalesce($6, size),
+        asked_at = case when $4 = 'waiting_approval' then coalesce(asked_at, $5) else asked_at end,
+        started_at = case when $4 = 'running' then coalesce(started_at, $5) else started_at end,
+        bake_until = case when $4 = 'baking' then coalesce(bake_until, $5::timestamptz + bake_ms * interval '1 ms') else bake_until end,
+        finished_at = case when $4 in ('ended', 'skipped', 'cancelled') then $5 else null end
+      where fleet = $1 and n = $2 and k = $3`,
+    [fleet, n, k, state, now, size ?? null],
+  );
+}
+
+/** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */
+export async function judgeTallies(tx: Db, row: RolloutRow, k: number | null): Promise<ThresholdVerdict> {
+  const { rows } = await tx.query<{ wave: number; rollout: number; size: number | null; returning: number }>(
+    `select count(distinct host) filter (where wave = $3)::int as wave, count(distinct host)::int as rollout,
+        (select size from waves where fleet = $1 and n = $2 and k = $3) as size,
+        (select count(distinct host)::int from attempts where fleet = $1 and n = $2 and direction = 'back') as returning
+       from attempts
+      where fleet = $1 and n = $2 and direction = $5 and (phase in ('failed', 'rolled_back') or regressed_at is not null)
+        and coalesce(failure_class, '') <> 'withdrawn' and code is distinct from 'moved' and coalesce(regressed_at, finished_at) > $4`,
+    [row.fleet, row.n, k, row.failuresFrom ?? "-infinity", row.ending === "rollback" ? "back" : "forward"],
+  );
+  const tally = rows[0] ?? { wave: 0, rollout: 0, size: 0, returning: 0 };
+  if (row.kind === "catch_up") {
+    const round = { size: await sizeOfRound(tx, row), failures: tally.rollout };
+    return judgeThreshold(row.policy.threshold, { wave: round, rollout: round });
+  }
+  // Going back has no waves: the share of a wave is taken of all that return.
+  if (row.ending === "rollback") {
+    const all = { size: tally.returning, failures: tally.rollout };
+    return judgeThreshold(row.policy.threshold, { wave: all, rollout: all });
+  }
+  return judgeThreshold(row.policy.threshold, {
+    wave: { size: tally.size ?? row.size, failures: k === null ? 0 : tally.wave },
+    rollout: { size: row.size, failures: tally.rollout },
+  });
+}
+
+/** A round of a catch-up lasts from one time that nothing is left to do to the next: who had a turn in it, or waits for one. */
+async function sizeOfRound(tx: Db, { fleet, n, failuresFrom }: RolloutRow): Promise<number> {
+  const { rows } = await tx.query<{ size: number }>(
+    `select count(distinct a.host)::int as size from attempts a left join agents c on c.uid = a.host
+      where a.fleet = $1 and a.n = $2 and a.offered_at is not null and coalesce(a.finished_at, 'infinity') > $3
+        or a.fleet = $1 and a.n = $2 and a.finished_at is null and c.connected`,
+    [fleet, n, failuresFrom ?? "-infinity"],
+  );
+  return rows[0]?.size ?? 0;
+}
+
+/** Nothing is left to do in a catch-up: failures are counted anew from here. Not under its own threshold, which a person lifts. */
+export async function endRound(db: Db, { fleet, n }: RolloutRow, now: Date): Promise<void> {
+  await db.query("update rollouts set failures_from = $3 where fleet = $1 and n = $2 and not holds ? 'threshold'", [
+    fleet,
+    n,
+    now,
+  ]);
+}
+
+/** How many targets of this fleet may be in flight, and how many are, over all of its rollouts. */
+export async function readSlots(db: Db, row: RolloutRow): Promise<{ cap: number; inFlight: number }> {
+  const { rows } = await db.query<{ hosts: number; inFlight: number }>(
+    `select (select count(*)::int from wanted where fleet = $1) as hosts,
+        (select count(*)::int from attempts where fleet = $1 and finished_at is null and phase <> 'pending'
+          and code is distinct from 'moved') as "inFlight"`,
+    [row.fleet],
+  );
+  const { hosts, inFlight } = rows[0] ?? { hosts: 0, inFlight: 0 };
+  const share = row.policy.maxConcurrent;
+  const cap = "count" in share ? Math.max(1, share.count) : takeUp(share, Math.max(hosts, row.size, 1));
+  return { cap, inFlight };
+}

@@ -1,0 +1,416 @@
+/** Rollouts as pages, myrctl and workflows read them: state, waves, counts per phase, targets with their attempts. */
+import type { ArtifactsNote } from "../../domain/artifact/describe-stands.ts";
+import type { Share } from "../../domain/gitops/share.ts";
+import { controlViewOf, type ControlFacts } from "../../domain/rollout/control-view.ts";
+import type { HoldEntry, Holds } from "../../domain/rollout/holds.ts";
+import type { ApprovalEntry, ControlView } from "../../domain/rollout/check-control.ts";
+import {
+  noCounts,
+  type Direction,
+  type Ending,
+  type Part,
+  type Phase,
+  type PhaseCounts,
+  type RolloutState,
+  type WaveState,
+} from "../../domain/rollout/phases.ts";
+import type { Approval, FrozenPolicy } from "../../domain/rollout/policy.ts";
+import type { ShownHandover } from "../../domain/explain/explain-situation.ts";
+import type { StepReport } from "../../domain/update/health-report.ts";
+import type { Db } from "../database.ts";
+
+export type RolloutName = { fleet: string; n: number };
+export type RolloutRow = {
+  fleet: string;
+  n: number;
+  kind: "change" | "catch_up";
+  wantedKey: string;
+  commit: string;
+  distribution: string | null;
+  version: string | null;
+  /** Grows with each change of the row. */
+  rev: number;
+  state: RolloutState;
+  /** It came into this state. */
+  stateAt: Date;
+  /** One sentence: why this state. */
+  reason: string;
+  /** What happens by itself next, or whom it waits for. */
+  next: { what: string; at: Date | null } | null;
+  holds: Holds;
+  ending: Ending | null;
+  /** Who or what asked for that ending, and why. */
+  endedBy: HoldEntry | null;
+  /** Who chose the version by hand; null: a commit did. */
+  chosenBy: string | null;
+  /** Of that choice. */
+  chosenReason: string | null;
+  chosenAt: Date | null;
+  policy: FrozenPolicy;
+  /** Approvals by wave number. */
+  approvals: Record<string, ApprovalEntry[]>;
+  /** It returns hosts to the last known good state. */
+  isRevert: boolean;
+  run: number;
+  size: number;
+  /** k of the wave that it is in. */
+  wave: number | null;
+  /** Name of that wave. */
+  waveName: string | null;
+  waveCount: number;
+  preparedAt: Date | null;
+  /** Why its executor cannot be used now; null: nothing stands in its way. */
+  executorProblem: string | null;
+  failuresFrom: Date | null;
+  /** What keeps it from its artifacts, or how few copies they have; null: nothing to say. */
+  artifacts: ArtifactsNote | null;
+  createdAt: Date;
+  startedAt: Date | null;
+  finishedAt: Date | null;
+};
+export type WaveRow = {
+  k: number;
+  name: string;
+  approval: Approval;
+  bakeMs: number;
+  state: WaveState;
+  size: number | null;
+  upTo: Share | null;
+  selects: boolean;
+  /** A person let the rollout continue although no host of this wave was healthy. */
+  isEvidenceWaived: boolean;
+  /** It waits for its offline hosts since. */
+  waitsFrom: Date | null;
+  /** An approval is waited for since. */
+  askedAt: Date | null;
+  bakeUntil: Date | null;
+  startedAt: Date | null;
+  finishedAt: Date | null;
+};
+export type WaveView = WaveRow & { counts: PhaseCounts };
+/** `counts` has every phase, of the current attempt of each target. */
+export type RolloutSummary = RolloutRow & { counts: PhaseCounts; total: number };
+export type RolloutDetail = RolloutSummary & { waves: WaveView[]; control: ControlView };
+
+export type AttemptView = {
+  attempt: number;
+  direction: Direction;
+  wave: number | null;
+  phase: Phase;
+  part: Part | null;
+  since: Date;
+  progressAt: Date;
+  deadlineAt: Date | null;
+  notBefore: Date | null;
+  offeredAt: Date | null;
+  /** Start of the unbroken health that counts. */
+  healthFrom: Date | null;
+  steps: StepReport[];
+  failureClass: string | null;
+  code: string | null;
+  error: string;
+  finishedAt: Date | null;
+  /** Who carries its open offer out, if that is not the updater. */
+  handover?: ShownHandover | null;
+  paired?: boolean;
+  fallbackConfig?: string | null;
+};
+export type TargetView = {
+  host: string;
+  hostName: string;
+  ord: number;
+  wave: number | null;
+  fromVersion: string | null;
+  fromConfig: string | null;
+  toVersion: string | null;
+  toConfig: string | null;
+  wayBack: string;
+  firstConfig?: boolean;
+  /** Its attempt waits for the unfinished bake of an earlier rollout. */
+  awaitsBake?: boolean;
+  connected: boolean;
+  /** Null: its agent is gone. */
+  lastSeenAt: Date | null;
+  /** Version that its collector reports. */
+  version: string;
+  /** Nobody who answers has the archive that its attempt needs. */
+  isArtifactLost: boolean;
+  healthy: boolean;
+  /** The last one is the current one. */
+  attempts: AttemptView[];
+};
+
+const ROLLOUT = `r.fleet, r.n, r.kind, r.wanted_key as "wantedKey", r.commit, r.distribution, r.version, r.rev::float8 as rev, r.state, r.state_at as "stateAt", r.reason,
+  case when r.next_what is null then null else jsonb_build_object('what', r.next_what) end as next, r.next_at as "nextAt",
+  r.holds, r.ending, r.ended_by as "endedBy", r.chosen_by as "chosenBy", r.chosen_reason as "chosenReason", r.chosen_at as "chosenAt",
+  r.policy, r.approvals, r.is_revert as "isRevert", r.run, r.size, r.wave, (select v.name from waves v where (v.fleet, v.n, v.k) = (r.fleet, r.n, r.wave)) as "waveName",
+  (select count(*)::int from waves v where (v.fleet, v.n) = (r.fleet, r.n)) as "waveCount", r.prepared_at as "preparedAt", r.executor_problem as "executorProblem", nullif(r.failures_from, '-infinity') as "failuresFrom", r.artifacts,
+  r.created_at as "createdAt", r.started_at as "startedAt", r.finished_at as "finishedAt"`;
+
+type RawRollout = Omit<RolloutRow, "next"> & { next: { what: string } | null; nextAt: Date | null };
+const toRow = ({ nextAt, next, ...rest }: RawRollout): RolloutRow => ({
+  ...rest,
+  next: next === null ? null : { what: next.what, at: nextAt },
+});
+
+/** The row alone. `lock` keeps it for the transaction: `update` for whoever changes it, `share` for whoever relies on it. */
+export async function readRollout(
+  db: Db,
+  fleet: string,
+  n: number,
+  lock?: "update" | "share",
+): Promise<RolloutRow | undefined> {
+  const forLock = lock === undefined ? "" : `for ${lock}`;
+  const { rows } = await db.query<RawRollout>(
+    `select ${ROLLOUT} from rollouts r where r.fleet = $1 and r.n = $2 ${forLock}`,
+    [fleet, n],
+  );
+  return rows[0] === undefined ? undefined : toRow(rows[0]);
+}
+
+export async function readWaves(db: Db, fleet: string, n: number): Promise<WaveRow[]> {
+  const { rows } = await db.query<Omit<WaveRow, "bakeMs"> & { bakeMs: bigint }>(
+    `select k, name, approval, bake_ms as "bakeMs", state, size, up_to as "upTo", selects, evidence_waived as "isEvidenceWaived",
+        coalesce(resumed_at, started_at) as "waitsFrom",
+        asked_at as "askedAt", bake_until as "bakeUntil", started_at as "startedAt", finished_at as "finishedAt"
+       from waves where fleet = $1 and n = $2 order by k`,
+    [fleet, n],
+  );
+  return rows.map((row) => ({ ...row, bakeMs: Number(row.bakeMs) }));
+}
+
+/** A row's place in the list; the moment in microseconds: one plan makes many rollouts in the same millisecond. */
+export type ListPlace = { createdUs: string; fleet: string; n: number };
+type ListFilter = {
+  fleet?: string | undefined;
+  states?: readonly RolloutState[] | undefined;
+  kind?: "change" | "catch_up" | undefined;
+  limit?: number | undefined;
+  /** The last row of the page before. */
+  after?: ListPlace | undefined;
+};
+
+/** Newest first. Standing catch-ups (n = 0) are among them. */
+export async function listRollouts(
+  db: Db,
+  { fleet, states, kind, limit = 50, after }: ListFilter = {},
+): Promise<(RolloutSummary & { place: ListPlace })[]> {
+  const { rows } = await db.query<RawRollout & { createdUs: string }>(
+    `select ${ROLLOUT}, (extract(epoch from r.created_at) * 1000000)::bigint::text as "createdUs" from rollouts r
+      where ($1::text is null or r.fleet = $1) and ($2::text[] is null or r.state = any($2)) and ($3::text is null or r.kind = $3)
+        and ($4::bigint is null or (-(extract(epoch from r.created_at) * 1000000)::bigint, r.fleet, -r.n) > (-$4::bigint, $5, -$6::int))
+      order by r.created_at desc, r.fleet, r.n desc limit $7`,
+    [fleet ?? null, states ?? null, kind ?? null, after?.createdUs ?? null, after?.fleet ?? "", after?.n ?? 0, limit],
+  );
+  const counts = await countPhases(db, rows);
+  return rows.map(({ createdUs, ...raw }) => {
+    const { fleet: of, n } = raw;
+    return { ...summary(toRow(raw), counts), place: { createdUs, fleet: of, n } };
+  });
+}
+
+/** Everything of one rollout but its targets. */
+export async function getRollout(db: Db, fleet: string, n: number): Promise<RolloutDetail | undefined> {
+  const row = await readRollout(db, fleet, n);
+  if (row === undefined) return undefined;
+  const counts = await countPhases(db, [row]);
+  const waves = (await readWaves(db, fleet, n)).map((wave) => ({
+    ...wave,
+    counts: counts.get(`${fleet}/${n}`)?.get(wave.k) ?? noCounts(),
+  }));
+  return { ...summary(row, counts), waves, control: await readControlView(db, row, waves) };
+}
+
+type Counts = Map<string, Map<number | null, PhaseCounts>>;
+
+async function countPhases(db: Db, of: readonly { fleet: string; n: number }[]): Promise<Counts> {
+  const { rows } = await db.query<{ fleet: string; n: number; wave: number | null; phase: Phase; count: number }>(
+    `select t.fleet, t.n, a.wave, a.phase, count(*)::int as count
+       from targets t join attempts a using (fleet, n, host, attempt)
+       join unnest($1::text[], $2::int[]) as asked(fleet, n) on asked.fleet = t.fleet and asked.n = t.n
+      group by 1, 2, 3, 4`,
+    [of.map((one) => one.fleet), of.map((one) => one.n)],
+  );
+  const counts: Counts = new Map();
+  for (const { fleet, n, wave, phase, count } of rows) {
+    const byWave = counts.get(`${fleet}/${n}`) ?? new Map<number | null, PhaseCounts>();
+    const one = byWave.get(wave) ?? noCounts();
+    one[phase] += count;
+    counts.set(`${fleet}/${n}`, byWave.set(wave, one));
+  }
+  return counts;
+}
+
+function summary(row: RolloutRow, all: Counts): RolloutSummary {
+  const counts = noCounts();
+  for (const one of all.get(`${row.fleet}/${row.n}`)?.values() ?? [])
+    for (const [phase, count] of Object.entries(one)) counts[phase as Phase] += count;
+  return { ...row, counts, total: Object.values(counts).reduce((sum, count) => sum + count, 0) };
+}
+
+/**
+ * Targets that trying again could help: their host is there, is this fleet's still, and its way is allowed. Of a catch-up,
+ * which remembers every host that it ever had, only those whose goal is still the fleet's: what Git wants, or while a change
+ * is held what was proven. `a`: the attempt, `t`: its target.
+ */
+export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'deleted', 'downgrade_not_allowed', 'render_failed')
+  and exists (select from agents h where h.uid = a.host)
+  and (t.n > 0 or exists (select from wanted w join fleets f on f.name = w.fleet where w.host = t.host and w.fleet = t.fleet
+    and (t.to_version is null or t.to_version = w.version or (f.held is not null and t.to_version = f.baseline->>'version'))
+    and (t.to_config_hash is null or t.to_config_hash = w.config_hash or f.held is not null)))`;
+
+/** Targets whose host may have the change, or an unfinished earlier one. `a`: the current attempt, `t`: its target. */
+export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succeeded'
+  else t.was_changed or a.offered_at is not null and a.phase not in ('rolled_back', 'cancelled') end`;
+
+/** What controls are judged by. */
+export async function readControlView(db: Db, row: RolloutRow, waves?: readonly WaveRow[]): Promise<ControlView> {
+  const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert">>>(
+    `select
+       (select count(*)::int from targets t join attempts a using (fleet, n, host, attempt)
+         where t.fleet = $1 and t.n = $2 and ${IS_CHANGED}) as updated,
+       (select count(*)::int from targets t join attempts a using (fleet, n, host, attempt)
+         where t.fleet = $1 and t.n = $2 and a.finished_at is not null
+           and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as unsuccessful,
+       (select count(*)::int from attempts where fleet = $1 and n = $2 and direction = 'back' and finished_at is null
+           and phase <> 'pending') as returning,
+       $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest,
+       $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent"`,
+    [row.fleet, row.n, row.wantedKey],
+  );
+  const facts = rows[0] ?? { updated: 0, unsuccessful: 0, newest: false, returning: 0 };
+  return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), { ...facts, isRevert: row.isRevert });
+}
+
+type FlatTarget = Omit<TargetView, "attempts"> & { attempts: (AttemptView & Record<string, unknown>)[] };
+export type TargetFilter = {
+  phase?: Phase | undefined;
+  wave?: number | undefined;
+  host?: string | undefined;
+  hosts?: readonly string[] | undefined;
+  /** Case does not count. */
+  hostName?: string | undefined;
+  limit?: number | undefined;
+  afterOrd?: number | undefined;
+};
+
+/** Targets in the order of the plan. `limit` at most 1,000; go on with the last `ord`. */
+export async function listTargets(db: Db, fleet: string, n: number, filter: TargetFilter = {}): Promise<TargetView[]> {
+  const { rows } = await db.query<FlatTarget>(
+    `select t.host, t.host_name as "hostName", t.ord, cur.wave, t.from_version as "fromVersion",
+        encode(t.from_config_hash, 'hex') as "fromConfig", t.to_version as "toVersion",
+        encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack", t.first_config as "firstConfig",
+        coalesce(cur.not_before = t.bake_until, false) as "awaitsBake",
+        coalesce(g.connected, false) as connected, coalesce(g.version, '') as version,
+        coalesce(g.healthy, false) as healthy, g.last_seen_at as "lastSeenAt", cur.finished_at is null and exists (select from lost_artifacts l
+          where l.distribution = g.service_name and l.os = g.os and l.arch = g.arch and l.version <> g.version
+            and l.version = case when t.to_version is null then null when cur.direction = 'back' then t.from_version
+              else t.to_version end) as "isArtifactLost",
+        (select jsonb_agg(jsonb_build_object('attempt', a.attempt, 'direction', a.direction, 'wave', a.wave,
+            'phase', a.phase, 'part', a.part, 'since', a.since, 'progressAt', a.progress_at,
+            'deadlineAt', a.deadline_at, 'notBefore', a.not_before, 'offeredAt', a.offered_at, 'healthFrom', a.health_from,
+            'steps', a.steps, 'paired', a.paired, 'fallbackConfig', encode(a.fallback_config_hash, 'hex'),
+            'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
+            'handover', (select jsonb_build_object('type', j.type, 'executor', j.executor, 'job', j.external_id,
+                'status', j.external_status, 'state', h.state, 'error', coalesce(h.error_message, j.error_message, ''))
+              from offers o join executor_jobs j on j.id = o.job join executor_targets h on h.job = j.id and h.host = o.host
+              where o.host = a.host and o.fleet = a.fleet and o.n = a.n and o.attempt = a.attempt and o.closed_at is null))
+            order by a.attempt)
+           from attempts a where a.fleet = t.fleet and a.n = t.n and a.host = t.host) as attempts
+       from targets t join attempts cur using (fleet, n, host, attempt) left join agents g on g.uid = t.host
+      where t.fleet = $1 and t.n = $2 and t.ord > $3 and ($4::text is null or cur.phase = $4)
+        and ($5::int is null or cur.wave = $5) and ($6::uuid is null or t.host = $6)
+        and ($8::text is null or lower(t.host_name) = lower($8)) and ($9::uuid[] is null or t.host = any($9))
+      order by t.ord limit $7`,
+    [
+      fleet,
+      n,
+      filter.afterOrd ?? -1,
+      filter.phase ?? null,
+      filter.wave ?? null,
+      filter.host ?? null,
+      Math.min(filter.limit ?? 1000, 1000),
+      filter.hostName ?? null,
+      filter.hosts ?? null,
+    ],
+  );
+  return rows.map((row) => ({ ...row, attempts: row.attempts.map(withDates) }));
+}
+
+const DATES = ["since", "progressAt", "deadlineAt", "notBefore", "offeredAt", "healthFrom", "finishedAt"] as const;
+
+/** JSON has no dates: what PostgreSQL put into the array comes back as text. */
+function withDates(attempt: AttemptView & Record<string, unknown>): AttemptView {
+  const dated: Record<string, unknown> = { ...attempt };
+  for (const key of DATES) {
+    const value = dated[key];
+    dated[key] = typeof value === "string" ? new Date(value) : null;
+  }
+  return dated as AttemptView;
+}
+
+export type FleetRow = {
+  name: string;
+  provenVersion: string | null;
+  provenCommit: string | null;
+  held: HeldChange | null;
+  nextN: number;
+  changeKey: string | null;
+  plannedKey: string | null;
+  seenCommit: string | null;
+  /** The version choice that was compared last. */
+  seenChoice: string | null;
+  catchUpAbortedKey: string | null;
+  baseline: Baseline | null;
+  /** The newest rollouts of the fleets that its hosts came from. Empty once it has a rollout of its own. */
+  predecessors: RolloutName[];
+};
+/** The last known good state: what a commit gives a fleet, under the name that the fleet had then. */
+export type Baseline = {
+  fleet: string;
+  commit: string;
+  /** Null: only the configuration is known to be good. */
+  version: string | null;
+  /** The version that the configuration is rendered for. */
+  renderVersion: string | null;
+  /** Some host has run the configuration. */
+  hasRun: boolean;
+};
+/** The change that is not planned again until someone changes their mind. `n` null: no rollout, a version choice was dropped. */
+export type HeldChange = { n: number | null; wantedKey: string; because: string; at: string };
+
+export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN",
+  change_key as "changeKey", planned_key as "plannedKey", seen_commit as "seenCommit", seen_choice::text as "seenChoice",
+  catch_up_aborted_key as "catchUpAbortedKey", baseline, predecessors`;
+
+export async function readFleets(db: Db): Promise<FleetRow[]> {
+  return (await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets order by name`)).rows;
+}
+
+/** The row of a fleet as it is, or as it would be made. */
+export async function readFleet(db: Db, name: string): Promise<FleetRow> {
+  const { rows } = await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = $1`, [name]);
+  return rows[0] ?? { ...NEW_FLEET, name };
+}
+export const NEW_FLEET: Omit<FleetRow, "name"> = {
+  provenVersion: null,
+  provenCommit: null,
+  held: null,
+  nextN: 1,
+  changeKey: null,
+  plannedKey: null,
+  seenCommit: null,
+  seenChoice: null,
+  catchUpAbortedKey: null,
+  baseline: null,
+  predecessors: [],
+};
+
+/** The row of a fleet, made if there is none, locked for the transaction: one planner at a time for each fleet. */
+export async function lockFleet(tx: Db, name: string): Promise<FleetRow> {
+  await tx.query("insert into fleets (name) values ($1) on conflict do nothing", [name]);
+  const { rows } = await tx.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = $1 for update`, [name]);
+  const row = rows[0];
+  if (row === undefined) throw new Error(`the row of fleet ${name} is gone`);
+  return row;
+}

@@ -1,0 +1,89 @@
+/**
+ * What the windows of a rollout say now, with what its hosts took so far; and the hold of one whose hosts take longer than
+ * any window is open. It is put where the state is derived, so it is there whatever made it so.
+ */
+import { expectedHostMs, NOTHING_MEASURED, type Measured } from "../../domain/rollout/plan/estimate-host.ts";
+import { lengthText } from "../../domain/explain/explain-time.ts";
+import type { Frozen } from "../../domain/rollout/freeze.ts";
+import { isHeld, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import { frozenGate, judgeWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
+import { neverFitsText } from "../../domain/rollout/window/window-text.ts";
+import { appendAudit } from "../auth/audit.ts";
+import type { Db } from "../database.ts";
+import { readFrozen } from "../freeze/freezes.ts";
+import { jsonb } from "../jsonb.ts";
+import type { RolloutRow } from "./rollouts.ts";
+
+type Row = Pick<RolloutRow, "fleet" | "n" | "policy">;
+
+/** Hosts that ended last: a catch-up stands for years. */
+const MEASURED_HOSTS = 1_000;
+
+/** From the offer to the end, whatever the end was; who was withdrawn or never began says nothing. */
+export async function readMeasured(db: Db, { fleet, n, policy }: Row): Promise<Measured> {
+  if (policy.finishInWindow !== true || policy.windows.length === 0) return NOTHING_MEASURED;
+  const { rows } = await db.query<Measured>(
+    `select count(*)::int as hosts, percentile_disc(0.9) within group (order by ms) as "p90Ms"
+       from (select (extract(epoch from a.finished_at - a.offered_at) * 1000)::float8 as ms
+               from attempts a join rollouts r using (fleet, n)
+              where a.fleet = $1 and a.n = $2 and a.direction = 'forward' and a.phase <> 'cancelled'
+                and a.offered_at is not null and a.finished_at > coalesce(r.measured_from, '-infinity')
+              order by a.finished_at desc limit $3) ended`,
+    [fleet, n, MEASURED_HOSTS],
+  );
+  return rows[0] ?? NOTHING_MEASURED;
+}
+
+/** Closed by a freeze of the fleet or by the windows of the rollout's policy. Neither stops a revert. */
+export async function readWindowGate(db: Db, row: Row, now: Date): Promise<WindowGate> {
+  const frozen = await readFrozen(db, row.fleet, now);
+  const gate = frozen ? frozenGate(frozen) : judgeWindow(row.policy, await readMeasured(db, row), now.getTime());
+  return !gate.open && (await isRevert(db, row)) ? { open: true, untilMs: null } : gate;
+}
+
+/** The freeze that stops this rollout's new offers. Null also when it has ended or goes back. */
+export async function readRolloutFreeze(db: Db, row: RolloutRow, now: Date): Promise<Frozen | null> {
+  if (isFinalState(row.state) || row.ending !== null) return null;
+  const frozen = await readFrozen(db, row.fleet, now);
+  return frozen === null || (await isRevert(db, row)) ? null : frozen;
+}
+
+async function isRevert(db: Db, { fleet, n }: Row): Promise<boolean> {
+  const { rowCount } = await db.query("select from rollouts where fleet = $1 and n = $2 and is_revert", [fleet, n]);
+  return rowCount === 1;
+}
+
+/**
+ * Pauses a rollout that has hosts left which no window is long enough for: nobody would ever begin them, and a person must
+ * know. Returns the holds that it has then. Call it with the rollout's row locked.
+ */
+export async function holdWhenNothingFits(tx: Db, row: RolloutRow, gate: WindowGate, now: Date): Promise<Holds> {
+  const isFree = !isFinalState(row.state) && row.ending === null && row.preparedAt !== null && !isHeld(row.holds);
+  if (gate.open || gate.why !== "never_fits" || !isFree || !(await hasWaiting(tx, row))) return row.holds;
+  const { fleet, n } = row;
+  const first = lengthText(expectedHostMs(row.policy));
+  const reason = `${neverFitsText(gate)}; resume lets hosts begin by the first estimate again (${first})`;
+  const operator: HoldEntry = { at: now.toISOString(), by: "system", reason, cause: "window" };
+  const holds = { ...row.holds, operator };
+  await tx.query("update rollouts set holds = $3 where fleet = $1 and n = $2", [fleet, n, jsonb(holds)]);
+  const object = `rollout/${fleet}/${n}`;
+  const entry = { principal: "system", action: "rollout.window_too_short", object, detail: { reason } };
+  await appendAudit(tx, { ...entry, outcome: "accepted" }, now);
+  return holds;
+}
+
+async function hasWaiting(tx: Db, { fleet, n }: RolloutRow): Promise<boolean> {
+  const { rows } = await tx.query<{ waits: boolean }>(
+    `select exists (select from attempts where fleet = $1 and n = $2 and direction = 'forward' and phase = 'pending'
+        and finished_at is null) as waits`,
+    [fleet, n],
+  );
+  return rows[0]?.waits === true;
+}
+
+/** Whoever lifts that hold lets hosts begin by the first estimate again. */
+export async function measureAnew(tx: Db, { fleet, n, holds }: RolloutRow, now: Date): Promise<void> {
+  if (holds.operator?.cause !== "window") return;
+  await tx.query("update rollouts set measured_from = $3 where fleet = $1 and n = $2", [fleet, n, now]);
+}

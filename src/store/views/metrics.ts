@@ -1,0 +1,196 @@
+/**
+ * Facts of the database as metrics, the same on every replica. Each is a select of its own, and all of them are read as one
+ * statement: they are of one moment, and a scrape takes one connection. None of them may read what grows with history
+ * without an index that has the answer.
+ */
+import { REPLICATION_WORDS } from "../../domain/artifact/replication-word.ts";
+import { FINAL_STATES, ROLLOUT_STATES } from "../../domain/rollout/phases.ts";
+import type { Db } from "../database.ts";
+import { isListening } from "../listen.ts";
+
+export type DatabaseMetric = {
+  name: string;
+  help: string;
+  labels: readonly string[];
+  /** Values of the only label that are told also when there is nothing of them. */
+  always?: readonly string[];
+  /** SQL of rows: the values of the labels as an array of texts, and a number. */
+  rows: string;
+};
+
+/** Agents are counted once, for all metrics of them. */
+const HOSTS = `
+  hosts as materialized (select a.kind, coalesce(w.fleet, '') as fleet, a.connected, a.healthy, count(*) as agents,
+      count(*) filter (where cardinality(a.drift) > 0) as drift, count(*) filter (where w.render_error is not null) as unrendered,
+      count(*) filter (where w.left_code is not null) as left_out
+    from agents a left join wanted w on w.host = a.uid group by 1, 2, 3, 4)`;
+
+const quoted = (values: readonly string[]): string => values.map((value) => `'${value}'`).join(", ");
+
+const AGENTS: readonly DatabaseMetric[] = [
+  {
+    name: "myriarch_agents",
+    help: "Agents by what they are; one counts under each word that fits",
+    labels: ["what"],
+    always: ["collectors", "updaters", "unknown", "connected", "healthyCollectors", "unassigned"],
+    rows: `select array[v.what], sum(agents) from hosts cross join lateral (values ('collectors', kind = 'collector'),
+        ('updaters', kind = 'updater'), ('unknown', kind = 'unknown'), ('connected', connected),
+        ('healthyCollectors', kind = 'collector' and connected and healthy),
+        ('unassigned', kind = 'collector' and fleet = '')) as v (what, fits)
+      where v.fits group by v.what`,
+  },
+  {
+    name: "myriarch_collectors",
+    help: "Collectors by fleet (empty: unassigned) and state: healthy, unhealthy, offline",
+    labels: ["fleet", "state"],
+    rows: `select array[fleet, case when not connected then 'offline' when healthy then 'healthy' else 'unhealthy' end], sum(agents)
+      from hosts where kind = 'collector' group by 1`,
+  },
+  {
+    name: "myriarch_collector_problems",
+    help: "Collectors that are not as Git wants them, by fleet and problem: drift, render_error, left_out",
+    labels: ["fleet", "problem"],
+    rows: `select array[fleet, v.problem], sum(v.agents) from hosts cross join lateral
+        (values ('drift', drift), ('render_error', unrendered), ('left_out', left_out)) as v (problem, agents)
+      where kind = 'collector' and fleet <> '' group by 1`,
+  },
+  {
+    name: "myriarch_updaters",
+    help: "Updaters by state",
+    labels: ["state"],
+    always: ["connected", "offline"],
+    rows: `select array[case when connected then 'connected' else 'offline' end], sum(agents) from hosts
+      where kind = 'updater' group by 1`,
+  },
+];
+
+const ROLLOUTS: readonly DatabaseMetric[] = [
+  {
+    name: "myriarch_rollouts",
+    help: "Rollouts of changes by state, ended ones too",
+    labels: ["state"],
+    always: ROLLOUT_STATES,
+    rows: "select array[state], count(*) from rollouts where kind = 'change' group by state",
+  },
+  {
+    name: "myriarch_rollout_targets",
+    help: "Hosts of running rollouts of changes by fleet and phase of their attempt",
+    labels: ["fleet", "phase"],
+    rows: `select array[r.fleet, a.phase], count(*) from rollouts r join targets t using (fleet, n)
+        join attempts a using (fleet, n, host, attempt)
+      where r.kind = 'change' and r.state not in (${quoted(FINAL_STATES)}) group by r.fleet, a.phase`,
+  },
+  {
+    name: "myriarch_rollout_waiting_since_timestamp_seconds",
+    help:
+      "Since when a rollout of a fleet waits for a person, by reason: approval, operator (paused), threshold, " +
+      "approval_timeout, revoked, no_evidence, earlier_stop, window (none is long enough), other; absent when none does",
+    labels: ["fleet", "reason"],
+    rows: `select array[fleet, reason], extract(epoch from min(since)) from (
+        select fleet, 'approval' as reason, coalesce((select min(w.asked_at) from waves w
+            where w.fleet = r.fleet and w.n = r.n and w.state = 'waiting_approval'), state_at) as since
+          from rollouts r where state = 'waiting_approval'
+        union all select fleet, coalesce(h.value ->> 'cause', h.key, 'other'), coalesce((h.value ->> 'at')::timestamptz, state_at)
+          from rollouts left join lateral jsonb_each(holds) h on true where state = 'paused') as r
+      group by 1`,
+  },
+  {
+    name: "myriarch_rollout_last_duration_seconds",
+    help: "How long the newest rollout of a change of each fleet that succeeded took, with its waits",
+    labels: ["fleet"],
+    rows: `select array[f.name], extract(epoch from l.took) from fleets f cross join lateral (
+        select r.finished_at - r.started_at as took from rollouts r where r.fleet = f.name and r.kind = 'change'
+          and r.state = 'succeeded' and r.started_at is not null order by r.n desc limit 1) l`,
+  },
+  {
+    name: "myriarch_freeze_since_timestamp_seconds",
+    help: "Since when a fleet (empty: all fleets) is frozen, by source: person, policy; absent when it is not",
+    labels: ["fleet", "source"],
+    rows: `select array[coalesce(fleet, ''), case when policy is null then 'person' else 'policy' end],
+        extract(epoch from min(starts_at)) from freezes
+      where not ended and (policy is null or starts_at <= now()) and coalesce(ends_at > now(), true) group by 1`,
+  },
+  {
+    name: "myriarch_offers_open",
+    help: "Offers that are open, by kind (package, config, withdraw) and state: waiting to be sent, sent",
+    labels: ["kind", "state"],
+    rows: `select array[kind, case when sent_at is null then 'waiting' else 'sent' end], count(*) from offers
+      where closed_at is null group by 1`,
+  },
+];
+
+const GIT: readonly DatabaseMetric[] = [
+  {
+    name: "myriarch_git_state",
+    help: "1 for the state that the sync with Git is in; error: the newest revision is refused, or cannot be read",
+    labels: ["state"],
+    always: ["never", "ok", "error"],
+    rows: "select array[state], 1 from gitops_state",
+  },
+  {
+    name: "myriarch_git_fetched_timestamp_seconds",
+    help: "When Git was fetched last with success; absent before the first time",
+    labels: [],
+    rows: "select array[]::text[], extract(epoch from fetched_at) from gitops_state where fetched_at is not null",
+  },
+  {
+    name: "myriarch_git_applied_timestamp_seconds",
+    help: "When the commit that is in force was applied; absent before the first one",
+    labels: [],
+    rows: "select array[]::text[], extract(epoch from applied_at) from gitops_state where applied_at is not null",
+  },
+];
+
+const REST: readonly DatabaseMetric[] = [
+  {
+    name: "myriarch_artifacts",
+    help:
+      "Wanted artifacts: on every depot that answers (replicated), not on all (partial), on too few (degraded), only on silent " +
+      "ones (unreachable), nowhere (lost), not there yet (none)",
+    labels: ["state"],
+    // what heals now is a matter of pages: the word that is kept does not say it
+    always: REPLICATION_WORDS.filter((word) => word !== "healing"),
+    rows: `select array[w.word], count(*) from replication_words w
+      where exists (select from artifacts a where a.sha256 = w.sha256 and a.wanted) group by w.word`,
+  },
+  {
+    name: "myriarch_depot_up",
+    help: "1: the depot answered the server when it was asked last; 0: it did not, or never did",
+    labels: ["depot"],
+    rows: `select array[node_id], (answered_at is not null and error is null)::int from depots where state <> 'removed'`,
+  },
+  {
+    name: "myriarch_notifications_undelivered",
+    help: "Deliveries of notifications that wait for their next try, and those that were given up in the last 24 hours",
+    labels: ["state"],
+    always: ["waiting", "failed"],
+    rows: `select array[state], count(*) from notification_deliveries
+      where state = 'waiting' or (state = 'failed' and last_at > now() - interval '1 day') group by state`,
+  },
+  {
+    name: "myriarch_workers",
+    help: "Worker processes that live; draining ones take nothing new",
+    labels: ["state"],
+    always: ["running", "draining"],
+    rows: `select array[case when draining_since is null then 'running' else 'draining' end], count(*) from workers w
+      where ${isListening("w.id")} group by 1`,
+  },
+  {
+    name: "myriarch_audit_head",
+    help: "Number of the newest audit row, 0 without any; its hash as label, so that a cut tail is found",
+    labels: ["hash"],
+    rows: `select array[coalesce(encode(hash, 'hex'), '')], coalesce(seq, 0) from (select) as one
+      left join (select hash, seq from audit order by seq desc limit 1) as head on true`,
+  },
+];
+
+export const DATABASE_METRICS: readonly DatabaseMetric[] = [...AGENTS, ...ROLLOUTS, ...GIT, ...REST];
+
+const STATEMENT = `with ${HOSTS} ${DATABASE_METRICS.map(
+  ({ name, rows }) => `select '${name}' as name, x.labels::text[], x.value::float8 from (${rows}) as x (labels, value)`,
+).join(" union all ")}`;
+
+/** Rows of metrics; the values of the labels in the order of `labels`. */
+export type MetricRow = { name: string; labels: string[]; value: number };
+
+export const readDatabaseMetrics = async (db: Db): Promise<MetricRow[]> => (await db.query<MetricRow>(STATEMENT)).rows;

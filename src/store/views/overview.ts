@@ -1,0 +1,47 @@
+/** What the overview says needs a person, read as it is now. Each list is bounded. */
+import type { NeedFacts } from "../../domain/overview.ts";
+import { FINAL_STATES } from "../../domain/rollout/phases.ts";
+import type { Db } from "../database.ts";
+
+const MOST = 1_000;
+
+type Rollouts = NeedFacts["rollouts"];
+
+/** Paused, or waiting for an approval; standing catch-ups too. */
+export async function waitingRollouts(db: Db): Promise<Rollouts> {
+  const { rows } = await db.query<Rollouts[number]>(
+    `select r.fleet, r.n, r.state, r.reason, case when r.state = 'waiting_approval' then coalesce(w.asked_at, r.state_at)
+          else r.state_at end as since, w.approval, w.name as wave
+       from rollouts r left join lateral (select approval, name, asked_at from waves
+         where fleet = r.fleet and n = r.n and state = 'waiting_approval' order by k limit 1) w on true
+      where r.state in ('paused', 'waiting_approval') order by since limit ${MOST}`,
+  );
+  return rows;
+}
+
+export async function countActive(db: Db): Promise<number> {
+  const { rows } = await db.query<{ count: number }>(
+    "select count(*)::int as count from rollouts where kind = 'change' and state <> all($1)",
+    [FINAL_STATES],
+  );
+  return rows[0]?.count ?? 0;
+}
+
+/** Wanted artifacts that are not replicated as they should be. */
+export async function badArtifacts(db: Db): Promise<NeedFacts["artifacts"]> {
+  const { rows } = await db.query<NeedFacts["artifacts"][number]>(
+    `select a.distribution || ' ' || a.version || ' ' || a.os || '_' || a.arch as name, w.word, w.since
+       from replication_words w join artifacts a using (sha256)
+      where a.wanted and w.word in ('lost', 'unreachable', 'degraded') order by w.since, name limit ${MOST}`,
+  );
+  return rows;
+}
+
+/** When the revision that is refused was judged; null: none is, or the sync failed before it could judge one. */
+export async function gitErrorSince(db: Db): Promise<Date | null> {
+  const { rows } = await db.query<{ since: Date }>(
+    `select r.judged_at as since from gitops_state g join gitops_revisions r on r.commit = g.rejected_commit
+      where g.state = 'error' and g.error_code = 'invalid_revision'`,
+  );
+  return rows[0]?.since ?? null;
+}

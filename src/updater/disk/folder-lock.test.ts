@@ -1,0 +1,86 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { namespaceFlags } from "../../../test/support/worlds/updater-container.ts";
+import { lockFolder, lockOwner } from "./folder-lock.ts";
+
+let root: string;
+beforeEach(() => void (root = mkdtempSync(join(tmpdir(), "updater-lock-"))));
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+const deepFolder = (): string => {
+  const deep = join(root, ...Array.from({ length: 6 }, () => "a-folder-of-some-length"));
+  mkdirSync(deep, { recursive: true });
+  return deep;
+};
+
+describe("the lock", () => {
+  it.each([
+    ["", () => root],
+    [" in a folder with a path that is too long for a socket", deepFolder],
+  ])("is held by one, refused to a second, and leaves nothing behind%s", async (_, folderOf) => {
+    const folder = folderOf();
+    const lock = await lockFolder(folder);
+    await expect(lockFolder(folder)).rejects.toThrow(new RegExp(`process ${process.pid}`));
+    expect(await lockOwner(folder)).toBe(process.pid);
+    await lock.release();
+    await (await lockFolder(folder)).release();
+    expect(readdirSync(folder)).toEqual([]);
+  });
+
+  it.each([
+    ["a process that is gone", '{"pid":1073741824,"started":"1"}'],
+    ["a process whose id is used again", `{"pid":${process.pid},"started":"1"}`],
+    ["a writer that died while it wrote", '{"pid":'],
+  ])("of %s is taken over", async (_, content) => {
+    writeFileSync(join(root, "lock"), content);
+    await (await lockFolder(root)).release();
+    expect(readdirSync(root)).toEqual([]);
+  });
+
+  it("of a holder that answers beside it is refused, though no process here bears its id", async () => {
+    writeFileSync(join(root, "lock"), '{"pid":1073741824,"started":"77"}');
+    const holder = createServer((connection) => connection.destroy());
+    await once(holder.listen(join(root, "lock-1073741824-77.sock")), "listening");
+    await expect(lockFolder(root)).rejects.toThrow(/^(?=.*\b1073741824\b).*container/);
+    expect(await lockOwner(root)).toBe(1_073_741_824);
+    await new Promise((resolve) => holder.close(resolve));
+    await (await lockFolder(root)).release();
+  });
+});
+
+/** As in a container: the holder's processes are numbered on their own. */
+const HOLDER = `
+  const { lockFolder } = await import(process.argv[1]);
+  await lockFolder(process.argv[2]);
+  console.log("held");
+  setInterval(() => undefined, 60_000);`;
+
+if (namespaceFlags === undefined)
+  console.warn("skipped: a holder in another container (unshare may not make a pid namespace here)");
+
+describe.skipIf(namespaceFlags === undefined)("a holder in another container", () => {
+  it("is seen while it lives, and not after it was killed", async () => {
+    const lib = new URL("folder-lock.ts", import.meta.url).href;
+    const inside = [process.execPath, "--input-type=module", "-e", HOLDER, lib, root];
+    const child = spawn("unshare", [...(namespaceFlags ?? []), ...inside], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    const exited = once(child, "exit");
+    await once(child.stdout, "data");
+    const pid = (JSON.parse(readFileSync(join(root, "lock"), "utf8")) as { pid: number }).pid;
+    await expect(lockFolder(root)).rejects.toThrow(new RegExp(`^(?=.*\\b${pid}\\b).*container`));
+
+    child.kill("SIGKILL");
+    await exited;
+    await once(child.stdout, "close"); // the holder itself has it open, too
+    const lock = await lockFolder(root);
+    expect(existsSync(join(root, "lock"))).toBe(true);
+    await lock.release();
+    expect(readdirSync(root)).toEqual([]);
+  });
+});

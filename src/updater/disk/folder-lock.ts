@@ -1,0 +1,163 @@
+/**
+ * The one lock of a state folder: two updaters on one host would undo each other's work. The file names a process by id and
+ * start time; beside it the holder listens on a socket, which the system closes with the process, however that ends. So a
+ * holder is seen from another container on the same volume, too, where its id means nothing.
+ */
+import { once } from "node:events";
+import { open, readFile, rm } from "node:fs/promises";
+import { connect, createServer } from "node:net";
+import { basename, dirname, join } from "node:path";
+import { systemFiles, TEMPORARY, type Files } from "./files.ts";
+import { CannotStart } from "./host-folder.ts";
+import { listProcesses } from "../host/processes.ts";
+
+export type Lock = { release(): Promise<void> };
+type Owner = { pid: number; elsewhere: boolean };
+
+const LOCK = "lock";
+const TRIES = 3;
+/** Bytes of an address in `sockaddr_un`, without the last zero; a longer path is cut without a word. */
+const SOCKET_PATH_BYTES = 107;
+
+/** Takes the lock. Throws `CannotStart` while another updater that lives holds it. */
+export async function lockFolder(folder: string, files: Files = systemFiles): Promise<Lock> {
+  const path = join(folder, LOCK);
+  const own = (await listProcesses()).find(({ pid }) => pid === process.pid);
+  const mine = JSON.stringify({ pid: process.pid, started: own?.started ?? "" });
+  const sign = await listenBeside(path, mine); // before the file: who reads that finds its writer alive
+  try {
+    await create(path, mine, files);
+  } catch (error) {
+    await sign?.close();
+    throw error;
+  }
+  return {
+    release: async () => {
+      await files.remove(path);
+      await sign?.close();
+    },
+  };
+}
+
+async function create(path: string, mine: string, files: Files): Promise<void> {
+  for (let tries = 0; tries < TRIES; tries++) {
+    if (await createOnce(path, mine, files)) return;
+    const held = await readFile(path, "utf8").catch(() => "");
+    const owner = await aliveOwner(path, held);
+    if (owner !== undefined) throw new CannotStart(`another updater (${nameOf(owner)}) uses ${dirname(path)}`);
+    await takeAway(path, held, files);
+  }
+  throw new CannotStart(`the lock ${path} cannot be taken`);
+}
+
+/** The process that holds the lock of a state folder, of those that live. Throws when the folder cannot be read. */
+export async function lockOwner(folder: string): Promise<number | undefined> {
+  const path = join(folder, LOCK);
+  try {
+    return (await aliveOwner(path, await readFile(path, "utf8")))?.pid;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  }
+}
+
+const nameOf = ({ pid, elsewhere }: Owner): string =>
+  elsewhere ? `process ${pid} of another container` : `process ${pid}`;
+
+async function createOnce(path: string, content: string, files: Files): Promise<boolean> {
+  try {
+    const file = await files.create(path, 0o600);
+    try {
+      await file.write(Buffer.from(content));
+    } finally {
+      await file.close();
+    }
+    return true;
+  } catch (error) {
+    const code = String((error as NodeJS.ErrnoException).code);
+    if (code === "EEXIST") return false;
+    throw new CannotStart(`the lock ${path} cannot be written (${code}); see to its disk`);
+  }
+}
+
+/** Takes a dead owner's lock away, moved first: of two that found the same one, only one does. */
+async function takeAway(path: string, held: string, files: Files): Promise<void> {
+  const aside = `${path}${TEMPORARY}${process.pid}`; // what stays of it is swept by the next start
+  await files.rename(path, aside).catch(() => undefined);
+  const moved = await readFile(aside, "utf8").catch(() => held);
+  // the other one was faster, and this is its lock
+  if (moved !== held) return await files.rename(aside, path);
+  const socket = socketOf(path, held);
+  if (socket !== undefined) await files.remove(socket).catch(() => undefined);
+  await files.remove(aside).catch(() => undefined);
+}
+
+async function aliveOwner(path: string, held: string): Promise<Owner | undefined> {
+  const named = parse(held);
+  if (named === undefined) return undefined; // its writer died while it wrote
+  const here = (await listProcesses()).some(({ pid, started }) => pid === named.pid && started === named.started);
+  if (here) return { pid: named.pid, elsewhere: false };
+  const socket = socketOf(path, held);
+  return socket !== undefined && (await answers(socket)) ? { pid: named.pid, elsewhere: true } : undefined;
+}
+
+function parse(held: string): { pid: number; started: string } | undefined {
+  const match = /^\{"pid":(\d+),"started":"([^"]*)"\}$/.exec(held);
+  return match === null ? undefined : { pid: Number(match[1]), started: String(match[2]) };
+}
+
+/** Where the holder listens; nowhere on Windows, where there are no containers that share a folder. */
+function socketOf(path: string, held: string): string | undefined {
+  const named = parse(held);
+  if (named === undefined || process.platform === "win32") return undefined;
+  return `${path}-${named.pid}-${named.started.replaceAll(/\W/g, "_")}.sock`;
+}
+
+type Sign = { close: () => Promise<void> };
+
+/** Listens until the process ends. Undefined where the file system has no sockets: there the id and start time must do. */
+async function listenBeside(path: string, mine: string): Promise<Sign | undefined> {
+  const socket = socketOf(path, mine);
+  if (socket === undefined) return undefined;
+  if (!(await answers(socket))) await rm(socket, { force: true }); // of a process that had our id, and died
+  return await byShortPath(socket, async (address) => {
+    const server = createServer((connection) => connection.destroy());
+    await new Promise<void>((resolve, reject) => {
+      server.once("error", reject);
+      server.listen(address, resolve);
+    });
+    server.unref(); // it is a sign of life, and keeps nobody alive
+    return {
+      close: async () => {
+        await new Promise<void>((resolve) => server.close(() => resolve()));
+        await rm(socket, { force: true });
+      },
+    };
+  }).catch(() => undefined);
+}
+
+/** Whether somebody listens there. */
+async function answers(socket: string): Promise<boolean> {
+  return await byShortPath(socket, async (address) => {
+    const connection = connect(address);
+    try {
+      await once(connection, "connect");
+      return true;
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code === "EAGAIN"; // its queue is full
+    } finally {
+      connection.destroy();
+    }
+  }).catch(() => false);
+}
+
+/** Gives `work` an address that fits: a path that is too long goes by way of its open folder. */
+async function byShortPath<T>(socket: string, work: (address: string) => Promise<T>): Promise<T> {
+  if (Buffer.byteLength(socket) <= SOCKET_PATH_BYTES || process.platform !== "linux") return await work(socket);
+  const folder = await open(dirname(socket));
+  try {
+    return await work(join("/proc/self/fd", String(folder.fd), basename(socket)));
+  } finally {
+    await folder.close();
+  }
+}

@@ -1,0 +1,82 @@
+/** Samples the collector's process. While it lives, a sample costs two signals 0 and a `stat`, not a scan of all processes. */
+import { stat } from "node:fs/promises";
+import { NO_RUNS, observeCollector, type CollectorRuns } from "../../domain/update/collector-runs.ts";
+import type { Clock } from "../clock.ts";
+import { listProcesses, type HostProcess } from "./processes.ts";
+import type { Log } from "./service.ts";
+
+export type CollectorState = {
+  runs: CollectorRuns;
+  /** Whether any process runs the collector's binary, including the short ones with which the supervisor starts. */
+  present: boolean;
+};
+/** Takes a sample now. */
+export type CollectorWatch = () => Promise<CollectorState>;
+
+export type CollectorWatchDeps = {
+  effectiveConfig: string;
+  isCollector: (it: HostProcess) => boolean;
+  clock: Clock;
+};
+
+export const SAMPLE_EVERY_MS = 1_000;
+
+export function createCollectorWatch({ effectiveConfig, isCollector, clock }: CollectorWatchDeps): CollectorWatch {
+  let runs = NO_RUNS;
+  let known: HostProcess | undefined;
+  let sampling: Promise<CollectorState> | undefined;
+  async function sample(): Promise<CollectorState> {
+    const written = await stat(effectiveConfig).catch(() => undefined);
+    const found =
+      known !== undefined && exists(known.pid) && exists(known.parent)
+        ? [known]
+        : (await listProcesses()).filter((it) => isCollector(it) && it.parent !== process.pid);
+    known = found.find(isService);
+    runs = observeCollector(runs, {
+      atMs: clock.monotonicMs(),
+      configStamp: `${written?.mtimeMs} ${written?.size}`,
+      collector: known && { id: `${known.pid} ${known.started}`, supervisorPid: known.parent },
+      supervisorAlive: runs.run !== undefined && exists(runs.run.supervisorPid),
+    });
+    return { runs, present: found.length > 0 };
+  }
+  return async () => await (sampling ??= sample().finally(() => (sampling = undefined)));
+}
+
+/** Not `validate`, `components` or `--version`, which a person may run from the same path. */
+const isService = ({ args }: HostProcess): boolean =>
+  args.some((word) => word.startsWith("--config")) && !args.includes("validate");
+
+function exists(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EPERM";
+  }
+}
+
+export type CrashReporting = {
+  watch: CollectorWatch;
+  /** Called whenever the crashes of the last hour change, with their wall-clock times in milliseconds, oldest first. */
+  report: (crashesAt: readonly number[]) => void;
+  clock: Clock;
+  log: Log;
+  signal: AbortSignal;
+};
+
+/** Resolves when `signal` is aborted. */
+export async function reportCrashes({ watch, report, clock, log, signal }: CrashReporting): Promise<void> {
+  let reported: string | undefined;
+  while (!signal.aborted) {
+    try {
+      const { crashesAtMs } = (await watch()).runs;
+      const offsetMs = Number(clock.nowNanos() / 1_000_000n) - clock.monotonicMs();
+      if (crashesAtMs.join() !== reported) report(crashesAtMs.map((atMs) => atMs + offsetMs));
+      reported = crashesAtMs.join();
+    } catch (error) {
+      log.warn({ error: String(error) }, "cannot read the collector's process");
+    }
+    await clock.sleep(SAMPLE_EVERY_MS, signal).catch(() => undefined); // the loop's condition handles the signal
+  }
+}

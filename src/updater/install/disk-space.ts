@@ -1,0 +1,34 @@
+/**
+ * Whether the disk takes what an update writes, asked before it is written: the archive on the file system of the state
+ * folder, the unpacked collector on that of the installation. They may be two, or one that must take both.
+ */
+import type { Step } from "../../domain/brand.ts";
+import { diskFull } from "../../domain/update/step-error.ts";
+import { deviceOf, mountPointOf } from "../disk/find-filesystem.ts";
+import type { Files } from "../disk/files.ts";
+
+type Free = Pick<Files, "freeBytes">;
+
+/** Throws (class `disk_full`) unless `bytes` are free below `folder`. */
+export async function requireRoom(files: Free, folder: string, bytes: number, what: string, step: Step): Promise<void> {
+  const free = await files.freeBytes(folder);
+  if (bytes <= free) return;
+  const disk = `the file system mounted at ${await mountPointOf(folder)}`;
+  throw diskFull(step, `${folder} has no room for ${what}: ${bytes} bytes are needed, ${free} are free on ${disk}`);
+}
+
+/**
+ * Before an archive is fetched: `missingBytes` of its `archiveBytes` are still to come. How large it unpacks to stands in the
+ * archive; it is taken to be no less than the archive itself.
+ */
+export async function requireRoomToFetch(
+  size: { archiveBytes: number; missingBytes: number },
+  folders: { spool: string; install: string },
+  files: Free,
+): Promise<void> {
+  const { archiveBytes, missingBytes } = size;
+  await requireRoom(files, folders.spool, missingBytes, "the archive", "downloading");
+  const [spool, install] = await Promise.all([deviceOf(folders.spool), deviceOf(folders.install)]);
+  const bytes = spool === install ? archiveBytes + missingBytes : archiveBytes;
+  await requireRoom(files, folders.install, bytes, "the unpacked collector", "downloading");
+}

@@ -1,0 +1,130 @@
+/**
+ * Runs the new collector before anything on the host changes: it must start, name the expected version, have the
+ * components that it will need, and accept the configuration that it will get. Its output stays in the host's log. And the
+ * supervisor must be able to start again once it was stopped.
+ */
+import { StepError } from "../../domain/update/step-error.ts";
+import { validationCause, type ValidationCause } from "../../domain/update/validation-cause.ts";
+import { normalizeVersion } from "../../domain/update/version.ts";
+import type { Clock } from "../clock.ts";
+import type { CollectorLaunch } from "./collector-launch.ts";
+import { lacks, missingComponents } from "./component-check.ts";
+import { readForeignFile } from "../disk/files.ts";
+import { asAccount, canActAs } from "../host/account.ts";
+import type { Log } from "../host/service.ts";
+import { runProgram, type ProgramResult, type ProgramRun, type RunBinary } from "../host/run-program.ts";
+import { savedConfigProblem } from "../recovery/saved-config.ts";
+
+export type Preflight = {
+  binaryPath: string;
+  version: string;
+  /** How the supervisor launches the collector. Without it `validate` is not run. */
+  validate: (() => Promise<CollectorLaunch>) | undefined;
+  /** The supervisor's copy of its last remote configuration. */
+  lastRemoteConfig: string;
+  /** The file with the configuration that the new collector will run with. */
+  effectiveConfig?: string | undefined;
+  /** Which process holds a port that the supervisor or that configuration needs; undefined: none. */
+  portProblem?: ((effectiveConfig: string | undefined) => Promise<string | undefined>) | undefined;
+  /** Why the installed supervisor cannot run this collector version; undefined: it can, or its own version is unknown. */
+  supervisorProblem?: ((version: string) => Promise<string | undefined>) | undefined;
+};
+type Run = (what: string, run: ProgramRun) => Promise<ProgramResult>;
+
+const VERSION_TIMEOUT_MS = 30_000;
+const VALIDATE_TIMEOUT_MS = 60_000;
+
+/** Throws (class `preflight`) with what failed, exit code and where to look. */
+export async function preflight(it: Preflight, clock: Clock, log: Log, timeoutMs = VERSION_TIMEOUT_MS): Promise<void> {
+  const start: Run = async (what, program) => {
+    try {
+      return await runProgram(program, clock);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      throw new StepError("preflight", `${what} cannot be run (${code ?? "unknown reason"})`, error);
+    }
+  };
+  const run: RunBinary = async (what, program) => await start(what, { file: it.binaryPath, ...program });
+  await checkVersion(it.version, run, log, timeoutMs);
+  const unsupported = await it.supervisorProblem?.(it.version);
+  if (unsupported !== undefined) throw new StepError("preflight", unsupported);
+  await checkLastRemoteConfig(it.lastRemoteConfig);
+  const problem = await it.portProblem?.(it.effectiveConfig);
+  if (problem !== undefined) throw new StepError("preflight", `the supervisor could not start again: ${problem}`);
+  const unlisted = it.effectiveConfig === undefined ? [] : await missingComponents(it.effectiveConfig, run, log);
+  requireAccepted(await validate(it, start, log), unlisted, log);
+}
+
+const REMEDY = "offer a build that has them, or remove them from the configuration";
+
+/** The list of components omits deprecated names that still work, so it decides only where `validate` was not run. */
+function requireAccepted(verdict: Verdict, unlisted: readonly string[], log: Log): void {
+  if (verdict === "accepted" && unlisted.length > 0)
+    log.info({ missing: unlisted }, "preflight: not listed, but the collector understands them");
+  if (verdict === "not_run" && unlisted.length > 0) throw lacks(unlisted, REMEDY);
+  if (typeof verdict === "string") return;
+  if (verdict.unknown.length > 0) throw lacks(verdict.unknown, REMEDY);
+  const cause = verdict.summary === undefined ? "" : `: ${verdict.summary}`;
+  throw new StepError(
+    "preflight",
+    `validate refuses the effective configuration (${verdict.how})${cause}; the updater's log on the host has its output`,
+  );
+}
+
+async function checkVersion(version: string, run: RunBinary, log: Log, timeoutMs: number): Promise<void> {
+  const result = await run("--version", { args: ["--version"], timeoutMs });
+  log.info({ ...result }, "preflight: --version");
+  if (result.timedOut) throw new StepError("preflight", `--version does not end within ${timeoutMs / 1_000} s`);
+  if (result.code !== 0)
+    throw new StepError("preflight", `--version exits with ${ending(result)}; see the updater's log`);
+  if (!namesVersion(result.output, version))
+    throw new StepError("preflight", `the binary does not name version ${version}; see the updater's log`);
+}
+
+/** Whether an output has the version as a word of its own, with or without `v`. */
+export function namesVersion(output: string, version: string): boolean {
+  return output.split(/[\s,;:()"'=]+/).some((word) => normalizeVersion(word) === version);
+}
+
+/** The supervisor does not start again on a saved configuration that it cannot read: stopping it would lose the host. */
+async function checkLastRemoteConfig(path: string): Promise<void> {
+  const problem = await savedConfigProblem(path);
+  if (problem === undefined) return;
+  throw new StepError(
+    "preflight",
+    `the supervisor could not start again: its saved remote configuration ${problem}; repair or remove ${path}`,
+  );
+}
+
+/** Providers other than environment variables: they may read files or the network with the rights of whoever runs this. */
+export function hasForeignProviders(config: string): boolean {
+  return Array.from(config.matchAll(/\$\{([A-Za-z][A-Za-z0-9+.-]*):/g)).some(([, scheme]) => scheme !== "env");
+}
+
+type Verdict = "accepted" | "not_run" | (ValidationCause & { how: string });
+
+/**
+ * Runs `validate` as the supervisor would run the collector. The configuration comes from a less privileged account and may
+ * make the collector read what only we can read, so where we cannot become that account, only configurations whose every
+ * provider is `env` are checked.
+ */
+async function validate(it: Preflight, start: Run, log: Log): Promise<Verdict> {
+  const { binaryPath: file, effectiveConfig } = it;
+  if (it.validate === undefined || effectiveConfig === undefined) return "not_run";
+  const bytes = await readForeignFile(effectiveConfig);
+  if (bytes === undefined || bytes.byteLength === 0) return "not_run"; // the supervisor has not written one yet
+  const launch = await it.validate();
+  const { args: extra = [] } = launch;
+  const isFaithful = launch.environment !== undefined && canActAs(launch);
+  if (!isFaithful && hasForeignProviders(bytes.toString("utf8"))) {
+    log.info({}, "preflight: validate skipped: providers");
+    return "not_run";
+  }
+  const args = ["validate", "--config", effectiveConfig, ...(canActAs(launch) ? extra : [])];
+  const result = await start("validate", asAccount(launch, { file, args, timeoutMs: VALIDATE_TIMEOUT_MS }));
+  log.info({ ...result }, "preflight: validate");
+  if (result.code === 0) return "accepted";
+  return { ...validationCause(result.output), how: result.timedOut ? "timed out" : `exit ${ending(result)}` };
+}
+
+const ending = ({ code }: ProgramResult): string => (code === null ? "a signal" : `code ${code}`);

@@ -1,0 +1,194 @@
+/**
+ * What a start does after a hard kill (contract, "Rollback and recovery"): from what the journal says and what the bytes on
+ * disk are to the repair, by one table. Afterwards the host is on exactly one version, healthy, and the journal is gone;
+ * or both failed, the journal stays and the next start tries again.
+ */
+import { asStepError } from "../../domain/update/step-error.ts";
+import type { JournalEntry } from "./attempt-journal.ts";
+import type { Backoff } from "../install/failed-hashes.ts";
+import { checkOnce, waitHealthy } from "../install/health.ts";
+import type { HostDeps } from "../install/install.ts";
+import type { Active } from "../disk/layout.ts";
+import { CUT_OFF, reportRepair, reportWithoutJournal, type RepairOutcome } from "./recovery-report.ts";
+import { discard } from "../install/run-attempt.ts";
+import { throwIfShuttingDown } from "../host/shutdown.ts";
+import type { State } from "../disk/state.ts";
+import { finish, rollBack, startWhatIsThere, undoFirstInstall } from "../install/swap.ts";
+
+/** What would run if the supervisor started now. */
+type OnDisk = "new" | "new_damaged" | "previous" | "other";
+type Repair = RepairOutcome["repair"];
+
+export const REPAIR: Record<JournalEntry["phase"], Record<OnDisk, Repair>> = {
+  swapping: { new: "finish", new_damaged: "roll_back", previous: "keep_previous", other: "roll_back" },
+  rolling_back: { new: "roll_back", new_damaged: "roll_back", previous: "roll_back", other: "roll_back" },
+};
+
+export type Recovered =
+  | { repair: "none" }
+  | { repair: Repair; ok: true; version: string }
+  | { repair: Repair; ok: false; error: string };
+
+export type RecoverDeps = {
+  host: HostDeps;
+  state: State;
+  backoff: Backoff;
+  /** A container's seed was taken back: it is not tried at each start. Called before the journal goes. */
+  seedTakenBack?: (seed: JournalEntry, cause: string) => Promise<void>;
+  signal?: AbortSignal;
+};
+
+/** Brings the host to one version and closes the attempt that was cut off. Throws only when it is cancelled or the system shuts down. */
+export async function recover(deps: RecoverDeps): Promise<Recovered> {
+  const { host, state, signal } = deps;
+  await discard(host);
+  const lost = await host.layout.lostMarkers();
+  if (lost.length > 0)
+    host.log.warn({ lost }, "install markers are unreadable; these versions count as put there by hand");
+  const journal = await host.journal.read();
+  const active = await host.layout.active();
+  const entry =
+    journal.state === "open"
+      ? journal.entry
+      : journal.state === "unreadable"
+        ? await guessEntry(active, host)
+        : undefined;
+  if (entry === undefined) {
+    await reportWithoutJournal(state, active, host.clock);
+    return { repair: "none" };
+  }
+  if (entry.source === "image" && entry.previous === null && active === undefined) {
+    await host.journal.clear(); // cut off before anything was active: the volume is still empty and is seeded again
+    return { repair: "none" };
+  }
+  const repair = REPAIR[entry.phase][whatIsOnDisk(active, entry)];
+  host.log.warn({ phase: entry.phase, active: active?.version, repair }, "repairing an interrupted update");
+  const configSha256 = await host.handover.appliedSha256();
+  const isFirstInstall = journal.state === "open" && (await isOwnFirstInstall(entry, active, state));
+  const outcome =
+    isFirstInstall && active === undefined
+      ? ({ ok: false, repair, error: CUT_OFF, cause: CUT_OFF } as const)
+      : await carryOut(repair, entry, host, signal);
+  await record({ entry, outcome, configSha256, guessed: journal.state !== "open" }, deps);
+  if (outcome.ok) {
+    await finish(host);
+    return { repair: outcome.repair, ok: true, version: outcome.version };
+  }
+  if (isFirstInstall) await undoFirstInstall(host);
+  return { repair: outcome.repair, ok: false, error: outcome.error };
+}
+
+/** Whether undoing it removes only what that attempt installed, and not a version that an operator has put there. */
+async function isOwnFirstInstall(entry: JournalEntry, active: Active | undefined, state: State): Promise<boolean> {
+  if (entry.previous !== null || entry.source === "image") return false;
+  if (active === undefined) return true;
+  const last = await state.attempt();
+  return last.state === "ok" && last.value.from === "" && whatIsOnDisk(active, entry) === "new";
+}
+
+/**
+ * Closes a failed rollback once the previous version has become healthy, for example after an operator fixed the cause.
+ * Starts and stops nothing. Returns whether it did.
+ */
+export async function closeIfRepaired(deps: RecoverDeps): Promise<boolean> {
+  const { host, signal } = deps;
+  const journal = await host.journal.read();
+  if (journal.state !== "open" || journal.entry.phase !== "rolling_back") return false;
+  const { entry } = journal;
+  if ((await checkOnce(host.health.settings, host.health.deps)) !== undefined) return false;
+  const active = await host.layout.active();
+  // a backup that is still there has not been restored
+  if (active === undefined || whatIsOnDisk(active, entry) !== "previous" || (await host.handover.appliedSha256()))
+    return false;
+  try {
+    await waitHealthy(host.health.settings, host.health.deps, { signal });
+  } catch {
+    return false; // the report already says that the host is unhealthy
+  }
+  const outcome = { ok: true, repair: "roll_back", version: active.version, cause: entry.cause || CUT_OFF } as const;
+  await record({ entry, outcome, configSha256: undefined, guessed: false }, deps);
+  await finish(host);
+  return true;
+}
+
+type Repaired = { entry: JournalEntry; outcome: RepairOutcome; configSha256: string | undefined; guessed: boolean };
+
+async function record({ entry, outcome, configSha256, guessed }: Repaired, deps: RecoverDeps): Promise<void> {
+  const rolledBack = outcome.ok && outcome.repair === "roll_back";
+  if (entry.source === "image") {
+    // no attempt of the server's: the component goes on showing the last one
+    if (rolledBack) await deps.seedTakenBack?.(entry, outcome.cause);
+    return;
+  }
+  await reportRepair(deps.state, { entry, outcome, guessed }, deps.host.clock);
+  if (rolledBack) await deps.backoff.remember(entry.archiveSha256, outcome.cause, configSha256);
+}
+
+function whatIsOnDisk(active: Active | undefined, { version, binarySha256, previous }: JournalEntry): OnDisk {
+  if (active?.version === version) return active.binarySha256 === binarySha256 ? "new" : "new_damaged";
+  return active !== undefined && active.version === previous?.version ? "previous" : "other";
+}
+
+/** Without a readable journal the marker of what is active has to do; nothing to go back to means nothing to decide. */
+async function guessEntry(active: Active | undefined, host: HostDeps): Promise<JournalEntry | undefined> {
+  if (active === undefined) return undefined;
+  const { marker } = active;
+  const before = marker?.previousVersion ?? "";
+  const binarySha256 = before === "" ? undefined : await host.files.hash(host.layout.versionBinary(before));
+  return {
+    phase: "swapping",
+    version: active.version,
+    archiveSha256: marker?.archiveSha256 ?? "",
+    binarySha256: marker?.binarySha256 ?? active.binarySha256,
+    previous: binarySha256 === undefined ? null : { version: before, binarySha256 },
+    cause: "",
+  };
+}
+
+async function carryOut(
+  repair: Repair,
+  entry: JournalEntry,
+  host: HostDeps,
+  signal?: AbortSignal,
+): Promise<RepairOutcome> {
+  const { previous } = entry;
+  const cause = entry.cause === "" ? CUT_OFF : entry.cause;
+  if (repair === "roll_back" && previous !== null)
+    return await carryOutRollback({ ...entry, previous, cause }, host, signal);
+  try {
+    await host.service.stop(); // whatever runs now may have been started before the swap
+    const version = repair === "keep_previous" ? (previous?.version ?? "") : entry.version;
+    await host.handover.restore(version);
+    await host.service.start();
+    await waitHealthy(host.health.settings, host.health.deps, { signal, patient: repair === "keep_previous" });
+    return { ok: true, repair, version, cause };
+  } catch (error) {
+    signal?.throwIfAborted();
+    await throwIfShuttingDown(host.health.deps, error);
+    const { message } = asStepError(error, "health_check");
+    if (repair === "finish" && previous !== null)
+      return await carryOutRollback(
+        { ...entry, previous, cause: `${message}; interrupted by a restart of the updater` },
+        host,
+        signal,
+      );
+    await startWhatIsThere(host);
+    return { ok: false, repair, error: message, cause };
+  }
+}
+
+async function carryOutRollback(
+  entry: JournalEntry & { previous: NonNullable<JournalEntry["previous"]> },
+  host: HostDeps,
+  signal?: AbortSignal,
+): Promise<RepairOutcome> {
+  const { cause } = entry;
+  try {
+    await rollBack(entry, host, signal);
+    return { ok: true, repair: "roll_back", version: entry.previous.version, cause };
+  } catch (error) {
+    signal?.throwIfAborted();
+    await throwIfShuttingDown(host.health.deps, error);
+    return { ok: false, repair: "roll_back", error: asStepError(error, "rolling_back").message, cause };
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * What the configuration names outside of itself and `check-config` looks at: files, the supervisor's program and account.
+ * They may be absent on the machine where a file is checked, so these are warnings; each says what its absence leads to.
+ */
+import { access, constants, readFile } from "node:fs/promises";
+import type { UpdaterSettings } from "../config.ts";
+import { tokenFileWarnings } from "../disk/host-folder.ts";
+import { lookUpAccount } from "../host/process.ts";
+import { ROOT_FILE_SETTING, rootFileWarnings } from "./trusted-root-file.ts";
+
+export type NamedFileWarning = { path: readonly string[]; message: string };
+
+const NO_START = "the updater does not start without it";
+
+/** Read by the updater itself, with what happens when one cannot be read. */
+const READ: readonly (readonly [path: string, consequence: string])[] = [
+  ["server.tokenFile", NO_START],
+  ["server.tls.caFile", NO_START],
+  ["server.tls.certFile", NO_START],
+  ["server.tls.keyFile", NO_START],
+  ["supervisor.environmentFile", "the supervisor is not started without it"],
+  ["update.tufRootFile", "signed archives are refused until it can"],
+];
+
+/** In the order of the file's sections; texts name the path, never a content. */
+export async function namedFileWarnings(settings: UpdaterSettings): Promise<NamedFileWarning[]> {
+  const found: NamedFileWarning[] = [];
+  for (const [setting, consequence] of READ) {
+    const path = setting.split(".");
+    const file = valueAt(settings, path);
+    if (file === undefined || file === "") continue;
+    const problem = await problemOf(file);
+    if (problem !== undefined) found.push({ path, message: `${file} ${problem}; ${consequence}` });
+  }
+  found.push(...(await tokenWarnings(settings)));
+  found.push(...(await supervisorWarnings(settings)));
+  for (const text of await rootFileWarnings(settings))
+    found.push({ path: ROOT_FILE_SETTING, message: text.replace(`${ROOT_FILE_SETTING.join(".")}: `, "") });
+  return found;
+}
+
+/** Of one that can be read: who else may do that, and whether there is anything to read. */
+async function tokenWarnings({ server: { tokenFile } }: UpdaterSettings): Promise<NamedFileWarning[]> {
+  if (tokenFile === undefined || (await problemOf(tokenFile)) !== undefined) return [];
+  const path = ["server", "tokenFile"];
+  const texts = await tokenFileWarnings(path.join("."), tokenFile);
+  const messages = texts.map((text) => text.replace(`${path.join(".")}: `, ""));
+  if ((await readFile(tokenFile, "utf8")).trim() === "")
+    messages.push(`${tokenFile} is empty; the server lets nobody in without a token`);
+  return messages.map((message) => ({ path, message }));
+}
+
+function valueAt(tree: unknown, path: readonly string[]): string | undefined {
+  const value = path.reduce<unknown>((at, key) => (at as Record<string, unknown> | undefined)?.[key], tree);
+  return typeof value === "string" ? value : undefined;
+}
+
+async function problemOf(file: string): Promise<string | undefined> {
+  try {
+    await access(file, constants.R_OK);
+    return undefined;
+  } catch (error) {
+    return `cannot be read (${String((error as NodeJS.ErrnoException).code)})`;
+  }
+}
+
+/** Where the supervisor is a child of ours, its program and account are ours to find. */
+async function supervisorWarnings({ supervisor }: UpdaterSettings): Promise<NamedFileWarning[]> {
+  const { manager, command: [program = ""] = [], user } = supervisor;
+  if (manager !== "process") return [];
+  const found: NamedFileWarning[] = [];
+  const runs =
+    !program.includes("/") ||
+    (await access(program, constants.X_OK).then(
+      () => true,
+      () => false,
+    ));
+  if (!runs)
+    found.push({
+      path: ["supervisor", "command"],
+      message: `${program} is not there or cannot be run; no supervisor runs until it can`,
+    });
+  const isKnown =
+    user === undefined ||
+    (await lookUpAccount(user).then(
+      () => true,
+      () => false,
+    ));
+  if (!isKnown)
+    found.push({
+      path: ["supervisor", "user"],
+      message: `there is no account ${user}; no supervisor runs until there is`,
+    });
+  return found;
+}

@@ -1,0 +1,19 @@
+/** What the installation's watchers have in common: they look, wait for their time or a poke, and begin a new run now and then. */
+import { condition, continueAsNew, setHandler } from "@temporalio/workflow";
+import { poke } from "../temporal/messages.ts";
+
+/** `poked`: set by continue-as-new, for a poke that came while the last run ended. */
+export type LookInput = { poked?: boolean };
+
+/** `look` returns how long to wait after it, at most; 0: until somebody pokes. A new run begins after `looks`. */
+export async function lookNowAndThen(input: LookInput, looks: number, look: () => Promise<number>): Promise<void> {
+  let isPoked = input.poked ?? false;
+  setHandler(poke, () => void (isPoked = true));
+  for (let done = 0; done < looks; done += 1) {
+    isPoked = false;
+    const againMs = await look();
+    if (againMs === 0) await condition(() => isPoked);
+    else await condition(() => isPoked, againMs);
+  }
+  await continueAsNew<(next: LookInput) => Promise<void>>({ ...input, poked: isPoked });
+}

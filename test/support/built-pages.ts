@@ -1,8 +1,0 @@
-/** The pages that browser tests look at are those of these sources. */
-import { fileURLToPath } from "node:url";
-import { ensureWebBuilt } from "../../scripts/web-build.mjs";
-
-export async function setup(): Promise<void> {
-  if (!(await ensureWebBuilt(fileURLToPath(new URL("../..", import.meta.url)))))
-    throw new Error("the pages could not be built; the lines above say why");
-}

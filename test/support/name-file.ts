@@ -1,6 +1,0 @@
-/** Puts the test file's path into the environment, so that the runner can say who left a process behind. */
-import { relative } from "node:path";
-import { expect } from "vitest";
-import { FILE_VARIABLE } from "../../scripts/leftovers.ts";
-
-process.env[FILE_VARIABLE] = relative(process.cwd(), expect.getState().testPath ?? "");

@@ -1,0 +1,56 @@
+/** Builds the Go modules in test/interop/peers, whose go.sum files pin every byte. */
+import { execFile } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { appendFile, copyFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { promisify } from "node:util";
+import { cached } from "../cache.ts";
+
+const MODULES = join(import.meta.dirname, "../../interop/peers");
+const SUPERVISOR = "github.com/open-telemetry/opentelemetry-collector-contrib/cmd/opampsupervisor";
+
+/** `old` is upstream's 0.149.0, `current` its 0.164.1. */
+export type Generation = "old" | "current";
+
+/** What a copy of the collector claims to be. The code is that of its generation, whatever the version says. */
+export type Release = {
+  version: string;
+  generation: Generation;
+  /** Component types that it lacks. */
+  without?: readonly string[];
+  /** It starts, is healthy, and exits after this Go duration. */
+  exitsAfter?: string;
+};
+
+const moduleOf = (program: string, generation: Generation): string =>
+  generation === "old" ? program : `${program}-current`;
+
+export const buildSupervisor = (generation: Generation): Promise<string> =>
+  buildModule(moduleOf("supervisor", generation), SUPERVISOR);
+
+export const buildReference = (): Promise<string> => buildModule("reference", ".");
+
+/** One link per generation serves all releases: each is a copy with a line appended (test/interop/peers/release). */
+export async function buildCollector({ generation, ...claims }: Release): Promise<string> {
+  const linked = await buildModule(moduleOf("collector", generation), ".", ["release"]);
+  return await cached(`otelcol-${claims.version}`, [basename(linked), claims], async (path) => {
+    await copyFile(linked, path);
+    await appendFile(path, `\n#release ${JSON.stringify(claims)}\n`);
+  });
+}
+
+function buildModule(module: string, main: string, localImports: readonly string[] = []): Promise<string> {
+  const build = ["build", "-trimpath", "-ldflags=-s -w"];
+  return cached(module, [build, main, [module, ...localImports].map(sourcesOf)], async (path) => {
+    console.warn(`building test/interop/peers/${module}, which takes minutes the first time`);
+    await promisify(execFile)("go", [...build, "-o", path, main], {
+      cwd: join(MODULES, module),
+      env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly -buildvcs=false", GOWORK: "off" },
+    });
+  });
+}
+
+const sourcesOf = (module: string): string[] =>
+  readdirSync(join(MODULES, module))
+    .toSorted()
+    .map((file) => readFileSync(join(MODULES, module, file), "utf8"));

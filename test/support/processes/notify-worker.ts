@@ -1,0 +1,74 @@
+/**
+ * A worker that delivers notifications, as a process of its own that a test kills. With `hold` no delivery comes to its end:
+ * `sent`: the receiver has it, and no row says so; `written`: the row says so, and Temporal does not know.
+ */
+import { readFile } from "node:fs/promises";
+import { Client, Connection } from "@temporalio/client";
+import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
+import { createNotifyActivities, type DeliveryRef } from "../../../src/activities/notify/notify.ts";
+import { createSender } from "../../../src/activities/notify/notify-send.ts";
+import { keepNotifying } from "../../../src/activities/notify/notify-start.ts";
+import { CHANNELS } from "../../../src/domain/channels.ts";
+import type { NotifyTarget } from "../../../src/domain/config/notifications.ts";
+import { readSecret } from "../../../src/domain/config/secret.ts";
+import { openPool } from "../../../src/store/database.ts";
+import { createListener } from "../../../src/store/listen.ts";
+import { QUEUES } from "../../../src/temporal/messages.ts";
+import { WORKER_TIMES } from "./worker-times.ts";
+
+export type NotifyWorkerInput = {
+  databaseUrl: string;
+  address: string;
+  namespace: string;
+  codePath: string;
+  publicUrl: string;
+  targets: NotifyTarget[];
+  hold?: "sent" | "written" | undefined;
+};
+
+const input = JSON.parse(process.argv[2] ?? "") as NotifyWorkerInput;
+Runtime.install({ logger: new DefaultLogger("ERROR") });
+const { address, namespace, hold } = input;
+const forEver = new Promise<never>(() => undefined);
+const onError = (error: Error): void => console.error(error.message);
+const now = (): Date => new Date();
+const pool = openPool(input.databaseUrl, onError);
+const sender = createSender({
+  publicUrl: input.publicUrl,
+  now,
+  secretOf: (secret) => readSecret(secret, { env: process.env, readFile: (path) => readFile(path, "utf8") }),
+});
+const quiet = (): undefined => undefined;
+const real = createNotifyActivities({
+  pool,
+  now,
+  log: { info: quiet, warn: quiet, error: quiet },
+  targets: input.targets,
+  sender: {
+    send: async (target, message) => {
+      const sent = await sender.send(target, message);
+      return hold === "sent" ? await forEver : sent;
+    },
+  },
+});
+const activities = {
+  ...real,
+  deliverNotification: async (it: DeliveryRef): Promise<void> => {
+    await real.deliverNotification(it);
+    if (hold !== "written") return;
+    console.log("written");
+    await forEver;
+  },
+};
+const connection = await NativeConnection.connect({ address });
+const options = { connection, namespace, activities, ...WORKER_TIMES } as const;
+const workers = [
+  await Worker.create({ ...options, taskQueue: QUEUES.control, workflowBundle: { codePath: input.codePath } }),
+  await Worker.create({ ...options, taskQueue: QUEUES.notify }),
+];
+const runs = workers.map((worker) => worker.run());
+const client = new Client({ connection: await Connection.connect({ address }), namespace });
+const listener = await createListener({ url: input.databaseUrl, channels: Object.values(CHANNELS), onError });
+keepNotifying({ pool, listener, client, now, log: { warn: (fields: unknown) => console.error(fields) } });
+console.log("ready");
+await Promise.all(runs);

@@ -1,0 +1,74 @@
+/** The real OpAMP peers of the interop tests: upstream's supervisor and collector 0.149.0, and the reference library. */
+import { spawnSync } from "node:child_process";
+import { copyFile, mkdir } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { HostSoftware } from "../../../src/demo/stage/real-host.ts";
+import { buildCollector, buildReference, buildSupervisor } from "./go-peers.ts";
+
+export const OLD = "0.149.0";
+export const NEW = "0.150.0";
+/** A release that lacks the batch processor. */
+export const WITHOUT_BATCH = "0.151.0";
+/** A release without the extension by which the supervisor speaks with it. */
+export const WITHOUT_OPAMP = "0.152.0";
+/** A release that starts, is healthy for a moment, and ends by itself; again and again. */
+export const ENDS_EARLY = "0.153.0";
+const RELEASES = [
+  { version: OLD },
+  { version: NEW },
+  { version: WITHOUT_BATCH, without: ["batch"] },
+  { version: WITHOUT_OPAMP, without: ["opamp"] },
+  { version: ENDS_EARLY, exitsAfter: "1500ms" },
+];
+
+export type Peers = {
+  supervisor: string;
+  /** `reference client|server`: the reference library. */
+  reference: string;
+  /** The collector that says it is this version. */
+  collector: (version: string) => string;
+};
+
+/** Why the tests with real peers cannot run here, said in one line; undefined: they can. */
+export function skipPeers(): string | undefined {
+  if (spawnSync("go", ["version"]).status === 0) return undefined;
+  const why = "no Go here to build the real OpAMP peers";
+  console.warn(`skipped: ${why}`);
+  return why;
+}
+
+/** The peers, built if they are not in the cache. */
+export async function openPeers(): Promise<Peers> {
+  const collectors = new Map<string, string>();
+  for (const release of RELEASES)
+    collectors.set(release.version, await buildCollector({ ...release, generation: "old" }));
+  return {
+    supervisor: await buildSupervisor("old"),
+    reference: await buildReference(),
+    collector: (version) => {
+      const path = collectors.get(version);
+      if (path === undefined) throw new Error(`no collector ${version} is built`);
+      return path;
+    },
+  };
+}
+
+/**
+ * Upstream's supervisor and the collector in Go for a host of the stage. Without its own metrics endpoint, so that several
+ * collectors of one machine do not meet on port 8888.
+ */
+export const realSoftware = (
+  { supervisor, collector }: Peers,
+  transport: HostSoftware["transport"] = "websocket",
+  collectorArgs: readonly string[] = ["--set=service.telemetry.metrics.level=none"],
+): HostSoftware => ({
+  supervisor: [supervisor],
+  transport,
+  collectorArgs,
+  healthInterval: "1s", // the checks must outlast the release that exits after 1.5 s
+  version: OLD,
+  writeCollector: async (file) => {
+    await mkdir(dirname(file), { recursive: true });
+    await copyFile(collector(OLD), file);
+  },
+});

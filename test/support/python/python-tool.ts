@@ -1,0 +1,60 @@
+/**
+ * Tools of tests that are written in Python: each in an environment of its own in the cache folder, every package pinned by
+ * hash (`<name>.txt` beside this file).
+ */
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdir, readFile, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { cacheFolder } from "../../../src/embedded/temporal-program.ts";
+
+const run = promisify(execFile);
+const INSTALL_MS = 300_000;
+
+/** Path of the program; undefined: there is no Python that can make an environment, `why` says more. */
+export type PythonTool = { path: string } | { path: undefined; why: string };
+
+/** `variable` names an environment variable, by which somebody may name another program. */
+export async function findPythonTool(program: string, variable: string): Promise<PythonTool> {
+  const given = process.env[variable] ?? "";
+  if (given !== "") return { path: given };
+  const version = await run("python3", [
+    "-c",
+    "import venv, ensurepip, sys; print('%d.%d' % sys.version_info[:2])",
+  ]).then(
+    ({ stdout }) => stdout.trim(),
+    () => undefined,
+  );
+  if (version === undefined)
+    return {
+      path: undefined,
+      why: `there is no python3 with venv and pip; install it, or set ${variable} to the program`,
+    };
+  const requirements = fileURLToPath(new URL(`../${program}.txt`, import.meta.url));
+  const pins = await readFile(requirements);
+  const name = `${program}-${createHash("sha256").update(pins).update(version).digest("hex").slice(0, 12)}`;
+  const folder = join(cacheFolder(), "tools", name);
+  const path = join(folder, "bin", program);
+  const answers = (): Promise<boolean> =>
+    run(path, ["--version"]).then(
+      () => true,
+      () => false,
+    );
+  if (!(await answers())) await install(folder, requirements);
+  if (await answers()) return { path };
+  return { path: undefined, why: `it does not run on Python ${version}; set ${variable} to one that does` };
+}
+
+/** Python writes the folder's own path into its programs, so it is made in place. What is not whole has no program that answers. */
+async function install(folder: string, requirements: string): Promise<void> {
+  await rm(folder, { recursive: true, force: true });
+  await mkdir(dirname(folder), { recursive: true });
+  await run("python3", ["-m", "venv", folder], { timeout: INSTALL_MS });
+  const args = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--require-hashes", "--no-deps"];
+  await run(join(folder, "bin", "python"), [...args, "-r", requirements], {
+    timeout: INSTALL_MS,
+    maxBuffer: 16 * 1024 ** 2,
+  });
+}

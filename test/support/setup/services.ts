@@ -1,0 +1,77 @@
+/**
+ * Global set-up of the integration tests: real PostgreSQL and Temporal in a folder of this run, ended and removed after.
+ * One of each for each worker, since tests restart them and count what they are asked.
+ */
+import { chmod, mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestProject } from "vitest/node";
+import { processStart } from "../../../src/embedded/lock-file.mjs";
+import { startServices } from "../../../src/embedded/services.ts";
+import { ensureTemporal } from "../../../src/embedded/temporal-program.ts";
+
+declare module "vitest" {
+  interface ProvidedContext {
+    /** Of worker 1, 2, … */
+    services: ServiceAddresses[];
+  }
+}
+
+export type ServiceAddresses = { databaseUrl: string; temporalAddress: string; temporalUiUrl: string };
+
+const PREFIX = "myriarch-test-";
+const TEMPORAL_SETTINGS = [
+  // Every test has a namespace of its own. Each would get four partitions per task queue, and a worker for schedules.
+  "matching.numTaskqueueReadPartitions=1",
+  "matching.numTaskqueueWritePartitions=1",
+  "worker.perNamespaceWorkerCount=0",
+  // Deleting a history waits for these, 30 s by default.
+  'history.transferProcessorUpdateAckInterval="1s"',
+  'history.visibilityProcessorUpdateAckInterval="1s"',
+];
+
+export async function setup(project: TestProject): Promise<() => Promise<void>> {
+  await removeLeftovers();
+  await ensureTemporal((line) => console.error(line)); // one download, not one for each worker
+  const { config, state } = project.vitest;
+  const workers = Math.min(project.config.maxWorkers, (!config.watch && state.getPaths().length) || Infinity);
+  const started = await Promise.all(Array.from({ length: workers }, startOne));
+  project.provide(
+    "services",
+    started.map(({ addresses }) => addresses),
+  );
+  return async () => {
+    await Promise.all(started.map((one) => one.stop()));
+  };
+}
+
+/** One database and one Temporal, for whoever has no global set-up. */
+export async function startOne(): Promise<{ addresses: ServiceAddresses; stop(): Promise<void> }> {
+  const dataDir = await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`));
+  await chmod(dataDir, 0o711); // the database's account passes through
+  const services = await startServices({
+    dataDir,
+    log: (line) => console.error(line),
+    env: {}, // never the servers that somebody's DATABASE_URL and TEMPORAL_ADDRESS name
+    // Tests kill processes, not machines: what was written stays in the page cache.
+    postgresSettings: { fsync: "off" },
+    temporalSettings: TEMPORAL_SETTINGS,
+  });
+  const { databaseUrl, temporalAddress, temporalUiUrl = "" } = services;
+  return {
+    addresses: { databaseUrl, temporalAddress, temporalUiUrl },
+    stop: async () => {
+      await services.stop();
+      await rm(dataDir, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Folders of runs that were killed: their servers ended with them, their files stayed. */
+async function removeLeftovers(): Promise<void> {
+  for (const name of await readdir(tmpdir())) {
+    const pid = Number(new RegExp(`^${PREFIX}(\\d+)-`).exec(name)?.[1]);
+    if (Number.isInteger(pid) && processStart(pid) === undefined)
+      await rm(join(tmpdir(), name), { recursive: true, force: true });
+  }
+}

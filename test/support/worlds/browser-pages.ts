@@ -1,0 +1,145 @@
+/** A real Chromium before the real server on a database of its own: what tests of the pages share. */
+import { existsSync } from "node:fs";
+import { mkdir } from "node:fs/promises";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { AxeBuilder } from "@axe-core/playwright";
+import type { FastifyPluginAsync } from "fastify";
+import { chromium, type Browser, type BrowserContext, type Page } from "playwright-core";
+import { gitopsRoutes } from "../../../src/api/routes/gitops/gitops.ts";
+import type { Pool } from "../../../src/store/database.ts";
+import { createLoginLink } from "../../../src/store/auth/sessions.ts";
+import { createTestApi, type TestApi } from "./api.ts";
+import { insertHosts, insertRollout, insertSnapshot } from "../rows/api-rows.ts";
+
+/** The full browser renders its own toolbar for each new context, which costs several times the CPU of the shell. */
+const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
+export const BROWSER =
+  process.env["MYRIARCH_BROWSER"] ?? (existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "/usr/bin/chromium");
+export const noBrowser = !existsSync(BROWSER);
+/** Where the screenshots of the acceptance walk go; none are written without it. */
+const SCREENSHOTS = process.env["MYRIARCH_SCREENSHOTS"];
+
+export type Visit = { context: BrowserContext; page: Page; complaints: string[] };
+type Look = { width?: number; height?: number; dark?: boolean; forcedColors?: boolean };
+
+export type PagesWorld = {
+  api: TestApi;
+  base: () => string;
+  /** A browser of its own, signed in as `ana`, an admin, unless told otherwise. */
+  visit: (look?: Look & { signedIn?: boolean }) => Promise<Visit>;
+  /** The server ends as with SIGTERM, and starts again at the same address. */
+  stopServer: () => Promise<void>;
+  startServer: () => Promise<void>;
+  close: () => Promise<void>;
+};
+
+/**
+ * Starts everything, with one rollout that waits for an approval. `more`: routes that the pages of a test need besides.
+ * `serverUrl`: the PostgreSQL server, for callers outside a test run.
+ */
+export async function createPagesWorld(
+  more: (pool: Pool) => FastifyPluginAsync[] = () => [],
+  serverUrl?: string,
+): Promise<PagesWorld> {
+  const now = (): Date => new Date();
+  const first = await createTestApi({
+    ...(serverUrl !== undefined && { serverUrl }),
+    now,
+    guarded: (pool) => [gitopsRoutes({ pool, now, poke: async () => undefined }), ...more(pool)],
+  });
+  const { pool } = first.database;
+  await insertHosts(pool);
+  await insertSnapshot(pool);
+  await insertRollout(pool);
+  let api = first;
+  let port = 0;
+  const startServer = async (): Promise<void> => {
+    if (port !== 0)
+      api = await createTestApi({
+        now,
+        world: { database: first.database, controls: { control: async (...call) => first.control(...call) } },
+        guarded: () => [gitopsRoutes({ pool, now, poke: async () => undefined }), ...more(pool)],
+      });
+    await api.app.listen({ host: "127.0.0.1", port });
+    port = (api.app.server.address() as AddressInfo).port;
+  };
+  await startServer();
+  const base = (): string => `http://127.0.0.1:${port}`;
+  const browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu"] });
+  const link = await createLoginLink(pool, { principal: "ana", role: "admin", now: now() });
+  const cookies = await signInOnce(browser, `${base()}/login?link=${link}`);
+  return {
+    get api() {
+      return api;
+    },
+    base,
+    visit: (look = {}) => openVisit(browser, look.signedIn === false ? [] : cookies, look),
+    stopServer: () => api.app.close(),
+    startServer,
+    close: async () => {
+      await browser.close();
+      if (api !== first) await api.close();
+      await first.close();
+    },
+  };
+}
+
+/** Login links are few per minute: one serves every visit. */
+async function signInOnce(browser: Browser, url: string): Promise<Awaited<ReturnType<BrowserContext["cookies"]>>> {
+  const context = await browser.newContext();
+  const page = await context.newPage();
+  await page.goto(url);
+  const cookies = await context.cookies();
+  await context.close();
+  return cookies;
+}
+
+async function openVisit(
+  browser: Browser,
+  cookies: Awaited<ReturnType<BrowserContext["cookies"]>>,
+  { width = 1280, height = 800, dark = false, forcedColors = false }: Look,
+): Promise<Visit> {
+  const context = await browser.newContext({
+    viewport: { width, height },
+    colorScheme: dark ? "dark" : "light",
+    forcedColors: forcedColors ? "active" : "none",
+    locale: "en-GB",
+    timezoneId: "Europe/Berlin",
+    ...(width < 700 && { hasTouch: true, isMobile: true }),
+  });
+  await context.addCookies(cookies);
+  const page = await context.newPage();
+  const complaints: string[] = [];
+  page.on("console", (message) => {
+    if (message.type() === "error" || message.type() === "warning") complaints.push(message.text());
+  });
+  page.on("pageerror", (error) => complaints.push(error.message));
+  return { context, page, complaints };
+}
+
+/** Writes a screenshot where `MYRIARCH_SCREENSHOTS` names a folder. `whole`: the page to its end, not only what fits. */
+export async function shot(page: Page, name: string, whole = false): Promise<void> {
+  if (SCREENSHOTS === undefined) return;
+  await mkdir(SCREENSHOTS, { recursive: true });
+  await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: whole });
+}
+
+/** What axe finds that is serious or critical, one line each. By default it applies every rule. */
+export async function seriousFindings(page: Page, rules?: string[]): Promise<string[]> {
+  // The default mode opens a second page for each run, for the sake of frames. Our pages have none.
+  const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ["violations"] });
+  const { violations } = await (rules === undefined ? axe : axe.withRules(rules)).analyze();
+  return violations
+    .filter(({ impact }) => impact === "serious" || impact === "critical")
+    .map(
+      ({ id, nodes }) =>
+        `${id}: ${nodes.map(({ target, failureSummary }) => `${String(target)} ${failureSummary ?? ""}`).join(" | ")}`,
+    );
+}
+
+/** Text of what has the focus. */
+export const focused = (page: Page): Promise<string> => page.locator(":focus").innerText();
+
+export const isWider = (page: Page): Promise<number> =>
+  page.evaluate<number>("document.documentElement.scrollWidth - document.documentElement.clientWidth");

@@ -1,0 +1,112 @@
+/** The machine of somebody who follows docs/install.md: a clone, a home folder, a `docker`, and the world outside. */
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { chmod, cp, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer, type Server } from "node:http";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
+import { pathToFileURL } from "node:url";
+import type { Child } from "../../../src/embedded/child.ts";
+import { buildDemoMirror } from "../../../src/demo/host/archives.ts";
+import { openSigningAuthority } from "../../../src/demo/signing/authority.ts";
+import { ComposeEngine } from "../fakes/compose-engine.ts";
+import { lowPort } from "../low-port.ts";
+import { CLONE, killGroup, ownLoopback, replaceEach, startScript } from "../page-steps.ts";
+import { startOne } from "../setup/services.ts";
+
+export type ComposeMachine = {
+  engine: ComposeEngine;
+  home: string;
+  /** `host:port` of the proxy: what fleet.example.com is here. */
+  address: string;
+  /** Starts commands of a page in the clone. */
+  start(name: string, script: string): Promise<Child>;
+  stop(): Promise<void>;
+};
+
+/** `docker` asks the engine in the test's process. `curl` has it translate addresses that the shell has put together. */
+const FUNCTIONS = `
+engine() { command curl -sS --fail-with-body --data-raw "$2" "$ENGINE/$1"; }
+docker() { engine docker "$*"; }
+curl() {
+  local word words=()
+  for word; do case $word in {*) word=$(engine translate "$word") ;; esac; words+=("$word"); done
+  command curl "\${words[@]}"
+}
+npx() { node "$CLONE/src/bin/$1.ts" "\${@:2}"; }
+`;
+
+/** Nothing of Myriarch runs yet; PostgreSQL and Temporal do. */
+export async function openComposeMachine(): Promise<ComposeMachine> {
+  const folder = await mkdtemp(join(tmpdir(), "myriarch-compose-"));
+  await chmod(folder, 0o711); // started by root, the workers of nginx are somebody else
+  const [home, project, host] = [join(folder, "home"), join(folder, "clone"), ownLoopback()];
+  for (const path of ["docker-compose.yml", "deploy/compose", "deploy/proxy"])
+    await cp(join(CLONE, path), join(project, path), { recursive: true });
+  await mkdir(home);
+  await writeFile(join(home, ".gitconfig"), "[user]\nname = Ada\nemail = ada@example.com\n");
+  const [address, engineAt, outside] = [`${host}:${await lowPort()}`, await lowPort(), await makeOutside(folder)];
+  const services = await startOne();
+  const places = { ...outside, "proxy:8443": address };
+  const engine = new ComposeEngine({ project, folder, host, services: services.addresses, places });
+  const server = serveEngine(engine).listen(engineAt, host);
+  await once(server, "listening");
+  const PATH = `${dirname(process.execPath)}:${process.env["PATH"]}`;
+  const env = { PATH, HOME: home, CLONE, ENGINE: `http://${host}:${engineAt}`, GIT_TOKEN: "token-of-the-repository" };
+  const names = { ...outside, "DNS:fleet.example.com": `IP:${host}`, "fleet.example.com": address };
+  const scripts: Child[] = [];
+  return {
+    engine,
+    home,
+    address,
+    async start(name, script) {
+      const child = await startScript(
+        { cwd: project, env, logs: folder },
+        name,
+        FUNCTIONS + replaceEach(script, names),
+      );
+      scripts.push(child);
+      return child;
+    },
+    async stop() {
+      await Promise.all(scripts.map(killGroup));
+      server.close();
+      for (const name of engine.running.keys()) await engine.kill(name);
+      await services.stop();
+      await rm(folder, { recursive: true, force: true, maxRetries: 3 });
+    },
+  };
+}
+
+/** An empty repository and signed releases, by the addresses that they stand for. */
+async function makeOutside(folder: string): Promise<Record<string, string>> {
+  const [repository, mirror] = [join(folder, "collectors.git"), join(folder, "mirror")];
+  execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", repository]);
+  const authority = await openSigningAuthority(join(folder, "authority"));
+  await buildDemoMirror({ folder: mirror, authority });
+  const root = pathToFileURL(authority.trustedRootFile).href;
+  return {
+    "https://git.example.com/collectors.git": pathToFileURL(repository).href,
+    "https://github.com/open-telemetry/opentelemetry-collector-releases/releases/download": pathToFileURL(mirror).href,
+    "https://raw.githubusercontent.com/sigstore/root-signing/main/targets/trusted_root.json": root,
+  };
+}
+
+function serveEngine(engine: ComposeEngine): Server {
+  const docker = async (line: string): Promise<string> => {
+    const [, name, command = ""] = /^compose exec -T (\S+) (.+)$/.exec(line) ?? [];
+    if (name !== undefined) return engine.exec(name, command.split(" "));
+    if (line !== "compose up --build --wait") throw new Error(`the test cannot do: docker ${line}`);
+    await engine.up();
+    return "";
+  };
+  return createServer((request, response) => {
+    text(request)
+      .then((line) => (request.url === "/docker" ? docker(line) : replaceEach(line, engine.places)))
+      .then(
+        (output) => response.end(output),
+        (error: Error) => response.writeHead(500).end(error.message),
+      );
+  });
+}

@@ -1,0 +1,112 @@
+/** API, worker and one depot as processes that a test stops and starts, with Git, a signed mirror and simulated hosts. */
+import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client } from "@temporalio/client";
+import { startChild, type Child } from "../../../src/embedded/child.ts";
+import { buildDemoMirror } from "../../../src/demo/host/archives.ts";
+import { programPath } from "../../../src/demo/program.ts";
+import { openCredentials } from "../../../src/demo/stage/credentials.ts";
+import { opampOf } from "../../../src/demo/stage/real-host.ts";
+import { editYaml, openDemoRepository } from "../../../src/demo/stage/repository.ts";
+import { prepareServer } from "../../../src/demo/stage/server.ts";
+import { openSigningAuthority } from "../../../src/demo/signing/authority.ts";
+import type { JournalEntry } from "../../../src/sim/journal.ts";
+import { startSimulation } from "../../../src/sim/run.ts";
+import { parseScenario } from "../../../src/sim/scenario.ts";
+import { registerDepot } from "../../../src/store/depot/depots.ts";
+import { createTestDatabase } from "../database.ts";
+import { startDepots } from "../processes/depot-process.ts";
+import { lowPort } from "../low-port.ts";
+import { openNamespace } from "../own-namespace.ts";
+import { ownServices } from "../own-services.ts";
+
+export type SmallInstallation = Awaited<ReturnType<typeof prepareInstallation>>;
+type OnEnd = (close: () => Promise<unknown>) => void;
+
+const END_WITH_PARENT = new URL("../../../src/demo/end-with-parent.ts", import.meta.url).href;
+
+/** Only the depot runs afterwards. Hosts begin with the first of `versions`. `onEnd` gets what to close, newest first. */
+export async function prepareInstallation(versions: readonly [string, ...string[]], onEnd: OnEnd) {
+  const root = await mkdtemp(join(tmpdir(), "myriarch-small-"));
+  onEnd(() => rm(root, { recursive: true, force: true }));
+  await mkdir(join(root, "logs"));
+  const db = await createTestDatabase();
+  onEnd(() => db.drop());
+  const { temporalAddress } = ownServices();
+  const { namespace, connection } = await openNamespace(temporalAddress);
+  onEnd(() => connection.close());
+  const group = await startDepots(1);
+  onEnd(() => group.remove());
+  const [depot] = group.depots;
+  if (depot?.disks[0] === undefined) throw new Error("there is no depot");
+  await registerDepot(db.pool, { ...depot, zone: "" });
+  const tokens = join(depot.disks[0], "../..");
+  const credentials = await openCredentials(db.pool, root, () => new Date());
+  const repository = await openDemoRepository(join(root, "git"));
+  const server = await prepareServer({
+    ...(await publish(root, versions)),
+    dataDir: root,
+    port: await lowPort(),
+    metricsPort: await lowPort(),
+    databaseUrl: db.url,
+    temporalAddress,
+    temporalUiUrl: undefined,
+    gitUrl: repository.url,
+    webhookSecretFile: join(root, "server", "webhook-secret"),
+    depots: { controlTokenFile: join(tokens, "control"), readTokenFile: join(tokens, "read") },
+  });
+  await editYaml(server.configFile, ["artifacts", "minCopies"], 1);
+  await editYaml(server.configFile, ["temporal", "namespace"], namespace);
+  const start = async (role: "api" | "worker"): Promise<Child> => {
+    const child = await startRole(role, server.configFile, root);
+    onEnd(() => child.stop());
+    return child;
+  };
+  const simulate = async (hosts: number, journal: (entry: JournalEntry) => void) => {
+    const read = parseScenario(
+      `{seed: 1, hosts: ${hosts}, groups: [{name: host, share: 100%, version: ${versions[0]}, step: 100ms}]}`,
+      "test",
+    );
+    if (!read.ok) throw new Error(read.issues.map(({ message }) => message).join("; "));
+    const token = (await readFile(credentials.enrollmentTokenFile, "utf8")).trim();
+    const log = { info: () => undefined, warn: () => undefined };
+    const simulation = await startSimulation({
+      server: opampOf(server.url),
+      token,
+      scenario: read.scenario,
+      journal,
+      log,
+    });
+    onEnd(() => simulation.stop());
+    return simulation;
+  };
+  const env = { MYRIARCH_SERVER: server.url, MYRIARCH_TOKEN_FILE: credentials.adminTokenFile };
+  return { root, db, depot, repository, server, env, client: new Client({ connection, namespace }), start, simulate };
+}
+
+async function publish(root: string, names: readonly string[]) {
+  const authority = await openSigningAuthority(join(root, "authority"));
+  const mirror = join(root, "mirror");
+  const versions = names.map((version) => ({ version }));
+  await buildDemoMirror({ folder: mirror, authority, versions, platforms: ["linux_amd64"] });
+  return { mirror, trustedRootFile: authority.trustedRootFile };
+}
+
+/** `stop` kills it: who wants a graceful end sends the signal. Nothing of our environment overrides its configuration. */
+const startRole = (role: string, configFile: string, root: string): Promise<Child> =>
+  startChild({
+    name: role,
+    command: process.execPath,
+    args: ["--import", END_WITH_PARENT, programPath("myriarchd"), "--config", configFile, "--roles", role],
+    env: {
+      ...process.env,
+      DATABASE_URL: undefined,
+      TEMPORAL_ADDRESS: undefined,
+      MYRIARCH_PARENT_PID: String(process.pid),
+    },
+    cwd: root,
+    logFile: join(root, "logs", `${role}.log`),
+    stopSteps: [{ signal: "SIGKILL", waitMs: 5_000 }],
+    endsBy: "stdin",
+  });

@@ -1,0 +1,63 @@
+/** What pages read. Each key begins with a word that `api/stream/topics.ts` makes old when the server tells of a change. */
+import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
+import { get, rolloutPath } from "./api.ts";
+import type { AgentPage, Fleets, GitStatus, Me, Rollout, RolloutPage, System, TargetDetail } from "./api-types.ts";
+
+export const readMe = queryOptions({ queryKey: ["me"], queryFn: ({ signal }) => get<Me>("/me", signal) });
+type SignInWays = { oidc: { url: string } | null; apiTokens: boolean };
+export const readSignInWays = queryOptions({
+  queryKey: ["sign-in"],
+  queryFn: ({ signal }) => get<SignInWays>("/sign-in", signal),
+});
+export const readSystem = queryOptions({
+  queryKey: ["system"],
+  queryFn: ({ signal }) => get<System>("/system", signal),
+});
+export const readFleets = queryOptions({
+  queryKey: ["fleets"],
+  queryFn: ({ signal }) => get<Fleets>("/fleets", signal),
+});
+export const readGit = queryOptions({
+  queryKey: ["gitops"],
+  queryFn: ({ signal }) => get<GitStatus>("/gitops/status", signal),
+});
+
+export const SHOWN_AGENTS = 500;
+export const readAgents = (host: string, filter: string) =>
+  queryOptions({
+    queryKey: ["agents", host, filter],
+    placeholderData: keepPreviousData,
+    queryFn: ({ signal }) => {
+      const query = new URLSearchParams({ view: "hosts", limit: String(SHOWN_AGENTS) });
+      if (host !== "") query.set("host", host);
+      return get<AgentPage>(`/agents?${query}${filter === "" ? "" : `&${filter}`}`, signal);
+    },
+  });
+
+const LISTED = 50;
+/** Rollouts, newest first, page by page. */
+export const readRollouts = (fleet: string) =>
+  infiniteQueryOptions({
+    queryKey: ["rollouts", "list", fleet],
+    placeholderData: keepPreviousData,
+    initialPageParam: "",
+    queryFn: ({ pageParam, signal }) => {
+      const query = new URLSearchParams({ limit: String(LISTED) });
+      if (fleet !== "") query.set("fleet", fleet);
+      if (pageParam !== "") query.set("cursor", pageParam);
+      return get<RolloutPage>(`/rollouts?${query}`, signal);
+    },
+    getNextPageParam: (last) => last.next,
+  });
+
+export const readRollout = (fleet: string, n: number) =>
+  queryOptions({
+    queryKey: ["rollout", fleet, n],
+    queryFn: ({ signal }) => get<Rollout>(rolloutPath(fleet, n), signal),
+  });
+
+export const readTarget = (fleet: string, n: number, host: string) =>
+  queryOptions({
+    queryKey: ["target", fleet, n, host],
+    queryFn: ({ signal }) => get<TargetDetail>(`${rolloutPath(fleet, n)}/targets/${encodeURIComponent(host)}`, signal),
+  });

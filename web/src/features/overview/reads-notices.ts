@@ -1,0 +1,32 @@
+/** What the page of notices and the frame's count read: old after an event of the topic `notices`. */
+import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
+import type { z } from "zod";
+import type { noticePage } from "../../../../src/domain/rest/notice.ts";
+import { get } from "../../api/api.ts";
+
+export type NoticePage = z.output<typeof noticePage>;
+export type Notice = NoticePage["items"][number];
+
+const COUNTED = 100;
+/** How many are open; `100+` when there are more than a page. */
+export const readNoticeCount = queryOptions({
+  queryKey: ["notices", "count"],
+  queryFn: async ({ signal }) => {
+    const { items, next } = await get<NoticePage>(`/notices?limit=${COUNTED}`, signal);
+    return items.length === 0 ? "" : `${items.length}${next === null ? "" : "+"}`;
+  },
+});
+
+export const readNotices = (state: string, kind: string) =>
+  infiniteQueryOptions({
+    queryKey: ["notices", "list", state, kind],
+    placeholderData: keepPreviousData,
+    initialPageParam: "",
+    queryFn: ({ pageParam, signal }) => {
+      const query = new URLSearchParams({ state, limit: "50" });
+      if (kind !== "") query.set("kind", kind);
+      if (pageParam !== "") query.set("cursor", pageParam);
+      return get<NoticePage>(`/notices?${query}`, signal);
+    },
+    getNextPageParam: (last) => last.next,
+  });

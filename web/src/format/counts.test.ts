@@ -1,0 +1,42 @@
+import { describe, expect, it } from "vitest";
+import { PHASES as API_PHASES, noCounts, ROLLOUT_STATES } from "../../../src/domain/rollout/phases.ts";
+import { countsInWords, failures, IN_FLIGHT, isFinal, PHASES, segmentsOf, totalOf } from "./counts.ts";
+import { statusOf } from "./status.ts";
+import { isFinalState } from "../../../src/domain/rollout/phases.ts";
+
+const counts = { ...noCounts(), pending: 5, verifying: 3, health_wait: 2, succeeded: 7, failed: 1, rolled_back: 1 };
+
+describe("counts", () => {
+  it("has the phases of the API in their order", () => expect(PHASES).toEqual(API_PHASES));
+  it("ends rollouts where the API ends them", () => {
+    for (const state of ROLLOUT_STATES) expect(isFinal({ state }), state).toBe(isFinalState(state));
+  });
+  it("adds up: the parts of a bar are all targets, whatever their phases", () => {
+    const each = Object.fromEntries(API_PHASES.map((phase, k) => [phase, k + 1])) as typeof counts;
+    for (const some of [counts, each, noCounts()])
+      expect(segmentsOf(some).reduce((sum, { count }) => sum + count, 0)).toBe(totalOf(some));
+  });
+  it("tells what is in flight and what failed", () => {
+    expect([IN_FLIGHT.length, IN_FLIGHT.includes("pending"), failures(counts)]).toEqual([9, false, 2]);
+    expect(countsInWords(counts)).toBe("pending 5, verifying 3, health_wait 2, succeeded 7, failed 1, rolled_back 1");
+    expect(countsInWords(noCounts())).toBe("no targets");
+  });
+});
+
+describe("status", () => {
+  it("has no two states of one kind that look alike but mean another thing", () => {
+    const looks = (state: string) => `${statusOf(state).shape} ${statusOf(state).tone}`;
+    for (const [a, b] of [
+      ["paused", "waiting_approval"],
+      ["failed", "aborted"],
+      ["pending", "cancelled"],
+      ["baking", "running"],
+      ["rolled_back", "failed"],
+    ] as const)
+      expect(looks(a)).not.toBe(looks(b));
+  });
+  it("shows a state that it does not know as such", () => {
+    for (const state of ["novel_state", "constructor", ""])
+      expect(statusOf(state)).toEqual({ shape: "unknown", tone: "idle" });
+  });
+});

@@ -1,0 +1,73 @@
+/** Counting targets: which phases are in flight, what is a failure, and the shares of a bar. The numbers are the server's. */
+import type { Counts, Phase, RolloutState } from "../api/api-types.ts";
+import { statusOf, type Tone } from "./status.ts";
+
+/** In the order of an attempt; a total table, so that no phase of the API is forgotten. */
+const ORDER: Record<Phase, "waiting" | "in flight" | "ended"> = {
+  pending: "waiting",
+  offered: "in flight",
+  downloading: "in flight",
+  verifying: "in flight",
+  installing: "in flight",
+  restarting: "in flight",
+  health_check: "in flight",
+  rolling_back: "in flight",
+  applying: "in flight",
+  health_wait: "in flight",
+  succeeded: "ended",
+  failed: "ended",
+  rolled_back: "ended",
+  cancelled: "ended",
+};
+export const PHASES = Object.keys(ORDER) as Phase[];
+export const isPhase = (text: string): text is Phase => Object.hasOwn(ORDER, text);
+
+const FINAL: Record<RolloutState, boolean> = {
+  preparing: false,
+  waiting_window: false,
+  waiting_approval: false,
+  running: false,
+  baking: false,
+  paused: false,
+  rolling_back: false,
+  succeeded: true,
+  failed: true,
+  aborted: true,
+  rolled_back: true,
+  superseded: true,
+};
+export const isFinal = ({ state }: { state: RolloutState }): boolean => FINAL[state];
+
+const sum = (counts: Counts, phases: readonly Phase[]): number =>
+  phases.reduce((total, phase) => total + (counts[phase] ?? 0), 0);
+export const IN_FLIGHT = PHASES.filter((phase) => ORDER[phase] === "in flight");
+/** What a threshold counts. */
+export const failures = (counts: Counts): number => sum(counts, ["failed", "rolled_back"]);
+export const totalOf = (counts: Counts): number => sum(counts, PHASES);
+
+export type Segment = { tone: Tone; label: string; count: number; phases: readonly Phase[] };
+const BAR: readonly Omit<Segment, "count">[] = [
+  { tone: "ok", label: "succeeded", phases: ["succeeded"] },
+  { tone: "wait", label: "health_wait", phases: ["health_wait"] },
+  {
+    tone: "run",
+    label: "in flight",
+    phases: PHASES.filter((phase) => statusOf(phase).tone === "run"),
+  },
+  { tone: "undo", label: "rolling_back, rolled_back", phases: ["rolling_back", "rolled_back"] },
+  { tone: "fail", label: "failed", phases: ["failed"] },
+  { tone: "idle", label: "pending, cancelled", phases: ["pending", "cancelled"] },
+];
+/** Parts of a bar, in a fixed order; they add up to all targets. */
+export const segmentsOf = (counts: Counts): Segment[] => BAR.map((it) => ({ ...it, count: sum(counts, it.phases) }));
+
+/** Every number of a bar in words. */
+export const countsInWords = (counts: Counts): string =>
+  PHASES.filter((phase) => (counts[phase] ?? 0) > 0)
+    .map((phase) => `${phase} ${counts[phase]}`)
+    .join(", ") || "no targets";
+
+const GROUPED = new Intl.NumberFormat("en-US");
+export const number = (value: number): string => GROUPED.format(value);
+export const plural = (count: number, one: string, many = `${one}s`): string =>
+  `${number(count)} ${count === 1 ? one : many}`;

@@ -1,0 +1,110 @@
+/**
+ * Status is shape + word + colour, never colour alone. One total table: a state that the API learns does not compile here
+ * until it has its shape; one that an older page does not know is shown as `?` with its raw name.
+ */
+import type { Agent, Phase, ReplicationWord, RolloutState, WaveState } from "../api/api-types.ts";
+
+export type Shape = "check" | "play" | "clock" | "bang" | "square" | "cross" | "undo" | "ring" | "dash" | "unknown";
+export type Tone = "ok" | "run" | "wait" | "act" | "fail" | "undo" | "idle";
+export type Status = { shape: Shape; tone: Tone };
+/** Steps of an attempt and states of other things, as the API spells them. */
+type StepStatus = "running" | "done" | "failed" | "skipped";
+type Other = "held" | "not begun" | "offline" | "healthy" | "unhealthy" | "never" | "ok" | "error" | "warning";
+type Link = "none" | "linked" | "mismatch" | "unset" | "applied" | "sent" | "returned" | "unanswered" | "incompatible";
+/** Copies, depots, releases, notices, tokens. */
+type Kept = ReplicationWord | "silent" | "draining" | "answering" | "revoked" | "verified" | "fetching" | "removed";
+type Seen = "open" | "acknowledged" | "settled" | "accepted" | "refused" | "live" | "expired" | "expires" | "in force";
+type FirstInstall = NonNullable<Agent["firstInstall"]>["state"];
+type Known = FirstInstall | RolloutState | WaveState | Phase | StepStatus | Other | Link | Kept | Seen;
+
+const OK: Status = { shape: "check", tone: "ok" };
+const RUN: Status = { shape: "play", tone: "run" };
+const WAIT: Status = { shape: "clock", tone: "wait" };
+const ACT: Status = { shape: "bang", tone: "act" };
+const FAIL: Status = { shape: "cross", tone: "fail" };
+const UNDO: Status = { shape: "undo", tone: "undo" };
+const IDLE: Status = { shape: "ring", tone: "idle" };
+const OVER: Status = { shape: "dash", tone: "idle" };
+
+const STATUS: Record<Known, Status> = {
+  preparing: RUN,
+  running: RUN,
+  waiting_window: WAIT,
+  baking: WAIT,
+  waiting_approval: ACT,
+  held: ACT,
+  paused: { shape: "square", tone: "act" },
+  rolling_back: UNDO,
+  rolled_back: UNDO,
+  succeeded: OK,
+  ended: OK,
+  failed: FAIL,
+  aborted: OVER,
+  superseded: OVER,
+  skipped: OVER,
+  cancelled: OVER,
+  pending: IDLE,
+  "not begun": IDLE,
+  offline: IDLE,
+  offered: RUN,
+  downloading: RUN,
+  verifying: RUN,
+  installing: RUN,
+  restarting: RUN,
+  health_check: RUN,
+  applying: RUN,
+  health_wait: WAIT,
+  done: OK,
+  healthy: OK,
+  ok: OK,
+  applied: OK,
+  linked: OK,
+  unhealthy: FAIL,
+  error: FAIL,
+  mismatch: FAIL,
+  returned: FAIL,
+  incompatible: FAIL,
+  unanswered: { shape: "unknown", tone: "wait" },
+  sent: RUN,
+  warning: { shape: "bang", tone: "wait" },
+  never: IDLE,
+  none: IDLE,
+  unset: IDLE,
+  replicated: OK,
+  healing: RUN,
+  partial: { shape: "bang", tone: "wait" },
+  degraded: { shape: "bang", tone: "wait" },
+  unreachable: FAIL,
+  lost: FAIL,
+  silent: FAIL,
+  draining: WAIT,
+  answering: OK,
+  revoked: FAIL,
+  verified: OK,
+  fetching: RUN,
+  removed: OVER,
+  open: ACT,
+  acknowledged: OK,
+  settled: OVER,
+  accepted: OK,
+  refused: FAIL,
+  live: OK,
+  expired: OVER,
+  expires: WAIT,
+  "in force": OK,
+  no_fleet: ACT,
+  ambiguous: ACT,
+  no_version: ACT,
+  unsupported: ACT,
+  blocked: ACT,
+  waiting_for_archive: WAIT,
+  archive_failed: FAIL,
+  waiting_for_window: WAIT,
+  frozen: WAIT,
+  queued: WAIT,
+  waiting_for_collector: WAIT,
+};
+
+/** Shape and colour of a state; an unknown one gets a question mark. */
+export const statusOf = (state: string): Status =>
+  Object.hasOwn(STATUS, state) ? STATUS[state as Known] : { shape: "unknown", tone: "idle" };

@@ -1,0 +1,35 @@
+/** Moments of the API, kept current by the one ticker; `datetime` and the title hold the exact time in UTC. */
+import { useNow, useZone } from "../app/clock.ts";
+import { absolute, since, until } from "../format/time.ts";
+
+type Props = { at: string; seconds?: boolean };
+
+/** `02:08 (6 min)` */
+export function Since({ at, seconds = false }: Props) {
+  const text = since(Date.parse(at), useNow(), useZone(), seconds);
+  return (
+    <time dateTime={at} title={at}>
+      {text}
+    </time>
+  );
+}
+
+/** `02:40 (in 26 min)`, or `due` */
+export function Until({ at }: Props) {
+  const text = until(Date.parse(at), useNow(), useZone());
+  return (
+    <time dateTime={at} title={at}>
+      {text}
+    </time>
+  );
+}
+
+/** `02:08:01`, with the date when it is not today. */
+export function At({ at, seconds = true }: Props) {
+  const text = absolute(Date.parse(at), useNow(), useZone(), seconds);
+  return (
+    <time dateTime={at} title={at}>
+      {text}
+    </time>
+  );
+}
