@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: "{{ $value }} notifications were given up in the last day: somebody was not told"
           description: "`myrctl notifications list` names receiver and cause; what failed can be sent again."
-          page: docs/guides/notifications.md#when-it-does-not-arrive
+          page: docs/guides/notifications.md#delivery-failures
       - alert: MyriarchWorkflowTasksWait
         expr: histogram_quantile(0.95, sum by (le) (rate(myriarch_temporal_workflow_task_wait_seconds_bucket[10m]))) > 5
         for: 15m

@@ -1,4 +1,4 @@
-/** docs/guides/notifications.md tells of the kinds, keys and headers that exist, and its code verifies what is sent. */
+/** docs/guides/notifications.md lists the kinds, keys and headers that exist, and its code verifies what is sent. */
 import { createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -11,7 +11,8 @@ import { parseServerConfig } from "../../src/domain/config/server-config.ts";
 import { SAMPLES } from "../../test/support/rows/notification-samples.ts";
 
 const page = readFileSync(new URL("../../docs/guides/notifications.md", import.meta.url), "utf8");
-const operating = readFileSync(new URL("../../docs/operating.md", import.meta.url), "utf8");
+/** Its YAML block is a complete server configuration. */
+const airGap = readFileSync(new URL("../../docs/guides/air-gap.md", import.meta.url), "utf8");
 const block = (language: string, of = page): string =>
   new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";
 
@@ -33,7 +34,7 @@ test("each kind has its row, with the fields of its data", () => {
 
 test("each key of a receiver is explained; the example holds without a warning", () => {
   for (const key of Object.keys(notificationTargets.unwrap().element.shape)) expect(page).toContain(`\`${key}\``);
-  const result = parseServerConfig(`${block("yaml", operating)}\n${block("yaml")}`, "server.yaml", {});
+  const result = parseServerConfig(`${block("yaml", airGap)}\n${block("yaml")}`, "server.yaml", {});
   expect(result).toMatchObject({ ok: true, warnings: [] });
 });
 
