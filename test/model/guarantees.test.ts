@@ -138,6 +138,17 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(count(bad)).toBe(updated);
     });
 
+    test.each([{}, { emptyFleet: "edge" }])("a renamed fleet keeps its freeze, with %j", async (old) => {
+      await createFleet();
+      await world.freeze("fleet");
+      await world.commit({ ...bad, ...old, fleet: "renamed", policy: AT_ONCE });
+      await world.wait(DAY);
+      expect([state(), count(bad)]).toEqual(["waiting_window", 0]);
+      await world.unfreeze();
+      await world.wait(1);
+      expect(count(bad)).toBe(5);
+    });
+
     test.each(["abort", "rollback", "threshold"] as const)("%s: a fix starts at the first wave", async (stop) => {
       await stopAfterCanary(stop);
       await world.commit(fix);

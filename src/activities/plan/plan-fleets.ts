@@ -16,7 +16,6 @@ import { supersedeRollout } from "../../store/plan/plan-write.ts";
 import { lockFleet } from "../../store/rollout/rollouts.ts";
 import { readOpenAttempts } from "../../store/plan/stray-targets.ts";
 import { putConfigs, readPlanAgents, writeUnassigned } from "../../store/fleet/desired-state.ts";
-import { carryFreezes } from "../freeze/carry-freezes.ts";
 import { createProvenSnapshots, readFleetInputs, type InputContext } from "./plan-input.ts";
 import { endLeaving } from "./plan-leaving.ts";
 import { noteMissing, renderAll, type FleetWork } from "./plan-render.ts";
@@ -41,7 +40,6 @@ export async function planAll(
   const opened = await readOpenAttempts(pool);
   const agents = await readPlanAgents(pool);
   const assigned = assignAgents(snapshot, agents);
-  await carryFreezes(pool, snapshot, assigned, deps.now());
   const successors = findSuccessors(agents);
   const { work, configs } = await renderAll(snapshot, await readChoices(pool), agents, assigned, beat);
   await putConfigs(pool, configs);

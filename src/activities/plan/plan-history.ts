@@ -1,5 +1,4 @@
 /** What a plan takes over from earlier rollouts, also from those under a fleet's former name. */
-import { createHash } from "node:crypto";
 import { parse } from "yaml";
 import { changesBetween, settingsOf, type Settings } from "../../domain/rollout/plan/config-changes.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
@@ -9,6 +8,7 @@ import type { Db } from "../../store/database.ts";
 import { readConfigPairs, readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
 import type { FleetRow, RolloutName } from "../../store/rollout/rollouts.ts";
+import { hex } from "./plan-render.ts";
 
 /** `formerFleets`: of each of its hosts, the fleet that it was in last. */
 export type AskedFleet = { row: FleetRow; formerFleets: readonly (string | null)[]; isSeen: boolean };
@@ -18,6 +18,8 @@ export type FleetHistory = Pick<PlanInput, "active" | "newest" | "stops" | "bake
   isRenamed: boolean;
   /** The fleet that it replaces with this commit. */
   replaces: FleetRow | null;
+  /** Fleets whose freezes pass to it: those that it takes its stops from, and deleted ones that its hosts were in. */
+  freezesFrom: string[];
 };
 
 export async function readFleetHistories(
@@ -32,12 +34,14 @@ export async function readFleetHistories(
     const n = numbers.get(name);
     return predecessors.length > 0 || n === undefined ? predecessors : [{ fleet: name, n }];
   };
-  const fleets = asked.map(({ row, isSeen }, i) => {
+  const fleets = asked.map(({ row, isSeen, formerFleets }, i) => {
     const from = (sources[i] ?? []).flatMap((name) => sourceRows.get(name) ?? []);
     const replaces = from.find(({ name }) => !inGit.has(name)) ?? null;
     const taken = replaces === null ? {} : { baseline: replaces.baseline, plannedKey: replaces.plannedKey };
     const renamed = from.length === 0 ? row : { ...row, ...taken, predecessors: from.flatMap(lastOf) };
-    return { row: renamed, isSeen, isRenamed: from.length > 0, replaces };
+    const deleted = formerFleets.flatMap((name) => (name === null || inGit.has(name) ? [] : name));
+    const freezesFrom = [...new Set([...from.map(({ name }) => name), ...deleted])];
+    return { row: renamed, isSeen, isRenamed: from.length > 0, replaces, freezesFrom };
   });
   const own = [...numbers].map(([fleet, n]) => ({ fleet, n }));
   const earlier = await readEarlier(db, [...own, ...fleets.flatMap(({ row }) => row.predecessors)]);
@@ -49,8 +53,7 @@ export async function readFleetHistories(
     histories.set(row.name, {
       ...fleet,
       ...summarize(row, earlier.get(`${row.name}/${numbers.get(row.name) ?? 0}`), last, inGit),
-      stops: mayChange ? await readStops(db, last) : [],
-      bakes: mayChange ? await readBakes(db, last) : [],
+      ...(await readUnfinished(db, mayChange ? last : [])),
     });
   }
   return histories;
@@ -90,27 +93,22 @@ function configOf(rollout: EarlierRollout): NonNullable<NewestRollout["config"]>
 /** Older stops than these are forgotten. */
 const KEPT_STOPS = 100;
 
-async function readStops(db: Db, last: readonly EarlierRollout[]): Promise<Stop[]> {
+/** The stops and the interrupted bakes that these rollouts pass on. */
+async function readUnfinished(db: Db, last: readonly EarlierRollout[]): Promise<Pick<PlanInput, "stops" | "bakes">> {
   const stops: Stop[] = [];
+  const bakes: { until: string; of: RolloutChange | null }[] = [];
   for (const rollout of last) {
-    stops.push(...rollout.earlierStops);
+    const { earlierStops, bakeUntil, inheritedBakeUntil } = rollout;
+    stops.push(...earlierStops);
+    if (inheritedBakeUntil !== null) bakes.push({ until: inheritedBakeUntil.toISOString(), of: null });
     const cause = stopCauseOf(rollout);
-    if (cause === null) continue;
+    if (cause === null && bakeUntil === null) continue;
     const change = await readChange(db, rollout);
-    if (change.version !== null || change.configs.length > 0)
+    if (bakeUntil !== null) bakes.push({ until: bakeUntil.toISOString(), of: change });
+    if (cause !== null && (change.version !== null || change.configs.length > 0))
       stops.push({ ...cause, ...change, rollout: `${rollout.fleet}/${rollout.n}` });
   }
-  return stops.slice(-KEPT_STOPS);
-}
-
-async function readBakes(db: Db, last: readonly EarlierRollout[]): Promise<NonNullable<PlanInput["bakes"]>> {
-  const bakes = [];
-  for (const rollout of last) {
-    const { bakeUntil, inheritedBakeUntil } = rollout;
-    if (bakeUntil !== null) bakes.push({ until: bakeUntil.toISOString(), of: await readChange(db, rollout) });
-    if (inheritedBakeUntil !== null) bakes.push({ until: inheritedBakeUntil.toISOString(), of: null });
-  }
-  return bakes;
+  return { stops: stops.slice(-KEPT_STOPS), bakes };
 }
 
 async function readChange(db: Db, rollout: EarlierRollout): Promise<RolloutChange> {
@@ -126,6 +124,6 @@ async function readChange(db: Db, rollout: EarlierRollout): Promise<RolloutChang
   return { version: rollout.changedVersion, configs };
 }
 
-const digest = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 16);
+const digest = (text: string): string => hex(text).slice(0, 16);
 export const readSettings = (bytes: Uint8Array | null | undefined): Settings =>
   settingsOf(bytes == null ? {} : parse(Buffer.from(bytes).toString("utf8")), digest);

@@ -1,5 +1,6 @@
 /** Everything that the planner is told of some fleets, read at once. The preview reads the same, and writes nothing. */
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
+import type { Settings } from "../../domain/rollout/plan/config-changes.ts";
 import type { ActiveRollout, PlanHost, PlanInput, WantedState } from "../../domain/rollout/plan/plan.ts";
 import type { Db } from "../../store/database.ts";
 import { buildText, readHistories, readOfferable, type HostHistory } from "../../store/plan/plan-read.ts";
@@ -9,7 +10,7 @@ import { readSnapshotOf, type Wanted } from "../../store/fleet/desired-state.ts"
 import { readFleetHistories, readSettings, type FleetHistory } from "./plan-history.ts";
 import { createProven, hex, type Configs, type FleetWork, type Rendered } from "./plan-render.ts";
 
-export type FleetInput = Pick<FleetHistory, "replaces"> & {
+export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   work: FleetWork;
   row: FleetRow;
   plan: PlanInput;
@@ -58,11 +59,11 @@ export async function readFleetInputs(
   const inputs: FleetInput[] = [];
   for (const work of works) {
     const history = mustFind(histories, work.fleet.name);
-    const { row, active, replaces } = history;
+    const { row, active, replaces, freezesFrom } = history;
     const states = await readProven(db, row, work, context);
     const plan = toPlanInput({ history, work, states, historyOf, offerable, origins }, context);
     const wantedOf = (uid: string): Wanted | null => historyOf(uid).wanted;
-    inputs.push({ work, row, plan, active, replaces, configs: states.configs, wantedOf });
+    inputs.push({ work, row, plan, active, replaces, freezesFrom, configs: states.configs, wantedOf });
   }
   return inputs;
 }
@@ -86,6 +87,12 @@ function toPlanInput(
   { history: { row, ...history }, work: { fleet, hosts, wants, choice }, states, historyOf, offerable, origins }: Facts,
   { commit, successors, drops, configs }: InputContext,
 ): PlanInput {
+  const settings = new Map<string, Settings>();
+  const settingsOf = (config: string): Settings => {
+    const read = settings.get(config) ?? readSettings(configs.get(config));
+    settings.set(config, read);
+    return read;
+  };
   return {
     ...history,
     fleet: fleet.name,
@@ -103,7 +110,7 @@ function toPlanInput(
     }),
     state: row,
     version: wants?.version ?? null,
-    settingsOf: (config) => readSettings(configs.get(config)),
+    settingsOf,
     hasProvenRun: row.baseline?.hasRun ?? false,
     proven: states.of,
     order: (uid) => hex(`${fleet.name}/${uid}`),

@@ -7,6 +7,7 @@ import { revertPolicy } from "../../domain/rollout/policy.ts";
 import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
 import { closeDrops, tellChoice } from "../../store/fleet/choices.ts";
 import type { Db } from "../../store/database.ts";
+import { carryFreeze } from "../../store/freeze/freeze-changes.ts";
 import { noteHeld } from "../../store/notify/notify-rollout.ts";
 import { createRollouts, type NewRollout } from "../../store/plan/plan-create.ts";
 import {
@@ -41,6 +42,10 @@ export async function writePlans(
     planned.flatMap((one) => wantedOf(one, context)),
     now,
   );
+  // Before any rollout is created or refreshed, so that it shows the freeze from the start.
+  const entries: AuditEntry[] = [];
+  for (const { freezesFrom, work } of planned)
+    for (const from of freezesFrom) entries.push(...(await carryFreeze(tx, from, work.fleet.name)));
   const decisions = planned.flatMap((one) => decisionOf(one, context));
   await writeFleetStates(tx, decisions);
   await tellHolds(tx, decisions);
@@ -52,7 +57,7 @@ export async function writePlans(
   );
   for (const one of planned) await writeStragglers(tx, one, context);
   const rollouts = planned.flatMap((one) => rolloutOf(one, commit));
-  const entries: AuditEntry[] = await createRollouts(tx, rollouts, now);
+  entries.push(...(await createRollouts(tx, rollouts, now)));
   const superseded: string[] = [];
   for (const one of planned) {
     const { action } = one.decided;

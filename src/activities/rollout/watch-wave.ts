@@ -4,7 +4,7 @@
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import { heldBy, type Holds } from "../../domain/rollout/holds.ts";
-import { isFinalState, isInFlight, type Direction, type Phase } from "../../domain/rollout/phases.ts";
+import { hasInFlight, isFinalState, type Direction, type Phase } from "../../domain/rollout/phases.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { announceDue } from "../../store/rollout/announce.ts";
 import { transaction, type Db } from "../../store/database.ts";
@@ -130,7 +130,7 @@ async function isEnding(db: Db, row: RolloutRow, direction: Direction): Promise<
 
 async function hasForwardInFlight(db: Db, { fleet, n }: RolloutRow): Promise<boolean> {
   const { phases } = await countWave(db, { fleet, n, k: null, direction: "forward", now: new Date(0) });
-  return Object.keys(phases).some((phase) => isInFlight(phase as Phase));
+  return hasInFlight(phases);
 }
 
 /** Returns whether nothing is left to watch. */

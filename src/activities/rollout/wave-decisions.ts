@@ -1,7 +1,7 @@
 /** Reads what `decideWave` needs and carries out its decision. */
 import { decideWave, describeNoEvidence, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
 import { withoutHold } from "../../domain/rollout/holds.ts";
-import { isFinalState, isInFlight, type Phase } from "../../domain/rollout/phases.ts";
+import { hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { setHolds } from "../../store/rollout/controls.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
@@ -24,7 +24,7 @@ export async function readDecision(
 ): Promise<Decided> {
   const isCatchUp = row.kind === "catch_up";
   const wave = k === null || isCatchUp ? undefined : (await readWaves(db, row.fleet, row.n)).find((one) => one.k === k);
-  const isBusy = (Object.keys(phases) as Phase[]).some((phase) => isInFlight(phase));
+  const isBusy = hasInFlight(phases);
   const evidence = wave === undefined || isBusy ? { healthy: 0, isLost: false } : await readEvidence(db, row, wave.k);
   const facts: WaveFacts = {
     ...evidence,

@@ -1,6 +1,6 @@
 /** What a wave that has begun does next: wait for its hosts, hold, bake or end. Times in ms since 1970. */
 import type { Holds } from "./holds.ts";
-import { isInFlight, type Phase, type WaveState } from "./phases.ts";
+import { hasInFlight, type Phase, type WaveState } from "./phases.ts";
 import type { FrozenPolicy } from "./policy.ts";
 
 export type WaveFacts = {
@@ -26,8 +26,7 @@ export type WaveDecision =
 
 export function decideWave(facts: WaveFacts): WaveDecision {
   const { wave, phases, offline, healthy, holds, nowMs } = facts;
-  const isWorking =
-    (phases.pending ?? 0) > offline || (Object.keys(phases) as Phase[]).some((phase) => isInFlight(phase));
+  const isWorking = (phases.pending ?? 0) > offline || hasInFlight(phases);
   if (holds.no_evidence !== undefined && wave !== null)
     return isWorking || healthy > 0 ? { do: "lift_no_evidence" } : { do: "wait", untilMs: null };
   if (isWorking) return { do: "offer", untilMs: null };

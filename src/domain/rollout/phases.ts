@@ -22,6 +22,9 @@ export type InFlightPhase = Exclude<OpenPhase, "pending">;
 
 export const isFinalPhase = (phase: Phase): phase is FinalPhase => (FINAL_PHASES as readonly Phase[]).includes(phase);
 export const isInFlight = (phase: Phase): phase is InFlightPhase => phase !== "pending" && !isFinalPhase(phase);
+/** `counts` has only the phases that occur. */
+export const hasInFlight = (counts: Partial<Record<Phase, number>>): boolean =>
+  (Object.keys(counts) as Phase[]).some((phase) => isInFlight(phase));
 
 /** Phases in which the host can still take an attempt back: the supervisor is not stopped yet. */
 export const BEFORE_STOP: readonly Phase[] = ["pending", "offered", "downloading", "verifying"];

@@ -42,15 +42,6 @@ export async function fleetMembers(db: Db, fleets: readonly string[]): Promise<{
   return rows;
 }
 
-/** The hosts that were in this fleet last, also if they are in none now. */
-export async function formerMembers(db: Db, fleet: string): Promise<string[]> {
-  const { rows } = await db.query<{ host: string }>(
-    "select host from wanted where coalesce(fleet, former_fleet) = $1",
-    [fleet],
-  );
-  return rows.map(({ host }) => host);
-}
-
 /** A number that changes whenever planning could come to another result, except what a rollout itself moves. */
 export async function planFingerprint(db: Db): Promise<string> {
   const { rows } = await db.query<{ print: string }>(

@@ -20,7 +20,8 @@ export type Policy = {
   /** Offers are made from 00:00 to 12:00 UTC only. */
   hasWindow?: boolean;
 };
-export type Commit = Config & { fleet: string; version: string; policy: Policy };
+/** `emptyFleet`: a second fleet, which selects no host. */
+export type Commit = Config & { fleet: string; version: string; policy: Policy; emptyFleet?: string };
 
 /** How long a wave waits for an offline host, and a target for progress. */
 export const OFFLINE_MINUTES = 10;
@@ -65,6 +66,9 @@ export function objectsOf(commit: Commit): GitObject[] {
     file("fleets/fleet.yaml", "Fleet", commit.fleet, fleet),
     file("policies/waves.yaml", "RolloutPolicy", "waves", policySpec(commit.policy)),
   ];
+  const selector = { matchLabels: { site: "none" } };
+  if (commit.emptyFleet !== undefined)
+    files.push(file("fleets/empty.yaml", "Fleet", commit.emptyFleet, { ...fleet, selector }));
   const verdict = validateRevision(files, DEFAULT_LIMITS);
   const objects = applicable(verdict);
   if (objects === undefined) throw new Error(`the commit is invalid: ${JSON.stringify(verdict.issues)}`);

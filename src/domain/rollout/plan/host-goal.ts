@@ -22,6 +22,7 @@ export type FleetGoal = {
   /** What the open change does to configurations. */
   config: "unchanged" | "changed" | "stopped";
 };
+export type KnownGood = Pick<FleetGoal, "baseline" | "hasBaselineRun">;
 export type HostGoal = { state: WantedState; by: "rollout" | "catch_up" | "first_config" };
 
 /** Null: the host stays as it is. */
@@ -61,7 +62,7 @@ function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, h
 
 /** The last known good state, or else what the host ran before the unfinished changes. */
 export function rollbackTargetOf(
-  { baseline, hasBaselineRun }: Pick<FleetGoal, "baseline" | "hasBaselineRun">,
+  { baseline, hasBaselineRun }: KnownGood,
   { uid, is, origin = null }: PlanHost,
 ): WantedState {
   const good = baseline(uid);
@@ -71,11 +72,7 @@ export function rollbackTargetOf(
   };
 }
 
-export function withRollbackTarget(
-  baseline: Pick<FleetGoal, "baseline" | "hasBaselineRun">,
-  host: PlanHost,
-  target: PlanTarget,
-): PlanTarget {
+export function withRollbackTarget(baseline: KnownGood, host: PlanHost, target: PlanTarget): PlanTarget {
   const { version, config } = rollbackTargetOf(baseline, host);
   const wasChanged = host.origin?.wasChanged === true;
   const returnsVersion = version !== null && version !== host.is.version && (wasChanged || target.toVersion !== null);

@@ -1,6 +1,6 @@
 /** The rollout that a new change needs: its targets, whether it is a revert, and the stops that it inherits. */
 import type { Holds } from "../holds.ts";
-import { goalOfHost, rollbackTargetOf, withRollbackTarget, type FleetGoal } from "./host-goal.ts";
+import { goalOfHost, rollbackTargetOf, withRollbackTarget, type FleetGoal, type KnownGood } from "./host-goal.ts";
 import type { PlanInput } from "./plan.ts";
 import {
   inOrder,
@@ -24,14 +24,13 @@ export type Change = {
   stops: Stop[];
   config: FleetGoal["config"];
 };
-export type Baseline = Pick<FleetGoal, "baseline" | "hasBaselineRun">;
 
 /** Every stop that nobody has lifted, marked where the desired state carries it. */
 export function markStops({ stops = [], hosts, version = null, settingsOf = () => new Map() }: PlanInput): Stop[] {
   return stops.map((stop) => ({ ...stop, isCarried: carries(stop, hosts, version, settingsOf) }));
 }
 
-export function planChange(input: PlanInput, baseline: Baseline, stops: Stop[]): Change {
+export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[]): Change {
   const hosts = input.hosts.filter(({ supersededBy = null }) => supersededBy === null);
   const isCarried = stops.some((stop) => stop.isCarried === true);
   const isUnfinished = input.newest !== null && input.newest.state !== "succeeded";
@@ -71,13 +70,13 @@ function whyLeftOut(allowDowngrade: boolean, host: PlanHost): LeftOut | undefine
 
 const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === true;
 
-function wantsRollbackTarget(baseline: Baseline, host: PlanHost): boolean {
+function wantsRollbackTarget(baseline: KnownGood, host: PlanHost): boolean {
   const { version, config } = rollbackTargetOf(baseline, host);
   const { want } = host;
   return (want.version ?? version) === version && (config === null || (want.config ?? config) === config);
 }
 
-function changeTargetOf({ allowDowngrade }: PlanInput, baseline: Baseline, host: PlanHost): PlanTarget | undefined {
+function changeTargetOf({ allowDowngrade }: PlanInput, baseline: KnownGood, host: PlanHost): PlanTarget | undefined {
   // The first configuration is catch-up's: a rollout changes what an agent has.
   const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
   const target = targetOf(host, want);

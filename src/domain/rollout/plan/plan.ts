@@ -6,9 +6,9 @@
  * syncs, sweeps, joiners and restarts never plan it again. What no commit caused is catch-up's.
  */
 import { isHeld, type HoldEntry } from "../holds.ts";
-import { runsConfig, type FleetGoal, type Stage } from "./host-goal.ts";
+import { runsConfig, type FleetGoal, type KnownGood, type Stage } from "./host-goal.ts";
 import { HELD_STATES, type Ending } from "../phases.ts";
-import { leftOutOf, markStops, planChange, type Baseline, type Change } from "./plan-change.ts";
+import { leftOutOf, markStops, planChange, type Change } from "./plan-change.ts";
 import { planStragglers } from "./plan-stragglers.ts";
 import type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
 import type { ReadSettings, RolloutChange, Stop } from "./stops.ts";
@@ -135,8 +135,8 @@ function unliftedStops(input: PlanInput): Stop[] {
   return isChosenAgain(input) ? stops.filter((stop) => stop.isCarried !== true || stop.configs.length > 0) : stops;
 }
 
-function baselineOf({ proven, hasProvenRun = true, hosts }: PlanInput): Baseline {
-  const baseline: Baseline["baseline"] = proven ?? (() => null);
+function baselineOf({ proven, hasProvenRun = true, hosts }: PlanInput): KnownGood {
+  const baseline: KnownGood["baseline"] = proven ?? (() => null);
   let hasRun: boolean | undefined;
   const isRun = (host: PlanHost): boolean =>
     host.is.hasConfig && !host.hasFailed && host.is.config === baseline(host.uid)?.config;
