@@ -1,4 +1,4 @@
-# Depot 1 of the compose file. Its addresses are registered with the server once (docs/operating.md, "Depots").
+# Depot 1 of the compose file. Register it with the server once (docs/install.md, "Register the depots").
 nodeId: depot-1
 zone: zone-1 # a different machine, rack or room for each, where there is one
 disks: [/disks/a, /disks/b]

@@ -1,4 +1,4 @@
-# Depot 3 of the compose file. Its addresses are registered with the server once (docs/operating.md, "Depots").
+# Depot 3 of the compose file. Register it with the server once (docs/install.md, "Register the depots").
 nodeId: depot-3
 zone: zone-3 # a different machine, rack or room for each, where there is one
 disks: [/disks/a, /disks/b]

@@ -9,14 +9,14 @@ groups:
         annotations:
           summary: "A rollout of {{ $labels.fleet }} has waited for a person for {{ $value | humanizeDuration }} ({{ $labels.reason }})"
           description: "`myrctl rollouts show` says what it waits for: approve the wave, or resume, roll back or abort it."
-          page: docs/operating.md#controls
+          page: docs/guides/rollouts.md#controls
       - alert: MyriarchRolloutPausedByThreshold
         expr: max by (fleet) (myriarch_rollout_waiting_since_timestamp_seconds{reason="threshold"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "Too many hosts of {{ $labels.fleet }} failed: its rollout has paused itself"
           description: "Look at the failed targets (`myrctl rollouts show FLEET/N --targets`) before you resume; `rollback` takes back what was changed."
-          page: docs/operate/runbooks.md#a-bad-release-is-on-its-way
+          page: docs/operate/troubleshooting.md#a-bad-release
       - alert: MyriarchNoWorker
         expr: sum(max by (state) (myriarch_workers)) == 0
         for: 5m
@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: "No worker lives: rollouts stand still, and Git is not read"
           description: "Start `myriarchd --roles worker`; what was running goes on by itself."
-          page: docs/operating.md#when-something-is-stuck
+          page: docs/operate/server.md#outages
       - alert: MyriarchTemporalAway
         expr: max(myriarch_temporal_up) == 0
         for: 5m
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "Temporal answers no replica: rollouts stand still"
           description: "`pause` and `abort` work without it. See that it runs and that `temporal.address` is reachable; afterwards everything goes on by itself."
-          page: docs/operate/runbooks.md#temporal-is-down
+          page: docs/operate/troubleshooting.md#temporal-is-down
   - name: myriarch-git
     rules:
       - alert: MyriarchGitNotFetched
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: "Git was fetched last {{ $value | humanizeDuration }} ago: newer commits are not seen"
           description: "`myrctl gitops status` says why the repository cannot be read. With a `gitops.pollInterval` of ten minutes or more raise the bound."
-          page: docs/operating.md#when-something-is-stuck
+          page: docs/operate/troubleshooting.md#a-rollout-is-stuck
       - alert: MyriarchGitError
         expr: max(myriarch_git_state{state="error"}) == 1
         for: 15m
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "The newest revision of Git is not in force"
           description: "`myrctl gitops status` names file and line of what is refused, or why the repository cannot be read. The commit before stays in force."
-          page: docs/operating.md#when-something-is-stuck
+          page: docs/operate/troubleshooting.md#a-rollout-is-stuck
   - name: myriarch-artifacts
     rules:
       - alert: MyriarchDepotSilent
@@ -76,7 +76,7 @@ groups:
         annotations:
           summary: "{{ $value }} wanted artifacts are on no depot that answers: no host can be given them"
           description: "`myrctl artifacts list` names them. Bring the depots back; what is lost is fetched again, what was uploaded must be uploaded again."
-          page: docs/operating.md#artifacts-and-depots
+          page: docs/operate/depots.md#check-replication
       - alert: MyriarchArtifactDegraded
         expr: max(myriarch_artifacts{state="degraded"}) > 0
         for: 30m
@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: "{{ $value }} wanted artifacts have fewer copies than they should"
           description: "Bring depots back, or add one; copies are made by themselves."
-          page: docs/operating.md#artifacts-and-depots
+          page: docs/operate/depots.md#check-replication
   - name: myriarch-fleet
     rules:
       - alert: MyriarchCollectorsOffline
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of all collectors are offline"
           description: "Many at once are seldom the hosts: look at the proxy in front of `/v1/opamp`, at its certificate, and at `myrctl agents explain UID` of one of them."
-          page: docs/operating.md#one-agent
+          page: docs/operate/troubleshooting.md#a-host-does-not-connect
   - name: myriarch-server
     rules:
       - alert: MyriarchAuditHeadWentBack
@@ -105,7 +105,7 @@ groups:
         annotations:
           summary: "The newest rows of the audit log are gone"
           description: "Somebody cut them off, or the database was restored to an earlier moment. `myrctl audit verify --head HASH` with the label `hash` of before says whether the chain still has it."
-          page: docs/operate/runbooks.md#the-database-was-restored-to-an-earlier-moment
+          page: docs/operate/backup.md#restore-the-database
       - alert: MyriarchDatabaseAway
         expr: max(myriarch_database_up) == 0
         for: 2m
@@ -113,7 +113,7 @@ groups:
         annotations:
           summary: "The database answers no replica: nothing can be read or changed"
           description: "Hosts keep what they have. See that PostgreSQL runs; the servers go on by themselves."
-          page: docs/operating.md#the-processes
+          page: docs/operate/server.md#outages
       - alert: MyriarchApiErrors
         expr: >-
           sum(rate(myriarch_http_request_duration_seconds_count{status="5xx"}[10m]))
@@ -123,7 +123,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the API's answers are errors of the server"
           description: "Its log has each with its `requestId` and cause. 503 with `database_unavailable` or `control_unanswered`: look at the database, at Temporal, at the workers."
-          page: docs/operating.md#when-something-is-stuck
+          page: docs/operate/monitoring.md#logs
       - alert: MyriarchNotificationsFail
         expr: max(myriarch_notifications_undelivered{state="failed"}) > 0
         labels: { severity: warning }
@@ -146,4 +146,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} gives no metrics"
           description: "See that the process runs. One replica or depot less is no harm by itself; the other alerts are blind without any."
-          page: docs/operating.md#the-processes
+          page: docs/operate/server.md#health-checks

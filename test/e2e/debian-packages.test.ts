@@ -169,7 +169,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
         const install = () => sh("dpkg --install myriarch-updater_*.deb");
         await writeFile(root, "the operator's root");
         await install();
-        await follow("Enroll with a script");
+        await sh(rooted(stepOf("docs/operate/enrollment.md", "Enroll with a script")));
         await install();
         expect(readFileSync(at("etc/myriarch/updater.yaml"), "utf8")).toContain("ours.example.com");
         expect(readFileSync(root, "utf8")).toBe("the operator's root");

@@ -28,7 +28,7 @@ import {
 } from "../support/worlds/updater-host.ts";
 import { demoArchive, ProcessHost } from "../support/processes/updater-process.ts";
 
-const PAGE = join(import.meta.dirname, "../../docs/operate/updater.md");
+const readPage = (name: string): string => readFileSync(join(import.meta.dirname, "../../docs/operate", name), "utf8");
 let built: Awaited<ReturnType<typeof builtExecutable>>;
 let authority: SigningAuthority;
 let good: Archive;
@@ -133,7 +133,7 @@ describe("the page for operators", () => {
       return ran.stdout;
     };
 
-    const blocks = blocksOf(readFileSync(PAGE, "utf8"));
+    const blocks = blocksOf(readPage("updater-setup.md"));
     expect(blocks).toHaveLength(5);
     const [program = "", files = "", service = "", status = "", newVersion = ""] = blocks;
     runBlock(program);
@@ -164,7 +164,7 @@ describe("the page for operators", () => {
       expect(after).toContain("last attempt: v0.161.0 succeeded");
       await host.opamp.until("collector 0.161.0", () => host.reportedVersion === "0.161.0");
       expect(host.journalExists).toBe(false);
-      const page = readFileSync(PAGE, "utf8");
+      const page = readPage("updater.md");
       for (const name of readdirSync(host.stateDir)) expect(page).toContain(name.replace(/-\d+-\d+\.sock$/, ".…sock"));
       expect(runBlock(newVersion)).toContain("updater.yaml: ok");
       expect(readFileSync(asked, "utf8")).toContain("restart myriarch-updater\n");

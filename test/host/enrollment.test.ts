@@ -1,4 +1,4 @@
-/** Enrollment, adoption and both supervisor generations on booted hosts, by the commands of docs/install.md. */
+/** Enrollment, adoption and both supervisor generations on booted hosts, by the commands of the docs. */
 import { readFile } from "node:fs/promises";
 import { describe, it } from "vitest";
 import { stringify } from "yaml";
@@ -11,8 +11,9 @@ import { EXITS_AFTER_1500_MS, FIRST, OLD, SECOND, SUPERVISOR_VERSIONS } from "./
 import { operator, until } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 
-const step = (heading: string): string => stepOf("docs/install.md", heading).trim();
-const [INSTALL_SUPERVISOR = "", INSTALL_UPDATER = "", ENROLL = ""] = step("A host").split("\n");
+const step = (heading: string): string => stepOf("docs/operate/enrollment.md", heading).trim();
+const HOST_COMMANDS = stepOf("docs/install.md", "A host").trim().split("\n");
+const [INSTALL_SUPERVISOR = "", INSTALL_UPDATER = "", ENROLL = ""] = HOST_COMMANDS;
 const UPDATER_CONFIG = "/etc/myriarch/updater.yaml";
 
 /** The collector's account cannot bind this port. */
@@ -63,7 +64,7 @@ describe.skipIf(cannotBoot).concurrent("enrollment", () => {
     const { expect } = test;
     const host = await bootHost(test, "enroll-new");
     const token = await giveToken(host);
-    expect(step("A host").split("\n")).toHaveLength(3);
+    expect(HOST_COMMANDS).toHaveLength(3);
 
     await host.run(INSTALL_UPDATER);
     await host.write("/etc/systemd/system/squatter.socket", "[Socket]\nListenStream=127.0.0.1:13133\n");

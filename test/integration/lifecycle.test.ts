@@ -76,8 +76,8 @@ async function follow(text: string, values: Record<string, string> = {}): Promis
 }
 const followBlock = (page: string, words: string, values?: Record<string, string>): Promise<void> =>
   follow(`\`\`\`sh\n${blockOf(`docs/operate/${page}.md`, words)}\`\`\``, values);
-const runbook = async (title: string): Promise<string> =>
-  (await readFile(new URL("../../docs/operate/runbooks.md", import.meta.url), "utf8"))
+const runbook = async (page: string, title: string): Promise<string> =>
+  (await readFile(new URL(`../../docs/operate/${page}.md`, import.meta.url), "utf8"))
     .split(/^##+ /m)
     .find((part) => part.startsWith(title)) ?? "";
 
@@ -197,7 +197,7 @@ test("the first questions of the troubleshooting page are answered", async () =>
 });
 
 test("the runbook of a bad release brings hosts back, to an archive that the restore had dropped", async () => {
-  await follow(await runbook("A bad release"), { "FLEET/N": "demo/3" });
+  await follow(await runbook("troubleshooting", "A bad release"), { "FLEET/N": "demo/3" });
   await poll(states).toEqual(["superseded", "succeeded", "rolled_back"]);
   expect(begun()).toEqual(onEveryHost(AFTER_RESTORE, AFTER_BACKUP));
 });
@@ -208,10 +208,10 @@ test("the runbooks of stolen tokens shut out whoever has them", async () => {
   const thief = { ...it.env, MYRIARCH_TOKEN_FILE: join(it.root, "stolen") };
   await writeFile(thief.MYRIARCH_TOKEN_FILE, token, { mode: 0o600 });
   expect((await myrctl(["fleets", "list"], thief)).code).toBe(0);
-  await follow(await runbook("An API token"), { ID: id, OWNER: "admin" });
+  await follow(await runbook("secrets", "A stolen API token"), { ID: id, OWNER: "admin" });
   expect((await myrctl(["fleets", "list"], thief)).err).toContain("unauthenticated");
 
   const [ID = "", NAME = ""] = (await column("select id, name from enrollment_tokens")).map(String);
-  await follow(await runbook("An enrollment token"), { ID, NAME });
+  await follow(await runbook("secrets", "Enrollment tokens"), { ID, NAME });
   await poll(() => column("select uid from agents where connected")).toEqual([]);
 });
