@@ -1,4 +1,4 @@
-/** What every command needs: the API (reached when it is asked for), the way to print, and whether as JSON. */
+/** What every command needs: a lazily created API client, output streams and the output format. */
 import type { Command } from "commander";
 import { createAuthorizedApi } from "../client/authorized.ts";
 import type { Api } from "../client/client.ts";
@@ -18,9 +18,9 @@ export type Context = {
   env: NodeJS.ProcessEnv;
   /** Everything on standard input. */
   input: () => Promise<string>;
-  /** What judges revisions; whoever asks for one closes it. */
+  /** Creates a revision validator. The caller closes it. */
   judge: () => Judge;
-  /** Colours, where they are welcome. */
+  /** Adds color if the output allows it. */
   paint: Paint;
   /** Of myrctl. */
   version: string;
@@ -33,7 +33,7 @@ export type Context = {
   /** Prints `value` as JSON or YAML when that was asked for, else `text`, which gets the columns of the terminal. */
   show: (value: unknown, text: (fit: Fit) => string) => void;
   exitCode: (code: number) => void;
-  /** Which token a server was asked with, for people; undefined before one was asked. */
+  /** Where the token came from, for error messages. Undefined before the first request. */
   servedBy: () => string | undefined;
 };
 
@@ -69,7 +69,7 @@ export function contextOf(
     env,
     fit,
     input: async () => {
-      if (io.input === undefined) throw new UsageError("there is no standard input here");
+      if (io.input === undefined) throw new UsageError("standard input is not available");
       return io.input();
     },
     api: async (timeoutMs) => {
@@ -103,6 +103,6 @@ export const wholeNumber = (text: string, min: number, max: number): number | un
 /** What `--limit` says: how many rows at most. Throws `UsageError`. */
 export function limitOf(text: string, max = 1_000_000): number {
   const limit = wholeNumber(text, 1, max);
-  if (limit === undefined) throw new UsageError("--limit takes a number from 1 on");
+  if (limit === undefined) throw new UsageError(`--limit must be a whole number from 1 to ${max}`);
   return limit;
 }

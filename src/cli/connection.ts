@@ -1,5 +1,5 @@
 /**
- * Which server, as whom. The nearer wins: options, then `--context`, then MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, then
+ * Finds the server and token. Precedence, highest first: options, then `--context`, then MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, then
  * the current context, then what a quickstart left in its data folder.
  */
 import { readFile } from "node:fs/promises";
@@ -32,13 +32,13 @@ export async function findConnection(options: ConnectionOptions, env: NodeJS.Pro
   const base = await findBase(options.context, env);
   if (base === undefined)
     throw new UsageError(
-      "no server is named: give --server URL and --token-file FILE, set MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, " +
-        "make a context (myrctl config set-context), or run this where a quickstart runs",
+      "no server is configured. Pass --server URL and --token-file FILE, set MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, " +
+        "create a context (myrctl config set-context), or run myrctl in the folder of a running quickstart.",
     );
   // a token is sent only to the server that it belongs to
   if (server !== undefined && checked(server) !== checked(base.server))
     throw new UsageError(
-      `give --token-file FILE: the token of ${base.from} belongs to ${base.server}, not to ${server}`,
+      `the token from ${base.from} is for ${base.server}, not for ${server}. Pass --token-file FILE.`,
     );
   return {
     server: checked(base.server),
@@ -62,13 +62,15 @@ function contextOf({ byName, file }: Contexts, name: string): Base {
   const found = byName.get(name);
   if (found !== undefined) return { ...found, from: `context ${name}` };
   const known = Array.from(byName.keys()).join(", ") || "none";
-  throw new UsageError(`there is no context ${name} in ${file}; there are: ${known}`);
+  throw new UsageError(`context ${name} not found in ${file}. Available contexts: ${known}`);
 }
 
 async function tokenOf({ token, tokenFile, from }: Base): Promise<string> {
   if (token !== undefined) return token;
   if (tokenFile !== undefined) return readToken(tokenFile);
-  throw new UsageError(`${from} has no token: myrctl config set-context NAME --token-file FILE, or --token-stdin`);
+  throw new UsageError(
+    `${from} has no token. To add one, run: myrctl config set-context NAME --token-file FILE (or --token-stdin)`,
+  );
 }
 
 function checked(server: string): string {
@@ -81,16 +83,16 @@ function checked(server: string): string {
 async function trust(file: string | undefined): Promise<{ ca?: string }> {
   if (file === undefined) return {};
   const ca = await readFile(file, "utf8").catch((error: Error) => {
-    throw new UsageError(`the file of certificates cannot be read: ${error.message}`);
+    throw new UsageError(`cannot read the CA file: ${error.message}`);
   });
   if (!ca.includes("-----BEGIN CERTIFICATE-----"))
-    throw new UsageError(`${file} holds no certificate in PEM (-----BEGIN CERTIFICATE-----)`);
+    throw new UsageError(`${file} contains no PEM certificate (-----BEGIN CERTIFICATE-----)`);
   return { ca };
 }
 
 async function readToken(file: string): Promise<string> {
   const text = await readFile(file, "utf8").catch((error: Error) => {
-    throw new UsageError(`the token file cannot be read: ${error.message}`);
+    throw new UsageError(`cannot read the token file: ${error.message}`);
   });
   return asToken(text, `the token file ${file}`);
 }
@@ -98,7 +100,7 @@ async function readToken(file: string): Promise<string> {
 /** The one token in a text, without the white space around it. Throws `UsageError`, never with the text. */
 export function asToken(text: string, where: string): string {
   const token = text.trim();
-  if (!/^\S{1,512}$/.test(token)) throw new UsageError(`${where} does not hold one token`);
+  if (!/^\S{1,512}$/.test(token)) throw new UsageError(`${where} must contain exactly one token`);
   return token;
 }
 
@@ -109,11 +111,11 @@ async function findQuickstart(env: NodeJS.ProcessEnv): Promise<Base | undefined>
     const file = join(folder, "cli.json");
     const text = await readFile(file, "utf8").catch((error: NodeJS.ErrnoException) => {
       if (error.code === "ENOENT" || error.code === "ENOTDIR") return undefined;
-      throw new UsageError(`${file} cannot be read: ${error.message}`);
+      throw new UsageError(`cannot read ${file}: ${error.message}`);
     });
     if (text === undefined) continue;
     const parsed = quickstart.safeParse(JSON.parse(text));
-    if (!parsed.success) throw new UsageError(`${file} does not name server and tokenFile`);
+    if (!parsed.success) throw new UsageError(`${file} must contain server and tokenFile`);
     return { ...parsed.data, from: "the quickstart" };
   }
   return undefined;

@@ -26,12 +26,12 @@ const setLab = () =>
 describe("the file", () => {
   test("is its owner's alone, and the first context is the current one", async () => {
     expect((await setProd()).out.replace(file, "FILE")).toMatchInlineSnapshot(`
-      "context prod written to FILE, the current one
+      "Context prod saved to FILE. It is the current context.
       "
     `);
     expect((await stat(file)).mode & 0o777).toBe(0o600);
     expect((await setLab()).out.replace(file, "FILE")).toMatchInlineSnapshot(`
-      "context lab written to FILE
+      "Context lab saved to FILE.
       "
     `);
     expect((await run("current-context")).out).toBe("prod\n");
@@ -53,7 +53,7 @@ describe("the file", () => {
     expect(shown[0]?.out).toBe(
       [
         "CURRENT  NAME  SERVER                     TOKEN".padEnd(44 + join(folder, "lab.token").length - 2) + "  CA",
-        `*        prod  https://fleet.example.com  ${"kept here".padEnd(join(folder, "lab.token").length)}  -`,
+        `*        prod  https://fleet.example.com  ${"(stored) ".padEnd(join(folder, "lab.token").length)}  -`,
         `         lab   http://lab:8080            ${join(folder, "lab.token")}  -`,
         "",
       ].join("\n"),
@@ -67,14 +67,14 @@ describe("the file", () => {
     await setLab();
     expect(await readFile(file, "utf8")).toMatch(/^# mine\n/);
     await writeFile(file, `${text}colour: red\n`);
-    expect(await run("get-contexts")).toMatchObject({ code: 2, err: expect.stringContaining(": colour; see docs/") });
+    expect(await run("get-contexts")).toMatchObject({ code: 2, err: expect.stringContaining("unknown keys: colour") });
   });
 
   test("one that others may read, or that is no YAML, is not used, and not quoted", async () => {
     await setProd();
     await writeFile(file, `${await readFile(file, "utf8")}: [${TOKEN}`);
     const broken = await run("get-contexts");
-    expect(broken).toMatchObject({ code: 2, err: expect.stringContaining("is not YAML") });
+    expect(broken).toMatchObject({ code: 2, err: expect.stringContaining("is not valid YAML") });
     expect(broken.err).not.toContain("planted-secret");
     const open = join(folder, "open.yaml");
     await writeFile(open, "contexts: {}\n", { mode: 0o644 });
@@ -97,9 +97,9 @@ describe("the file", () => {
   test.each([
     [["set-context", "new"], "needs --server URL"],
     [["set-context", "new", "--server", "ftp://x"], "not an http or https URL"],
-    [["set-context", "a b", "--server", "http://x"], "is no name"],
+    [["set-context", "a b", "--server", "http://x"], "invalid context name"],
     [["set-context", "new", "--server", "http://x", "--token-stdin", "--token-file", "x"], "not both"],
-    [["use-context", "prdo"], "there is no context prdo"],
+    [["use-context", "prdo"], "context prdo not found"],
   ])("%j: exit 2, and nothing is written", async (args, says) => {
     const said = await run(...args);
     expect(said).toMatchObject({ code: 2, err: expect.stringContaining(says) });

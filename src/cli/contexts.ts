@@ -57,7 +57,7 @@ export async function changeContexts(
     await rename(fresh, file);
   } catch (error) {
     await rm(fresh, { force: true });
-    throw new UsageError(`${file} cannot be written: ${(error as Error).message}`);
+    throw new UsageError(`cannot write ${file}: ${(error as Error).message}`);
   }
   return after;
 }
@@ -65,14 +65,14 @@ export async function changeContexts(
 async function readDocument(file: string): Promise<Document | undefined> {
   const text = await readFile(file, "utf8").catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT" || error.code === "ENOTDIR") return undefined;
-    throw new UsageError(`${file} cannot be read: ${error.message}`);
+    throw new UsageError(`cannot read ${file}: ${error.message}`);
   });
   if (text === undefined) return undefined;
   await refuseOpenFile(file);
   const document = parseDocument(text, { prettyErrors: false });
   // the text of the error could quote a line, and a line may hold a token
   const [error] = document.errors;
-  if (error !== undefined) throw new UsageError(`${file} is not YAML (${error.code}): mend it, or remove it`);
+  if (error !== undefined) throw new UsageError(`${file} is not valid YAML (${error.code}). Fix or delete the file.`);
   return document;
 }
 
@@ -80,16 +80,17 @@ async function readDocument(file: string): Promise<Document | undefined> {
 async function refuseOpenFile(file: string): Promise<void> {
   if (process.platform === "win32") return;
   const { mode } = await stat(file);
-  if ((mode & 0o077) !== 0) throw new UsageError(`${file} may hold tokens, and others may read it: chmod 600 ${file}`);
+  if ((mode & 0o077) !== 0)
+    throw new UsageError(`${file} may contain tokens and is accessible to other users. Run: chmod 600 ${file}`);
 }
 
 function parse(file: string, document: Document): Contexts {
   const parsed = fileSchema.safeParse(document.toJS() ?? {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
-    const keys = issue?.code === "unrecognized_keys" ? `: ${issue.keys.join(", ")}` : "";
+    const keys = issue?.code === "unrecognized_keys" ? ` (unknown keys: ${issue.keys.join(", ")})` : "";
     throw new UsageError(
-      `${file}: ${issue?.path.join(".") || "the file"} is not as it should be${keys}; see docs/reference/myrctl.md`,
+      `${file}: ${issue?.path.join(".") || "the file"} is invalid${keys}. See docs/reference/myrctl.md.`,
     );
   }
   return { file, current: parsed.data.current, byName: new Map(Object.entries(parsed.data.contexts)) };

@@ -1,4 +1,4 @@
-/** myrctl: its commands, and which exit code says what. */
+/** The myrctl program: commands, global options and exit codes. */
 import { Command, CommanderError, Option } from "commander";
 import { createJudge, DEFAULT_BUDGET, type Judge } from "../git/reader/run-validation.ts";
 import { addAgents } from "./commands/agents.ts";
@@ -34,9 +34,34 @@ import { addValidate } from "./repo/validate.ts";
 const EXIT = { done: 0, refused: 1, usage: 2, noAnswer: 3 } as const;
 
 const EXIT_HELP = `
-Which server, as whom: --server and --token-file, else --context, else MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, else the
-current context (myrctl config), else what a running quickstart left in .myriarch/cli.json (or $MYRIARCH_DATA/cli.json).
-Exit codes: 0 done, 1 refused by the server or found wrong, 2 wrong use, 3 no answer (repeating is safe).`;
+Server and token, highest precedence first:
+  1. --server and --token-file
+  2. --context
+  3. MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, or the quickstart in $MYRIARCH_DATA
+  4. The current context (see myrctl config)
+  5. A running quickstart (.myriarch/cli.json)
+
+Exit codes:
+  0  Success
+  1  The server refused the request, or a check failed
+  2  Usage error
+  3  No response or a server error; it is safe to retry
+
+Run "myrctl <command> --help" for more information about a command.`;
+
+/** The commands, grouped and ordered as in `myrctl --help`. */
+const GROUPS = [
+  ["Inspect:", [addGet, addExplain, addPlan]],
+  ["Control rollouts:", [addControls, addFreezes]],
+  [
+    "Manage resources:",
+    [addRollouts, addFleets, addAgents, addGitops, addReleases, addArtifacts, addUpload, addDepots, addNotices],
+  ],
+  ["Administer:", [addNotifications, addTokens, addSessions, addAudit]],
+  ["Work on a repository (no server needed):", [addInit, addValidate, addRender, addDiff, addSchema]],
+  ["Set up myrctl:", [addConfig, addCompletion]],
+] as const;
+const HELP_COMMAND = ["help [command]", "Show help for a command"] as const;
 
 /** Runs one command line (without node and program). Never throws; resolves to the exit code. */
 export async function runMyrctl(
@@ -48,44 +73,29 @@ export async function runMyrctl(
 ): Promise<number> {
   let exitCode: number = EXIT.done;
   const program = new Command("myrctl")
-    .description("The command line of Myriarch for people and CI.")
-    .version(version)
-    .option("--server <url>", "the server, for example https://fleet.example.com")
-    .option("--token-file <file>", "file with an API token")
-    .option("--ca-file <file>", "certificates in PEM that are trusted besides the system's")
-    .option("--context <name>", "this context instead of the current one")
-    .addOption(new Option("-o <format>", "what to print").choices(OUTPUT_FORMATS))
-    .option("--json", "the same as -o json")
+    .description("Inspect and control Myriarch, which manages fleets of OpenTelemetry Collectors from Git.")
+    .version(version, "-V, --version", "Print the version")
+    .helpOption("-h, --help", "Show help")
+    .option("--server <url>", "Server URL, for example https://fleet.example.com")
+    .option("--token-file <file>", "Read the API token from this file")
+    .option("--ca-file <file>", "Also trust the CA certificates in this PEM file")
+    .option("--context <name>", "Use this context instead of the current one")
+    .addOption(new Option("-o <format>", "Output format").choices(OUTPUT_FORMATS))
+    .option("--json", "Same as -o json")
     .addHelpText("after", EXIT_HELP)
     .configureOutput({ writeOut: (text) => io.out(text.trimEnd()), writeErr: (text) => io.err(text.trimEnd()) })
     .exitOverride();
   const context = contextOf(program, env, io, judge, (code) => {
     exitCode = code;
   });
-  const own = [addConfig, addCompletion];
-  const repository = [addInit, addValidate, addRender, addDiff, addSchema];
-  const server = [
-    addGet,
-    addControls,
-    addFreezes,
-    addAgents,
-    addExplain,
-    addFleets,
-    addRollouts,
-    addGitops,
-    addPlan,
-    addArtifacts,
-    addDepots,
-    addUpload,
-    addReleases,
-    addNotices,
-    addNotifications,
-    addTokens,
-    addSessions,
-    addAudit,
-  ];
-  for (const add of [...server, ...repository, ...own]) add(program, context);
+  for (const [heading, commands] of GROUPS) {
+    program.commandsGroup(heading);
+    for (const add of commands) add(program, context);
+  }
+  program.helpCommand(...HELP_COMMAND);
   inherit(program);
+  // Without their arguments, the commands fit on one line each.
+  program.configureHelp({ subcommandTerm: (command) => command.name() });
   try {
     await program.parseAsync(argv, { from: "user" });
     return exitCode;
@@ -94,19 +104,21 @@ export async function runMyrctl(
   }
 }
 
-/** Subcommands end by error and write like the program. */
+/** Gives subcommands the program's output streams and error handling. */
 function inherit(command: Command): void {
   for (const child of command.commands) {
     child.copyInheritedSettings(command);
+    if (child.commands.length > 0) child.helpCommand(...HELP_COMMAND);
     inherit(child);
   }
 }
 
-/** What to do about a refusal, where its own text cannot know: it does not know who asked by what. */
+/** Advice that the server cannot give, because it does not know where the token came from. */
 const ADVICE: Readonly<Record<string, (from: string) => string>> = {
   unauthenticated: (from) =>
-    `the token of ${from} is unknown here, revoked or expired; an admin makes another: myrctl tokens create api NAME --role ROLE`,
-  forbidden: (from) => `you asked as ${from}; an admin's or operator's token may`,
+    `The token from ${from} is unknown, revoked or expired. An admin can create a new one: myrctl tokens create api NAME --role ROLE`,
+  forbidden: (from) =>
+    `The token from ${from} lacks the required role. Use a token with a higher role (operator or admin).`,
 };
 
 function explain(error: unknown, io: Output, servedBy: string | undefined): number {
@@ -120,7 +132,7 @@ function explain(error: unknown, io: Output, servedBy: string | undefined): numb
     const { code, detail, status, requestId, issues = [] } = error.problem;
     io.err(`myrctl: ${detail} (${code}, request ${requestId})`);
     for (const issue of issues) io.err(`  ${issue.path}: ${issue.message}`);
-    const advice = ADVICE[code]?.(servedBy ?? "the token");
+    const advice = ADVICE[code]?.(servedBy ?? "your configuration");
     if (advice !== undefined) io.err(`  ${advice}`);
     return status >= 500 ? EXIT.noAnswer : EXIT.refused;
   }
@@ -129,8 +141,8 @@ function explain(error: unknown, io: Output, servedBy: string | undefined): numb
     return EXIT.noAnswer;
   }
   if (error instanceof TypeError && servedBy !== undefined) {
-    io.err(`myrctl: the server's answer is not what this version of myrctl knows (${error.message})`);
-    io.err("  use the myrctl of the server's own release; -o json shows the answer as it came");
+    io.err(`myrctl: this version of myrctl cannot read the server's response (${error.message})`);
+    io.err("  Use the myrctl version that matches the server, or add -o json to see the raw response.");
     return EXIT.noAnswer;
   }
   io.err(`myrctl: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);

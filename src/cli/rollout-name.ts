@@ -5,6 +5,6 @@ import { UsageError } from "./usage-error.ts";
 export function rolloutPath(name: string): { fleet: string; n: number } {
   const [, fleet, n] = /^([a-z0-9][a-z0-9-]{0,62})[/#](\d{1,9})$/.exec(name) ?? [];
   if (fleet === undefined || n === undefined)
-    throw new UsageError(`${name} names no rollout: write FLEET/N, for example demo/3`);
+    throw new UsageError(`invalid rollout name ${name}: use FLEET/N, for example demo/3`);
   return { fleet, n: Number(n) };
 }

@@ -138,8 +138,8 @@ test("a late answer is not awaited, nor asked for again", async () => {
 
 test.each<[string, RequestListener, RegExp]>([
   ["a page of a proxy", (_, response) => response.end("<html>"), /not JSON/],
-  ["an error of a proxy", (_, response) => response.writeHead(404).end("<html>"), /answered 404 with something/],
-  ["JSON that is no problem", json({ error: "no" }, 400), /answered 400 with something/],
+  ["an error of a proxy", (_, response) => response.writeHead(404).end("<html>"), /HTTP 404/],
+  ["JSON that is no problem", json({ error: "no" }, 400), /HTTP 400/],
 ])("%s is no answer of this API", async (_, listener, says) => {
   const { url } = await serve(listener);
   await expect(me(apiOf(url))).rejects.toThrow(says);

@@ -63,16 +63,19 @@ function noAnswer(cause: unknown): Error {
   if (cause instanceof NoAnswer) return cause;
   if (cause instanceof Error && cause.name === "AbortError") return cause;
   if (cause instanceof SyntaxError)
-    return new NoAnswer("the server's answer is not JSON: is a Myriarch server at this address, or a proxy?", {
-      cause,
-    });
+    return new NoAnswer(
+      "the response is not JSON. Check that the address points to a Myriarch server and not to a proxy page.",
+      {
+        cause,
+      },
+    );
   const why = cause instanceof Error && cause.cause instanceof Error ? cause.cause.message : String(cause);
-  return new NoAnswer(`the server does not answer: ${why}`, { cause });
+  return new NoAnswer(`the server is unreachable: ${why}`, { cause });
 }
 
 const strange = ({ status, url }: Response): NoAnswer =>
   new NoAnswer(
-    `${URL.parse(url)?.origin ?? "the server"} answered ${status} with something that is not of this API: is it a Myriarch server of this version?`,
+    `${URL.parse(url)?.origin ?? "the server"} returned an unexpected response (HTTP ${status}). Check that it is a Myriarch server of this version.`,
   );
 
 const TEXTS = ["type", "title", "code", "detail", "instance", "requestId"] as const;

@@ -61,7 +61,7 @@ test("waits longer each time for a server that does not come back, and at most f
   const url = await serve((_, response) => response.writeHead(502).end("<html>"));
   const { news, waits } = await take(6, url);
   expect(waits).toEqual([500, 1_000, 2_000, 4_000, 5_000]);
-  expect(news[0]).toMatchObject({ kind: "away", why: expect.stringContaining("it answered 502") });
+  expect(news[0]).toMatchObject({ kind: "away", why: expect.stringContaining("HTTP 502") });
 });
 
 test("a stream that says nothing is dead", async () => {

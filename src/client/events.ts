@@ -45,7 +45,7 @@ export async function* followEvents(options: Follow): AsyncGenerator<StreamNews>
         yield news;
       }
       if (signal.aborted) return;
-      yield { kind: "away", why: "the server ended the stream", retryMs };
+      yield { kind: "away", why: "the server closed the event stream", retryMs };
     } catch (error) {
       if (signal.aborted) return;
       if (error instanceof ApiProblem && FINAL.has(error.problem.status)) throw error;
@@ -64,7 +64,7 @@ type Resume = { lastId: string | undefined };
 async function* readOnce(options: Follow, resume: Resume): AsyncGenerator<StreamNews> {
   const { server, token, signal, fetch = globalThis.fetch, silenceMs = SILENCE_MS } = options;
   const silent = new AbortController();
-  const silence = (): void => silent.abort(new DOMException("it said nothing", "TimeoutError"));
+  const silence = (): void => silent.abort(new DOMException("the event stream is silent", "TimeoutError"));
   let timer = setTimeout(silence, silenceMs);
   try {
     const headers = {
@@ -96,9 +96,9 @@ async function refusal(response: Response): Promise<Error> {
     if (isProblem(body)) return new ApiProblem(body);
   } catch {
     // a page of a proxy: its status says as much
-    return new Error(`it answered ${response.status}`);
+    return new Error(`HTTP ${response.status}`);
   }
-  return new Error(`it answered ${response.status}`);
+  return new Error(`HTTP ${response.status}`);
 }
 
 type Frame = { event: string; id: string | undefined; data: string };

@@ -7,17 +7,14 @@ const failed = (code: string, message = code): TypeError =>
 const why = (error: unknown, url = "https://fleet.example.com/api") => whyNoAnswer(error, new URL(url), 30_000);
 
 test.each([
-  ["ECONNREFUSED", "nothing listens there"],
-  ["ENOTFOUND", "the name fleet.example.com cannot be resolved"],
-  ["EHOSTUNREACH", "cannot be reached"],
-  [
-    "SELF_SIGNED_CERT_IN_CHAIN",
-    "is not trusted (SELF_SIGNED_CERT_IN_CHAIN): name the file of its authority: --ca-file",
-  ],
+  ["ECONNREFUSED", "connection refused"],
+  ["ENOTFOUND", "cannot resolve fleet.example.com"],
+  ["EHOSTUNREACH", "unreachable"],
+  ["SELF_SIGNED_CERT_IN_CHAIN", "--ca-file"],
   ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "is not trusted"],
-  ["CERT_HAS_EXPIRED", "has expired: renew it"],
-  ["ERR_TLS_CERT_ALTNAME_INVALID", "is for another name"],
-  ["ERR_SSL_WRONG_VERSION_NUMBER", "does not speak TLS: does its address begin with http://?"],
+  ["CERT_HAS_EXPIRED", "has expired"],
+  ["ERR_TLS_CERT_ALTNAME_INVALID", "another host name"],
+  ["ERR_SSL_WRONG_VERSION_NUMBER", "http://"],
 ])("%s was not seen by a server, and says what to do", (code, says) => {
   const { text, isUnseen, isLate } = why(failed(code));
   expect(text).toContain(says);
@@ -41,6 +38,6 @@ test("a time limit is no refusal", () => {
   const late = why(new DOMException("late", "TimeoutError"));
   expect(late).toMatchObject({ isUnseen: false, isLate: true });
   expect(late.text).toMatchInlineSnapshot(
-    `"https://fleet.example.com did not answer within 30 s; it may have done what was asked"`,
+    `"https://fleet.example.com did not respond within 30 s. The request may have taken effect."`,
   );
 });

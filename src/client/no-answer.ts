@@ -17,26 +17,26 @@ export function whyNoAnswer(error: unknown, { origin, hostname, protocol }: URL,
   const unseen = (text: string): Why => ({ text, isUnseen: true, isLate: false });
   if (code === "TimeoutError")
     return {
-      text: `${origin} did not answer within ${timeoutMs / 1000} s; it may have done what was asked`,
+      text: `${origin} did not respond within ${timeoutMs / 1000} s. The request may have taken effect.`,
       isUnseen: false,
       isLate: true,
     };
   if (code === "ECONNREFUSED")
-    return unseen(`${origin} does not answer: nothing listens there; is the server running, and is this its address?`);
+    return unseen(`cannot connect to ${origin}: connection refused. Check the address and that the server is running.`);
   if (code === "ENOTFOUND" || code === "EAI_AGAIN")
-    return unseen(`the name ${hostname} cannot be resolved: is the address right, and does DNS answer?`);
+    return unseen(`cannot resolve ${hostname}. Check the address and DNS.`);
   if (["ENETUNREACH", "EHOSTUNREACH", "UND_ERR_CONNECT_TIMEOUT"].includes(code))
-    return unseen(`${origin} cannot be reached: ${message}`);
+    return unseen(`${origin} is unreachable: ${message}`);
   if (NOT_TRUSTED.has(code))
     return unseen(
-      `the certificate of ${origin} is not trusted (${code}): name the file of its authority: --ca-file, or NODE_EXTRA_CA_CERTS`,
+      `the certificate of ${origin} is not trusted (${code}). Pass its CA certificate with --ca-file or NODE_EXTRA_CA_CERTS.`,
     );
-  if (code === "CERT_HAS_EXPIRED") return unseen(`the certificate of ${origin} has expired: renew it on the server`);
+  if (code === "CERT_HAS_EXPIRED") return unseen(`the certificate of ${origin} has expired. Renew it on the server.`);
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return unseen(`the certificate of ${origin} is for another name: use the address that it names`);
+    return unseen(`the certificate of ${origin} is for another host name. Use a name that the certificate lists.`);
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || (code === "EPROTO" && protocol === "https:"))
-    return unseen(`${origin} does not speak TLS: does its address begin with http://?`);
-  return { text: `${origin} does not answer: ${message}`, isUnseen: false, isLate: false };
+    return unseen(`${origin} does not use TLS. Check whether the URL should start with http://.`);
+  return { text: `request to ${origin} failed: ${message}`, isUnseen: false, isLate: false };
 }
 
 /** fetch says "fetch failed"; the reason is its cause, or the first of several. */

@@ -151,7 +151,7 @@ describe("the successor of an enrollment token", () => {
     const old = await enroll("cli");
     const made = await run("tokens", "rotate", "cli", "--name", "cli-next", "--ends-at", "2030-01-01T00:00:00Z");
     expect(made).toMatchObject({ code: 0, out: expect.stringMatching(/^myr_enroll_[\w-]{43}\n$/) });
-    expect(made.err).toEqual(mentioning("cli-next", "2030-01-01T00:00:00Z"));
+    expect(made.err).toEqual(mentioning("cli-next", "2030-01-01 00:00:00 UTC"));
     expect(made.err).not.toContain(made.out.trim());
     const byId = await run("tokens", "rotate", old.id, "--json");
     expect(JSON.parse(byId.out)).toMatchObject({ name: "cli-2", successorOf: "cli" });
@@ -172,7 +172,7 @@ describe("the successor of an enrollment token", () => {
     });
     expect((await run("tokens", "revoke", "enrollment", old.id)).out).toBe("cli: revoked\n");
     expect((await run("tokens", "revoke", "enrollment", old.id)).out.trimEnd()).toMatchInlineSnapshot(
-      `"cli: was revoked already"`,
+      `"cli: already revoked"`,
     );
   });
 });
@@ -236,11 +236,11 @@ describe("the certificates of a subject", () => {
   });
 
   it("are denied, listed and allowed by myrctl", async () => {
-    expect((await run("tokens", "certificates")).out.trimEnd()).toMatchInlineSnapshot(`"no denied certificates"`);
+    expect((await run("tokens", "certificates")).out.trimEnd()).toMatchInlineSnapshot(`"No denied certificates."`);
     expect(await run("tokens", "deny-certificate", "web 1")).toMatchObject({ code: 2, out: "" });
     expect((await run("tokens", "deny-certificate", "web 1", "--reason", "lost laptop")).out).toBe("web 1: denied\n");
     expect((await run("tokens", "deny-certificate", "web 1", "--reason", "again")).out.trimEnd()).toMatchInlineSnapshot(
-      `"web 1: was denied already"`,
+      `"web 1: already denied"`,
     );
     expect((await run("tokens", "certificates")).out).toMatch(
       /SUBJECT +DENIED +REASON\nweb 1 .* by admin-owner +lost laptop/,

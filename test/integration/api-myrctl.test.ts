@@ -86,14 +86,14 @@ describe("myrctl", () => {
     ["agents explain 0190a000-0000-7000-8000-000000000002", /0\.161\.0.*0\.162\.0/],
     ["explain agent core-1", /^core-1 .*0\.161\.0.*0\.162\.0.*demo\/1[\s\S]*approv/],
     ["explain agent EDGE-1", /^edge-1 .*0\.162\.0[\s\S]*fleets\/demo\.yaml:1/],
-    ["agents show 0190a000-0000-7000-8000-000000000001", /config +none\b[^]*updater +linked/],
-    ["fleets list", /demo +0\.162\.0 +- +0\.161\.0 \(1\), 0\.162\.0 \(1\) +2 +1 +#1 waiting_approval/],
+    ["agents show 0190a000-0000-7000-8000-000000000001", /Config: +none\b[^]*Updater: +linked/],
+    ["fleets list", /demo +0\.162\.0 +- +0\.161\.0 \(1\), 0\.162\.0 \(1\) +2 +1 +demo\/1 waiting_approval/],
     ["rollouts list", /demo\/1 +change +0\.162\.0 +c1 +waiting_approval +1 +0 +2/],
     ["rollouts show demo/1 --targets", /operator[\s\S]*2 rest +waiting_approval +required[\s\S]*core-1 +- +pending/],
     ["rollouts targets demo/1", /core-1 +- +pending .*\brest\b/],
-    ["rollouts targets demo/1 core-1", /^core-1 [\s\S]*\bapprove\b/],
+    ["rollouts targets demo/1 core-1", /^Host: +core-1 [\s\S]*\bapprove\b/],
     ["tokens list api", /test-admin/],
-    ["gitops status", /state +ok\n.*\bc1 "to 0\.162\.0".*\bkim/],
+    ["gitops status", /State: +ok\n.*\bc1 "to 0\.162\.0".*\bkim/],
     ["artifacts list", /otelcol-contrib 0\.162\.0 +linux_amd64 +fetching/],
     ["depots status", /depot-1 +zone-a +active +no\b/],
     ["validate examples/quickstart", /^valid: /],
@@ -171,7 +171,7 @@ describe("myrctl", () => {
     expect([cut.code, withoutNumbers(cut.out)]).toMatchInlineSnapshot(`
       [
         1,
-        "BROKEN after N rows: the given head is not in the chain: the tail was cut off",
+        "Audit log verification FAILED, after N entries: the given head is not in the chain: the log was truncated",
       ]
     `);
     for (const object of ["a", "b", "c"])
@@ -181,7 +181,7 @@ describe("myrctl", () => {
     expect([removed.code, withoutNumbers(removed.out)]).toMatchInlineSnapshot(`
       [
         1,
-        "BROKEN after N rows at row N: a row before it was removed",
+        "Audit log verification FAILED at entry N, after N entries: an earlier entry was removed",
       ]
     `);
   });
@@ -206,18 +206,18 @@ describe("myrctl", () => {
     expect([code, withoutNumbers(out)]).toMatchInlineSnapshot(`
       [
         1,
-        "BROKEN after N rows at row N: it was changed after it was written",
+        "Audit log verification FAILED at entry N, after N entries: the entry was changed after it was written",
       ]
     `);
   });
 
   it.each([
-    ["agents list", { MYRIARCH_DATA: "FOLDER/empty" }, 2, "no server is named"],
+    ["agents list", { MYRIARCH_DATA: "FOLDER/empty" }, 2, "no server is configured"],
     [
       "agents list --server http://other.example:1",
       { MYRIARCH_DATA: "FOLDER" },
       2,
-      "the token of the quickstart belongs to",
+      "the token from the quickstart is for",
     ],
     ["agents list --server ftp://x --token-file FOLDER/admin", {}, 2, "https"],
     ["agents list --server SERVER --token-file FOLDER/none", {}, 2, "FOLDER/none"],

@@ -55,7 +55,7 @@ async function answerOf(line: string): Promise<string> {
   const { out, err } = await myrctl(words, env, false, input ? api.tokens.operator : "");
   return `${out}${err}`
     .replaceAll(home, "/home/ana")
-    .replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ/g, "2026-11-29 02:14:07Z")
+    .replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?=Z| UTC)/g, "2026-11-29 02:14:07")
     .replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z/g, "2026-11-29T02:14:07.000Z")
     .replaceAll(/request [\da-f-]{36}/g, "request 7d0b3c1e-5b1f-4a53-9a59-0b6a5f0c2d11")
     .trimEnd();
@@ -72,7 +72,7 @@ test("every block of the page is what myrctl prints", async () => {
     }
     for (const line of part.split("\n").filter((it) => it.startsWith("$ "))) {
       const answer = await answerOf(line.slice(2));
-      expect(answer, line).not.toMatch(/unknown command|unknown option|no server is named/);
+      expect(answer, line).not.toMatch(/unknown command|unknown option|no server is configured/);
       told.push(`${line}\n${answer}\n`);
     }
   }

@@ -80,10 +80,13 @@ describe("get and describe", () => {
     ["get fleet demo", /^FLEET .*\ndemo +0\.162\.0/],
     ["get rollouts", /^ROLLOUT .*\ndemo\/1 /],
     ["get rollout demo#1", /^ROLLOUT .*\ndemo\/1 /],
-    ["describe agent core-1", /^host +core-1[\s\S]*0\.162\.0/],
-    ["describe fleet demo", /^demo +fleets\/demo\.yaml:1 [\s\S]*0\.162\.0/],
-    ["describe rollout demo/1", /^demo\/1 [\s\S]*state +waiting_approval: wave rest waits[\s\S]*CONTROL/],
-    ["describe rollout demo/1/core-1", /^core-1 [\s\S]*\bapprove\b/],
+    ["describe agent core-1", /^Host: +core-1[\s\S]*0\.162\.0/],
+    ["describe fleet demo", /^Fleet: +demo\nDesired: +0\.162\.0[\s\S]*fleets\/demo\.yaml:1/],
+    [
+      "describe rollout demo/1",
+      /^Rollout: +demo\/1\nState: +waiting_approval\nReason: +wave rest waits[\s\S]*controls:/,
+    ],
+    ["describe rollout demo/1/core-1", /^Host: +core-1 [\s\S]*\bapprove\b/],
   ])("%s", async (line, shows) => {
     expect(await run(line)).toEqual({ code: 0, err: "", out: expect.stringMatching(shows) });
   });
@@ -198,13 +201,13 @@ describe("rollouts watch", () => {
       env,
       {
         out: (text) => (out.push(text), isShown()),
-        err: (text) => (text.startsWith("not live") ? isAway() : undefined),
+        err: (text) => (text.startsWith("Connection lost") ? isAway() : undefined),
       },
       "1.2.3",
     );
     await shown;
     expect(out[0]).toMatch(
-      / {2}waiting_approval: 1 of 2 ok, 0 in flight, 0 failed; wave rest waits; next: one operator$/,
+      / {2}waiting_approval: 1 of 2 succeeded, 0 in progress, 0 failed; wave rest waits; next: one operator$/,
     );
     const port = Number(new URL(server).port);
     await api.close();

@@ -386,9 +386,9 @@ describe("a notice", () => {
 
   test("reads and is acknowledged by myrctl", async () => {
     expect((await ctl("notices", "list")).out).toMatchInlineSnapshot(`
-      "nothing new
+      "No open notices.
 
-      nobody has looked for new releases yet
+      The server has not checked for new releases yet.
       "
     `);
     answer = mirror(["0.163.0"]);
@@ -396,7 +396,7 @@ describe("a notice", () => {
     const listed = await ctl("notices", "list");
     const id = (await notices()).items[0]?.id ?? "";
     expect(listed.out).toEqual(
-      mentioning(id, "2026-11-29 02:14:07Z", "open", "release_available", "0.163.0", `${base}/mirror/`),
+      mentioning(id, "2026-11-29 02:14:07 UTC", "open", "release_available", "0.163.0", `${base}/mirror/`),
     );
     expect(await ctl("notices", "ack", id, "--comment", "next week")).toMatchObject({
       code: 0,

@@ -136,7 +136,7 @@ describe("a cut", () => {
     const proxy = await startCuttingProxy(world.server, 1_500_000);
     try {
       const said = await world.myrctl(["artifacts", "upload", folder], { server: proxy.url });
-      expect(said).toMatchObject({ code: 0, err: expect.stringContaining("trying again") as string });
+      expect(said).toMatchObject({ code: 0, err: expect.stringContaining("retrying") as string });
       expect(proxy.sent()).toBeLessThan(4_400_000);
     } finally {
       proxy.close();
@@ -260,7 +260,7 @@ describe("refused with its cause, before a byte of it is sent", () => {
   test("an archive that was damaged on its way", async () => {
     const folder = await world.publish("0.162.0");
     await truncate(archive(folder, "0.162.0"), 100);
-    expect(await refusal(folder)).toMatchObject({ code: 2, err: expect.stringContaining("is damaged") as string });
+    expect(await refusal(folder)).toMatchObject({ code: 2, err: expect.stringContaining("is corrupt") as string });
   });
 
   test.each([

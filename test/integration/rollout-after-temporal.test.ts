@@ -76,7 +76,7 @@ describe("after its history has expired", () => {
       reason: mentioning("operator-owner", "wrong release", 1, 2),
       endedBy: { by: "operator-owner", reason: "wrong release" },
     });
-    expect(rolloutText(aborted, undefined)).toMatch(/^ended .*abort.*operator-owner.*wrong release/m);
+    expect(rolloutText(aborted, undefined)).toMatch(/^Ended: .*abort.*operator-owner.*wrong release/m);
     const { items } = await read<z.output<typeof targetPage>>("/targets");
     expect(items.map(({ phase }) => phase).toSorted()).toEqual(["cancelled", "cancelled", "succeeded"]);
 

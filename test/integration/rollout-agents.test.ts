@@ -291,8 +291,8 @@ describe("why a host is as it is", () => {
     expect(good).toMatchInlineSnapshot(`"good-0001 runs 0.161.0, as Git wants"`);
     const failed = await myrctl("explain agent fails-0001");
     expect(failed).toEqual(mentioning("fails-0001", "0.160.0", "0.161.0", "verification"));
-    expect(failed).toMatch(/do +.*digest/);
-    expect(await myrctl("explain agent away-0001")).toMatch(/offline.*do +/s);
+    expect(failed).toMatch(/Action: +.*digest/);
+    expect(await myrctl("explain agent away-0001")).toMatch(/offline.*Action: +/s);
     expect(await myrctl("explain agent later-0001")).toEqual(
       mentioning("rest", `myrctl rollouts approve ${world.fleet}/1`),
     );
@@ -316,7 +316,7 @@ describe("why a host is as it is", () => {
     await myrctl(`rollouts approve ${world.fleet}/1`);
     await world.state(1, "succeeded");
     expect(await myrctl(`rollouts targets ${world.fleet}/1`)).toMatch(/alien-0001 .*cancelled .*otelcol/);
-    expect(await myrctl("explain agent alien-0001")).toMatch(/0\.161\.0.*otelcol-contrib.*do +/s);
+    expect(await myrctl("explain agent alien-0001")).toMatch(/0\.161\.0.*otelcol-contrib.*Action: +/s);
   });
 
   test("waiting for a window names when it opens; held names the rollout, who ended it and what to do", async () => {
@@ -339,6 +339,6 @@ describe("why a host is as it is", () => {
     const held = await myrctl("explain agent host-0001");
     expect(held).toEqual(mentioning("host-0001", "0.160.0", "0.161.0"));
     expect(held).toEqual(mentioning("aborted", "admin-owner", "changed"));
-    expect(held).toMatch(new RegExp(`do +myrctl rollouts retry ${world.fleet}/1`));
+    expect(held).toMatch(new RegExp(`Action: +myrctl rollouts retry ${world.fleet}/1`));
   });
 });

@@ -129,7 +129,7 @@ describe("choosing", () => {
         "FLEET",
       ),
     ).toMatchInlineSnapshot(`
-      "FLEET: it had no choice; Git says 0.161.0
+      "FLEET: no version was chosen. Desired version from Git: 0.161.0
       "
     `);
     expect(await audits("fleet.version.unchoose")).toMatchObject([

@@ -18,27 +18,27 @@ type ListOptions = {
 
 /** `myrctl agents list|show|explain|config|restart|resync|delete`. */
 export function addAgents(program: Command, context: Context): void {
-  const agents = program.command("agents").description("what the agents report, should have and are offered");
+  const agents = program.command("agents").description("List, inspect and restart agents");
   agents
     .command("list")
-    .description("list agents by host name")
-    .option("--fleet <name>", "of this fleet")
+    .description("List agents, sorted by host name")
+    .option("--fleet <name>", "Only agents of this fleet")
     .addOption(
-      new Option("--kind <kind>", "what they are").choices(["collector", "updater", "unknown"]).default("collector"),
+      new Option("--kind <kind>", "Kind of agent to list")
+        .choices(["collector", "updater", "unknown"])
+        .default("collector"),
     )
-    .option("--runs <version>", "that report this version")
-    .option("--host <text>", "whose host name contains this")
-    .option("--connected", "that are connected")
-    .option("--unassigned", "that belong to no fleet")
-    .addOption(
-      new Option("--without-collector", "list only the hosts that have no collector yet").conflicts(["kind", "runs"]),
-    )
-    .option("--limit <n>", "at most so many", "10000")
+    .option("--runs <version>", "Only agents that run this version")
+    .option("--host <text>", "Only agents whose host name contains this text")
+    .option("--connected", "Only connected agents")
+    .option("--unassigned", "Only agents that belong to no fleet")
+    .addOption(new Option("--without-collector", "Only hosts that have no collector yet").conflicts(["kind", "runs"]))
+    .option("--limit <n>", "Maximum number of rows", "10000")
     .action(async (options: ListOptions) => list(context, options));
   agents
     .command("explain")
-    .argument("<host>", "UID or host name")
-    .description("the same as myrctl explain agent: why it is not updated, and where what it runs comes from")
+    .argument("<host>", "Host name or agent UID")
+    .description("Explain an agent's state (same as myrctl explain agent)")
     .action(async (host: string) => explainAgent(context, host));
   addOneAgent(agents, context);
 }
@@ -66,9 +66,9 @@ export const AGENT_COLUMNS: Column<Schemas["Agent"]>[] = [
   ["HOST", (it) => it.hostName],
   ["UID", (it) => it.uid],
   ["FLEET", (it) => it.fleet],
-  ["WANTS", (it) => it.wants.version],
+  ["DESIRED", (it) => it.wants.version],
   ["OFFERED", (it) => it.offered && (it.offered.version ?? it.offered.kind)],
-  ["RUNS", (it) => it.version],
+  ["RUNNING", (it) => it.version],
   ["CONFIG", (it) => configWord(it)],
   ["STATE", (it) => stateWord(it)],
   ["PHASE", (it) => it.phase],
@@ -81,9 +81,9 @@ const NEW_HOST_COLUMNS: Column<Schemas["Agent"]>[] = [
   ["FLEET", (it) => it.fleet],
   ["VERSION", (it) => it.firstInstall?.version],
   ["STATE", (it) => (it.connected ? it.firstInstall?.state : "offline")],
-  ["WHY", (it) => it.why],
+  ["REASON", (it) => it.why],
 ];
-export const NO_AGENTS = "no agent matches";
+export const NO_AGENTS = "No agents found.";
 
 async function list(context: Context, options: ListOptions): Promise<void> {
   const { limit, runs: version, fleet, host, kind } = options;

@@ -1,5 +1,6 @@
 import { Option, type Command } from "commander";
 import { answered, everyPage, given } from "../../client/client.ts";
+import { plural } from "../../domain/plural.ts";
 import { limitOf, type Context } from "../command.ts";
 import { shortTime, table } from "../output/print.ts";
 
@@ -13,20 +14,20 @@ type ListOptions = {
 
 /** `myrctl audit list|verify`. */
 export function addAudit(program: Command, context: Context): void {
-  const audit = program.command("audit").description("who changed or tried what");
+  const audit = program.command("audit").description("Read and verify the audit log");
   audit
     .command("list")
-    .description("newest first")
-    .option("--action <action>", "for example rollouts.abort")
-    .option("--object <object>", "for example demo/3")
-    .option("--principal <name>")
-    .addOption(new Option("--outcome <outcome>", "what came of it").choices(["accepted", "refused"]))
-    .option("--limit <n>", "at most so many", "50")
+    .description("List audit log entries, newest first")
+    .option("--action <action>", "Only this action, for example rollouts.abort")
+    .option("--object <object>", "Only this object, for example demo/3")
+    .option("--principal <name>", "Only entries of this user or token")
+    .addOption(new Option("--outcome <outcome>", "Only this outcome").choices(["accepted", "refused"]))
+    .option("--limit <n>", "Maximum number of rows", "50")
     .action(async (options: ListOptions) => list(context, options));
   audit
     .command("verify")
-    .description("recompute the hash chain; exit 1 when a row was changed or removed")
-    .option("--head <hash>", "a head written down before (log, metrics): finds a cut tail too")
+    .description("Verify the hash chain; exit 1 if an entry was changed or removed")
+    .option("--head <hash>", "Head hash saved earlier from the log or metrics; also detects truncation")
     .action(async ({ head }: { head?: string }) => verify(context, head));
 }
 
@@ -44,23 +45,23 @@ async function list(context: Context, { limit, ...filter }: ListOptions): Promis
       rows,
       [
         ["SEQ", (it) => it.seq],
-        ["AT", (it) => shortTime(it.at)],
-        ["WHO", (it) => (it.claimed === null ? it.principal : `${it.principal} (claims ${it.claimed})`)],
+        ["TIME", (it) => shortTime(it.at)],
+        ["PRINCIPAL", (it) => (it.claimed === null ? it.principal : `${it.principal} (claims ${it.claimed})`)],
         ["ACTION", (it) => it.action],
         ["OBJECT", (it) => it.object],
         ["OUTCOME", (it) => (it.code === null ? it.outcome : `${it.outcome}: ${it.code}`)],
         ["DETAIL", (it) => JSON.stringify(it.detail)],
       ],
-      "no rows",
+      "No audit log entries found.",
       fit,
     ),
   );
 }
 
 const BECAUSE = {
-  changed: "it was changed after it was written",
-  missing_before: "a row before it was removed",
-  head_not_found: "the given head is not in the chain: the tail was cut off",
+  changed: "the entry was changed after it was written",
+  missing_before: "an earlier entry was removed",
+  head_not_found: "the given head is not in the chain: the log was truncated",
 } as const;
 
 async function verify(context: Context, head: string | undefined): Promise<void> {
@@ -71,7 +72,7 @@ async function verify(context: Context, head: string | undefined): Promise<void>
   if (!verdict.ok) context.exitCode(1);
   context.show(verdict, () =>
     firstBad === null
-      ? `whole: ${verdict.rows} rows, head ${verdict.head?.hash ?? "none"}`
-      : `BROKEN after ${verdict.rows} rows${firstBad.seq === null ? "" : ` at row ${firstBad.seq}`}: ${BECAUSE[firstBad.because]}`,
+      ? `Audit log is intact: ${plural(verdict.rows, "entry", "entries")}, head ${verdict.head?.hash ?? "none"}`
+      : `Audit log verification FAILED${firstBad.seq === null ? "" : ` at entry ${firstBad.seq}`}, after ${plural(verdict.rows, "entry", "entries")}: ${BECAUSE[firstBad.because]}`,
   );
 }

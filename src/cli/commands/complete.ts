@@ -70,7 +70,7 @@ async function candidatesAt(
     }));
   const children = command.createHelp().visibleCommands(command);
   if (children.length > 0 && operands.length === 0)
-    return children.map((child) => ({ value: child.name(), about: child.description() }));
+    return children.map((child) => ({ value: child.name(), about: child.summary() || child.description() }));
   const argument = argumentAt(command, operands.length);
   if (argument === undefined) return [];
   return argument.argChoices?.map(plainly) ?? (await namesFor(argument.name(), operands, context)).map(plainly);

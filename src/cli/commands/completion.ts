@@ -35,9 +35,9 @@ complete -c myrctl -F -n 'string match -qr -- "-file\\$" (commandline -opc)[-1]'
 };
 
 const HELP = `
-Names of rollouts, fleets, agents and the like come from the server that myrctl would ask.
+Names of rollouts, fleets, agents and other resources are fetched from the current server.
 
-Load it:
+To enable completion:
   bash   source <(myrctl completion bash)            in ~/.bashrc
   zsh    source <(myrctl completion zsh)             in ~/.zshrc, after compinit
   fish   myrctl completion fish > ~/.config/fish/completions/myrctl.fish`;
@@ -46,13 +46,13 @@ Load it:
 export function addCompletion(program: Command, context: Context): void {
   program
     .command("completion")
-    .addArgument(new Argument("<shell>", "whose script").choices(SHELLS))
-    .description("print the script that makes a shell complete commands, options and names")
+    .addArgument(new Argument("<shell>", "Shell to generate the script for").choices(SHELLS))
+    .description("Print a shell completion script")
     .addHelpText("after", HELP)
     .action((shell: Shell) => context.io.out(SCRIPTS[shell]));
   program
     .command("__complete", { hidden: true })
-    .argument("[words...]", "what follows the program's name, the last one perhaps empty")
+    .argument("[words...]", "Words after the program name; the last one may be empty")
     .action(async (words: string[]) => {
       // a person who presses Tab wants no errors: what cannot be known is not offered
       const found = await complete(program, words, context).catch(() => []);

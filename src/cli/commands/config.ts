@@ -8,8 +8,8 @@ import { table } from "../output/print.ts";
 import { UsageError } from "../usage-error.ts";
 
 const HELP = `
-Contexts are kept in $MYRIARCH_CONFIG, else myriarch/myrctl.yaml in $XDG_CONFIG_HOME or ~/.config, readable by you alone.
-Options and MYRIARCH_* variables win over the current context.
+Contexts are stored in $MYRIARCH_CONFIG, or else in myriarch/myrctl.yaml under $XDG_CONFIG_HOME or ~/.config.
+Only you can read the file. Options and MYRIARCH_* variables override the current context.
 
 Examples:
   myrctl config set-context prod --server https://fleet.example.com --token-stdin < token
@@ -21,15 +21,15 @@ Examples:
 export function addConfig(program: Command, context: Context): void {
   const config = program
     .command("config")
-    .description("servers by name, and which one is meant")
+    .description("Manage contexts (named servers and their tokens)")
     .addHelpText("after", HELP);
   config
     .command("get-contexts")
-    .description("list contexts; tokens are never shown")
+    .description("List contexts, without their tokens")
     .action(async () => {
       const contexts = await readContexts(context.env);
       const rows = Array.from(contexts.byName, ([name, it]) => rowOf(contexts, name, it));
-      const none = `no contexts in ${contexts.file}: myrctl config set-context NAME --server URL --token-file FILE`;
+      const none = `No contexts in ${contexts.file}. To create one, run: myrctl config set-context NAME --server URL --token-file FILE`;
       context.show(rows, (fit) =>
         table(
           rows,
@@ -37,7 +37,7 @@ export function addConfig(program: Command, context: Context): void {
             ["CURRENT", (it) => (it.current ? "*" : "")],
             ["NAME", (it) => it.name],
             ["SERVER", (it) => it.server],
-            ["TOKEN", (it) => it.token],
+            ["TOKEN", (it) => (it.token === STORED ? "(stored)" : it.token)],
             ["CA", (it) => it.caFile],
           ],
           none,
@@ -47,22 +47,25 @@ export function addConfig(program: Command, context: Context): void {
     });
   config
     .command("current-context")
-    .description("print the name of the current context; exit 1 when there is none")
+    .description("Print the current context; exit 1 if none is set")
     .action(async () => {
       const { current } = await readContexts(context.env);
       if (current === undefined) context.exitCode(1);
-      context.show({ current: current ?? null }, () => current ?? "none: myrctl config use-context NAME");
+      context.show(
+        { current: current ?? null },
+        () => current ?? "No current context. To set one, run: myrctl config use-context NAME",
+      );
     });
   config
     .command("use-context")
-    .argument("<context>", "its name, as get-contexts shows it")
-    .description("make it the one that is meant when nothing else is said")
+    .argument("<context>", "Context name")
+    .description("Set the current context")
     .action(async (name: string) => {
       const { byName } = await changeContexts(context.env, (document, now) => {
         mustKnow(now, name);
         document.set("current", name);
       });
-      context.show({ current: name }, () => `current context: ${name} (${byName.get(name)?.server})`);
+      context.show({ current: name }, () => `Switched to context ${name} (${byName.get(name)?.server}).`);
     });
   addChanges(config, program, context);
 }
@@ -70,15 +73,13 @@ export function addConfig(program: Command, context: Context): void {
 function addChanges(config: Command, program: Command, context: Context): void {
   config
     .command("set-context")
-    .argument("<name>", "how you call this server")
-    .option("--token-stdin", "read a token from standard input and keep it in the file")
-    .option("--use", "make it the current one too")
-    .description(
-      "make or change a context: --server, --token-file or --token-stdin, --ca-file; the first becomes the current one",
-    )
+    .argument("<name>", "Context name")
+    .option("--token-stdin", "Read a token from standard input and store it in the contexts file")
+    .option("--use", "Also make it the current context (automatic if none is set)")
+    .description("Create or update a context from --server, --token-file or --token-stdin, and --ca-file")
     .action(async (name: string, options: { tokenStdin?: boolean; use?: boolean }) => {
       if (!CONTEXT_NAME.test(name))
-        throw new UsageError(`${name} is no name: letters, digits, dot, dash and underscore`);
+        throw new UsageError(`invalid context name ${name}: use letters, digits, dots, dashes and underscores`);
       const set = await valuesOf(program.opts<ConnectionOptions>(), options.tokenStdin === true, context);
       const { file, current } = await changeContexts(context.env, (document, now) => {
         if (set.server === undefined && !now.byName.has(name))
@@ -89,29 +90,27 @@ function addChanges(config: Command, program: Command, context: Context): void {
         if (set.tokenFile !== undefined) document.deleteIn(["contexts", name, "token"]);
         if (options.use === true || now.current === undefined) document.set("current", name);
       });
-      const which = current === name ? ", the current one" : "";
-      context.show({ name, file, current }, () => `context ${name} written to ${file}${which}`);
+      const which = current === name ? " It is the current context." : "";
+      context.show({ name, file, current }, () => `Context ${name} saved to ${file}.${which}`);
     });
   config
     .command("delete-context")
-    .argument("<context>", "its name, as get-contexts shows it")
-    .description(
-      "forget a context, and its token if the file holds it; the token itself stays valid until it is revoked",
-    )
+    .argument("<context>", "Context name")
+    .description("Delete a context and its stored token; the token stays valid until it is revoked")
     .action(async (name: string) => {
       const { current } = await changeContexts(context.env, (document, now) => {
         mustKnow(now, name);
         document.deleteIn(["contexts", name]);
         if (now.current === name) document.delete("current");
       });
-      context.show({ name, current: current ?? null }, () => `context ${name} deleted`);
+      context.show({ name, current: current ?? null }, () => `Context ${name} deleted.`);
     });
 }
 
 function mustKnow({ byName, file }: Contexts, name: string): void {
   if (byName.has(name)) return;
   throw new UsageError(
-    `there is no context ${name} in ${file}; there are: ${Array.from(byName.keys()).join(", ") || "none"}`,
+    `context ${name} not found in ${file}. Available contexts: ${Array.from(byName.keys()).join(", ") || "none"}`,
   );
 }
 
@@ -120,7 +119,7 @@ async function valuesOf(
   isTokenGiven: boolean,
   context: Context,
 ): Promise<Partial<StoredContext>> {
-  if (isTokenGiven && tokenFile !== undefined) throw new UsageError("give --token-file or --token-stdin, not both");
+  if (isTokenGiven && tokenFile !== undefined) throw new UsageError("use --token-file or --token-stdin, not both");
   const url = server === undefined ? undefined : URL.parse(server);
   if (url === null || (url !== undefined && !["http:", "https:"].includes(url.protocol)))
     throw new UsageError(`${server} is not an http or https URL`);
@@ -133,8 +132,11 @@ async function valuesOf(
   };
 }
 
-/** What may be shown of a context. */
+/** The released `-o json` value for a token that is stored in the contexts file. */
+const STORED = "kept here";
+
+/** A context without its token. */
 function rowOf({ current }: Contexts, name: string, it: StoredContext) {
-  const token = it.token !== undefined ? "kept here" : (it.tokenFile ?? "none");
+  const token = it.token !== undefined ? STORED : (it.tokenFile ?? "none");
   return { name, current: name === current, server: it.server, token, caFile: it.caFile ?? null };
 }

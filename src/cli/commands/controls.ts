@@ -11,26 +11,36 @@ export function addControls(parent: Command, context: Context): void {
   for (const control of CONTROL_NAMES)
     parent
       .command(control)
-      .argument("<rollout>", "FLEET/N")
-      .description(HELP[control])
-      .option(
-        "--reason <text>",
-        "why; required for abort, rollback, and resume after a threshold or a wave without a healthy host",
-      )
-      .option("--wave <name>", "only if this wave waits (approve)")
-      .option("--idempotency-key <key>", "sending it again with the same key does nothing new")
+      .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
+      .summary(HELP[control])
+      .description([HELP[control], DETAILS[control]].filter(Boolean).join(". "))
+      .option("--reason <text>", REASON_HELP[control] ?? "Reason, recorded in the audit log")
+      .option("--wave <name>", "For approve: fail unless this is the wave that is waiting")
+      .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once")
       .action(async (name: string, options: ControlOptions) => send(context, control, name, options));
 }
 
 type ControlOptions = { reason?: string; wave?: string; idempotencyKey?: string };
 
 const HELP: Record<ControlName, string> = {
-  approve: "let the waiting wave start",
-  pause: "no new offers; what a host has begun it finishes",
-  resume: "clear the holds and go on",
-  retry: "offer the targets that did not succeed again",
-  rollback: "return changed hosts to the last known good state, newest wave first",
-  abort: "end it: withdraw what can be taken back, hold the change",
+  approve: "Approve the wave that is waiting for approval",
+  pause: "Pause a rollout; updates in progress finish",
+  resume: "Resume a paused rollout",
+  retry: "Retry the hosts that did not succeed",
+  rollback: "Roll updated hosts back to the last known good state",
+  abort: "Abort a rollout; updated hosts keep the change",
+};
+const REASON_HELP: Partial<Record<ControlName, string>> = {
+  resume:
+    "Reason, recorded in the audit log; required after the failure threshold was exceeded or a wave had no healthy host",
+  rollback: "Reason, recorded in the audit log (required)",
+  abort: "Reason, recorded in the audit log (required)",
+};
+/** Details that do not fit in the list of commands. */
+const DETAILS: Partial<Record<ControlName, string>> = {
+  pause: "No new offers are made until you resume. This also stops a rollback.",
+  rollback: "Waves are rolled back in reverse order, newest first.",
+  abort: "Pending hosts are cancelled and offers are withdrawn where possible. The change is not planned again.",
 };
 
 async function send(context: Context, control: ControlName, name: string, options: ControlOptions): Promise<void> {
@@ -40,16 +50,20 @@ async function send(context: Context, control: ControlName, name: string, option
   const answer = await answered(api.POST("/api/v1/rollouts/{fleet}/{n}/{control}", { params, body })).catch(
     (error: unknown) => {
       if (isUncertain(error))
-        context.io.err(`it may have been done; sending it again with --idempotency-key ${idempotencyKey} does it once`);
+        context.io.err(
+          `The request may have taken effect. To retry it safely, add: --idempotency-key ${idempotencyKey}`,
+        );
       throw error;
     },
   );
   context.show(answer, () => {
-    const pending = answer.pending === true ? " (held already; the workflow follows when it answers)" : "";
-    return `${name}: ${answer.changed ? "" : "nothing changed: "}${answer.message}; now ${answer.state}${pending}`;
+    const pending =
+      answer.pending === true ? " The stop is already in effect; the workflow has not confirmed it yet." : "";
+    const outcome = answer.changed ? `${name} is now ${answer.state}` : `Nothing changed. ${name} is ${answer.state}`;
+    return `${outcome}: ${answer.message.replace(/\.$/, "")}.${pending}`;
   });
 }
 
-/** Nobody said that it was refused. */
+/** The server did not refuse the request, so it may have taken effect. */
 const isUncertain = (error: unknown): boolean =>
   error instanceof NoAnswer || (error instanceof ApiProblem && error.problem.status >= 500);

@@ -60,7 +60,9 @@ async function releaseOf(api: Api, name: string): Promise<ReleaseDetail> {
   const { items } = await answered(api.GET("/api/v1/releases"));
   const found = items.find(isMeant);
   if (found === undefined)
-    throw new UsageError(`there is no release ${name}: write DISTRIBUTION/VERSION; myrctl get releases lists them`);
+    throw new UsageError(
+      `release ${name} not found. Use DISTRIBUTION/VERSION. To list releases, run: myrctl get releases`,
+    );
   const retention = await answered(api.GET("/api/v1/releases/retention"));
   const artifacts = await answered(api.GET("/api/v1/artifacts"));
   return {
@@ -71,10 +73,10 @@ async function releaseOf(api: Api, name: string): Promise<ReleaseDetail> {
 }
 
 function releaseText(it: ReleaseDetail, fit: Fit): string {
-  const stays = it.retention === null ? "depots keep nothing of it" : `${it.retention.decision}: ${it.retention.says}`;
+  const stays = it.retention === null ? "not stored on any depot" : `${it.retention.says} (${it.retention.decision})`;
   return [
     table([it], RELEASE_COLUMNS, "", fit),
-    plain(stays),
-    table(it.artifacts, ARTIFACT_COLUMNS, "no artifact of it was ever asked for", fit),
+    `Retention: ${plain(stays)}`,
+    table(it.artifacts, ARTIFACT_COLUMNS, "No artifact of this release has been requested.", fit),
   ].join("\n\n");
 }

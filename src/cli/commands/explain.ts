@@ -1,22 +1,20 @@
-/** `myrctl explain agent`: why a host is as it is, in one sentence first, then back to where all of it comes from. */
+/** `myrctl explain agent`: a host's state in one sentence, then the origin of its version and configuration. */
 import type { Command } from "commander";
 import { answered, everyPage, given, type Api, type Schemas } from "../../client/client.ts";
 import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
-import { plain } from "../output/print.ts";
-import { nextLines } from "../output/target-text.ts";
+import { fields, plain, sections } from "../output/print.ts";
+import { nextFields } from "../output/target-text.ts";
 
 type Explanation = Schemas["Explanation"];
 
 export function addExplain(program: Command, context: Context): void {
   program
     .command("explain")
-    .description("why something is as it is")
+    .description("Explain why an agent is or is not up to date")
     .command("agent")
-    .argument("<host>", "UID or host name")
-    .description(
-      "why this host is not updated, and where what it runs comes from: artifact, signer, rollout, commit, file",
-    )
+    .argument("<host>", "Host name or agent UID")
+    .description("Explain why a host is not updated, and trace its version and configuration to their source")
     .action(async (host: string) => explainAgent(context, host));
 }
 
@@ -49,31 +47,36 @@ export async function uidOf(api: Api, host: string): Promise<string> {
     : named.filter((it) => it.connected && it.firstInstall);
   const [found, ...others] = [installing, collectors].find((some) => some.length > 0) ?? named;
   if (found === undefined)
-    throw new UsageError(`no agent has the host name ${host}: myrctl agents list --host ${host}`);
+    throw new UsageError(`no agent has the host name ${host}. To search, run: myrctl agents list --host ${host}`);
   if (others.length > 0)
     throw new UsageError(
-      `${host} names ${others.length + 1} agents; say which: ${[found, ...others].map(({ uid }) => uid).join(", ")}`,
+      `${host} matches ${others.length + 1} agents. Use one of these UIDs: ${[found, ...others].map(({ uid }) => uid).join(", ")}`,
     );
   return found.uid;
 }
 
-/** The sentence first; whoever reads on finds the way back to artifact, commit and object. */
 export function explanationText(it: Explanation): string {
-  const because = it.because.map(({ what, why }) => `  ${plain(what)}\n    because: ${plain(why)}`);
-  return [
-    [it.says, ...nextLines(it)].map(plain).join("\n"),
-    walkText("Where its version comes from", it.version),
-    walkText("Where its configuration comes from", it.configuration),
-    because.length === 0 ? "" : ["What it is", ...because].join("\n"),
-  ]
-    .filter((part) => part !== "")
-    .join("\n\n");
+  const details = it.because.map(({ what, why }) => `  - ${plain(adds(why, what) ? `${what} (${why})` : what)}`);
+  return sections(
+    plain(it.says),
+    fields(nextFields(it)),
+    walkText("Version", it.version),
+    walkText("Configuration", it.configuration),
+    details.length === 0 ? "" : ["Details:", ...details].join("\n"),
+  );
 }
 
-const STEP_WIDTH = 15;
-const walkText = (title: string, lines: Explanation["version"]): string =>
-  lines.length === 0
-    ? ""
-    : [title, ...lines.map(({ step, says }) => `  ${step.replace("_", " ").padEnd(STEP_WIDTH)}${plain(says)}`)].join(
-        "\n",
-      );
+/** Whether the reason says more than the statement already does. */
+const adds = (why: string, what: string): boolean => !what.toLowerCase().includes(why.toLowerCase());
+
+/** Consecutive lines of one step share a label. */
+function walkText(title: string, lines: Explanation["version"]): string {
+  const rows: [label: string, values: string[]][] = [];
+  for (const { step, says } of lines) {
+    const label = step.charAt(0).toUpperCase() + step.slice(1).replace("_", " ");
+    const last = rows.at(-1);
+    if (last?.[0] === label) last[1].push(says);
+    else rows.push([label, [says]]);
+  }
+  return rows.length === 0 ? "" : `${title}:\n${fields(rows, "  ")}`;
+}

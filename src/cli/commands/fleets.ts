@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { answered, type Schemas } from "../../client/client.ts";
+import { plural } from "../../domain/plural.ts";
 import type { Context } from "../command.ts";
 import { table, type Column } from "../output/print.ts";
 import { addVersionChoice, wantedText } from "./version-choice.ts";
@@ -9,34 +10,34 @@ const perVersion = (rows: readonly { version: string; hosts: number }[]): string
 
 export const FLEET_COLUMNS: Column<Schemas["Fleet"]>[] = [
   ["FLEET", (it) => it.name],
-  ["GIT WANTS", wantedText],
+  ["DESIRED", wantedText],
   ["OFFERED", (it) => perVersion(it.offered)],
-  ["RUNS", (it) => perVersion(it.runs)],
+  ["RUNNING", (it) => perVersion(it.runs)],
   ["AGENTS", (it) => it.agents],
   ["CONNECTED", (it) => it.connected],
-  ["ROLLOUT", (it) => it.rollout && `#${it.rollout.n} ${it.rollout.state}`],
+  ["ROLLOUT", (it) => it.rollout && `${it.name}/${it.rollout.n} ${it.rollout.state}`],
 ];
-export const NO_FLEETS = "no fleets yet: add fleets/NAME.yaml to the repository and push";
+export const NO_FLEETS = "No fleets yet. Add fleets/NAME.yaml to the repository and push it.";
 
-/** `myrctl fleets …`; list: what Git wants, what is offered, what runs, as three values. */
+/** `myrctl fleets …`. The list shows desired, offered and running versions separately. */
 export function addFleets(program: Command, context: Context): void {
-  const group = program.command("fleets").description("what Git wants, what is offered, what runs; version choices");
+  const group = program.command("fleets").description("Inspect fleets and choose their versions");
   addVersionChoice(group, context);
   group
     .command("list")
-    .description("list fleets")
+    .description("List fleets with their desired, offered and running versions")
     .action(async () => {
       const answer = await answered((await context.api()).GET("/api/v1/fleets"));
       context.show(answer, (fit) => {
         const lines = table(answer.items, FLEET_COLUMNS, NO_FLEETS, fit);
-        const held = answer.items.flatMap((it) => (it.held === null ? [] : [`${it.name} is ${it.held.sentence}`]));
+        const held = answer.items.flatMap((it) => (it.held === null ? [] : [`${it.name}: ${it.held.sentence}`]));
         const leftOut = answer.items.flatMap((it) =>
           it.leftOut.map(
             ({ hosts, says, code, todo }) =>
-              `${it.name}: ${hosts} left as they are: ${says} (${code})${todo === null ? "" : `; ${todo}`}`,
+              `${it.name}: ${plural(hosts, "host")} skipped: ${says} (${code})${todo === null ? "" : `; ${todo}`}`,
           ),
         );
-        const left = answer.unassigned === 0 ? [] : [`${answer.unassigned} collectors belong to no fleet`];
+        const left = answer.unassigned === 0 ? [] : [`Collectors without a fleet: ${answer.unassigned}`];
         return [lines, ...held, ...leftOut, ...left].join("\n");
       });
     });

@@ -13,10 +13,11 @@ type Options = { fleet?: string; reason?: string; until?: string };
 export function addFreezes(program: Command, context: Context): void {
   program
     .command("freeze")
-    .description("stop all new updates; rollbacks, reverts and first configurations still pass")
-    .option("--fleet <name>", "freeze only this fleet (default: all fleets)")
-    .requiredOption("--reason <text>", "shown on every page and written to the audit log")
-    .option("--until <time>", "end at an RFC 3339 time, or after a duration such as 2h (default: at unfreeze)")
+    .description("Stop all new updates. Rollbacks, reverts and first configurations are still allowed.")
+    .summary("Stop new updates in all fleets or in one")
+    .option("--fleet <name>", "Freeze only this fleet (default: all fleets)")
+    .requiredOption("--reason <text>", "Reason, shown in the web UI and recorded in the audit log")
+    .option("--until <time>", "End at an RFC 3339 time, or after a duration such as 2h (default: at unfreeze)")
     .action(async ({ until, ...options }: Options & { reason: string }) => {
       const body = { ...options, ...(until !== undefined && { until: instantOf(until) }) };
       const answer = await answered((await context.api()).POST("/api/v1/freezes", { body }));
@@ -24,21 +25,21 @@ export function addFreezes(program: Command, context: Context): void {
     });
   program
     .command("unfreeze")
-    .description("lift a freeze, so that waiting rollouts continue")
-    .option("--fleet <name>", "lift the freeze of this fleet (default: the freeze of all fleets)")
-    .option("--reason <text>", "written to the audit log")
+    .description("Lift a freeze, so that waiting rollouts continue")
+    .option("--fleet <name>", "Lift the freeze of this fleet (default: the freeze of all fleets)")
+    .option("--reason <text>", "Reason, recorded in the audit log")
     .action(async (body: Omit<Options, "until">) => {
       const answer = await answered((await context.api()).POST("/api/v1/freezes/lift", { body }));
       context.show(answer, () => liftedText(answer, body.fleet));
     });
   program
     .command("freezes")
-    .description("list freezes")
+    .description("List freezes")
     .command("list", { isDefault: true })
-    .description("list active and scheduled freezes")
+    .description("List active and scheduled freezes")
     .action(async () => {
       const { items } = await answered((await context.api()).GET("/api/v1/freezes"));
-      context.show(items, (fit) => table(items, COLUMNS, "no freezes", fit));
+      context.show(items, (fit) => table(items, COLUMNS, "No freezes.", fit));
     });
 }
 
@@ -54,7 +55,7 @@ function instantOf(text: string): string {
 const frozenText = ({ changed, freeze }: Schemas["FreezeSet"]): string =>
   [
     `${changed ? "Frozen" : "Already frozen"}: ${freezeLine(freeze)}`,
-    "Hosts finish what they have begun. Rollbacks, reverts and first configurations still pass.",
+    "Updates in progress will finish. Rollbacks, reverts and first configurations are still allowed.",
     `To lift the freeze, ${freeze.lift}`,
   ]
     .map(plain)

@@ -9,20 +9,20 @@ const HELP = `
 Kinds: ${KINDS.map(({ names: [plural, , ...short] }) => [plural, ...short].join(" or ")).join(", ")}.
 
 Examples:
-  myrctl get agents                  every collector
-  myrctl get rollout edge/9          one row
-  myrctl get fleets -o json          for programs
-  myrctl describe rollout edge/9     state, why, what comes next, waves, causes, controls
-  myrctl describe rollout edge/9/web-1   one of its targets, with every attempt`;
+  myrctl get agents                  List all collectors
+  myrctl get rollout edge/9          Show one rollout as a table row
+  myrctl get fleets -o json          List fleets as JSON
+  myrctl describe rollout edge/9     Show a rollout's state, waves, failures and controls
+  myrctl describe rollout edge/9/web-1   Show one host of a rollout, with all attempts`;
 
 /** Adds the commands to `program`. */
 export function addGet(program: Command, context: Context): void {
   program
     .command("get")
-    .argument("[kind]", "what to list; without it: which kinds there are")
-    .argument("[name]", "only this one")
-    .option("--limit <n>", "at most so many", "10000")
-    .description("list things of a kind, or show one of them as a row")
+    .argument("[kind]", "Kind of resource; omit it to list the kinds")
+    .argument("[name]", "Show only this resource")
+    .option("--limit <n>", "Maximum number of rows", "10000")
+    .description("List resources")
     .addHelpText("after", HELP)
     .action(async (kind: string | undefined, name: string | undefined, { limit }: { limit: string }) => {
       if (kind === undefined) return showKinds(context);
@@ -30,14 +30,14 @@ export function addGet(program: Command, context: Context): void {
     });
   program
     .command("describe")
-    .argument("<kind>", "what it is")
-    .argument("<name>", "which one")
-    .description("everything about one thing: state and why first, then where it comes from")
+    .argument("<kind>", "Kind of resource")
+    .argument("<name>", "Name of the resource")
+    .description("Show the details of a resource")
     .addHelpText("after", HELP)
     .action(async (kind: string, name: string) => {
       const { describe, names } = kindOf(kind);
       if (describe === undefined)
-        throw new UsageError(`a row says all there is of a ${names[1]}: myrctl get ${names[1]} ${name}`);
+        throw new UsageError(`describe does not support ${names[0]}. Run: myrctl get ${names[1]} ${name}`);
       await describe(context, name);
     });
 }
@@ -53,8 +53,8 @@ function showKinds(context: Context): void {
       rows,
       [
         ["KIND", (it) => it.kind],
-        ["ALSO", (it) => it.names.join(", ")],
-        ["DESCRIBE", (it) => (it.described ? "yes" : "a row is everything")],
+        ["ALIASES", (it) => it.names.join(", ")],
+        ["DESCRIBE", (it) => (it.described ? "yes" : "no")],
       ],
       "",
       fit,

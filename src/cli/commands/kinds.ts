@@ -68,11 +68,11 @@ async function find<T>(it: Listed<T>, api: Api, name: string): Promise<T> {
   const [plural, singular] = it.names;
   if (first === undefined) {
     const hint = didYouMean(name, rows.map(it.nameOf));
-    throw new UsageError(`there is no ${singular} ${name}.${hint} myrctl get ${plural} lists them`);
+    throw new UsageError(`${singular} ${name} not found.${hint} To list ${plural}, run: myrctl get ${plural}`);
   }
   if (others.length === 0) return first;
   const ids = found.map((row) => it.alsoNamed?.(row).at(0) ?? it.nameOf(row));
-  throw new UsageError(`${name} names ${found.length} ${plural}; say which: ${ids.join(", ")}`);
+  throw new UsageError(`${name} matches ${found.length} ${plural}. Use one of: ${ids.join(", ")}`);
 }
 
 export const KINDS: readonly Kind[] = [
@@ -130,7 +130,7 @@ export const KINDS: readonly Kind[] = [
       (await readNotices(api, { state: name === undefined ? "open" : "all" })).items.slice(0, max),
     nameOf: (it) => it.id,
     columns: NOTICE_COLUMNS,
-    none: "nothing new",
+    none: "No open notices.",
   }),
   kind({
     names: ["notifications", "notification"],
@@ -151,5 +151,5 @@ export function kindOf(text: string, kinds: readonly Kind[] = KINDS): Kind {
     text,
     kinds.flatMap(({ names }) => names.slice(0, 2)),
   );
-  throw new UsageError(`there is no kind ${text}.${hint} Kinds: ${plurals.join(", ")}`);
+  throw new UsageError(`unknown kind ${text}.${hint} Valid kinds: ${plurals.join(", ")}`);
 }

@@ -13,30 +13,33 @@ export function addNotices(program: Command, context: Context): void {
   const notices = program
     .command("notices")
     .description(
-      "what people should know: releases that are newer, revoked or unusable, certificates and tokens that end soon",
-    );
+      "List and acknowledge notices about new, revoked or unusable releases, and expiring certificates and tokens",
+    )
+    .summary("List and acknowledge notices about releases and expiring credentials");
   notices
     .command("list")
-    .description("list notices, the newest first")
-    .addOption(new Option("--state <state>", "which ones").choices([...NOTICE_STATES, "all"]).default("open"))
-    .addOption(new Option("--kind <kind>", "only of this kind").choices(NOTICE_KINDS))
+    .description("List notices, newest first")
+    .addOption(
+      new Option("--state <state>", "Only notices in this state").choices([...NOTICE_STATES, "all"]).default("open"),
+    )
+    .addOption(new Option("--kind <kind>", "Only notices of this kind").choices(NOTICE_KINDS))
     .action(async (options: ListOptions) => {
       const { items, discovery } = await readNotices(await context.api(), options);
-      const none = options.state === "open" ? "nothing new" : "no such notices";
+      const none = options.state === "open" ? "No open notices." : "No notices found.";
       context.show({ items, discovery }, (fit) =>
         [table(items, NOTICE_COLUMNS, none, fit), "", lastLook(discovery)].join("\n"),
       );
     });
   notices
     .command("ack")
-    .argument("<id>", "as list shows it")
-    .description("acknowledge a notice: it is not open any more")
-    .option("--comment <text>", "for whoever looks later")
+    .argument("<id>", "Notice ID")
+    .description("Acknowledge a notice, which closes it")
+    .option("--comment <text>", "Comment to store with the acknowledgment")
     .action(async (id: string, { comment }: { comment?: string }) => {
       const call = { params: { path: { id } }, body: comment === undefined ? {} : { comment } };
       const answer = await answered((await context.api()).POST("/api/v1/notices/{id}/acknowledge", call));
-      const done = answer.changed ? "acknowledged" : `was acknowledged by ${answer.notice.acknowledged?.by} already`;
-      context.show(answer, () => `notice ${answer.notice.id} ${done}: ${answer.notice.text}`);
+      const done = answer.changed ? "acknowledged" : `was already acknowledged by ${answer.notice.acknowledged?.by}`;
+      context.show(answer, () => `Notice ${answer.notice.id} ${done}: ${answer.notice.text}`);
     });
 }
 
@@ -52,13 +55,13 @@ export async function readNotices(api: Api, { state, kind }: ListOptions): Promi
   return { items, discovery };
 }
 
-/** Without it "nothing new" could also mean that nobody could look. */
+/** Without this line, an empty list could also mean that the check failed. */
 function lastLook(discovery: Page["discovery"]): string {
-  if (discovery === null) return "nobody has looked for new releases yet";
+  if (discovery === null) return "The server has not checked for new releases yet.";
   const { source, checkedAt, newest, error } = discovery;
   return error === null
-    ? `looked for new releases ${shortTime(checkedAt)} at ${source}: the newest is ${newest ?? "none"}`
-    : `could not look for new releases ${shortTime(checkedAt)} at ${source}: ${error.message} (${error.code})`;
+    ? `Newest release: ${newest ?? "none"} (checked ${source} at ${shortTime(checkedAt)})`
+    : `Checking ${source} for new releases failed at ${shortTime(checkedAt)}: ${error.message} (${error.code})`;
 }
 
 export const NOTICE_COLUMNS: Column<Schemas["Notice"]>[] = [
@@ -66,5 +69,5 @@ export const NOTICE_COLUMNS: Column<Schemas["Notice"]>[] = [
   ["SINCE", (it) => shortTime(it.at)],
   ["STATE", (it) => it.state],
   ["KIND", (it) => it.kind],
-  ["WHAT", (it) => (it.settled === null ? it.text : `${it.text} (${it.settled})`)],
+  ["MESSAGE", (it) => (it.settled === null ? it.text : `${it.text} (${it.settled})`)],
 ];

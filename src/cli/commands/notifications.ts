@@ -3,7 +3,7 @@ import { Option, type Command } from "commander";
 import { answered, everyPage, given, type Api, type Schemas } from "../../client/client.ts";
 import { NOTIFICATION_KINDS } from "../../domain/notify/kinds.ts";
 import { limitOf, type Context } from "../command.ts";
-import { shortTime, table, type Column } from "../output/print.ts";
+import { fields, shortTime, table, type Column } from "../output/print.ts";
 
 type Notification = Schemas["Notification"];
 type ListOptions = { kind?: string; limit: string };
@@ -12,49 +12,46 @@ const ASK_MS = 500;
 
 /** `myrctl notifications list|show|resend|targets|test`. */
 export function addNotifications(program: Command, context: Context): void {
-  const notifications = program
-    .command("notifications")
-    .description("what people were told, to whom it was sent, and why it did not arrive");
+  const notifications = program.command("notifications").description("Inspect, resend and test notifications");
   notifications
     .command("list")
-    .description("list notifications, the newest first")
-    .addOption(new Option("--kind <kind>", "only of this kind").choices(Object.keys(NOTIFICATION_KINDS)))
-    .option("--limit <n>", "at most so many", "50")
+    .description("List notifications, newest first")
+    .addOption(new Option("--kind <kind>", "Only notifications of this kind").choices(Object.keys(NOTIFICATION_KINDS)))
+    .option("--limit <n>", "Maximum number of rows", "50")
     .action(async (options: ListOptions) => list(context, options));
   notifications
     .command("show")
-    .argument("<id>", "as list shows it")
-    .description("what it says, and each receiver: state, tries, when, why not")
+    .argument("<id>", "Notification ID")
+    .description("Show a notification and its delivery status for each receiver")
     .action(async (id: string) => {
       const it = await notificationOf(await context.api(), id);
       context.show(it, () => notificationText(it));
     });
   notifications
     .command("resend")
-    .argument("<id>", "as list shows it")
-    .description(
-      "send it again to the receivers for which it failed; who has it gets it no second time. Needs the role admin",
-    )
+    .argument("<id>", "Notification ID")
+    .description("Resend a notification to the receivers for which delivery failed (admin only)")
     .action(async (id: string) => {
       const call = { params: { path: { id } } };
       const it = await answered((await context.api()).POST("/api/v1/notifications/{id}/resend", call));
-      context.show(it, () => `sent again to ${it.targets.join(", ")}: myrctl notifications show ${it.id}`);
+      context.show(
+        it,
+        () => `Resending to ${it.targets.join(", ")}. To check delivery, run: myrctl notifications show ${it.id}`,
+      );
     });
   notifications
     .command("targets")
-    .description("the receivers of the server's configuration")
+    .description("List the configured receivers")
     .action(async () => {
       const { items } = await answered((await context.api()).GET("/api/v1/notifications/targets"));
       context.show(items, () =>
-        table(items, TARGETS, "no receiver is configured: see notifications in docs/reference/configuration.md"),
+        table(items, TARGETS, "No receivers are configured. See notifications in docs/reference/configuration.md."),
       );
     });
   notifications
     .command("test")
-    .argument("<name>", "of a receiver")
-    .description(
-      `send it a message and wait up to ${WAIT_S} s for what becomes of it; exit 1 when it does not arrive. Needs the role admin`,
-    )
+    .argument("<name>", "Receiver name")
+    .description(`Send a test message and wait up to ${WAIT_S} s; exit 1 if it is not delivered (admin only)`)
     .action(async (name: string) => sendTest(context, name));
 }
 
@@ -81,10 +78,11 @@ async function sendTest(context: Context, name: string): Promise<void> {
   const it = await outcome(api, id);
   if (it.state !== "delivered") context.exitCode(1);
   context.show(it, () => {
-    if (it.state === "delivered") return `${name} has it`;
-    const why = it.deliveries[0]?.error?.message ?? "no worker has taken it yet";
-    const later = it.state === "waiting" ? `; it is tried again: myrctl notifications show ${id}` : "";
-    return `${name} does not have it: ${why}${later}`;
+    if (it.state === "delivered") return `Test message delivered to ${name}.`;
+    const why = it.deliveries[0]?.error?.message ?? "no worker has picked it up yet";
+    const later =
+      it.state === "waiting" ? `\nDelivery will be retried. To check it, run: myrctl notifications show ${id}` : "";
+    return `Test message not delivered to ${name}: ${why}${later}`;
   });
 }
 
@@ -101,29 +99,36 @@ async function outcome(api: Api, id: string): Promise<Notification> {
   }
 }
 
-export const NO_NOTIFICATIONS = "nothing was to be told";
+export const NO_NOTIFICATIONS = "No notifications.";
 
 /** What it says, and what became of it at each receiver. */
 export function notificationText(it: Notification): string {
-  const head = [it.title, it.todo, it.link, "", `${it.kind}, ${shortTime(it.at)}, ${it.state}`].join("\n");
+  const head = fields([
+    ["Message", it.title],
+    ["Action", it.todo || null],
+    ["Link", it.link || null],
+    ["Kind", it.kind],
+    ["Time", shortTime(it.at)],
+    ["State", it.state],
+  ]);
   return it.deliveries.length === 0 ? head : `${head}\n\n${table(it.deliveries, DELIVERIES, "")}`;
 }
 
 export const NOTIFICATION_COLUMNS: Column<Notification>[] = [
   ["ID", (it) => it.id],
-  ["AT", (it) => shortTime(it.at)],
+  ["TIME", (it) => shortTime(it.at)],
   ["STATE", (it) => it.state],
-  ["TO", (it) => it.deliveries.map(({ target, state }) => `${target} ${state}`).join(", ")],
+  ["RECEIVERS", (it) => it.deliveries.map(({ target, state }) => `${target} ${state}`).join(", ")],
   ["KIND", (it) => it.kind],
-  ["WHAT", (it) => it.title],
+  ["MESSAGE", (it) => it.title],
 ];
 const DELIVERIES: Column<Notification["deliveries"][number]>[] = [
-  ["TO", (it) => `${it.target} (${it.type})`],
+  ["RECEIVER", (it) => `${it.target} (${it.type})`],
   ["STATE", (it) => it.state],
-  ["TRIES", (it) => String(it.attempts)],
-  ["LAST", (it) => (it.lastAt === null ? "" : shortTime(it.lastAt))],
-  ["NEXT", (it) => (it.nextAt === null ? "" : shortTime(it.nextAt))],
-  ["WHY", (it) => (it.error === null ? "" : `${it.error.message} (${it.error.code})`)],
+  ["ATTEMPTS", (it) => String(it.attempts)],
+  ["LAST ATTEMPT", (it) => (it.lastAt === null ? "" : shortTime(it.lastAt))],
+  ["NEXT ATTEMPT", (it) => (it.nextAt === null ? "" : shortTime(it.nextAt))],
+  ["ERROR", (it) => (it.error === null ? "" : `${it.error.message} (${it.error.code})`)],
 ];
 const TARGETS: Column<Schemas["NotificationTargets"]["items"][number]>[] = [
   ["NAME", (it) => it.name],

@@ -2,7 +2,7 @@
 import { InvalidArgumentError, type Command } from "commander";
 import { answered, type Schemas } from "../../client/client.ts";
 import type { Context } from "../command.ts";
-import { shortTime, table } from "../output/print.ts";
+import { fields, sections, shortTime, suffix, table, type Field } from "../output/print.ts";
 
 type Agent = Schemas["Agent"];
 type Detail = Schemas["AgentDetail"];
@@ -20,14 +20,14 @@ export const stateWord = ({ connected, healthy, healthStatus, health }: Agent): 
 
 const uidArgument = (text: string): string => {
   if (/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text)) return text.toLowerCase();
-  throw new InvalidArgumentError("want the UID of an agent: myrctl agents list shows it");
+  throw new InvalidArgumentError("Expected an agent UID. To find it, run: myrctl agents list");
 };
 
 export function addOneAgent(agents: Command, context: Context): void {
   agents
     .command("show")
-    .argument("<uid>", "of the agent", uidArgument)
-    .description("everything that is known of one agent")
+    .argument("<uid>", "Agent UID", uidArgument)
+    .description("Show the details of an agent")
     .action(async (uid: string) => {
       const api = await context.api();
       const it = await answered(api.GET("/api/v1/agents/{uid}", { params: { path: { uid } } }));
@@ -35,11 +35,11 @@ export function addOneAgent(agents: Command, context: Context): void {
     });
   agents
     .command("config")
-    .argument("<uid>", "of the agent", uidArgument)
-    .description("the configuration that an agent was sent, what it runs (secrets masked), and the difference")
-    .option("--sent", "only what it was sent, secrets masked")
-    .option("--effective", "only what it runs")
-    .option("--diff", "only the difference (default: what is there of all three)")
+    .argument("<uid>", "Agent UID", uidArgument)
+    .description("Show an agent's sent and effective configuration and their diff, with secrets masked")
+    .option("--sent", "Only the configuration that was sent")
+    .option("--effective", "Only the effective configuration that the agent reports")
+    .option("--diff", "Only the diff")
     .action(async (uid: string, options: ConfigOptions) => {
       const api = await context.api();
       const it = await answered(api.GET("/api/v1/agents/{uid}/config", { params: { path: { uid } } }));
@@ -48,9 +48,9 @@ export function addOneAgent(agents: Command, context: Context): void {
   for (const [kind, does] of COMMANDS)
     agents
       .command(kind)
-      .argument("<uid>", "of the agent", uidArgument)
+      .argument("<uid>", "Agent UID", uidArgument)
       .description(does)
-      .option("--reason <text>", "why, for the audit log")
+      .option("--reason <text>", "Reason, recorded in the audit log")
       .action(async (uid: string, { reason }: { reason?: string }) => {
         const api = await context.api();
         const body = reason === undefined ? {} : { reason };
@@ -59,10 +59,10 @@ export function addOneAgent(agents: Command, context: Context): void {
       });
   agents
     .command("delete")
-    .argument("<uid>", "of the agent", uidArgument)
-    .description("delete an agent and free its rollout slot; if it connects again, it is a new agent")
-    .requiredOption("--reason <text>", "why, for the audit log")
-    .option("--force", "also while its host is connected and being updated")
+    .argument("<uid>", "Agent UID", uidArgument)
+    .description("Delete an agent and free its rollout slot; if it reconnects, it counts as a new agent")
+    .requiredOption("--reason <text>", "Reason, recorded in the audit log")
+    .option("--force", "Delete it even while its host is connected and being updated")
     .action(async (uid: string, body: { reason: string; force?: boolean }) => deleteAgent(context, uid, body));
 }
 
@@ -80,8 +80,8 @@ async function deleteAgent(context: Context, uid: string, body: { reason: string
 }
 
 const COMMANDS = [
-  ["restart", "restart the collector of one agent; not while its host is being changed"],
-  ["resync", "send an agent its configuration again, also one that it refused, and ask it for everything it knows"],
+  ["restart", "Restart an agent's collector; refused while the host is being updated"],
+  ["resync", "Resend an agent's configuration, even one that it rejected, and request its full state"],
 ] as const;
 
 const sentText = (hash: string | null): string => (hash === null ? "" : ` with configuration ${hash.slice(0, 12)}`);
@@ -90,11 +90,11 @@ type ConfigOptions = { sent?: boolean; effective?: boolean; diff?: boolean };
 
 function configText(it: Config, options: ConfigOptions): string {
   const all = options.sent !== true && options.effective !== true && options.diff !== true;
-  const sent = it.sent?.yaml ?? "# nothing of ours was sent, or its bytes are not kept";
+  const sent = it.sent?.yaml ?? "# Myriarch has sent no configuration, or no longer stores it";
   const running =
     it.effective?.files
-      .map(({ name, yaml }) => `${name === "" ? "" : `# ${name}\n`}${yaml ?? "# cannot be read"}`)
-      .join("---\n") ?? "# it reported none, or none that can be read";
+      .map(({ name, yaml }) => `${name === "" ? "" : `# ${name}\n`}${yaml ?? "# Unreadable"}`)
+      .join("---\n") ?? "# The agent has reported no readable configuration";
   const parts: [string, string][] = [];
   if (all || options.sent === true) parts.push(["sent", sent]);
   if (all || options.effective === true) parts.push(["effective", running]);
@@ -104,62 +104,63 @@ function configText(it: Config, options: ConfigOptions): string {
 }
 
 const diffText = ({ diff }: Config): string =>
-  diff === null ? "# nothing to compare" : diff === "" ? "# it runs what it was sent" : diff;
+  diff === null
+    ? "# Nothing to compare"
+    : diff === ""
+      ? "# The effective configuration matches the one that was sent"
+      : diff;
 
 const orDash = (text: string | null | undefined): string =>
   text === null || text === undefined || text === "" ? "-" : text;
 
-/** Everything that is known of one agent. */
+/** The details of one agent. Fields without a value are left out. */
 export function agentText(it: Detail): string {
-  const { remoteConfig: config, updater } = it;
-  const lines: [string, string][] = [
-    ["host", it.hostName],
-    ["kind", `${it.kind}: ${it.kindReason}`],
-    ["now", it.why],
-    ["runs", `${orDash(it.version)} (${it.serviceName}, ${it.os}/${it.arch})`],
-    ["wants", orDash(it.wants.version)],
-    ["fleet", `${orDash(it.fleet)}: ${it.fleetReason}`],
-    ["state", `${stateWord(it)}${it.health.because === "" ? "" : `: ${it.health.because}`}`],
-    ["unhealthy", orDash(it.unhealthyComponents.join(", "))],
-    ["restarts", restartsText(it.collectorRestarts)],
-    ["last seen", shortTime(it.lastSeenAt)],
-    ["config", `${configWord(it)}: ${config.text}`],
-    ["config hash", `${orDash(config.hash)}, sent ${orDash(config.sentHash)} at ${shortTime(config.sentAt)}`],
-    ["missing", orDash(config.missing.join(", "))],
-    ["drift", config.drift === null ? "not judged" : orDash(config.drift.join(", "))],
-    ["offered", it.offered === null ? "-" : `${it.offered.kind} ${it.offered.version ?? ""}`.trim()],
-    ["attempt", it.phase === null ? "-" : `${it.phase} since ${shortTime(it.phaseSince)}`],
-    ["updater", `${it.link.state}: ${it.link.reason}${it.link.uid === null ? "" : ` (${it.link.uid})`}`],
-  ];
-  if (it.firstInstall) lines.push(["first install", `${it.firstInstall.state}: ${it.firstInstall.message}`]);
-  if (updater !== null)
-    lines.push(
-      ["installed by", orDash(updater.installMethod)],
-      ["service", orDash(updater.supervisorService)],
-      ["endpoint", orDash(updater.serverEndpoint)],
-      ["image", orDash(updater.imageCollectorVersion)],
-      ["downloads from", updater.downloadBase],
-      ["package", packageText(updater.package)],
-    );
-  const head = table(
-    lines.map(([key, value]) => ({ key, value })),
-    [
-      ["", (row) => row.key],
-      ["", (row) => row.value],
-    ],
-    "",
-  );
+  const { remoteConfig: config, link } = it;
+  const head = fields([
+    ["Host", it.hostName],
+    ["Status", it.why],
+    ["Health", `${stateWord(it)}${suffix(it.health.because)}`],
+    ["Unhealthy components", it.unhealthyComponents.join(", ") || null],
+    ["Restarts", restartsText(it.collectorRestarts)],
+    ["Last seen", shortTime(it.lastSeenAt)],
+    ["Kind", `${it.kind} (${it.kindReason})`],
+    ["Fleet", `${it.fleet ?? "none"} (${it.fleetReason})`],
+    ["Running", `${orDash(it.version)} (${it.serviceName}, ${it.os}/${it.arch})`],
+    ["Desired", orDash(it.wants.version)],
+    ["Offered", it.offered && `${it.offered.kind} ${it.offered.version ?? ""}`],
+    ["Attempt", it.phase && `${it.phase} since ${shortTime(it.phaseSince)}`],
+    ["Config", `${configWord(it)}${config.text === config.state ? "" : suffix(config.text)}`],
+    ["Config hash", config.hash],
+    ["Config sent", config.sentHash && `${config.sentHash} at ${shortTime(config.sentAt)}`],
+    ["Missing components", config.missing.join(", ") || null],
+    ["Drift", config.drift === null ? "not checked" : config.drift.join(", ") || "none"],
+    ["Updater", `${link.state}${suffix(link.reason)}${link.uid === null ? "" : ` (${link.uid})`}`],
+    ["First install", it.firstInstall && `${it.firstInstall.state}: ${it.firstInstall.message}`],
+    ...updaterFields(it.updater),
+  ]);
   const events = table(
     it.connections,
     [
-      ["CONNECTION", (row) => shortTime(row.at)],
-      ["", (row) => row.event],
-      ["", (row) => row.detail],
+      ["TIME", (row) => shortTime(row.at)],
+      ["CONNECTION EVENT", (row) => row.event],
+      ["DETAIL", (row) => row.detail],
     ],
-    "no connection events",
+    "No connection events.",
   );
-  return `${head.trim()}\n\n${events}`;
+  return sections(head, events);
 }
+
+const updaterFields = (updater: Detail["updater"]): Field[] =>
+  updater === null
+    ? []
+    : [
+        ["Install method", updater.installMethod || null],
+        ["Supervisor service", updater.supervisorService || null],
+        ["Server endpoint", updater.serverEndpoint || null],
+        ["Image version", updater.imageCollectorVersion || null],
+        ["Downloads from", updater.downloadBase],
+        ["Package", packageText(updater.package)],
+      ];
 
 function restartsText(restarts: Detail["collectorRestarts"] | undefined): string {
   // A server of 0.1.0 does not send the field.

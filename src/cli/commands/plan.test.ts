@@ -99,7 +99,7 @@ const plan: PlanPreview = {
         wave(2, "rest", {
           size: 4,
           offline: 1,
-          approval: "required",
+          approval: "two_person",
           startsAt: "2026-11-30T22:17:00.000Z",
           endsAt: "2026-12-01T00:30:00.000Z",
         }),
@@ -118,6 +118,15 @@ const plan: PlanPreview = {
 
 test("waves with counts and times, hosts that cannot be offered, held and cancelled ones", async () => {
   await expect(describePlan(plan, false)).toMatchFileSnapshot(golden("plan"));
+});
+
+test("an empty wave shows no gates, and names the wave that takes them over", () => {
+  const gates = { approval: "two_person", bakeMs: 600_000 } as const;
+  const waves = [wave(0, "canary", gates), wave(1, "rest", { ...gates, size: 2 }), wave(2, "last", gates)];
+  const text = describePlan({ ...plan, fleets: [fleet({ outcome: "rollout", targets: 2, up: 2, waves })] }, false);
+  expect(text).toMatch(/1 canary +0 +0 +- +- +skipped/);
+  expect(text).toMatch(/2 rest +2 +0 +two_person +10 min/);
+  expect(text.match(/Wave .*/g)).toEqual([expect.stringMatching(/canary.*approval and bake time.*rest/)]);
 });
 
 test("a revision that is not valid plans nothing and says where", async () => {
@@ -146,6 +155,6 @@ test("a revoked release: the rollout is held, and nothing has a time", () => {
   const held = fleet({ outcome: "rollout", because: "the commit changes it", targets: 3, up: 3, waves, revoked });
   const text = describePlan({ ...plan, cancelled: [], fleets: [held] }, false);
   expect(text).toMatch(/0\.162\.0.*kim.*eats disks.*`myrctl releases unrevoke`/);
-  expect(text).toMatch(/1 canary +1 +0 +none +- +held +-/);
-  expect(text).not.toMatch(/start |never/);
+  expect(text).toMatch(/1 canary +1 +0 +none +- +blocked +-/);
+  expect(text).not.toMatch(/Start:|never/);
 });

@@ -12,25 +12,25 @@ import { targetText } from "../output/target-text.ts";
 
 /** `myrctl rollouts list|show|targets` and every control. */
 export function addRollouts(program: Command, context: Context): void {
-  const rollouts = program.command("rollouts").description("rollouts and their controls");
+  const rollouts = program.command("rollouts").description("List, watch and control rollouts");
   rollouts
     .command("list")
-    .description("list rollouts, newest first")
-    .option("--fleet <name>", "of this fleet")
-    .option("--limit <n>", "at most so many", "20")
+    .description("List rollouts, newest first")
+    .option("--fleet <name>", "Only rollouts of this fleet")
+    .option("--limit <n>", "Maximum number of rows", "20")
     .action(async ({ fleet, limit }: { fleet?: string; limit: string }) => list(context, fleet, limit));
   rollouts
     .command("show")
-    .argument("<rollout>", "FLEET/N")
-    .description("state and why, what comes next, waves, what did not arrive by cause, and which control is possible")
-    .option("--targets", "its hosts too: phase, since, why")
+    .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
+    .description("Show a rollout's state, waves, failures and available controls")
+    .option("--targets", "Also list its hosts")
     .action(async (name: string, { targets }: { targets?: boolean }) => showRollout(context, name, targets === true));
   rollouts
     .command("targets")
-    .argument("<rollout>", "FLEET/N")
-    .argument("[host]", "UID or host name: everything about this one, with every attempt and offer")
-    .description("the hosts of a rollout: phase, since, why; of one also what happens next, or whom it waits for")
-    .option("--phase <phase>", "in this phase")
+    .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
+    .argument("[host]", "Host name or UID; show this host's attempts and offers")
+    .description("List the hosts of a rollout, or show one in detail")
+    .option("--phase <phase>", "Only hosts in this phase")
     .action(async (name: string, host: string | undefined, { phase }: { phase?: string }) =>
       host === undefined ? targets(context, name, phase) : oneTarget(context, name, host),
     );
@@ -58,17 +58,17 @@ export const ROLLOUT_COLUMNS: Column<Schemas["RolloutSummary"]>[] = [
   ["VERSION", (it) => it.version ?? "configuration"],
   ["COMMIT", (it) => it.commit.slice(0, 7)],
   ["STATE", (it) => it.state],
-  ["OK", (it) => it.counts.succeeded],
+  ["SUCCEEDED", (it) => it.counts.succeeded],
   ["FAILED", (it) => it.counts.failed + it.counts.rolled_back],
-  ["ALL", (it) => it.total],
+  ["TOTAL", (it) => it.total],
   ["CREATED", (it) => shortTime(it.createdAt)],
-  ["WHY", (it) => it.reason],
+  ["REASON", (it) => it.reason],
 ];
-export const NO_ROLLOUTS = "no rollouts yet";
+export const NO_ROLLOUTS = "No rollouts yet.";
 
 async function targets(context: Context, name: string, phase: string | undefined): Promise<void> {
   if (phase !== undefined && !(PHASES as readonly string[]).includes(phase))
-    throw new UsageError(`--phase takes one of ${PHASES.join(", ")}`);
+    throw new UsageError(`--phase must be one of: ${PHASES.join(", ")}`);
   const rows = await targetsOf(await context.api(), name, phase as Phase | undefined);
   context.show(rows, (fit) => targetTable(rows, fit));
 }

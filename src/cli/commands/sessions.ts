@@ -5,19 +5,19 @@ import { shortTime, table } from "../output/print.ts";
 
 /** `myrctl sessions list|end`: who is signed in by a browser. Needs the role admin. */
 export function addSessions(program: Command, context: Context): void {
-  const group = program.command("sessions").description("who is signed in by a browser");
+  const group = program.command("sessions").description("List and end web UI sessions");
   group
     .command("list")
-    .description("the live sessions, the newest first")
+    .description("List active sessions, newest first")
     .action(async () => list(context));
   group
     .command("end")
-    .argument("<id>", "as list shows it")
-    .description("end a session: it is refused from its next request on")
+    .argument("<id>", "Session ID")
+    .description("End a session; its next request is refused")
     .action(async (id: string) => {
       const api = await context.api();
       const ended = await answered(api.DELETE("/api/v1/sessions/{id}", { params: { path: { id } } }));
-      context.show(ended, () => `the session of ${ended.principal} has ended`);
+      context.show(ended, () => `Ended the session of ${ended.principal}.`);
     });
 }
 
@@ -28,15 +28,15 @@ async function list(context: Context): Promise<void> {
       items,
       [
         ["ID", (it) => it.id],
-        ["WHO", (it) => it.principal],
+        ["USER", (it) => it.principal],
         ["ROLE", (it) => it.role],
-        ["BY", (it) => (it.token === null ? (it.via ?? "unknown") : `token ${it.token}`)],
-        ["FROM", (it) => it.address ?? ""],
-        ["SINCE", (it) => shortTime(it.createdAt)],
-        ["SEEN", (it) => shortTime(it.lastSeenAt)],
-        ["UNTIL", (it) => shortTime(it.expiresAt)],
+        ["SIGN-IN", (it) => (it.token === null ? (it.via ?? "unknown") : `token ${it.token}`)],
+        ["ADDRESS", (it) => it.address ?? ""],
+        ["STARTED", (it) => shortTime(it.createdAt)],
+        ["LAST SEEN", (it) => shortTime(it.lastSeenAt)],
+        ["EXPIRES", (it) => shortTime(it.expiresAt)],
       ],
-      "nobody is signed in by a browser",
+      "No active sessions.",
     ),
   );
 }

@@ -5,6 +5,8 @@ import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
 import { shortTime, table } from "../output/print.ts";
 
+const COPY_NOW = "Copy the token now. It cannot be shown again.";
+
 type CreateOptions = {
   role?: string;
   owner?: string;
@@ -16,36 +18,34 @@ type CreateOptions = {
 
 /** `myrctl tokens create|list|revoke api|enrollment`, and what becomes of agents' credentials. Needs the role admin. */
 export function addTokens(program: Command, context: Context): void {
-  const tokens = program
-    .command("tokens")
-    .description("API tokens of people and automation, enrollment tokens of agents");
+  const tokens = program.command("tokens").description("Manage API tokens, enrollment tokens and client certificates");
   tokens
     .command("create")
     .argument("<kind>", "api or enrollment")
-    .argument("<name>")
-    .description("create a token; it is shown this once")
-    .option("--role <role>", "viewer, operator or admin (api)")
-    .option("--owner <name>", "who is accountable (api); default: you")
-    .option("--label <key=value...>", "label of the agents that enroll with it (enrollment)")
-    .option("--expires-at <time>", "RFC 3339 time from which it is refused")
-    .option("--snippet", "print a script that writes the configuration of a host's supervisor and updater (enrollment)")
-    .option("--transport <transport>", "of the supervisor in the snippet: websocket (default) or http")
+    .argument("<name>", "Token name")
+    .description("Create a token and print it once")
+    .option("--role <role>", "API tokens: viewer, operator or admin")
+    .option("--owner <name>", "API tokens: the person accountable for the token (default: you)")
+    .option("--label <key=value...>", "Enrollment tokens: labels for the agents that enroll with it")
+    .option("--expires-at <time>", "Expiry time in RFC 3339, for example 2027-06-30T00:00:00Z")
+    .option("--snippet", "Enrollment tokens: print a script that configures a host's supervisor and updater")
+    .option("--transport <transport>", "With --snippet: the supervisor's transport, websocket (default) or http")
     .action(async (kind: string, name: string, options: CreateOptions) => create(context, kindOf(kind), name, options));
   tokens
     .command("list")
     .argument("<kind>", "api or enrollment")
-    .description("list tokens, without their secrets")
+    .description("List tokens, without their secrets")
     .action(async (kind: string) => list(context, kindOf(kind)));
   tokens
     .command("revoke")
     .argument("<kind>", "api or enrollment")
-    .argument("<id>", "as list shows it")
-    .description("refuse a token from now on")
+    .argument("<id>", "Token ID")
+    .description("Revoke a token")
     .action(async (kind: string, id: string) => {
       const api = await context.api();
       const path = { kind: kindOf(kind), id };
       const answer = await answered(api.DELETE("/api/v1/tokens/{kind}/{id}", { params: { path } }));
-      context.show(answer, () => `${answer.name}: ${answer.changed ? "revoked" : "was revoked already"}`);
+      context.show(answer, () => `${answer.name}: ${answer.changed ? "revoked" : "already revoked"}`);
     });
   addRotate(tokens, context);
   addCertificates(tokens, context);
@@ -54,30 +54,31 @@ export function addTokens(program: Command, context: Context): void {
 function addRotate(tokens: Command, context: Context): void {
   tokens
     .command("rotate")
-    .argument("<name>", "of an enrollment token, or its id")
-    .description("make its successor: agents of the old token may come with the new one and keep their identity")
-    .option("--name <name>", "of the successor; default: the name with the next number")
-    .option("--ends-at <time>", "RFC 3339 time from which the old token is refused; without it: revoke it yourself")
+    .argument("<name>", "Name or ID of an enrollment token")
+    .description("Replace an enrollment token; agents can switch to the new one and keep their identity")
+    .option("--name <name>", "Name of the new token (default: the old name with the next number)")
+    .option("--ends-at <time>", "Expiry time of the old token in RFC 3339 (default: valid until revoked)")
     .action(async (name: string, options: { name?: string; endsAt?: string }) => {
       const api = await context.api();
       const { items } = await answered(api.GET("/api/v1/tokens/enrollment"));
       const old = items.find((it) => it.name === name || it.id === name);
-      if (old === undefined) throw new UsageError(`there is no enrollment token ${name}`);
+      if (old === undefined) throw new UsageError(`enrollment token ${name} not found`);
       const call = { params: { path: { id: old.id } }, body: options };
       const answer = await answered(api.POST("/api/v1/tokens/enrollment/{id}/rotate", call));
       context.show(answer, () => {
-        const until = options.endsAt === undefined ? "stays valid until it is revoked" : `ends at ${options.endsAt}`;
-        context.io.err(`${answer.name} (${answer.id}) succeeds ${old.name}, which ${until}; it is shown this once:`);
+        const until =
+          options.endsAt === undefined ? "stays valid until it is revoked" : `expires at ${shortTime(options.endsAt)}`;
+        context.io.err(`${answer.name} (${answer.id}) replaces ${old.name}, which ${until}. ${COPY_NOW}`);
         return answer.token;
       });
     });
 }
 
-/** Client certificates are nobody's to list: only those that were denied are known by name. */
+/** The server does not store client certificates, so only the denied ones can be listed. */
 function addCertificates(tokens: Command, context: Context): void {
   tokens
     .command("certificates")
-    .description("list denied client certificates")
+    .description("List denied client certificates")
     .action(async () => {
       const { items } = await answered((await context.api()).GET("/api/v1/tokens/certificates"));
       type Row = (typeof items)[number];
@@ -86,23 +87,23 @@ function addCertificates(tokens: Command, context: Context): void {
         ["DENIED", (it) => `${shortTime(it.deniedAt)} by ${it.deniedBy}`],
         ["REASON", (it) => it.reason],
       ];
-      context.show(items, () => table(items, columns, "no denied certificates"));
+      context.show(items, () => table(items, columns, "No denied certificates."));
     });
   tokens
     .command("deny-certificate")
-    .argument("<subject>", "common name of the certificate, or its first alternative name")
-    .requiredOption("--reason <text>", "why; it is audited")
-    .description("refuse client certificates of this subject from now on")
+    .argument("<subject>", "The certificate's common name, or its first subject alternative name")
+    .requiredOption("--reason <text>", "Reason, recorded in the audit log")
+    .description("Deny client certificates with this subject")
     .action(async (subject: string, { reason }: { reason: string }) => {
       const body = { subject, reason };
       const api = await context.api();
       const answer = await answered(api.POST("/api/v1/tokens/certificates", { body }));
-      context.show(answer, () => `${subject}: ${answer.changed ? "denied" : "was denied already"}`);
+      context.show(answer, () => `${subject}: ${answer.changed ? "denied" : "already denied"}`);
     });
   tokens
     .command("allow-certificate")
-    .argument("<subject>", "as certificates shows it")
-    .description("let client certificates of this subject count again")
+    .argument("<subject>", "Subject, as listed by myrctl tokens certificates")
+    .description("Accept client certificates with this subject again")
     .action(async (subject: string) => {
       const call = { params: { path: { subject } } };
       const answer = await answered((await context.api()).DELETE("/api/v1/tokens/certificates/{subject}", call));
@@ -112,7 +113,7 @@ function addCertificates(tokens: Command, context: Context): void {
 
 const kindOf = (text: string): "api" | "enrollment" => {
   if (text === "api" || text === "enrollment") return text;
-  throw new UsageError(`the kind is api or enrollment, not ${text}`);
+  throw new UsageError(`invalid token kind ${text}: use api or enrollment`);
 };
 
 async function create(
@@ -123,7 +124,7 @@ async function create(
 ): Promise<void> {
   const { role, owner, label = [], expiresAt } = options;
   if (kind === "api" && role === undefined) throw new UsageError("an API token needs --role viewer, operator or admin");
-  if (options.snippet === true && kind === "api") throw new UsageError("--snippet belongs to an enrollment token");
+  if (options.snippet === true && kind === "api") throw new UsageError("--snippet applies only to enrollment tokens");
   const labels = Object.fromEntries(label.map(readLabel));
   const api = await context.api();
   // Asked before the token is made: a snippet that cannot be had leaves no token behind.
@@ -143,18 +144,20 @@ async function create(
       : await answered(api.POST("/api/v1/tokens/enrollment", { body: { name, labels, ...given({ expiresAt }) } }));
   if (snippet !== undefined) {
     const filled = withToken(snippet, answer.token);
-    context.io.err(`enrollment token ${answer.name} (${answer.id}) is in this script, which is shown this once:`);
+    context.io.err(
+      `Created enrollment token ${answer.name} (${answer.id}). This script contains it. Save the script now. It cannot be shown again.`,
+    );
     return context.show({ ...answer, snippet: filled }, () => snippetScript(filled));
   }
   context.show(answer, () => {
-    context.io.err(`${kind} token ${answer.name} (${answer.id}); it is shown this once:`);
+    context.io.err(`Created ${kind === "api" ? "API" : kind} token ${answer.name} (${answer.id}). ${COPY_NOW}`);
     return answer.token;
   });
 }
 
 function readLabel(text: string): [string, string] {
   const at = text.indexOf("=");
-  if (at < 1) throw new UsageError(`${text} is no label: write key=value`);
+  if (at < 1) throw new UsageError(`invalid label ${text}: use key=value`);
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
@@ -168,10 +171,10 @@ async function list(context: Context, kind: "api" | "enrollment"): Promise<void>
         .join(",");
     type Row = (typeof items)[number];
     const own: [string, (it: Row) => string][] = [
-      ["SUCCEEDS", (it) => it.successorOf ?? "-"],
+      ["REPLACES", (it) => it.successorOf ?? "-"],
       ["LABELS", labels],
     ];
-    return context.show(items, () => table<Row>(items, [...COMMON, ...own], "no enrollment tokens"));
+    return context.show(items, () => table<Row>(items, [...COMMON, ...own], "No enrollment tokens."));
   }
   const { items } = await answered(api.GET("/api/v1/tokens/api"));
   type Row = (typeof items)[number];
@@ -179,7 +182,7 @@ async function list(context: Context, kind: "api" | "enrollment"): Promise<void>
     ["ROLE", (it) => it.role],
     ["OWNER", (it) => it.owner],
   ];
-  return context.show(items, () => table<Row>(items, [...COMMON, ...role], "no API tokens"));
+  return context.show(items, () => table<Row>(items, [...COMMON, ...role], "No API tokens."));
 }
 
 type CommonRow = {

@@ -1,28 +1,29 @@
 import type { Command } from "commander";
 import { answered, type Schemas } from "../../client/client.ts";
+import { plural } from "../../domain/plural.ts";
 import type { Context } from "../command.ts";
-import { plain, plural, shortTime, table, type Column } from "../output/print.ts";
+import { fields, plain, sections, shortTime, table, type Column, type Field } from "../output/print.ts";
 
 type Fleet = Schemas["Fleet"];
 type View = Schemas["VersionChoice"];
 type Change = Schemas["ChoiceChange"];
 
-const REASON = ["--reason <text>", "for the audit log, and for whoever wonders why"] as const;
+const REASON = ["--reason <text>", "Reason, recorded in the audit log"] as const;
 
 /** `myrctl fleets show|versions|choose|unchoose`. */
 export function addVersionChoice(fleets: Command, context: Context): void {
   fleets
     .command("show")
-    .argument("<fleet>", "its name in Git")
-    .description("one fleet: what it should run and who says so, what runs, what is held or left as it is")
+    .argument("<fleet>", "Fleet name")
+    .description("Show a fleet's desired and running versions, rollout and skipped hosts")
     .action(async (name: string) => {
       const answer = await answered((await context.api()).GET("/api/v1/fleets/{name}", { params: { path: { name } } }));
       context.show(answer, () => fleetText(answer));
     });
   fleets
     .command("versions")
-    .argument("<fleet>", "its name in Git")
-    .description("what may be chosen for it, what is there of each version, what is revoked")
+    .argument("<fleet>", "Fleet name")
+    .description("List the versions that can be chosen for a fleet")
     .action(async (name: string) => {
       const call = { params: { path: { name } } };
       const answer = await answered((await context.api()).GET("/api/v1/fleets/{name}/versions", call));
@@ -30,10 +31,10 @@ export function addVersionChoice(fleets: Command, context: Context): void {
     });
   fleets
     .command("choose")
-    .argument("<fleet>", "its name in Git")
-    .argument("<version>", "for example 0.162.0; Git says which ones may be chosen")
+    .argument("<fleet>", "Fleet name")
+    .argument("<version>", "A version that Git allows for the fleet, for example 0.162.0")
     .requiredOption(...REASON)
-    .description("choose its version inside what Git allows; the same version with another reason lifts a hold")
+    .description("Choose a fleet's version; choosing it again with a new reason unblocks the fleet")
     .action(async (name: string, version: string, { reason }: { reason: string }) => {
       const call = { params: { path: { name } }, body: { version, reason } };
       const answer = await answered((await context.api()).PUT("/api/v1/fleets/{name}/version", call));
@@ -41,80 +42,84 @@ export function addVersionChoice(fleets: Command, context: Context): void {
     });
   fleets
     .command("unchoose")
-    .argument("<fleet>", "its name in Git")
+    .argument("<fleet>", "Fleet name")
     .requiredOption(...REASON)
-    .description("take the choice back: it should run what Git says")
+    .description("Clear the chosen version and return to the default in Git")
     .action(async (name: string, { reason }: { reason: string }) => {
       const call = { params: { path: { name } }, body: { reason } };
       const answer = await answered((await context.api()).DELETE("/api/v1/fleets/{name}/version", call));
-      const done = answer.changed ? "its choice is taken back" : "it had no choice";
+      const done = answer.changed ? "choice cleared" : "no version was chosen";
       context.show(
         answer,
-        () => plain(`${answer.fleet}: ${done}; Git says ${answer.version || "no version"}`) + later(answer),
+        () => plain(`${answer.fleet}: ${done}. Desired version from Git: ${answer.version || "none"}`) + later(answer),
       );
     });
 }
 
 const later = ({ woken }: Change): string =>
-  woken ? "" : "\nnobody plans at the moment: it is planned when Temporal answers again";
+  woken ? "" : "\nTemporal is unreachable. The change will be planned when it is back.";
 
 function chosenText(it: Change): string {
   const by = it.choice === null ? "" : `by ${it.choice.by} at ${shortTime(it.choice.at)}: ${it.choice.reason}`;
   const what = it.changed
-    ? [`${it.fleet} should run ${it.version}, chosen ${by}`]
-    : [`${it.fleet}: ${it.version} was chosen already ${by}`, "another --reason chooses it anew, which lifts a hold"];
+    ? [`${it.fleet}: the desired version is now ${it.version}, chosen ${by}`]
+    : [
+        `${it.fleet}: ${it.version} was already chosen ${by}`,
+        "To unblock the fleet, choose it again with a different --reason.",
+      ];
   return what.map(plain).join("\n") + later(it);
 }
 
-/** Who says which version, and what Git says of it. */
-export function choiceLines({ frame, chosen, dropped }: View): string[] {
-  const allows = frame === null ? [] : [`allowed  ${frame.range ?? (frame.list ?? []).join(", ")}`];
+/** The versions that Git allows, and the current or dropped choice. */
+function choiceFields({ frame, chosen, dropped }: View): Field[] {
   const moved =
     frame === null || chosen === null || frame.default === chosen.defaultThen
       ? ""
-      : `; Git's default was ${chosen.defaultThen} then, and is ${frame.default} now`;
+      : `; the default in Git has since changed from ${chosen.defaultThen} to ${frame.default}`;
   return [
-    ...allows,
-    ...(chosen === null
-      ? []
-      : [`chosen   ${chosen.version} by ${chosen.by} at ${shortTime(chosen.at)}: ${chosen.reason}${moved}`]),
-    ...(dropped === null
-      ? []
-      : [
-          `dropped  ${dropped.version}, chosen by ${dropped.by} (${dropped.reason}), at ${shortTime(dropped.droppedAt)} by commit ${dropped.commit.slice(0, 7)}: ${dropped.because}`,
-        ]),
+    ["Allowed", frame && (frame.range ?? (frame.list ?? []).join(", "))],
+    ["Chosen", chosen && `${chosen.version} by ${chosen.by} at ${shortTime(chosen.at)}: ${chosen.reason}${moved}`],
+    [
+      "Dropped choice",
+      dropped &&
+        `${dropped.version} by ${dropped.by} (${dropped.reason}), dropped by commit ${dropped.commit.slice(0, 7)} at ${shortTime(dropped.droppedAt)}: ${dropped.because}`,
+    ],
   ];
 }
 
 export const wantedText = ({ wants, choice: { chosen } }: Fleet): string =>
   wants === null ? "configuration only" : chosen === null ? wants.version : `${wants.version} (chosen by ${chosen.by})`;
 
-/** One fleet: what it should run and who says so, what runs, what is held. */
 export function fleetText(it: Fleet): string {
   const counts = (rows: Fleet["runs"]): string =>
-    rows.map(({ version, hosts }) => `${version} (${hosts})`).join(", ") || "nothing";
-  return [
-    `${it.name}  ${it.source === null ? "not in Git any more" : `${it.source.file}:${it.source.line}`}  policy ${it.policy ?? "-"}`,
-    `wanted   ${wantedText(it)}`,
-    ...choiceLines(it.choice),
-    `runs     ${counts(it.runs)}; ${it.onWanted} of ${plural(it.agents, "agent")} as wanted, ${it.connected} connected`,
-    ...(it.offered.length === 0 ? [] : [`offered  ${counts(it.offered)}`]),
-    `proven   ${it.proven.version ?? "nothing yet"}`,
-    ...(it.rollout === null ? [] : [`rollout  #${it.rollout.n} ${it.rollout.state}: ${it.rollout.reason}`]),
-    ...(it.held === null ? [] : [it.held.sentence]),
-    ...it.leftOut.map(
-      ({ hosts, says, code, todo }) => `left     ${hosts}: ${says} (${code})${todo === null ? "" : `; ${todo}`}`,
-    ),
-  ]
-    .map(plain)
-    .join("\n");
+    rows.map(({ version, hosts }) => `${version} (${plural(hosts, "host")})`).join(", ");
+  return fields([
+    ["Fleet", it.name],
+    ["Desired", wantedText(it)],
+    ...choiceFields(it.choice),
+    ["Running", counts(it.runs) || "none"],
+    ["Offered", counts(it.offered) || null],
+    ["Last known good", it.proven.version ?? "no version yet"],
+    ["Agents", `${it.agents} (${it.onWanted} up to date, ${it.connected} connected)`],
+    ["Rollout", it.rollout && `${it.name}/${it.rollout.n} ${it.rollout.state}: ${it.rollout.reason}`],
+    ["Status", it.held?.sentence],
+    [
+      "Skipped",
+      it.leftOut.map(
+        ({ hosts, says, code, todo }) =>
+          `${plural(hosts, "host")}: ${says} (${code})${todo === null ? "" : `; ${todo}`}`,
+      ),
+    ],
+    ["Policy", it.policy],
+    ["Source", it.source === null ? "no longer in Git" : `${it.source.file}:${it.source.line}`],
+  ]);
 }
 
 const COLUMNS: Column<Schemas["Choosable"]>[] = [
   ["VERSION", (it) => it.version],
-  ["IS", (it) => [it.isChosen ? "chosen" : "", it.isDefault ? "default" : ""].filter(Boolean).join(", ") || "-"],
+  ["STATUS", (it) => [it.isChosen ? "chosen" : "", it.isDefault ? "default" : ""].filter(Boolean).join(", ") || "-"],
   ["HOSTS", (it) => it.hosts],
-  ["THERE", (it) => it.platforms.join(", ") || "fetched when needed"],
+  ["PLATFORMS", (it) => it.platforms.join(", ") || "fetched when needed"],
   [
     "REVOKED",
     ({ revoked }) => (revoked === null ? "no" : `${shortTime(revoked.at)} by ${revoked.by}: ${revoked.reason}`),
@@ -122,6 +127,5 @@ const COLUMNS: Column<Schemas["Choosable"]>[] = [
 ];
 
 function versionsText(it: Schemas["ChoosableList"]): string {
-  const head = [it.says, ...choiceLines(it)].map(plain).join("\n");
-  return it.items.length === 0 ? head : `${head}\n\n${table(it.items, COLUMNS, "")}`;
+  return sections(plain(it.says), fields(choiceFields(it)), table(it.items, COLUMNS, ""));
 }

@@ -152,7 +152,7 @@ test("numbers stay whole when there is room for little else", () => {
 test("a wave that has not begun has no numbers yet, rather than 0 of 0", () => {
   const waves = [wave(0, "canary", "running", { pending: 1 }), wave(1, "rest", "pending", {})];
   const drawn = frame(rollout({ waves }), LIVE, look()).join("\n");
-  expect(drawn).toMatch(/2 rest .* not begun$/m);
+  expect(drawn).toMatch(/2 rest .* not started$/m);
   expect(drawn).not.toContain("0/0");
 });
 
@@ -268,7 +268,7 @@ test("a log has a line for each step, not for each host", () => {
   view.away({ is: false, since: LIVE.at, why: "gone" });
   expect(err).toMatchInlineSnapshot(`
     [
-      "not live: gone; waiting for the server",
+      "Connection lost: gone; reconnecting",
     ]
   `);
 });

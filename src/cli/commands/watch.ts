@@ -20,19 +20,22 @@ import {
 } from "../output/watch-text.ts";
 
 const HELP = `
-On a terminal the picture is redrawn; elsewhere each step is a line, with -o json a document a line.
-Ends when the rollout has ended. Exit codes: 0 succeeded (or --until was reached), 10 failed, 11 aborted, 12 rolled_back,
-13 superseded, 130 Ctrl-C; watching changes nothing. A server that restarts is waited for.`;
+On a terminal, the view is redrawn in place. Otherwise each change prints one line (one document with -o json).
+The command reconnects if the server restarts, and exits when the rollout ends. Ctrl-C does not affect the rollout.
+
+Exit codes: 0 succeeded or --until reached, 10 failed, 11 aborted, 12 rolled_back, 13 superseded, 130 Ctrl-C.`;
 
 /** Adds the command to `rollouts`. */
 export function addWatch(rollouts: Command, program: Command, context: Context): void {
   rollouts
     .command("watch")
-    .argument("<rollout>", "FLEET/N; FLEET/0 is the catch-up, which never ends")
+    .argument("<rollout>", "Rollout as FLEET/N; FLEET/0 is the catch-up, which never ends")
     .addOption(
-      new Option("--until <state...>", "end with 0 as soon as it is in one of these states").choices(ROLLOUT_STATES),
+      new Option("--until <state...>", "Exit with 0 as soon as the rollout is in one of these states").choices(
+        ROLLOUT_STATES,
+      ),
     )
-    .description("follow a rollout live, until it has ended")
+    .description("Watch a rollout until it ends")
     .addHelpText("after", HELP)
     .action(async (name: string, { until = [] }: { until?: RolloutState[] }) => {
       const path = rolloutPath(name);
@@ -126,7 +129,7 @@ function documents(format: "json" | "yaml", { io }: Context): View {
   const text = (it: Rollout): string => (format === "json" ? JSON.stringify(it) : `---\n${stringify(it).trimEnd()}`);
   return {
     show: (it) => io.out(text(it)),
-    away: (live) => (live.is ? undefined : io.err(`not live: ${live.why}`)),
+    away: (live) => (live.is ? undefined : io.err(`Connection lost: ${live.why}`)),
     end: () => undefined,
   };
 }
@@ -143,7 +146,7 @@ export function lines(out: (text: string) => void, err: (text: string) => void):
       isAway = false;
     },
     away: (live) => {
-      if (!live.is && !isAway) err(`not live: ${live.why}; waiting for the server`);
+      if (!live.is && !isAway) err(`Connection lost: ${live.why}; reconnecting`);
       isAway = !live.is;
     },
     end: (it) => out(outcomeText(it)),

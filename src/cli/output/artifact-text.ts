@@ -1,14 +1,15 @@
-/** How myrctl says what there is of artifacts: one sentence first, then the table, the worst on top. */
+/** Text output for artifacts: a summary, then a table with the least healthy first. */
 import type { Schemas } from "../../client/client.ts";
 import type { ReplicationWord } from "../../domain/artifact/replication-word.ts";
-import { plural, shortTime, sizeText, table, type Column, type Fit } from "./print.ts";
+import { plural } from "../../domain/plural.ts";
+import { fields, sections, shortTime, sizeText, table, type Column, type Fit } from "./print.ts";
 
 type Artifact = Schemas["Artifact"];
 type History = Schemas["ReplicationHistory"]["items"];
 type Matrix = Schemas["CopyMatrix"];
 type Retention = Schemas["RetentionList"];
 
-/** What needs somebody first. */
+/** Sort order, most urgent first. */
 const WORST_FIRST: readonly ReplicationWord[] = [
   "lost",
   "unreachable",
@@ -19,14 +20,15 @@ const WORST_FIRST: readonly ReplicationWord[] = [
   "replicated",
 ];
 
-export const NO_ARTIFACTS = "no artifacts yet: they are fetched when a rollout needs them, or uploaded";
+export const NO_ARTIFACTS =
+  "No artifacts yet. The server fetches them when a rollout needs them, or you can upload them.";
 
 export function artifactsText(items: readonly Artifact[], fit?: Fit): string {
   const none = NO_ARTIFACTS;
   if (items.length === 0) return none;
   const byWord = WORST_FIRST.flatMap((word) => {
     const count = items.filter((it) => it.replication === word).length;
-    return count === 0 ? [] : [`${count} ${word === "none" ? "on no depot" : word}`];
+    return count === 0 ? [] : [`${count} ${word === "none" ? "not on any depot" : word}`];
   });
   const rows = items.toSorted((a, b) => WORST_FIRST.indexOf(a.replication) - WORST_FIRST.indexOf(b.replication));
   return `${plural(items.length, "artifact")}: ${byWord.join(", ")}\n\n${table(rows, ARTIFACT_COLUMNS, none, fit)}`;
@@ -37,7 +39,7 @@ export const ARTIFACT_COLUMNS: Column<Artifact>[] = [
   ["PLATFORM", (it) => it.platform],
   ["STATE", (it) => (it.error === null ? it.state : `${it.state}: ${it.error.code}`)],
   ["REPLICATION", (it) => it.replication],
-  ["NODES", (it) => nodesText(it)],
+  ["DEPOTS", (it) => nodesText(it)],
   ["SIZE", (it) => (it.sizeBytes === null ? null : sizeText(it.sizeBytes))],
   ["SHA-256", (it) => it.sha256?.slice(0, 12)],
   ["SIGNED BY", (it) => it.verification?.identity.split("@").at(-1)],
@@ -45,69 +47,66 @@ export const ARTIFACT_COLUMNS: Column<Artifact>[] = [
 
 function nodesText({ counts, staged }: Artifact): string {
   const parts = [`${counts.have} of ${counts.have + counts.lacking}`];
-  if (counts.silent > 0) parts.push(`${counts.silent} silent`);
-  if (counts.pending > 0) parts.push(`${counts.pending} coming`);
+  if (counts.silent > 0) parts.push(`${counts.silent} unreachable`);
+  if (counts.pending > 0) parts.push(`${counts.pending} pending`);
   if (staged.length > 0) parts.push("staged");
   return parts.join(", ");
 }
 
 const WORD_TEXT: Readonly<Record<ReplicationWord, (it: Artifact) => string>> = {
-  none: (it) => (it.staged.length > 0 ? "staged, and on no depot yet" : "not kept on depots"),
-  lost: () => "LOST: nobody has it; it is fetched again, or upload it again",
-  unreachable: (it) => `only nodes that do not answer have it (${it.counts.silent})`,
-  degraded: ({ counts: { have } }) =>
-    `degraded: only ${have === 1 ? "1 node that answers has" : `${have} nodes that answer have`} it`,
-  partial: ({ counts: { lacking } }) =>
-    `${lacking === 1 ? "1 node that answers lacks" : `${lacking} nodes that answer lack`} it on a disk`,
-  healing: (it) => `not everywhere, and ${plural(it.counts.pending, "transfer")} of it to come`,
-  replicated: () => "every node that answers has it on every disk",
+  none: (it) => (it.staged.length > 0 ? "staged, not on any depot yet" : "not stored on any depot"),
+  lost: () => "LOST: no depot has a copy. Upload it again if the server cannot fetch it.",
+  unreachable: (it) => `unreachable: stored only on ${plural(it.counts.silent, "unreachable depot")}`,
+  degraded: (it) => `degraded: stored on only ${plural(it.counts.have, "reachable depot")}`,
+  partial: (it) => `partial: missing from a disk of ${plural(it.counts.lacking, "reachable depot")}`,
+  healing: (it) => `healing: ${plural(it.counts.pending, "transfer")} pending`,
+  replicated: () => "replicated to every disk of every reachable depot",
 };
 
 export function artifactText(it: Artifact, history: History): string {
-  const since = it.since === null ? "" : ` (since ${shortTime(it.since)})`;
-  const head = [
-    `${it.distribution} ${it.version} ${it.platform}: ${WORD_TEXT[it.replication](it)}${since}`,
-    `  file      ${it.fileName}${it.sizeBytes === null ? "" : `, ${sizeText(it.sizeBytes)}`}`,
-    `  sha-256   ${it.sha256 ?? "not known yet"}`,
-    `  source    ${it.sourceUrl}`,
-    `  state     ${it.error === null ? it.state : `${it.state}: ${it.error.message} (${it.error.code})`}`,
-    ...(it.verification === null
-      ? ["  signed    not verified"]
-      : [
-          `  signed by ${it.verification.identity}`,
-          `  issuer    ${it.verification.issuer}, log index ${it.verification.logIndex}, ${it.verification.signedAt.map(shortTime).join(", ")}`,
-        ]),
-    ...(it.revoked === null ? [] : [`  REVOKED   ${it.revoked}`]),
-    ...(it.staged.length === 0 ? [] : [`  staged at ${it.staged.join(", ")}`]),
-  ].join("\n");
-  const copies = table(it.copies, COPY_COLUMNS, "no copies on depots");
-  return `${head}\n\n${copies}\n\n${historyText(history)}`;
+  const { verification } = it;
+  const head = fields([
+    ["Artifact", `${it.distribution} ${it.version} ${it.platform}`],
+    ["Replication", WORD_TEXT[it.replication](it)],
+    ["Since", it.since && shortTime(it.since)],
+    ["State", it.error === null ? it.state : `${it.state}: ${it.error.message} (${it.error.code})`],
+    ["Revoked", it.revoked],
+    ["File", `${it.fileName}${it.sizeBytes === null ? "" : `, ${sizeText(it.sizeBytes)}`}`],
+    ["SHA-256", it.sha256 ?? "not known yet"],
+    ["Source", it.sourceUrl],
+    ["Signed by", verification?.identity ?? "not verified"],
+    ["Signed at", verification?.signedAt.map(shortTime)],
+    ["Issuer", verification?.issuer],
+    ["Log index", verification?.logIndex],
+    ["Staged on", it.staged],
+  ]);
+  return sections(head, table(it.copies, COPY_COLUMNS, "No copies on depots."), historyText(history));
 }
 
 const COPY_COLUMNS: Column<Artifact["copies"][number]>[] = [
-  ["NODE", ({ node }) => node],
+  ["DEPOT", ({ node }) => node],
   ["DISKS", ({ disks, of }) => `${Math.min(disks, of)} of ${of}`],
-  ["ANSWERS", ({ answering }) => (answering ? "yes" : "no")],
+  ["REACHABLE", ({ answering }) => (answering ? "yes" : "no")],
 ];
 
 export const historyText = (history: History): string =>
   table(
     history,
     [
-      ["WHEN", ({ at }) => shortTime(at)],
-      ["WHAT", ({ kind }) => kind],
-      ["NODE", ({ node }) => node],
+      ["TIME", ({ at }) => shortTime(at)],
+      ["EVENT", ({ kind }) => kind],
+      ["DEPOT", ({ node }) => node],
       ["ARTIFACT", ({ artifacts, sha256 }) => artifacts.join(", ") || sha256?.slice(0, 12)],
       ["DETAIL", ({ detail }) => detailText(detail)],
     ],
-    "nothing has happened to it that was noted",
+    "No replication events.",
   );
 
-/** What of the detail says more than the columns do. */
+/** The parts of an event's detail that no other column shows. */
 function detailText({ copies, minCopies, error, disk, reason, by }: Record<string, unknown>): string {
   const parts = [
     typeof copies === "number" && typeof minCopies === "number"
-      ? `on ${plural(copies, "node")} of ${minCopies} at least`
+      ? `on ${plural(copies, "depot")}, minimum ${minCopies}`
       : "",
     typeof disk === "string" ? disk : "",
     typeof error === "string" ? error : "",
@@ -117,19 +116,19 @@ function detailText({ copies, minCopies, error, disk, reason, by }: Record<strin
   return parts.filter((part) => part !== "").join("; ") || "-";
 }
 
-/** Rows that are not whole everywhere; all of them with `all`. */
+/** Shows the artifacts that are not fully replicated, or every artifact with `all`. */
 export function matrixText({ nodes, total, rows }: Matrix, all: boolean): string {
-  if (total === 0) return "no artifacts are wanted: nothing is to be replicated";
-  if (nodes.length === 0) return `${plural(total, "artifact")} wanted, and no depots are registered`;
+  if (total === 0) return "No artifacts to replicate.";
+  if (nodes.length === 0) return `${plural(total, "artifact")} to replicate, but no depots are registered.`;
   const incomplete = rows.filter(({ cells }) => /[^#]/.test(cells));
   const says =
     incomplete.length === 0
-      ? `every node has every artifact on every disk (${plural(rows.length, "artifact")}, ${plural(nodes.length, "node")})`
-      : `${incomplete.length} of ${plural(rows.length, "artifact")} are not everywhere`;
-  const cut = rows.length < total ? `; the newest ${rows.length} of ${total} are shown` : "";
+      ? `All artifacts are fully replicated (${plural(rows.length, "artifact")}, ${plural(nodes.length, "depot")})`
+      : `${incomplete.length} of ${plural(rows.length, "artifact")} not fully replicated`;
+  const cut = rows.length < total ? `; showing the newest ${rows.length} of ${total}` : "";
   const shown = all ? rows : incomplete;
   if (shown.length === 0) return `${says}${cut}`;
-  const legend = `# every disk that is well   + some   - none   ? the node does not answer\nnodes: ${nodes.map((node, i) => `${i + 1} ${node}`).join(", ")}`;
+  const legend = `# on every healthy disk   + on some disks   - missing   ? depot unreachable\nDepots: ${nodes.map((node, i) => `${i + 1} ${node}`).join(", ")}`;
   const columns: Column<Matrix["rows"][number]>[] = [
     ["ARTIFACT", ({ artifacts }) => artifacts.join(", ")],
     ["SHA-256", ({ sha256 }) => sha256.slice(0, 12)],
@@ -141,12 +140,12 @@ export function matrixText({ nodes, total, rows }: Matrix, all: boolean): string
 const ORDER = { delete: 0, wait: 1, keep: 2 } as const;
 
 export function retentionText({ items, keepForMs, at }: Retention): string {
-  if (items.length === 0) return "depots keep no releases";
+  if (items.length === 0) return "No releases are stored on the depots.";
   const count = (decision: keyof typeof ORDER): number => items.filter((it) => it.decision === decision).length;
   const days = Math.round((keepForMs / 86_400_000) * 10) / 10;
   const rows = items.toSorted((a, b) => ORDER[a.decision] - ORDER[b.decision]);
   return [
-    `${count("keep")} needed, ${count("wait")} kept for a while, ${count("delete")} to be removed by the next run; kept ${days} days after the last need`,
+    `Releases: ${count("keep")} needed, ${count("wait")} unused, ${count("delete")} due for removal. Unused releases are kept for ${plural(days, "day")}.`,
     table(
       rows,
       [
@@ -154,10 +153,10 @@ export function retentionText({ items, keepForMs, at }: Retention): string {
         ["ARCHIVES", (it) => it.archives],
         ["SIZE", (it) => sizeText(it.bytes)],
         ["DECISION", (it) => it.decision],
-        ["WHY", (it) => it.says.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, shortTime)],
+        ["REASON", (it) => it.says.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, shortTime)],
       ],
       "",
     ),
-    `as of ${shortTime(at)}; nothing was changed by asking`,
+    `As of ${shortTime(at)}.`,
   ].join("\n\n");
 }

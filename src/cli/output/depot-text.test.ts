@@ -179,12 +179,10 @@ test("artifacts status: the matrix shows what is not everywhere", async () => {
   ];
   await golden("matrix", matrixText({ nodes, total: 2, rows }, false));
   expect(matrixText({ nodes, total: 1, rows: rows.slice(0, 1) }, false)).toMatchInlineSnapshot(
-    `"every node has every artifact on every disk (1 artifact, 3 nodes)"`,
+    `"All artifacts are fully replicated (1 artifact, 3 depots)"`,
   );
   expect(matrixText({ nodes, total: 2, rows }, true)).toContain("###");
-  expect(matrixText({ nodes: [], total: 0, rows: [] }, false)).toMatchInlineSnapshot(
-    `"no artifacts are wanted: nothing is to be replicated"`,
-  );
+  expect(matrixText({ nodes: [], total: 0, rows: [] }, false)).toMatchInlineSnapshot(`"No artifacts to replicate."`);
 });
 
 test("artifacts explain: what goes comes first, and why the rest stays", () => {

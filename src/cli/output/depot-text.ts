@@ -1,18 +1,21 @@
-/** How myrctl says how the depots stand: one sentence first, then the table, then what runs. */
+/** Text output for depots: a summary, a table, then the replication in progress. */
 import type { Schemas } from "../../client/client.ts";
-import { plural, shortTime, sizeText, table, type Column, type Fit } from "./print.ts";
+import { plural } from "../../domain/plural.ts";
+import { shortTime, sizeText, table, type Column, type Fit } from "./print.ts";
 
 type Depot = Schemas["Depot"];
 type List = Schemas["DepotList"];
 
-export const NO_DEPOTS = "no depots are registered";
+export const NO_DEPOTS = "No depots are registered.";
 
 export function depotsText(list: List, fit?: Fit): string {
   const { items, executions } = list;
   const parts = [sentence(list), table(items, DEPOT_COLUMNS, NO_DEPOTS, fit)];
   const away = items.filter((it) => it.error !== null);
   if (away.length > 0)
-    parts.push(away.map((it) => `${it.nodeId} since ${shortTime(it.unansweredSince)}: ${it.error}`).join("\n"));
+    parts.push(
+      away.map((it) => `${it.nodeId} is unreachable since ${shortTime(it.unansweredSince)}: ${it.error}`).join("\n"),
+    );
   if (list.running !== null) parts.push(runningText(list.running));
   const last = executions.find(({ state }) => state !== "running");
   if (last !== undefined) parts.push(executionText(last));
@@ -23,42 +26,43 @@ function sentence({ items, wanted, generation, minCopies }: List): string {
   const answering = items.filter((it) => it.answering);
   const away = items.filter((it) => !it.answering);
   const short = answering.filter((it) => it.state === "active" && it.whole < it.want);
-  const at = `${plural(wanted, "artifact")} wanted at generation ${generation}, each on at least ${plural(minCopies, "node")}`;
-  if (items.length === 0) return `${at}; there are no depots`;
-  const says = [`${answering.length} of ${plural(items.length, "depot")} answer`];
-  if (away.length > 0) says.push(`${away.map((it) => it.nodeId).join(", ")} ${away.length === 1 ? "does" : "do"} not`);
-  const complete = short.length === 0 ? "everybody who answers has everything" : shortText(short);
-  const few = answering.length < minCopies ? `; fewer than ${minCopies} answer, so everything is degraded` : "";
-  return `${says.join("; ")}${few}\n${at}: ${answering.length === 0 ? "nobody answers" : complete}`;
+  const desired = `Desired: ${plural(wanted, "artifact")} (generation ${generation}), each on at least ${plural(minCopies, "depot")}.`;
+  if (items.length === 0) return desired;
+  const unreachable = away.length === 0 ? "" : ` (unreachable: ${away.map((it) => it.nodeId).join(", ")})`;
+  const few = answering.length < minCopies ? ` All artifacts are degraded, because the minimum is ${minCopies}.` : "";
+  const copies = short.length === 0 ? "All reachable depots are up to date" : shortText(short);
+  return [
+    `${answering.length} of ${plural(items.length, "depot")} reachable${unreachable}.${few}`,
+    answering.length === 0 ? desired : `${desired} ${copies}.`,
+  ].join("\n");
 }
-
 const shortText = (short: readonly Depot[]): string =>
-  short.map((it) => `${it.nodeId} lacks ${it.want - it.whole}`).join(", ");
+  short.map((it) => `${it.nodeId} is missing ${it.want - it.whole}`).join(", ");
 
 export const DEPOT_COLUMNS: Column<Depot>[] = [
-  ["NODE", (it) => it.nodeId],
+  ["DEPOT", (it) => it.nodeId],
   ["ZONE", (it) => it.zone],
   ["STATE", (it) => it.state],
   // the code is enough in a table; the text is below it
-  ["ANSWERS", (it) => (it.answering ? "yes" : `no: ${it.error?.split(":")[0] ?? "not asked yet"}`)],
+  ["REACHABLE", (it) => (it.answering ? "yes" : `no: ${it.error?.split(":")[0] ?? "not checked yet"}`)],
   ["GENERATION", (it) => it.generation],
   // what it had when it answered says nothing about now
-  ["HAS", (it) => (it.answering ? `${it.whole} of ${it.want}` : "?")],
+  ["ARTIFACTS", (it) => (it.answering ? `${it.whole} of ${it.want}` : "?")],
   ["FREE", (it) => capacityText(it)],
   ["DISKS", (it) => disksText(it)],
-  ["LAST ANSWER", (it) => shortTime(it.answeredAt)],
+  ["LAST SEEN", (it) => shortTime(it.answeredAt)],
 ];
 
 function capacityText({ capacity, answering }: Depot): string | null {
   if (!answering) return "?";
   if (capacity === null) return null;
   const { freeBytes, missingBytes, freeAfterBytes, releasesLeft } = capacity;
-  if (freeAfterBytes < 0) return `${sizeText(freeBytes)}, ${sizeText(-freeAfterBytes)} TOO LITTLE`;
-  const coming = missingBytes > 0 ? `, ${sizeText(missingBytes)} to come` : "";
-  return `${sizeText(freeBytes)}${coming}${releasesLeft === null ? "" : `, ~${releasesLeft} releases`}`;
+  if (freeAfterBytes < 0) return `${sizeText(freeBytes)}, SHORT BY ${sizeText(-freeAfterBytes)}`;
+  const coming = missingBytes > 0 ? `, ${sizeText(missingBytes)} pending` : "";
+  return `${sizeText(freeBytes)}${coming}${releasesLeft === null ? "" : `, room for ~${plural(releasesLeft, "release")}`}`;
 }
 
-/** Only what is not well needs its path. */
+/** Only unhealthy disks are listed by path. */
 function disksText({ disks, answering }: Depot): string | null {
   if (!answering) return "?";
   if (disks.length === 0) return null;
@@ -82,15 +86,15 @@ function runningText({
     ...(transfers.failed > 0 ? [`${transfers.failed} failed`] : []),
   ];
   const lines = [
-    `replicating now: ${transfers.done} of ${plural(all, "transfer")} done, ${sizeText(bytes.moved)} of ${sizeText(bytes.all)}${eta}${trouble.length === 0 ? "" : ` (${trouble.join(", ")})`}`,
+    `Replicating: ${transfers.done} of ${plural(all, "transfer")} done, ${sizeText(bytes.moved)} of ${sizeText(bytes.all)}${eta}${trouble.length === 0 ? "" : ` (${trouble.join(", ")})`}`,
     ...nodes
       .filter(({ pending, failed }) => pending + failed > 0)
       .map(
         ({ node, pending, failed, leftBytes }) =>
-          `  ${node}: ${pending} to come (${sizeText(leftBytes)})${failed === 0 ? "" : `, ${failed} failed`}`,
+          `  ${node}: ${pending} pending (${sizeText(leftBytes)})${failed === 0 ? "" : `, ${failed} failed`}`,
       ),
   ];
-  if (lastError !== null) lines.push(`  an error: ${lastError.node}: ${lastError.message}`);
+  if (lastError !== null) lines.push(`  Last error: ${lastError.node}: ${lastError.message}`);
   return lines.join("\n");
 }
 
@@ -98,13 +102,13 @@ function executionText({ state, cause, startedAt, finishedAt, result }: List["ex
   const number = (key: string): number => (typeof result?.[key] === "number" ? result[key] : 0);
   const skipped = Array.isArray(result?.["skipped"]) ? result["skipped"].map(String) : [];
   const did = [
-    `${number("puts")} put, ${number("copies")} copied, ${sizeText(number("bytes"))}`,
+    `${number("puts")} uploaded, ${number("copies")} copied between depots, ${sizeText(number("bytes"))}`,
     ...(number("failed") > 0 ? [`${number("failed")} FAILED`] : []),
     ...(number("lost") > 0 ? [`${number("lost")} LOST`] : []),
-    ...(number("released") > 0 ? [`${number("released")} staged copies released`] : []),
+    ...(number("released") > 0 ? [`${plural(number("released"), "staged copy", "staged copies")} released`] : []),
     ...(skipped.length > 0 ? [`skipped: ${skipped.join(", ")}`] : []),
   ];
-  return `last replication: ${state} (${cause}), began ${shortTime(startedAt)}, ended ${shortTime(finishedAt)}\n  ${did.join("; ")}`;
+  return `Last replication: ${state} (trigger: ${cause}), started ${shortTime(startedAt)}, finished ${shortTime(finishedAt)}\n  ${did.join("; ")}`;
 }
 
 const durationText = (seconds: number): string =>
@@ -119,7 +123,7 @@ export function explanationText({ says, lacks, copies, removal }: Schemas["Depot
     copies,
     [
       ["ARTIFACT", ({ artifacts, sha256 }) => artifacts.join(", ") || sha256.slice(0, 12)],
-      ["WHY", ({ why }) => why],
+      ["REASON", ({ why }) => why],
       ["NEXT", ({ next }) => next],
     ],
     "",
@@ -129,10 +133,10 @@ export function explanationText({ says, lacks, copies, removal }: Schemas["Depot
 }
 
 function removalText({ safe, lost, rare }: Schemas["DepotExplanation"]["removal"]): string {
-  if (safe) return "It could leave now: everything that it has is safe elsewhere.";
+  if (safe) return "This depot can be removed safely: other depots have enough copies of its artifacts.";
   const parts = [
-    ...(lost.length > 0 ? [`  lost, nobody else has it: ${lost.join(", ")}`] : []),
-    ...(rare.length > 0 ? [`  on too few others: ${rare.join(", ")}`] : []),
+    ...(lost.length > 0 ? [`  Would be lost (no other copy): ${lost.join(", ")}`] : []),
+    ...(rare.length > 0 ? [`  Would have too few copies: ${rare.join(", ")}`] : []),
   ];
-  return ["Removing it now needs --force.", ...parts].join("\n");
+  return ["Removing this depot now requires --force.", ...parts].join("\n");
 }

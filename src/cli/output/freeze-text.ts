@@ -9,6 +9,6 @@ export const scopeText = ({ fleets }: Pick<Freeze, "fleets">): string =>
 
 export const setByText = ({ by, policy }: Freeze): string => by ?? `policy ${policy ?? ""}`;
 
-/** For example `all fleets, by ada since 2027-01-04 08:00:00Z: incident 42`. */
+/** For example `all fleets, by ada since 2027-01-04 08:00:00 UTC: incident 42`. */
 export const freezeLine = (it: Freeze): string =>
   `${scopeText(it)}, by ${setByText(it)} since ${shortTime(it.since)}${it.until === null ? "" : ` until ${shortTime(it.until)}`}: ${it.reason}`;

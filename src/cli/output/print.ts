@@ -4,7 +4,7 @@ import { widthOf } from "./terminal.ts";
 export type Output = {
   out: (text: string) => void;
   err: (text: string) => void;
-  /** Standard output is a terminal: colours are welcome. */
+  /** Standard output is a terminal: colors are allowed. */
   isTerminal?: boolean;
   /** Of that terminal. */
   columns?: number;
@@ -15,12 +15,12 @@ export type Output = {
 
 export type Column<T> = [title: string, of: (row: T) => string | number | null | undefined];
 
-/** Columns that a line may take; without it nothing is cut, as in a pipe. */
+/** Maximum line width. Undefined in a pipe, where nothing is truncated. */
 export type Fit = number | undefined;
 
 const GAP = 2;
 
-/** A table with aligned columns; says so in words when there is nothing. With `fit` it is never wider than that. */
+/** A table with aligned columns, at most `fit` wide. Returns `none` if there are no rows. */
 export function table<T>(rows: readonly T[], columns: readonly Column<T>[], none: string, fit?: Fit): string {
   if (rows.length === 0) return none;
   const cells = [columns.map(([title]) => title), ...rows.map((row) => columns.map(([, of]) => plain(of(row))))];
@@ -40,10 +40,10 @@ const lineOf = (line: readonly string[], widths: readonly number[]): string =>
     .join(" ".repeat(GAP))
     .trimEnd();
 
-/** Of a cell that is cut this much stays readable. */
+/** A truncated cell keeps at least this width. */
 const MIN_CELL = 8;
 
-/** The widest columns give first, none more than it may; undefined when even that is too wide. */
+/** Shrinks the widest columns first. Undefined if the minimum widths do not fit. */
 function shrink(natural: readonly number[], least: readonly number[], room: number): number[] | undefined {
   const widths = [...natural];
   let over = widths.reduce((sum, width) => sum + width, 0) - room;
@@ -96,13 +96,10 @@ function take(text: string, width: number, fromEnd = false): string {
   return taken;
 }
 
-/** Texts of hosts may hold anything: control characters never reach a terminal. */
+/** Hosts can report any text, so control characters are replaced before printing. */
 export const plain = (value: string | number | null | undefined): string =>
   // oxlint-disable-next-line no-control-regex -- exactly those are replaced
   String(value ?? "-").replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, "\uFFFD");
-
-/** `1 node`, `3 nodes`. */
-export const plural = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`;
 
 /** Bytes for people: `812 B`, `14.2 MiB`, `3.1 GiB`. */
 export function sizeText(bytes: number): string {
@@ -112,6 +109,28 @@ export function sizeText(bytes: number): string {
   return `${power === 0 ? value : value.toFixed(1)} ${units[power]}`;
 }
 
-/** `2026-11-29T02:14:07.123Z` → `2026-11-29 02:14:07Z`. */
+/** `2026-11-29T02:14:07.123Z` → `2026-11-29 02:14:07 UTC`. */
 export const shortTime = (time: string | null): string =>
-  time === null ? "-" : time.replace("T", " ").replace(/\.\d+Z$/, "Z");
+  time === null ? "-" : time.replace("T", " ").replace(/(?:\.\d+)?Z$/, " UTC");
+
+/** A label and its value. A list prints one line per item; a field without a value is left out. */
+export type Field = readonly [label: string, value: string | readonly string[] | null | undefined];
+
+/** Aligned `Label:  value` lines, as in `kubectl describe`. */
+export function fields(rows: readonly Field[], indent = ""): string {
+  const present = rows
+    .map(([label, value]) => ({ label, lines: typeof value === "string" ? [value] : (value ?? []) }))
+    .filter(({ lines }) => lines.length > 0);
+  const width = Math.max(0, ...present.map(({ label }) => label.length)) + ":".length + GAP;
+  return present
+    .flatMap(({ label, lines }) =>
+      lines.map((line, i) => `${indent}${(i === 0 ? `${label}:` : "").padEnd(width)}${plain(line)}`.trimEnd()),
+    )
+    .join("\n");
+}
+
+/** Joins the blocks that are not empty, with a blank line between them. */
+export const sections = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("\n\n");
+
+/** `: text`, or nothing if the text is empty. */
+export const suffix = (text: string): string => (text === "" ? "" : `: ${text}`);

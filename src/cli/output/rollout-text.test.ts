@@ -182,7 +182,7 @@ test("rollouts show: who aborted it, and why", () => {
     { ...DETAIL, state: "aborted", ending: "abort", endedBy, finishedAt: endedBy.at },
     undefined,
   );
-  expect(shown).toMatch(/^ended .*abort.*bob.*2026-11-29 03:00:00Z.*wrong release$/m);
+  expect(shown).toMatch(/^Ended: .*abort.*bob.*2026-11-29 03:00:00 UTC.*wrong release$/m);
 });
 
 test.each<[string, Partial<EndCount>, string, string]>([

@@ -1,7 +1,8 @@
-/** A rollout for people: what it does and why, what comes next, what did not arrive and what to do about it. */
+/** Text output for a rollout: state and next step, then waves, problems and controls. */
 import type { Schemas } from "../../client/client.ts";
 import { PHASES } from "../../domain/rollout/phases.ts";
-import { plain, plural, shortTime, table, type Fit } from "./print.ts";
+import { plural } from "../../domain/plural.ts";
+import { fields, plain, sections, shortTime, suffix, table, type Fit } from "./print.ts";
 import { freezeLine } from "./freeze-text.ts";
 import { windowText } from "./window-text.ts";
 
@@ -9,43 +10,55 @@ type Detail = Schemas["RolloutDetail"];
 type Group = Detail["groups"][number];
 type Targets = readonly Schemas["Target"][];
 
-/** State, why and what comes next first; then waves, causes and controls; targets when they were asked for. */
+/** Lists the targets too, if they are given. */
 export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit): string {
-  const counts = PHASES.filter((phase) => it.counts[phase] > 0).map((phase) => `${phase} ${it.counts[phase]}`);
-  const next =
-    it.next === null ? "nothing" : `${it.next.what}${it.next.at === null ? "" : `, at ${shortTime(it.next.at)}`}`;
-  const head = [
-    `${it.fleet}/${it.n}  ${it.version ?? "configuration"}  commit ${it.commit.slice(0, 7)}  policy ${it.policy}`,
-    ...(it.chosen === null
-      ? []
-      : [`chosen   ${it.version ?? ""} by ${it.chosen.by} at ${shortTime(it.chosen.at)}: ${it.chosen.reason}`]),
-    `state    ${it.state}: ${it.reason}`,
-    `next     ${next}`,
-    ...(it.window === null ? [] : [`window   ${windowText(it.window)}`]),
-    ...it.freezes.flatMap((one) => [`frozen   ${freezeLine(one)}`, `         to lift it, ${one.lift}`]),
-    `targets  ${it.total}: ${counts.join(", ") || "none"}`,
-    ...Object.entries(it.holds).map(
-      ([hold, by]) => `held     ${hold} by ${by.by} since ${shortTime(by.at)}: ${by.reason || "no reason given"}`,
-    ),
-    ...(it.ending === null || it.endedBy === null
-      ? []
-      : [
-          `${it.finishedAt === null ? "ending" : "ended "}   ${it.ending} by ${it.endedBy.by} at ${shortTime(it.endedBy.at)}: ${it.endedBy.reason || "no reason given"}`,
-        ]),
-    ...it.waves.flatMap(({ name, approvals }) =>
-      approvals.map(
-        ({ principal, at, reason }) =>
-          `approved wave ${name} by ${principal} at ${shortTime(at)}: ${reason || "no reason given"}`,
+  const head = fields([
+    ["Rollout", `${it.fleet}/${it.n}`],
+    ["State", it.state],
+    ["Reason", it.reason || null],
+    ["Next", it.next && nextText(it.next)],
+    ["Paused", pauseLines(it)],
+    ["Frozen", it.freezes.flatMap((one) => [freezeLine(one), `To lift the freeze, ${one.lift}`])],
+    [it.finishedAt === null ? "Ending" : "Ended", it.ending && it.endedBy && `${it.ending} ${byText(it.endedBy)}`],
+    ["Window", it.window && windowText(it.window)],
+    ["Hosts", countsText(it)],
+    ["Version", it.version ?? "unchanged (configuration only)"],
+    ["Chosen", it.chosen && byText(it.chosen)],
+    ["Commit", it.commit.slice(0, 7)],
+    ["Policy", it.policy],
+    [
+      "Approved",
+      it.waves.flatMap(({ name, approvals }) =>
+        approvals.map((one) => `wave ${name} ${byText({ ...one, by: one.principal })}`),
       ),
-    ),
-    ...it.noWayBack.map(
-      ({ code, count, hosts }) => `no way back for ${plural(count, "target")} (${code}): ${named(hosts, count)}`,
-    ),
-    ...(it.temporalUrl === null ? [] : [`workflow ${it.temporalUrl}`]),
-  ];
-  const parts = [head.map(plain).join("\n"), waveTable(it, fit), causeTable(it, fit), controlTable(it, fit)];
-  if (targets !== undefined) parts.push(targetTable(targets, fit));
-  return parts.filter((part) => part !== "").join("\n\n");
+    ],
+    [
+      "No rollback",
+      it.noWayBack.map(
+        ({ code, count, hosts }) =>
+          `The server cannot roll back ${plural(count, "host")} (${code}): ${named(hosts, count)}`,
+      ),
+    ],
+    ["Workflow", it.temporalUrl],
+  ]);
+  const hosts = targets === undefined ? "" : targetTable(targets, fit);
+  return sections(head, waveTable(it, fit), problemsText(it), controlsText(it), hosts);
+}
+
+const byText = ({ by, at, reason }: { by: string; at: string; reason: string }): string =>
+  `by ${by} at ${shortTime(at)}${suffix(reason)}`;
+
+export const nextText = ({ what, at }: NonNullable<Detail["next"]>): string =>
+  at === null ? what : `${what} (at ${shortTime(at)})`;
+
+/** One line for each cause of a pause. */
+export const pauseLines = ({ holds }: Detail): string[] =>
+  Object.entries(holds).map(([hold, { by, at, reason }]) => `by ${by} at ${shortTime(at)} (${hold})${suffix(reason)}`);
+
+/** `20 (8 succeeded, 12 pending)`. */
+export function countsText({ total, counts }: Detail): string {
+  const parts = PHASES.filter((phase) => counts[phase] > 0).map((phase) => `${counts[phase]} ${phase}`);
+  return parts.length === 0 ? String(total) : `${total} (${parts.join(", ")})`;
 }
 
 const waveTable = (it: Detail, fit: Fit): string =>
@@ -54,58 +67,60 @@ const waveTable = (it: Detail, fit: Fit): string =>
     [
       ["WAVE", (wave) => `${wave.k + 1} ${wave.name}`],
       ["STATE", (wave) => wave.state],
-      [
-        "APPROVAL",
-        (wave) =>
-          wave.approvals.length > 0 ? wave.approvals.map(({ principal }) => principal).join(", ") : wave.approval,
-      ],
-      ["SIZE", (wave) => wave.size],
-      ["OK", (wave) => wave.counts.succeeded],
+      ["APPROVAL", approvalText],
+      ["HOSTS", (wave) => wave.size],
+      ["SUCCEEDED", (wave) => wave.counts.succeeded],
       ["FAILED", (wave) => wave.counts.failed + wave.counts.rolled_back],
     ],
-    "no waves",
+    "No waves.",
     fit,
   );
+
+function approvalText({ approval, approvals, size }: Detail["waves"][number]): string | null {
+  const names = approvals.map(({ principal }) => principal).join(", ");
+  if (names !== "") return approval === "two_person" && approvals.length === 1 ? `${names} (1 of 2)` : `by ${names}`;
+  // An empty wave has passed its approval on to the next wave.
+  return size === 0 ? null : approval;
+}
 
 const WORDS: Record<Group["kind"], string> = {
   failed: "failed",
-  way_back_refused: "way back refused",
-  cannot_be_offered: "cannot be offered",
-  takes_no_part: "takes no part",
+  way_back_refused: "could not be rolled back",
+  cannot_be_offered: "cannot be updated",
+  takes_no_part: "skipped",
 };
-
-const causeTable = (it: Detail, fit: Fit): string =>
-  table(
-    it.groups,
-    [
-      ["DID NOT ARRIVE", ({ kind }) => WORDS[kind]],
-      ["CAUSE", ({ cause }) => cause],
-      ["TARGETS", ({ count }) => count],
-      ["HOSTS", ({ hosts, count }) => named(hosts, count)],
-      ["SAYS", ({ says }) => says],
-      ["WHAT TO DO", ({ todo }) => todo],
-    ],
-    "",
-    fit,
-  );
-
+/** Not a table: a terminal would truncate the sentences that matter most. */
+function problemsText({ groups }: Detail): string {
+  const blocks = groups.map(({ kind, cause, count, hosts, says, todo }) => {
+    const title = `  ${plural(count, "host")} ${WORDS[kind]} (${plain(cause)}): ${plain(named(hosts, count))}`;
+    const details = fields(
+      [
+        ["Reason", says],
+        ["Action", todo],
+      ],
+      "    ",
+    );
+    return `${title}\n${details}`;
+  });
+  return blocks.length === 0 ? "" : ["Problems:", ...blocks].join("\n");
+}
 const MAX_NAMED = 5;
 const named = (hosts: readonly string[], count: number): string => {
   const shown = hosts.slice(0, MAX_NAMED);
   return `${shown.join(", ")}${count > shown.length ? ` and ${count - shown.length} more` : ""}`;
 };
 
-const controlTable = (it: Detail, fit: Fit): string =>
-  table(
-    it.controls,
-    [
-      ["CONTROL", (control) => control.name],
-      ["POSSIBLE", (control) => (control.allowed ? `yes${control.needsReason ? ", with a reason" : ""}` : "no")],
-      ["EFFECT, OR WHY NOT", (control) => control.reason ?? control.effect],
-    ],
-    "",
-    fit,
-  );
+function controlsText({ controls }: Detail): string {
+  const list = (title: string, some: Detail["controls"]): string => {
+    const rows = some.map(({ name, allowed, needsReason, reason, effect }) => {
+      return [name, `${reason ?? effect}${allowed && needsReason ? " (requires --reason)" : ""}`] as const;
+    });
+    return rows.length === 0 ? "" : `${title}:\n${fields(rows, "  ")}`;
+  };
+  const available = controls.filter(({ allowed }) => allowed);
+  const unavailable = controls.filter(({ allowed }) => !allowed);
+  return sections(list("Available controls", available), list("Unavailable controls", unavailable));
+}
 
 export const targetTable = (targets: Targets, fit?: Fit): string =>
   table(
@@ -117,10 +132,10 @@ export const targetTable = (targets: Targets, fit?: Fit): string =>
       ["SINCE", (it) => shortTime(it.since)],
       ["FROM", (it) => it.fromVersion],
       ["TO", (it) => it.toVersion],
-      ["RUNS", (it) => it.runs],
-      ["WHY", (it) => it.why],
-      ["NEXT", (it) => it.next && `${it.next.what}${it.next.at === null ? "" : `, at ${shortTime(it.next.at)}`}`],
+      ["RUNNING", (it) => it.runs],
+      ["REASON", (it) => it.why],
+      ["NEXT", (it) => it.next && nextText(it.next)],
     ],
-    "no targets",
+    "No hosts found.",
     fit,
   );

@@ -1,7 +1,8 @@
-/** One target for people: where it is and why first, then its attempts with their steps, then its offers. */
+/** Text output for one host of a rollout: phase and reason, then attempts, steps and offers. */
 import type { Schemas } from "../../client/client.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
-import { plain, shortTime, table, type Fit } from "./print.ts";
+import { fields, sections, shortTime, table, type Field, type Fit } from "./print.ts";
+import { nextText } from "./rollout-text.ts";
 
 type Target = Schemas["Target"];
 type Detail = Schemas["TargetDetail"];
@@ -10,37 +11,35 @@ type Step = Detail["attempts"][number]["steps"][number];
 const SHORT = 12;
 /** `0.161.0 → 0.162.0`, `configuration abc → def`, or both. */
 function changeText({ fromVersion, toVersion, fromConfig, toConfig }: Target): string {
-  const short = (hash: string | null): string => hash?.slice(0, SHORT) ?? "none of ours";
+  const short = (hash: string | null): string => hash?.slice(0, SHORT) ?? "unmanaged";
   const parts = [
     ...(toVersion === null ? [] : [`${fromVersion ?? "no version"} → ${toVersion}`]),
     ...(toConfig === null ? [] : [`configuration ${short(fromConfig)} → ${short(toConfig)}`]),
   ];
-  return parts.join(", ") || "nothing";
+  return parts.join(", ") || "none";
 }
 
 type Sentences = Pick<Target, "next" | "waitsFor" | "todo">;
-/** What happens next, and what somebody can do: the same lines wherever something waits. */
-export const nextLines = ({ next, waitsFor, todo }: Sentences): string[] => [
-  `next     ${next === null ? "nothing by itself" : `${next.what}${next.at === null ? "" : `, at ${shortTime(next.at)}`}`}`,
-  ...(waitsFor === "nobody" ? [] : [`waits    for ${WAITS[waitsFor]}`]),
-  ...(todo === null ? [] : [`do       ${todo}`]),
+/** What happens next and what the user can do. No fields if no action is pending. */
+export const nextFields = ({ next, waitsFor, todo }: Sentences): Field[] => [
+  ["Next", next && nextText(next)],
+  ["Waiting for", waitsFor === "nobody" ? null : WAITS[waitsFor]],
+  ["Action", todo],
 ];
-const WAITS = { host: "the host", person: "a person", server: "the server" } as const;
+const WAITS = { host: "the host", person: "a user", server: "the server" } as const;
 
 export function targetText(rollout: string, it: Detail, fit?: Fit): string {
-  const wave = it.wave === null ? "in no wave yet" : `in wave ${it.wave + 1}`;
-  const head = [
-    `${it.hostName}  ${it.host}  ${rollout}, ${wave}`,
-    `phase    ${it.phase} since ${shortTime(it.since)}`,
-    `why      ${it.why}`,
-    ...nextLines(it),
-    `change   ${changeText(it)}`,
-    `runs     ${it.runs || "it reports no version"}${it.connected ? "" : " (offline; as last heard)"}`,
-    `way back ${it.wayBack === "yes" ? "yes" : `none (${it.wayBack})`}`,
-  ];
-  return [head.map(plain).join("\n"), attemptTable(it, fit), stepTable(it, fit), offerTable(it, fit)]
-    .filter((part) => part !== "")
-    .join("\n\n");
+  const head = fields([
+    ["Host", `${it.hostName} (${it.host})`],
+    ["Rollout", `${rollout}, ${it.wave === null ? "not in a wave yet" : `wave ${it.wave + 1}`}`],
+    ["Phase", `${it.phase} since ${shortTime(it.since)}`],
+    ["Reason", it.why],
+    ...nextFields(it),
+    ["Change", changeText(it)],
+    ["Running", `${it.runs || "no version reported"}${it.connected ? "" : " (last known; the host is offline)"}`],
+    ["Rollback", it.wayBack === "yes" ? "possible" : `not possible (${it.wayBack})`],
+  ]);
+  return sections(head, attemptTable(it, fit), stepTable(it, fit), offerTable(it, fit));
 }
 
 const attemptTable = ({ attempts }: Detail, fit: Fit): string =>
@@ -48,16 +47,16 @@ const attemptTable = ({ attempts }: Detail, fit: Fit): string =>
     attempts,
     [
       ["ATTEMPT", (one) => one.attempt],
-      ["WAY", (one) => one.direction],
+      ["DIRECTION", (one) => one.direction],
       ["WAVE", (one) => (one.wave === null ? null : one.wave + 1)],
       ["PHASE", (one) => one.phase],
       ["SINCE", (one) => shortTime(one.since)],
       ["OFFERED", (one) => shortTime(one.offeredAt)],
       ["ENDED", (one) => shortTime(one.finishedAt)],
-      ["CLASS OR CODE", (one) => one.failureClass ?? one.code],
+      ["CAUSE", (one) => one.failureClass ?? one.code],
       ["ERROR", (one) => one.error || null],
     ],
-    "no attempts",
+    "No attempts.",
     fit,
   );
 
@@ -73,8 +72,8 @@ function stepTable({ attempts }: Detail, fit: Fit): string {
       ["ATTEMPT", ({ attempt }) => attempt],
       ["STEP", ({ step }) => step.step],
       ["STATUS", ({ step }) => step.status],
-      ["BEGAN (host's clock)", ({ step }) => beganText(step)],
-      ["TOOK", ({ step }) => tookText(step)],
+      ["STARTED (HOST CLOCK)", ({ step }) => beganText(step)],
+      ["DURATION", ({ step }) => tookText(step)],
       ["ERROR", ({ step }) => step.error || null],
     ],
     "",
@@ -92,14 +91,14 @@ const offerTable = ({ offers }: Detail, fit: Fit): string =>
     offers,
     [
       ["OFFER", (one) => one.kind],
-      ["WAY", (one) => one.direction],
+      ["DIRECTION", (one) => one.direction],
       ["ATTEMPT", (one) => one.attempt],
-      ["OF", (one) => one.version ?? one.config?.slice(0, SHORT)],
+      ["CONTENT", (one) => one.version ?? one.config?.slice(0, SHORT)],
       ["OPENED", (one) => shortTime(one.openedAt)],
       ["SENT", (one) => shortTime(one.sentAt)],
       ["CLOSED", (one) => shortTime(one.closedAt)],
-      ["BECAUSE", (one) => one.closeReason],
+      ["CLOSE REASON", (one) => one.closeReason],
     ],
-    "no offer was made to it",
+    "No offers.",
     fit,
   );

@@ -1,7 +1,9 @@
-/** A rollout as it goes: a frame that a terminal redraws, and a line for logs. Pure. */
+/** Text output for `rollouts watch`: a frame that a terminal redraws, and a line for logs. Pure. */
 import type { Schemas } from "../../client/client.ts";
 import { isFinalState, isInFlight, PHASES, type FinalState } from "../../domain/rollout/phases.ts";
+import { plural } from "../../domain/plural.ts";
 import { cut, plain, shortTime } from "./print.ts";
+import { countsText, nextText, pauseLines } from "./rollout-text.ts";
 import { widthOf, type Paint } from "./terminal.ts";
 
 export type Rollout = Schemas["RolloutDetail"];
@@ -53,8 +55,7 @@ export function bar(counts: Counts, all: number, isUnicode: boolean, width = BAR
   return [...cells, rest].map((cell, i) => (signs[i] ?? "").repeat(cell)).join("");
 }
 
-const nextText = ({ next }: Rollout): string =>
-  next === null ? "nothing by itself" : `${next.what}${next.at === null ? "" : `, at ${shortTime(next.at)}`}`;
+const nextStep = ({ next }: Rollout): string => (next === null ? "no action pending" : nextText(next));
 
 /** What a terminal shows, a line each; none is wider than the terminal, and together they are not higher. */
 export function frame(it: Rollout, live: Live, look: Look): string[] {
@@ -64,30 +65,27 @@ export function frame(it: Rollout, live: Live, look: Look): string[] {
   const liveText = live.is
     ? paint("green", line(`${isUnicode ? "● " : ""}live ${shortTime(live.at)}`))
     : paint("yellow", line(`${isUnicode ? "○ " : ""}NOT LIVE: as of ${shortTime(live.since)}; ${live.why}`));
-  const holds = Object.entries(it.holds).map(([hold, by]) =>
-    line(`held     ${hold} by ${by.by} since ${shortTime(by.at)}: ${by.reason || "no reason given"}`),
-  );
+  const holds = pauseLines(it).map((text) => line(`Paused:    ${text}`));
   const groups = it.groups.map((group) =>
     line(
-      `  ${group.cause} ${group.count}: ${group.says}  ${group.hosts.slice(0, 3).join(", ")}${group.count > 3 ? ", …" : ""}`,
+      `  ${group.cause} (${plural(group.count, "host")}): ${group.says}  ${group.hosts.slice(0, 3).join(", ")}${group.count > 3 ? ", …" : ""}`,
     ),
   );
-  const counts = PHASES.filter((phase) => it.counts[phase] > 0).map((phase) => `${phase} ${it.counts[phase]}`);
   const possible = it.controls.filter(({ allowed }) => allowed).map((control) => control.name);
   const head = [
     paint("bold", line(name)),
     liveText,
     `${stateText(it.state, look)}${cut(plain(`  ${it.reason}`), Math.max(0, columns - it.state.length - 2))}`,
-    line(`next     ${nextText(it)}`),
+    line(`Next:      ${nextStep(it)}`),
     ...holds,
     "",
   ];
   const tail = [
     "",
-    line(`targets  ${it.total}: ${counts.join(", ") || "none"}`),
-    ...(groups.length === 0 ? [] : ["did not arrive", ...groups.slice(0, MAX_GROUPS)]),
+    line(`Hosts:     ${countsText(it)}`),
+    ...(groups.length === 0 ? [] : ["Problems:", ...groups.slice(0, MAX_GROUPS)]),
     ...(groups.length > MAX_GROUPS ? [line(`  and ${groups.length - MAX_GROUPS} more causes`)] : []),
-    line(`controls ${possible.join(", ") || "none is possible"}`),
+    line(`Controls:  ${possible.join(", ") || "none available"}`),
   ];
   const room = Math.max(1, rows - head.length - tail.length - 1);
   return [...head, ...waveLines(it, room, look), ...tail].slice(0, Math.max(1, rows - 1));
@@ -109,7 +107,7 @@ function waveLines(it: Rollout, room: number, look: Look): string[] {
 
 const numbersOf = (wave: Wave): string => {
   // hosts are counted when it begins: 0/0 would say that it has none
-  if (wave.size === null && sizeOf(wave) === 0) return "  not begun";
+  if (wave.size === null && sizeOf(wave) === 0) return "  not started";
   const failed = failures(wave.counts) === 0 ? "" : `  ${failures(wave.counts)} failed`;
   return `  ${wave.counts.succeeded}/${sizeOf(wave)}${failed}`;
 };
@@ -135,8 +133,8 @@ export function logLine(it: Rollout, at: string): string {
   const wave = it.wave === null ? undefined : it.waves[it.wave];
   const where = wave === undefined ? ":" : `  wave ${wave.k + 1} of ${it.waves.length} ${wave.name} ${wave.state}:`;
   const { counts } = it;
-  const numbers = `${counts.succeeded} of ${it.total} ok, ${inFlight(counts)} in flight, ${failures(counts)} failed`;
-  return plain(`${shortTime(at)}  ${it.state}${where} ${numbers}; ${it.reason}; next: ${nextText(it)}`);
+  const numbers = `${counts.succeeded} of ${it.total} succeeded, ${inFlight(counts)} in progress, ${failures(counts)} failed`;
+  return plain(`${shortTime(at)}  ${it.state}${where} ${numbers}; ${it.reason}; next: ${nextStep(it)}`);
 }
 
 /** Says whether a log needs another line: a new state, wave, reason, failure, or tenth of the hosts. */
@@ -158,15 +156,15 @@ export const OUTCOME_EXIT: Readonly<Record<FinalState, number>> = {
   superseded: 13,
 };
 
-/** The last line: what became of it, and what did not arrive. */
+/** The last line: the outcome, with the number of failed and cancelled hosts. */
 export function outcomeText(it: Rollout): string {
   const { counts } = it;
   const missed = failures(counts) + counts.cancelled;
   const rest =
     missed === 0
       ? ""
-      : `; ${failures(counts)} failed, ${counts.cancelled} cancelled: myrctl describe rollout ${it.fleet}/${it.n}`;
-  return plain(`${it.fleet}/${it.n} ${it.state}: ${counts.succeeded} of ${it.total} hosts${rest}`);
+      : `; ${failures(counts)} failed, ${counts.cancelled} cancelled. For details, run: myrctl describe rollout ${it.fleet}/${it.n}`;
+  return plain(`${it.fleet}/${it.n} ${it.state}: ${counts.succeeded} of ${plural(it.total, "host")} succeeded${rest}`);
 }
 
 export const finalOf = ({ state }: Rollout): FinalState | undefined => (isFinalState(state) ? state : undefined);

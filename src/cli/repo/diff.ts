@@ -12,17 +12,16 @@ import { addRemoteOptions, openSource, type ReadRevision, type RemoteOptions } f
 import { visible, type Paint } from "../output/terminal.ts";
 
 const HELP = `
-Revisions are what git calls revisions: branches, tags, commits, HEAD~1. They are read from the objects of the repository
-that the folder lies in (not from the work tree), or from --git URL. Without a right side (main..) the left one is compared
-with the folder as it is on disk.
+A revision is a branch, tag, commit or an expression such as HEAD~1. Revisions are read from the Git repository
+that contains the folder, or from --git URL. If you omit the right side (main..), the folder on disk is used.
 
-Objects are told apart by kind and name: one that moves to another file is no change. Configurations are rendered for the
-sample agents of the newer revision.
+Objects are matched by kind and name, so moving one to another file is not a change. Configurations are rendered
+for the sample agents of the newer revision.
 
 Exit codes: 0 compared, 1 a revision is invalid, 2 could not run.
 
 Examples:
-  myrctl diff main..                   what the folder on disk changes against main
+  myrctl diff main..                   Compare the folder on disk with main
   myrctl diff origin/main..HEAD deploy
   myrctl diff v1..v2 --git https://git.example.com/fleet.git --path deploy`;
 
@@ -30,9 +29,9 @@ Examples:
 export function addDiff(program: Command, context: Context): void {
   const command = program
     .command("diff")
-    .description("what one revision changes against another: objects, versions, rendered configurations")
+    .description("Compare objects, versions and configurations of two revisions")
     .argument("<revisions>", "REV..REV, or REV.. to compare with the folder on disk")
-    .argument("[folder]", "a folder in a Git repository (default: the working directory)");
+    .argument("[folder]", "Folder in a Git repository (default: the working directory)");
   addRemoteOptions(command, "revisions")
     .addHelpText("after", HELP)
     .action((revisions: string, folder: string | undefined, options: RemoteOptions) =>
@@ -50,7 +49,7 @@ async function runDiff(
   const { left, right } = sidesOf(revisions);
   const source = await openSource(folder, options, running.signal);
   try {
-    if (right === "" && source.onDisk === undefined) throw new UsageError("--git URL has no folder: give REV..REV");
+    if (right === "" && source.onDisk === undefined) throw new UsageError("--git requires two revisions: REV..REV");
     const before = await source.at(left);
     const after = right === "" && source.onDisk !== undefined ? await source.onDisk() : await source.at(right);
     const [was, is] = [await judgeValid(before, context, running), await judgeValid(after, context, running)];
@@ -67,10 +66,10 @@ function sidesOf(revisions: string): { left: string; right: string } {
   const [left = "", right, ...more] = revisions.split("..");
   if (right === undefined || more.length > 0 || right.startsWith(".")) {
     throw new UsageError(
-      `give two revisions as REV..REV, or REV.. to compare with the folder on disk, not ${revisions}`,
+      `invalid revision range ${revisions}: use REV..REV, or REV.. to compare with the folder on disk`,
     );
   }
-  if (left === "") throw new UsageError("the left revision is missing: REV..REV");
+  if (left === "") throw new UsageError("the left revision is missing: use REV..REV");
   return { left, right };
 }
 
@@ -87,9 +86,9 @@ function describe(comparison: Comparison, before: ReadRevision, after: ReadRevis
   ];
   return [
     paint("bold", `${titleOf(before)} → ${titleOf(after)}`),
-    ...(objects.length === 0 ? ["  no object differs"] : objects),
+    ...(objects.length === 0 ? ["  No objects changed."] : objects),
     ...comparison.fleets.flatMap((fleet) => ["", ...describeFleet(fleet, paint)]),
-    ...(comparison.fleets.length === 0 ? ["", "no configuration and no version differs"] : []),
+    ...(comparison.fleets.length === 0 ? ["", "No configurations or versions changed."] : []),
   ].join("\n");
 }
 
@@ -97,7 +96,7 @@ function describeFleet({ fleet, what, version, configurations }: FleetChange, pa
   const of = version === undefined ? "" : `${version.before ?? "no version"} → ${version.after ?? "no version"}`;
   const how = {
     added: "added",
-    removed: "removed; its agents keep what they run unless another fleet matches",
+    removed: "removed; its agents keep their version and configuration unless another fleet matches",
     changed: "",
   };
   const title = [how[what], of].filter((part) => part !== "").join(", ");

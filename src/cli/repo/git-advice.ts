@@ -6,40 +6,40 @@
 /** The first that fits counts: the more special before the more general. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/git cannot be (?:started|run)/, "Is git installed and on the PATH?"],
-  [/no branch, tag or commit HEAD|find remote ref HEAD/, "Is the repository empty? Push a commit, or name a --ref."],
-  [/no branch, tag or commit/, "--ref names a branch, a tag or a commit of that repository."],
+  [/no branch, tag or commit HEAD|find remote ref HEAD/, "Is the repository empty? Push a commit, or pass --ref."],
+  [/no branch, tag or commit/, "--ref must be a branch, tag or commit of that repository."],
   [
     /there is no revision|names no commit/,
-    "Name a branch, a tag or a commit. A shallow clone lacks older ones: git fetch --unshallow.",
+    "Use a branch, tag or commit. A shallow clone lacks older commits: run git fetch --unshallow.",
   ],
   [
     /remote host identification has changed|host key verification failed|no .* host key is known/i,
-    "The server's SSH host key is not known: get it with ssh-keyscan HOST > FILE, compare it with what the server's operator says, and give --git-known-hosts-file FILE.",
+    "The server's SSH host key is unknown or has changed. Run ssh-keyscan HOST > FILE, confirm the key with the server's operator, and pass --git-known-hosts-file FILE.",
   ],
   [
     /unprotected private key|bad permissions|load key |identity file/i,
-    "--git-ssh-key-file needs a private key without passphrase that only you may read (chmod 600).",
+    "--git-ssh-key-file needs a private key without a passphrase that only you can read (chmod 600).",
   ],
   [
     /permission denied \(|too many authentication failures/i,
-    "Give a private key that may read it: --git-ssh-key-file FILE, or load one into your SSH agent.",
+    "Pass a private key with read access (--git-ssh-key-file FILE), or load one into your SSH agent.",
   ],
   [
     /authentication failed|could not read (?:username|password)|returned error: 40[13]|invalid username/i,
-    "Give a token that may read it: --git-token-file FILE.",
+    "Pass a token with read access: --git-token-file FILE.",
   ],
   [
     /certificate|\bssl:|gnutls|tls connect/i,
-    "Name the CA of the server's certificate in GIT_SSL_CAINFO or SSL_CERT_FILE.",
+    "Set GIT_SSL_CAINFO or SSL_CERT_FILE to the CA that signed the server's certificate.",
   ],
-  [/redirect|returned error: 30\d/i, "The server redirects: give the final URL."],
+  [/redirect|returned error: 30\d/i, "The server sent a redirect. Use the final URL."],
   [
     /could(?:n't| not) (?:resolve|connect)|failed to connect|connection (?:refused|timed out|reset|closed)|unreachable|no answer within|too slow|hung up|unable to access/i,
-    "Is the host right, and reachable from here?",
+    "Check that the host name is correct and reachable from here.",
   ],
-  [/not a git repository/i, "Give a folder inside of a Git repository, or --git URL."],
-  [/does not exist|not found|does not appear to be|no such file/i, "Check the URL, and that you may read it."],
-  [/no YAML file|is no folder/, "--path names the folder that holds the objects, as gitops.path does."],
+  [/not a git repository/i, "Pass a folder inside a Git repository, or --git URL."],
+  [/does not exist|not found|does not appear to be|no such file/i, "Check the URL and your read access."],
+  [/no YAML file|is no folder/, "--path must be the folder that contains the objects, like gitops.path."],
 ];
 
 /** A sentence, or an empty text when nothing fits. */

@@ -22,9 +22,9 @@ Exit codes: 0 written, 2 could not write.`;
 export function addInit(program: Command, context: Context): void {
   program
     .command("init")
-    .description("write a repository to start from: a fleet, blueprint, policy, inventory, samples, CI files")
-    .argument("<folder>", "where to; made when it is not there")
-    .option("--force", "also into a folder that is not empty; files that exist stay as they are")
+    .description("Create a starter repository with a fleet, samples and CI files")
+    .argument("<folder>", "Target folder, created if it does not exist")
+    .option("--force", "Allow a folder that is not empty; existing files are never changed")
     .addHelpText("after", HELP)
     .action((folder: string, options: { force?: boolean }) =>
       judging(context, () => runInit(folder, options.force === true, context)),
@@ -38,12 +38,12 @@ async function runInit(folder: string, isForced: boolean, { io, self }: Context)
     [
       `${folder}: ${written.length} files written`,
       ...written.map((path) => `  ${path}`),
-      ...(left.length === 0 ? [] : ["left as they are:", ...left.map((path) => `  ${path}`)]),
+      ...(left.length === 0 ? [] : ["Skipped, because they already exist:", ...left.map((path) => `  ${path}`)]),
       "",
-      "What next:",
-      `  ${self} validate ${folder}`.padEnd(COMMAND) + "  judge it as the server would",
-      `  ${self} render --fleet linux ${folder}`.padEnd(COMMAND) + "  see what the hosts would get",
-      `Then read ${join(folder, "README.md")}, commit the folder to a Git repository, and let gitops.url of the server name it.`,
+      "Next steps:",
+      `  ${self} validate ${folder}`.padEnd(COMMAND) + "  Validate the repository",
+      `  ${self} render --fleet linux ${folder}`.padEnd(COMMAND) + "  Show the configuration that hosts would get",
+      `Then read ${join(folder, "README.md")}, commit the folder to a Git repository, and set the server's gitops.url to it.`,
     ].join("\n"),
   );
   return 0;
@@ -54,9 +54,7 @@ const COMMAND = 44;
 async function refuseFilled(folder: string): Promise<void> {
   const names = (await readdir(folder)).filter((name) => name !== ".git");
   if (names.length === 0) return;
-  throw new CannotRun(
-    `${folder} is not empty. Give another folder, or --force: it adds what is missing and changes no file that exists.`,
-  );
+  throw new CannotRun(`${folder} is not empty. Use another folder, or pass --force to add only the missing files.`);
 }
 
 async function copyStarter(folder: string): Promise<{ written: string[]; left: string[] }> {

@@ -95,7 +95,7 @@ describe("render", () => {
     expect(out).toMatch(/^-\s+endpoint: otlp\.example\.com\n\+\s+endpoint: new\.example\.com$/m);
     expect((await render("--fleet", "edge", "--diff", "HEAD", deploy())).out.match(/^---/gm)).toHaveLength(2);
     await repository.push("two");
-    expect((await render("--fleet", "core", "--diff", "HEAD", deploy())).out).toMatch(/^no difference/);
+    expect((await render("--fleet", "core", "--diff", "HEAD", deploy())).out).toMatch(/^No differences/);
     const remote = ["--git", repository.url, "--path", "deploy"];
     expect((await render("--fleet", "core", "--diff", "HEAD~1", ...remote)).out).toContain("new.example.com");
     expect((await render("--fleet", "core", ...remote)).out).toContain("new.example.com");
@@ -194,9 +194,9 @@ describe("diff", () => {
     expect((await compared("HEAD..HEAD", deploy())).objects.changed).toEqual([]);
     expect((await diff("HEAD..HEAD", deploy())).out.replaceAll(/[0-9a-f]{7}/g, "COMMIT")).toMatchInlineSnapshot(`
       "HEAD (COMMIT) → HEAD (COMMIT)
-        no object differs
+        No objects changed.
 
-      no configuration and no version differs
+      No configurations or versions changed.
       "
     `);
   });
@@ -233,7 +233,7 @@ describe("diff", () => {
     });
     expect(await diff("HEAD..", "--git", repository.url)).toMatchObject({
       code: 2,
-      err: expect.stringContaining("--git URL") as string,
+      err: expect.stringContaining("--git") as string,
     });
   });
 });

@@ -10,6 +10,7 @@ import type { Fleet } from "../../domain/gitops/kinds.ts";
 import type { Sample } from "../../domain/gitops/parse/read-sample.ts";
 import { fleets } from "../../domain/gitops/snapshot.ts";
 import type { Verdict } from "../../domain/gitops/validate.ts";
+import { plural } from "../../domain/plural.ts";
 import type { Context } from "../command.ts";
 import { renderFleet, type Configuration, type Rendering } from "./configurations.ts";
 import { UsageError } from "../usage-error.ts";
@@ -34,13 +35,13 @@ type Options = RemoteOptions & {
 };
 
 const HELP = `
-Each sample agent of samples/agents that the fleet's selector matches is rendered; --agent FILE renders for the agents of
-FILE instead, written like a sample:
+Renders the configuration for each sample agent in samples/agents that the fleet's selector matches.
+With --agent FILE, it uses the agents in that file instead, which has the format of a sample:
   name: web-1
   attributes: {host.name: web-1, os.type: linux, service.name: otelcol-contrib}
 
-One configuration is printed as it is, byte for byte. Of several, each begins with a comment (host, version, SHA-256) and
-they are separated as YAML documents. --json prints them as data.
+A single configuration is printed byte for byte. Several are printed as separate YAML documents, each starting
+with a comment (host, version, SHA-256). With --json, they are printed as JSON.
 
 Exit codes: 0 rendered, 1 the revision is invalid or no agent matches, 2 could not run.
 
@@ -54,12 +55,12 @@ Examples:
 export function addRender(program: Command, context: Context): void {
   const command = program
     .command("render")
-    .description("print the collector configuration that a fleet gives to its sample agents; needs no server")
-    .argument("[folder]", "the folder to read (default: the working directory)")
-    .requiredOption("--fleet <name>", "the fleet")
-    .option("--agent <file>", "render for the agents of this file instead of samples/agents")
-    .option("--diff <revision>", "print how that differs from this revision of the same repository")
-    .option("--collector-version <version>", "the version that templates see (default: the fleet's)");
+    .description("Print a fleet's collector configuration for its sample agents")
+    .argument("[folder]", "Folder to read (default: the working directory)")
+    .requiredOption("--fleet <name>", "Fleet to render")
+    .option("--agent <file>", "Render for the agents in this file instead of samples/agents")
+    .option("--diff <revision>", "Print the diff against this revision of the same repository")
+    .option("--collector-version <version>", "Collector version that templates see (default: the fleet's)");
   addRemoteOptions(command, "ref")
     .addHelpText("after", HELP)
     .action((folder: string | undefined, options: Options) =>
@@ -96,7 +97,7 @@ async function runDiff(
   const source = await openSource(folder, options, running.signal);
   try {
     if (options.ref !== undefined && options.git === undefined) {
-      throw new UsageError("--ref belongs to --git URL; a folder is read as it is on disk");
+      throw new UsageError("--ref requires --git URL; a folder is read as it is on disk");
     }
     const newer = await (source.onDisk?.() ?? source.at(options.ref ?? "HEAD"));
     const older = await source.at(options.diff);
@@ -118,7 +119,7 @@ async function runDiff(
       );
       return patch === undefined ? [] : [patch];
     });
-    const none = `no difference: fleet ${fleet.name}, ${rendering.configurations.length} configurations`;
+    const none = `No differences in ${plural(rendering.configurations.length, "configuration")} of fleet ${fleet.name}.`;
     context.io.out(patches.length === 0 ? none : patches.map((patch) => paintPatch(patch, context.paint)).join("\n"));
     return codeOf(rendering);
   } finally {
@@ -138,7 +139,7 @@ function explainEmpty({ configurations, unrendered }: Rendering, options: Option
   }
   if (configurations.length > 0 || unrendered.length > 0) return;
   const advice =
-    agent === undefined ? "Add one to samples/agents, or give --agent FILE." : "Compare it with spec.selector.";
+    agent === undefined ? "Add one to samples/agents, or pass --agent FILE." : "Compare it with spec.selector.";
   context.io.err(`myrctl: fleet ${fleet} matches no agent of ${agent ?? "samples/agents"}. ${advice}`);
 }
 
@@ -159,7 +160,7 @@ function fleetOf(verdict: Verdict, name: string, { label }: ReadRevision): Fleet
   if (found !== undefined) return found;
   const names = known.map((fleet) => fleet.name);
   const near = closest(name, names);
-  const hint = near === undefined ? `It has: ${names.join(", ") || "no fleet"}.` : `Did you mean ${near}?`;
+  const hint = near === undefined ? `Available fleets: ${names.join(", ") || "none"}.` : `Did you mean ${near}?`;
   throw new CannotRun(`${label} has no fleet ${visible(name)}. ${hint}`);
 }
 
@@ -171,7 +172,8 @@ async function readAgents(file: string): Promise<Sample[]> {
     const hint = first.hint === undefined ? "" : ` (${first.hint})`;
     throw new CannotRun(`${file}:${first.line}:${first.column}: ${visible(first.message)}${hint}`);
   }
-  if (samples.length === 0) throw new CannotRun(`${file} holds no agent. Write it like a file of samples/agents.`);
+  if (samples.length === 0)
+    throw new CannotRun(`${file} contains no agent. Use the format of the files in samples/agents.`);
   return samples;
 }
 

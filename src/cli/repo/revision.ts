@@ -52,13 +52,13 @@ const GIT_TIMEOUT_MS = 120_000;
 
 /** Options of every command that reads a repository. */
 export function addRemoteOptions(command: Command, which: "ref" | "revisions"): Command {
-  command.option("--git <url>", "read this Git remote instead of a folder, as the server reads it");
-  if (which === "ref") command.option("--ref <ref>", "branch, tag or commit of --git (default: the remote's HEAD)");
+  command.option("--git <url>", "Read this Git remote instead of a folder");
+  if (which === "ref") command.option("--ref <ref>", "With --git: branch, tag or commit (default: the remote's HEAD)");
   return command
-    .option("--path <folder>", "gitops.path: only what lies at and below it is read")
-    .option("--git-token-file <file>", "token for an https remote (gitops.credentials.tokenFile)")
-    .option("--git-ssh-key-file <file>", "private key for an ssh remote (gitops.credentials.sshKeyFile)")
-    .option("--git-known-hosts-file <file>", "host keys for an ssh remote (gitops.credentials.knownHostsFile)");
+    .option("--path <folder>", "Read only this subfolder, like gitops.path")
+    .option("--git-token-file <file>", "Token for an HTTPS remote (gitops.credentials.tokenFile)")
+    .option("--git-ssh-key-file <file>", "Private key for an SSH remote (gitops.credentials.sshKeyFile)")
+    .option("--git-known-hosts-file <file>", "Host keys for an SSH remote (gitops.credentials.knownHostsFile)");
 }
 
 /** One revision: the folder, or what `ref` names of the remote. Throws UsageError and CannotRun. */
@@ -69,11 +69,11 @@ export async function readRevision(
 ): Promise<ReadRevision> {
   const path = checkedPath(options.path);
   if (options.git === undefined) {
-    if (options.ref !== undefined)
-      throw new UsageError("--ref belongs to --git URL; a folder is read as it is on disk");
+    if (options.ref !== undefined) throw new UsageError("--ref requires --git URL; a folder is read as it is on disk");
     return readOnDisk(folder ?? ".", path);
   }
-  if (folder !== undefined) throw new UsageError("give a folder or --git URL, not both (--path names a folder in it)");
+  if (folder !== undefined)
+    throw new UsageError("pass a folder or --git URL, not both; use --path for a folder in the remote");
   const { git, ref = "" } = options;
   return reading(git, async () => {
     const revisions = await fetchRevisions(remoteOf(git, options, signal), { kind: "ref", ref });
@@ -95,7 +95,7 @@ export async function openSource(
   const { git } = options;
   if (git !== undefined) {
     if (folder !== undefined)
-      throw new UsageError("give a folder or --git URL, not both (--path names a folder in it)");
+      throw new UsageError("pass a folder or --git URL, not both; use --path for a folder in the remote");
     const remote = remoteOf(git, options, signal);
     const revisions = await reading(git, () => fetchRevisions(remote, { kind: "history" }));
     return {
@@ -124,7 +124,7 @@ async function readOnDisk(folder: string, path: string): Promise<ReadRevision> {
   const selection = selectFiles(files, limits);
   if (selection.objects.length === 0 && selection.issues.length === 0) {
     throw new CannotRun(
-      `${root} holds no YAML file. Give the folder that gitops.path names, or make a repository with: myrctl init ${folder}`,
+      `${root} contains no YAML files. Pass the folder that gitops.path points to, or create a repository with: myrctl init ${folder}`,
     );
   }
   const top = topOf(folder);
@@ -139,8 +139,9 @@ async function readOnDisk(folder: string, path: string): Promise<ReadRevision> {
 
 function checkFolder(folder: string): void {
   const found = statSync(folder, { throwIfNoEntry: false });
-  if (found === undefined) throw new CannotRun(`there is no folder ${folder}. Give the folder that gitops.path names.`);
-  if (!found.isDirectory()) throw new CannotRun(`${folder} is no folder. Give the folder that it lies in.`);
+  if (found === undefined)
+    throw new CannotRun(`folder ${folder} does not exist. Pass the folder that gitops.path points to.`);
+  if (!found.isDirectory()) throw new CannotRun(`${folder} is not a folder. Pass the folder that contains it.`);
 }
 
 const slashed = (path: string): string => path.split(sep).join("/");
@@ -173,7 +174,7 @@ async function readCommit(revisions: Revisions, ref: string, path: string, url?:
 function remoteOf(url: string, options: RemoteOptions, signal: AbortSignal): Parameters<typeof fetchRevisions>[0] {
   const { gitTokenFile, gitSshKeyFile, gitKnownHostsFile } = options;
   for (const file of [gitTokenFile, gitSshKeyFile, gitKnownHostsFile]) {
-    if (file !== undefined && !existsSync(file)) throw new CannotRun(`there is no file ${file}`);
+    if (file !== undefined && !existsSync(file)) throw new CannotRun(`file ${file} does not exist`);
   }
   const absolute = (file: string | undefined): string | undefined => (file === undefined ? undefined : resolve(file));
   return {

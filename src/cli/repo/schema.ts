@@ -10,9 +10,9 @@ import { judging } from "./validation.ts";
 const SAMPLE = "sample-agent";
 
 const HELP = `
-Editors with the YAML language server check and complete a file whose first line names its schema:
+Editors that use the YAML language server validate and complete a file whose first line names its schema:
   # yaml-language-server: $schema=../.schema/fleet.schema.json
-${COMBINED_SCHEMA} takes objects of every kind. Folders that begin with a dot are not read as objects.
+${COMBINED_SCHEMA} covers all kinds. Myriarch ignores folders whose names start with a dot.
 
 Exit codes: 0 written, 2 could not write.
 
@@ -24,9 +24,12 @@ Examples:
 export function addSchema(program: Command, context: Context): void {
   program
     .command("schema")
-    .description("JSON Schema of the objects, for editors: one file per kind and one for all")
-    .option("--out <folder>", "write the files there (default: print the combined schema)")
-    .addOption(new Option("--kind <kind>", "only this kind").choices([...KINDS, SAMPLE]))
+    .description("Print or write JSON Schema files for editors")
+    .option(
+      "--out <folder>",
+      "Write one file per kind and a combined one to this folder (default: print the combined schema)",
+    )
+    .addOption(new Option("--kind <kind>", "Only this kind").choices([...KINDS, SAMPLE]))
     .addHelpText("after", HELP)
     .action((options: { out?: string; kind?: Kind | typeof SAMPLE }) =>
       judging(context, () => runSchema(options, context)),
@@ -45,7 +48,7 @@ async function runSchema(
   }
   const names = only === undefined ? Object.keys(all) : [only];
   await writeSchemas(out, names);
-  io.out(`wrote ${names.map((name) => join(out, name)).join(", ")}`);
+  io.out(`Wrote ${names.map((name) => join(out, name)).join(", ")}`);
   return 0;
 }
 

@@ -50,7 +50,7 @@ test("an invalid folder: exit 1, each issue with file, line, code, hint, the sou
     "      |   ^^^^^^^^",
     "     = in Fleet/a: spec.blueprnt",
     expect.stringMatching(/^ {5}= hint: .*blueprint/),
-    expect.stringMatching(/^ {5}= to do: \w/),
+    expect.stringMatching(/^ {5}= fix: \w/),
   ]);
   expect(out).toContain("invalid: 1 error, 0 warnings in 1 file\n");
 });
@@ -118,19 +118,19 @@ test("a component that the collector does not have is invalid_config at its plac
 
 describe("could not run: exit 2, nothing on standard output, and a sentence that says what to do", () => {
   test.each([
-    ["a folder that is not there", ["nowhere"], "there is no folder"],
-    ["a file", ["x.txt"], "is no folder"],
+    ["a folder that is not there", ["nowhere"], "does not exist"],
+    ["a file", ["x.txt"], "is not a folder"],
     ["a folder without YAML", ["empty"], "myrctl init"],
-    ["a path that is not there", [".", "--path", "nowhere"], "there is no folder"],
+    ["a path that is not there", [".", "--path", "nowhere"], "does not exist"],
     ["a path that leads out", [".", "--path", "../x"], "--path must not contain"],
     ["an unknown format", [".", "--format", "xml"], "Allowed choices are text, json, github, gitlab, sarif, junit"],
-    ["a ref without a remote", [".", "--ref", "main"], "--ref belongs to --git"],
+    ["a ref without a remote", [".", "--ref", "main"], "--ref requires --git"],
     ["a folder and a remote", [".", "--git", "/x"], "not both"],
     ["a list of components that is not there", [".", "--components", "nowhere.txt"], "nowhere.txt"],
     ["a URL that runs a program", ["--git", "ext::sh -c true"], "remote helper"],
     ["a URL that is an option", ["--git=--upload-pack=x"], "must not begin with -"],
     ["a remote that is not there", ["--git", "/nowhere/x.git"], "Check the URL"],
-    ["a token file that is not there", ["--git", "/x", "--git-token-file", "nowhere"], "there is no file nowhere"],
+    ["a token file that is not there", ["--git", "/x", "--git-token-file", "nowhere"], "file nowhere does not exist"],
   ])("%s", async (_, args, says) => {
     await write("x.txt", "x");
     await mkdir(join(folder, "empty"));
@@ -212,9 +212,9 @@ describe("--git", () => {
 
   test.each([
     ["an unknown ref", ["--ref", "nope"], "no branch, tag or commit nope"],
-    ["an unknown commit", ["--ref", "1".repeat(40)], "--ref names a branch"],
+    ["an unknown commit", ["--ref", "1".repeat(40)], "--ref must be a branch"],
     ["a ref that is an option", ["--ref=--upload-pack=touch /tmp/x"], "must not begin with -"],
-    ["a path that is not there", ["--path", "nowhere"], "--path names the folder"],
+    ["a path that is not there", ["--path", "nowhere"], "--path must be the folder"],
   ])("%s: exit 2, and nothing is left behind", async (_, args, says) => {
     await repository.push("one", { "a.yaml": VALID });
     const { code, out, err } = await validate("--git", repository.url, ...args);

@@ -1,5 +1,5 @@
 /**
- * `myrctl validate`: judges a folder or a revision of a Git remote by the very code that the server runs, for merge
+ * `myrctl validate`: checks a folder or a revision of a Git remote with the code that the server runs, for merge
  * requests and editors. It needs no server. Exit code 0: valid (warnings allowed), 1: invalid, 2: could not run.
  */
 import { writeFile } from "node:fs/promises";
@@ -21,20 +21,20 @@ type Options = RemoteOptions & {
 
 const HELP = `
 Formats:
-  text     for people: each issue with its source line, a caret, a hint and what to do
-  json     {valid, source, objects, issues}; issues as the server stores them
-  github   annotations of a GitHub Actions run
-  gitlab   a Code Quality report (artifacts:reports:codequality)
+  text     Each issue with its source line, a hint and a fix
+  json     {valid, source, objects, issues}, with issues as the server stores them
+  github   GitHub Actions annotations
+  gitlab   GitLab Code Quality report (artifacts:reports:codequality)
   sarif    SARIF 2.1.0, for code scanning
   junit    JUnit XML, one test case per file
-With every format but text and github, standard output holds the document and nothing else.
-Colours appear on a terminal only; NO_COLOR=1 turns them off, FORCE_COLOR=1 on.
+Except for text and github, standard output contains only the report.
+Color is used only on a terminal. NO_COLOR=1 turns it off, and FORCE_COLOR=1 turns it on.
 
 Exit codes: 0 valid, 1 invalid, 2 could not run.
 
 Examples:
-  myrctl validate                        the working directory
-  myrctl validate deploy --strict        the folder that gitops.path names; warnings are errors
+  myrctl validate                        Validate the working directory
+  myrctl validate deploy --strict        Validate the folder deploy, and fail on warnings
   myrctl validate --format gitlab --output gl-code-quality-report.json
   myrctl validate --git https://git.example.com/fleet.git --ref main --path deploy
   myrctl validate --components <(otelcol-contrib components)`;
@@ -43,17 +43,17 @@ Examples:
 export function addValidate(program: Command, context: Context): void {
   const command = program
     .command("validate")
-    .description("judge a folder or a Git revision as the server would judge it; needs no server")
-    .argument("[folder]", "the folder to judge (default: the working directory)");
+    .description("Validate a folder or Git revision with the server's rules")
+    .argument("[folder]", "Folder to validate (default: the working directory)");
   addRemoteOptions(command, "ref")
-    .addOption(new Option("--format <format>", "how to print").choices([...VALIDATE_FORMATS]).default("text"))
-    .option("--output <file>", "write the document of --format there, and the text for people to standard output")
-    .option("--components <file>", "check component names against what `otelcol components` printed")
-    .option("--strict", "warnings are errors too")
+    .addOption(new Option("--format <format>", "Report format").choices([...VALIDATE_FORMATS]).default("text"))
+    .option("--output <file>", "Write the report to this file, and print the text format to standard output")
+    .option("--components <file>", "Check component names against the output of `otelcol components`")
+    .option("--strict", "Treat warnings as errors")
     .addHelpText("after", HELP)
     .action((folder: string | undefined, options: Options) => {
       const format = formatOf(program);
-      if (format === "yaml") throw new UsageError("validate prints no YAML: -o json, or --format with one of its own");
+      if (format === "yaml") throw new UsageError("validate does not support -o yaml. Use -o json or --format.");
       const chosen = { ...options, ...(format === "json" && { format }) };
       return judging(context, (running) => runValidate(folder, chosen, context, running));
     });

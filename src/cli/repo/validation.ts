@@ -69,13 +69,13 @@ export async function judgeValid(
   const errors = verdict.issues.filter(isBlocking);
   if (errors.length === 0) return verdict;
   const report = reportOf(revision, { ...verdict, issues: errors });
-  context.io.err(`${textOf(report, context.paint)}\n\nmyrctl: ${revision.label} is invalid: nothing can be rendered`);
+  context.io.err(`${textOf(report, context.paint)}\n\nmyrctl: ${revision.label} is invalid and cannot be rendered`);
   return undefined;
 }
 
 /** The list of `--components FILE`. Throws CannotRun. */
 export async function readComponents(file: string): Promise<ComponentList> {
   const result = parseComponentList(await readFile(file, "utf8"));
-  if (!result.ok) throw new CannotRun(`${file} is no list of components: ${result.message}`);
+  if (!result.ok) throw new CannotRun(`${file} is not a valid component list: ${result.message}`);
   return result.list;
 }

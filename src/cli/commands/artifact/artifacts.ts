@@ -9,34 +9,32 @@ const HISTORY_SHOWN = 15;
 
 /** `myrctl artifacts list|show|status|explain|pin|unpin`. */
 export function addArtifacts(program: Command, context: Context): void {
-  const artifacts = program
-    .command("artifacts")
-    .description("archives of releases: how each was verified, its copies, and how long it stays");
+  const artifacts = program.command("artifacts").description("Inspect, upload and pin release archives");
   artifacts
     .command("list")
-    .description("list artifacts, what needs somebody first")
+    .description("List artifacts, unhealthy ones first")
     .action(async () => {
       const { items } = await answered((await context.api()).GET("/api/v1/artifacts"));
       context.show(items, (fit) => artifactsText(items, fit));
     });
   artifacts
     .command("show")
-    .argument("<artifact>", "its file name, its id, or the beginning of its SHA-256")
-    .description("one artifact: its signature, its copies, and what became of them")
+    .argument("<artifact>", "File name, ID, or SHA-256 prefix")
+    .description("Show an artifact's signature, copies and replication history")
     .action(async (which: string) => showArtifact(context, which));
   artifacts
     .command("status")
-    .option("--all", "also artifacts that are everywhere")
-    .description("who has what: artifacts by depots")
+    .option("--all", "Include fully replicated artifacts")
+    .description("Show which depots have which artifacts")
     .action(async ({ all = false }: { all?: boolean }) => {
       const answer = await answered((await context.api()).GET("/api/v1/replication/matrix"));
       context.show(answer, () => matrixText(answer, all));
     });
   artifacts
     .command("explain")
-    .argument("[distribution]", "of one release only, for example otelcol-contrib")
-    .argument("[version]", "for example 0.162.0")
-    .description("why each release stays, or when it is removed; changes nothing")
+    .argument("[distribution]", "Only this distribution, for example otelcol-contrib")
+    .argument("[version]", "Version, for example 0.162.0")
+    .description("Explain why each release is kept, or when it will be removed")
     .action(async (distribution?: string, version?: string) => explain(context, distribution, version));
   addPins(artifacts, context);
 }
@@ -45,9 +43,12 @@ export async function showArtifact(context: Context, which: string): Promise<voi
   const api = await context.api();
   const { items } = await answered(api.GET("/api/v1/artifacts"));
   const [found, ...others] = items.filter((it) => isMeant(it, which));
-  if (found === undefined) throw new UsageError(`no artifact is called ${which}; myrctl artifacts list shows them`);
+  if (found === undefined)
+    throw new UsageError(`artifact ${which} not found. To list artifacts, run: myrctl artifacts list`);
   if (others.length > 0)
-    throw new UsageError(`${which} is not one artifact: ${[found, ...others].map((it) => it.fileName).join(", ")}`);
+    throw new UsageError(
+      `${which} matches several artifacts: ${[found, ...others].map((it) => it.fileName).join(", ")}`,
+    );
   const { sha256 } = found;
   const query = { limit: HISTORY_SHOWN, ...(sha256 !== null && { sha256 }) };
   const history =
@@ -67,7 +68,7 @@ async function explain(context: Context, distribution?: string, version?: string
     (it) => (distribution ?? it.distribution) === it.distribution && (wanted ?? it.version) === it.version,
   );
   if (items.length === 0 && distribution !== undefined)
-    throw new UsageError(`depots keep no release ${[distribution, wanted].join(" ").trim()}`);
+    throw new UsageError(`release ${[distribution, wanted].join(" ").trim()} is not stored on the depots`);
   context.show({ ...answer, items }, () => retentionText({ ...answer, items }));
 }
 
@@ -75,27 +76,27 @@ function addPins(artifacts: Command, context: Context): void {
   const PIN = "/api/v1/releases/{distribution}/{version}/pin";
   artifacts
     .command("pin")
-    .argument("<distribution>", "for example otelcol-contrib")
-    .argument("<version>", "for example 0.162.0")
-    .option("--until <time>", "RFC 3339 time, for example 2027-06-30T00:00:00Z; without it: until unpin")
-    .option("--reason <text>", "for the audit log, and for whoever wonders why")
-    .description("keep a release although nothing needs it")
+    .argument("<distribution>", "Distribution, for example otelcol-contrib")
+    .argument("<version>", "Version, for example 0.162.0")
+    .option("--until <time>", "End the pin at this RFC 3339 time, for example 2027-06-30T00:00:00Z (default: never)")
+    .option("--reason <text>", "Reason, recorded in the audit log")
+    .description("Keep a release on the depots even when it is unused")
     .action(async (distribution: string, version: string, body: { until?: string; reason?: string }) => {
       const answer = await answered(
         (await context.api()).POST(PIN, { params: { path: { distribution, version } }, body }),
       );
       context.show(answer, () => {
-        const until = answer.until === null ? "until it is unpinned" : `until ${shortTime(answer.until)}`;
-        const nothing = answer.archives === 0 ? "; depots keep nothing of it yet" : "";
-        return `${answer.distribution} ${answer.version}: stays ${until}${nothing}`;
+        const until = answer.until === null ? "until you unpin it" : `until ${shortTime(answer.until)}`;
+        const nothing = answer.archives === 0 ? "; the depots have none of its archives yet" : "";
+        return `${answer.distribution} ${answer.version}: pinned ${until}${nothing}`;
       });
     });
   artifacts
     .command("unpin")
-    .argument("<distribution>", "for example otelcol-contrib")
-    .argument("<version>", "for example 0.162.0")
-    .option("--reason <text>", "for the audit log, and for whoever wonders why")
-    .description("keep a release only as long as something needs it, and artifacts.keepFor after")
+    .argument("<distribution>", "Distribution, for example otelcol-contrib")
+    .argument("<version>", "Version, for example 0.162.0")
+    .option("--reason <text>", "Reason, recorded in the audit log")
+    .description("Remove a pin; the release is deleted once it has been unused for artifacts.keepFor")
     .action(async (distribution: string, version: string, body: { reason?: string }) => {
       const answer = await answered(
         (await context.api()).DELETE(PIN, { params: { path: { distribution, version } }, body }),

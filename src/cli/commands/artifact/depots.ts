@@ -10,30 +10,30 @@ const of = (nodeId: string) => ({ path: { nodeId } });
 
 /** `myrctl depots status|show|explain|history|scrub|adopt|drain|undrain|remove`. */
 export function addDepots(program: Command, context: Context): void {
-  const depots = program.command("depots").description("artifact store nodes");
+  const depots = program.command("depots").description("Inspect and manage the depots that store artifacts");
   depots
     .command("status")
-    .description("which nodes answer, what each has, and what is being copied")
+    .description("Show the health of all depots and the transfers in progress")
     .action(async () => {
       const answer = await answered((await context.api()).GET("/api/v1/depots"));
       context.show(answer, (fit) => depotsText(answer, fit));
     });
   depots
     .command("explain")
-    .argument("<node>")
-    .description("why copies are missing on a node, what happens next and when, and what removing it would cost")
+    .argument("<node>", "Depot node ID")
+    .description("Explain why a depot is missing copies, and whether it is safe to remove")
     .action(async (node: string) => {
       const answer = await answered((await context.api()).GET("/api/v1/depots/{nodeId}/explain", { params: of(node) }));
       context.show(answer, () => explanationText(answer));
     });
   depots
     .command("history")
-    .argument("[node]", "of one node only")
-    .option("--limit <n>", "at most so many", "50")
-    .description("what became of copies and nodes, newest first")
+    .argument("[node]", "Only events of this depot")
+    .option("--limit <n>", "Maximum number of rows", "50")
+    .description("List replication events, newest first")
     .action(async (node: string | undefined, { limit }: { limit: string }) => {
       const max = wholeNumber(limit, 1, 500);
-      if (max === undefined) throw new UsageError("--limit takes a number from 1 to 500");
+      if (max === undefined) throw new UsageError("--limit must be a whole number from 1 to 500");
       const query = { ...given({ node }), limit: max };
       const { items } = await answered((await context.api()).GET("/api/v1/replication/history", { params: { query } }));
       context.show(items, () => historyText(items));
@@ -46,17 +46,17 @@ export function addDepots(program: Command, context: Context): void {
 function addCalls(depots: Command, context: Context): void {
   depots
     .command("show")
-    .argument("<node>")
-    .description("ask one node: its configuration, disks, transfers and scrub")
+    .argument("<node>", "Depot node ID")
+    .description("Show a depot's configuration, disks, transfers and scrub status")
     .action(async (node: string) => {
       const answer = await answered((await context.api()).GET("/api/v1/depots/{nodeId}/status", { params: of(node) }));
       context.show(answer, () => describeNode(answer.nodeId, answer));
     });
   depots
     .command("scrub")
-    .argument("<node>")
-    .option("--light", "compare sizes only, read no bytes")
-    .description("have a node read all its copies again now; a wrong one is put aside and replaced")
+    .argument("<node>", "Depot node ID")
+    .option("--light", "Compare file sizes only")
+    .description("Verify a depot's copies now; corrupt ones are quarantined and replaced")
     .action(async (node: string, { light = false }: { light?: boolean }) => {
       const kind = light ? "light" : "deep";
       const call = { params: of(node), body: { kind } } as const;
@@ -65,9 +65,9 @@ function addCalls(depots: Command, context: Context): void {
     });
   depots
     .command("adopt")
-    .argument("<node>")
-    .requiredOption("--reason <text>", "why its files belong to this installation")
-    .description("let a node that has files but no trusted configuration delete what is not wanted")
+    .argument("<node>", "Depot node ID")
+    .requiredOption("--reason <text>", "Why the depot's files belong to this installation")
+    .description("Allow a depot that has files but no trusted configuration to delete unneeded files")
     .action(async (node: string, { reason }: { reason: string }) => {
       const call = { params: of(node), body: { reason } };
       const answer = await answered((await context.api()).POST("/api/v1/depots/{nodeId}/adopt", call));
@@ -78,28 +78,31 @@ function addCalls(depots: Command, context: Context): void {
 /** How a node goes, and comes back. */
 function addLife(depots: Command, context: Context): void {
   for (const [action, description] of [
-    ["drain", "serve on, get nothing new, and leave when everything that it has is safe elsewhere"],
-    ["undrain", "take copies again"],
+    [
+      "drain",
+      "Stop copying to a depot, and remove it once other depots have its artifacts; it serves downloads until then",
+    ],
+    ["undrain", "Stop draining a depot, so that it receives copies again"],
   ] as const)
     depots
       .command(action)
-      .argument("<node>")
-      .option("--reason <text>", "for the audit log")
+      .argument("<node>", "Depot node ID")
+      .option("--reason <text>", "Reason, recorded in the audit log")
       .description(description)
       .action(async (node: string, body: { reason?: string }) => {
         const call = { params: of(node), body };
         const answer = await answered((await context.api()).POST(`/api/v1/depots/{nodeId}/${action}`, call));
         context.show(answer, () => {
-          const what = answer.changed ? answer.state : `was ${answer.state} already`;
+          const what = answer.changed ? answer.state : `already ${answer.state}`;
           return `${answer.nodeId}: ${what}; ${answer.note}`;
         });
       });
   depots
     .command("remove")
-    .argument("<node>")
-    .requiredOption("--reason <text>", "for the audit log, and for whoever wonders why")
-    .option("--force", "also when it does not answer, or something would be lost")
-    .description("forget a node now; its files stay where they are")
+    .argument("<node>", "Depot node ID")
+    .requiredOption("--reason <text>", "Reason, recorded in the audit log")
+    .option("--force", "Remove it even if it is unreachable or artifacts would be lost")
+    .description("Remove a depot now; its files stay on its disks")
     .action(async (node: string, body: { reason: string; force?: boolean }) => {
       const answer = await answered(
         (await context.api()).DELETE("/api/v1/depots/{nodeId}", { params: of(node), body }),
@@ -107,9 +110,11 @@ function addLife(depots: Command, context: Context): void {
       context.show(answer, () => {
         const { lost, rare } = answer;
         return [
-          `${answer.nodeId} removed; ${lost.length === 0 ? "nothing is lost" : "LOST unless it comes back:"}`,
+          `${answer.nodeId} removed. ${lost.length === 0 ? "No artifacts were lost." : "These artifacts are LOST unless the depot is added again:"}`,
           ...lost.map((name) => `  ${name}`),
-          ...(rare.length === 0 ? [] : [`on too few nodes now, copied again: ${rare.join(", ")}`]),
+          ...(rare.length === 0
+            ? []
+            : [`These artifacts have too few copies and will be replicated again: ${rare.join(", ")}`]),
         ].join("\n");
       });
     });

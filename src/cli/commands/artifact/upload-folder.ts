@@ -17,14 +17,14 @@ const BESIDE = [".sha256", ".sigstore.json"] as const;
  */
 export async function readReleaseFolder(folder: string, distribution?: string): Promise<ReleaseFolder> {
   const names = await readdir(folder).catch((error: Error) => {
-    throw new UsageError(`the folder cannot be read: ${error.message}`);
+    throw new UsageError(`cannot read the folder: ${error.message}`);
   });
   const wrong: string[] = [];
   const release = oneRelease(folder, archivesOf(names, distribution), wrong);
   for (const archive of release.archives)
     for (const name of [archive, ...BESIDE.map((suffix) => archive + suffix)])
       if (!names.includes(name)) wrong.push(`${name} is missing`);
-  if (wrong.length > 0) throw new UsageError(`${folder} is no complete release:\n  ${wrong.join("\n  ")}`);
+  if (wrong.length > 0) throw new UsageError(`${folder} is not a complete release:\n  ${wrong.join("\n  ")}`);
   const read = await Promise.all(
     release.archives.map(async (fileName) => ({
       fileName,
@@ -36,7 +36,8 @@ export async function readReleaseFolder(folder: string, distribution?: string): 
   const files = inWords(() => describeUpload(release, read));
   for (const { fileName, sha256 } of files) {
     const got = await hashFile(join(folder, fileName));
-    if (got !== sha256) wrong.push(`${fileName} is damaged: its SHA-256 is ${got}, its checksum file says ${sha256}`);
+    if (got !== sha256)
+      wrong.push(`${fileName} is corrupt: its SHA-256 is ${got}, but its checksum file says ${sha256}`);
   }
   if (wrong.length > 0) throw new UsageError(wrong.join("\n"));
   return { distribution: release.distribution, version: release.version, files };
@@ -71,10 +72,10 @@ function oneRelease(folder: string, archives: readonly string[], wrong: string[]
   const [release, ...others] = releases.values();
   if (others.length > 0)
     throw new UsageError(
-      `${folder} holds more than one release (${[...releases.keys()].join(", ")}): one folder is one version; with --distribution NAME only that distribution is taken`,
+      `${folder} contains more than one release (${[...releases.keys()].join(", ")}). Use one folder per version, and --distribution NAME to select one distribution.`,
     );
   if (release === undefined && wrong.length === 0)
-    throw new UsageError(`${folder} holds no archive named <distribution>_<version>_<os>_<arch>.tar.gz`);
+    throw new UsageError(`${folder} contains no archive named <distribution>_<version>_<os>_<arch>.tar.gz`);
   return release ?? { distribution: "", version: "", archives: [] };
 }
 

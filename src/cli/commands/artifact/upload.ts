@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { plural } from "../../../domain/plural.ts";
 import { open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -24,18 +25,18 @@ export function addUpload(program: Command, context: Context): void {
   const artifacts = program.commands.find((it) => it.name() === "artifacts") ?? program.command("artifacts");
   artifacts
     .command("upload")
-    .argument("<folder>", "archives of one version, each with its .sha256 and .sigstore.json beside it")
-    .option("--distribution <name>", "take only this distribution of the folder")
-    .description("bring a release in from a folder; a cut upload goes on where it was when it is repeated")
+    .argument("<folder>", "Folder with the archives of one version and their .sha256 and .sigstore.json files")
+    .option("--distribution <name>", "Upload only this distribution")
+    .description("Upload a release from a folder; run it again to resume an interrupted upload")
     .action(async (folder: string, { distribution }: { distribution?: string }) => {
       const release = await readReleaseFolder(folder, distribution);
       const apis = { api: await context.api(), patient: await context.api(PIECE_TIMEOUT_MS) };
       const answer = await send(apis, folder, release, context.io.err);
       context.show(answer, () => {
-        const what = `${answer.distribution} ${answer.version}: ${release.files.length} archives`;
+        const what = `${answer.distribution} ${answer.version}: ${plural(release.files.length, "archive")}`;
         return answer.changed
-          ? `${what} verified and staged; depots copy them now (myrctl artifacts list)`
-          : `${what} were known already; their bytes were staged again`;
+          ? `${what} verified and staged. To follow replication, run: myrctl artifacts list`
+          : `${what} staged again; the server already knew this release`;
       });
     });
   addDelete(artifacts, context);
@@ -44,23 +45,23 @@ export function addUpload(program: Command, context: Context): void {
 function addDelete(artifacts: Command, context: Context): void {
   artifacts
     .command("delete")
-    .argument("<distribution>", "for example otelcol-contrib")
-    .argument("<version>", "for example 0.162.0")
-    .requiredOption("--reason <text>", "for the audit log, and for whoever wonders why")
-    .description("remove a release from the depots; refused while anything needs it")
+    .argument("<distribution>", "Distribution, for example otelcol-contrib")
+    .argument("<version>", "Version, for example 0.162.0")
+    .requiredOption("--reason <text>", "Reason, recorded in the audit log")
+    .description("Delete a release from the depots; refused while it is in use")
     .action(async (distribution: string, version: string, { reason }: { reason: string }) => {
       const call = { params: { path: { distribution, version } }, body: { reason } };
       const answer = await answered((await context.api()).DELETE("/api/v1/releases/{distribution}/{version}", call));
       context.show(answer, () => {
         const what = `${answer.distribution} ${answer.version}`;
         return answer.changed
-          ? `${what} deleted; depots remove ${answer.archives} archives after their grace time`
-          : `${what} was deleted already`;
+          ? `${what} deleted; the depots remove ${plural(answer.archives, "archive")} after their grace period`
+          : `${what} was already deleted`;
       });
     });
 }
 
-/** The whole folder is a release afterwards. What a retry mends is tried again, from what the server has. */
+/** The whole folder is a release afterwards. Retries resume from the bytes that the server has. */
 async function send(apis: Apis, folder: string, release: ReleaseFolder, report: Report): Promise<Schemas["Uploaded"]> {
   let best = -1;
   for (let tries = 1, waitMs = FIRST_WAIT_MS; ; tries++, waitMs *= 2) {
@@ -71,13 +72,13 @@ async function send(apis: Apis, folder: string, release: ReleaseFolder, report: 
       });
     } catch (error) {
       if (tries >= TRIES || !isWorthATry(error)) throw error;
-      report(`${(error as Error).message}; trying again`);
+      report(`${(error as Error).message}; retrying`);
       await delay(waitMs);
     }
   }
 }
 
-/** No answer, or one of which the catalogue says that trying again may mend it. */
+/** No answer, or one of which the catalogue says that a retry may succeed. */
 function isWorthATry(error: unknown): boolean {
   if (error instanceof NoAnswer) return true;
   if (!(error instanceof ApiProblem)) return false;
@@ -135,7 +136,7 @@ async function* pieces(api: Api, id: string, from: Standing, file: FileHandle): 
         bodySerializer: () => bytes,
       }),
     );
-    if (bytesRead === 0 && !now.staged) throw new Error(`${from.fileName} became shorter while it was sent`);
+    if (bytesRead === 0 && !now.staged) throw new Error(`${from.fileName} was truncated during the upload`);
     ({ received, staged } = now);
     yield now;
   }
@@ -146,4 +147,4 @@ const mib = (bytes: number): string => (bytes / 1024 ** 2).toFixed(1);
 const lineOf = ({ fileName, received, sizeBytes, staged }: Standing): string =>
   staged
     ? `${fileName}: ${mib(sizeBytes)} MiB, verified and staged`
-    : `${fileName}: ${mib(received)} of ${mib(sizeBytes)} MiB (${Math.floor((received / sizeBytes) * 100)} %)`;
+    : `${fileName}: ${mib(received)} of ${mib(sizeBytes)} MiB (${Math.floor((received / sizeBytes) * 100)}%)`;

@@ -26,7 +26,7 @@ function issueText(issue: Issue, lines: readonly string[], gutter: number, paint
   const notes = [
     ...(subject === "" ? [] : [`in ${visible(subject)}`]),
     ...(hint === undefined ? [] : [`hint: ${visible(hint)}`]),
-    `to do: ${ISSUE_CODES[code].todo}`,
+    `fix: ${ISSUE_CODES[code].todo}`,
   ];
   const margin = " ".repeat(gutter + 4);
   return [
