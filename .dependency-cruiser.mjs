@@ -43,7 +43,7 @@ export default {
       from: { path: "^src/", pathNot: "^src/telemetry/export-spans\\." },
       to: { path: "@opentelemetry/|^src/telemetry/export-spans\\.ts$", dynamic: false },
     },
-    only("client-is-shared", "client", [], "Pages and myrctl load the client; it loads the types of the API and nothing else."),
+    only("client-is-shared", "client", ["domain/backoff"], "The web UI and myrctl load the client; it loads only the API's types and the backoff formula."),
     only("cli-column", "cli", ["client", "domain", "verify", "git"], "myrctl talks to the server through the API; it shares the validator and the reader of Git remotes."),
     {
       name: "tools-stay-tools",

@@ -4,6 +4,7 @@
  */
 import { ApiProblem, isProblem } from "./client.ts";
 import { whyNoAnswer } from "./no-answer.ts";
+import { nextDelayMs } from "../domain/backoff.ts";
 
 export type StreamNews =
   /** Connected; after a break too: what was missed follows, or `reset`. */
@@ -54,7 +55,7 @@ export async function* followEvents(options: Follow): AsyncGenerator<StreamNews>
       yield { kind: "away", why, retryMs };
     }
     await pause(retryMs, signal).catch(() => undefined);
-    retryMs = Math.min(retryMs * 2, MAX_RETRY_MS);
+    retryMs = nextDelayMs(retryMs, MAX_RETRY_MS);
   }
 }
 

@@ -1,6 +1,7 @@
 /** Starts a server again when it ended and nobody asked it to, a little later each time. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Child } from "./child.ts";
+import { nextDelayMs } from "../domain/backoff.ts";
 
 export type Server = { child: Child; stop(): Promise<void> };
 export type Running<T> = { current(): T; stop(): Promise<void> };
@@ -21,11 +22,11 @@ export async function keepRunning<T extends Server>(
 
   const again = async (waitMs: number): Promise<number> => {
     log(`${name} ended by itself; starting it again`);
-    for (let wait = waitMs; ; wait = Math.min(wait * 2, MAX_WAIT_MS)) {
+    for (let wait = waitMs; ; wait = nextDelayMs(wait, MAX_WAIT_MS)) {
       await delay(wait, undefined, { signal: stopping.signal });
       try {
         current = await start();
-        return Math.min(wait * 2, MAX_WAIT_MS);
+        return nextDelayMs(wait, MAX_WAIT_MS);
       } catch (error) {
         log(`${name} does not start (${(error as Error).message}); trying again`);
       }

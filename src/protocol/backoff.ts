@@ -1,9 +1,8 @@
 /** When a client that lost its server tries again: at once but spread, then ever later, never before the server said. */
+import { backoffDelayMs } from "../domain/backoff.ts";
 
 const FIRST_SPREAD_MS = 500;
-const BASE_MS = 500;
-const FACTOR = 1.5;
-const CAP_MS = 60_000;
+const BACKOFF = { firstMs: 500, factor: 1.5, maxMs: 60_000 };
 
 /**
  * Milliseconds until attempt number `attempt` (0: the first after a connection that worked). `chance` in [0, 1) spreads
@@ -11,7 +10,7 @@ const CAP_MS = 60_000;
  * (Retry-After, retry_info): the wait is between one and one and a half times of it, and never shorter.
  */
 export function reconnectDelayMs(attempt: number, chance: number, atLeastMs = 0): number {
-  const own = attempt === 0 ? FIRST_SPREAD_MS * chance : Math.min(CAP_MS, BASE_MS * FACTOR ** attempt) * (0.5 + chance);
+  const own = attempt === 0 ? FIRST_SPREAD_MS * chance : backoffDelayMs(attempt, BACKOFF) * (0.5 + chance);
   return Math.round(Math.max(own, atLeastMs * (1 + chance / 2)));
 }
 

@@ -5,6 +5,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
+import { nextDelayMs } from "../domain/backoff.ts";
 
 export const ROLES = ["api", "worker"] as const;
 export type Role = (typeof ROLES)[number];
@@ -73,7 +74,7 @@ export async function supervise({ program, args, log, drainTimeoutMs }: Options)
       await delay(backoffMs, undefined, { signal: stopping.signal }).catch((error: Error) => {
         if (error.name !== "AbortError") throw error;
       });
-      backoffMs = Math.min(backoffMs * 2, MAX_BACKOFF_MS);
+      backoffMs = nextDelayMs(backoffMs, MAX_BACKOFF_MS);
     }
   };
   for (const role of ROLES) roles.set(role, keep(role));

@@ -27,6 +27,7 @@ import type {
   Summary,
 } from "../activities/replication/replication.ts";
 import { poke, progress, QUEUES, stagingQueue, WORKFLOW_IDS } from "../temporal/messages.ts";
+import { nextDelayMs } from "../domain/backoff.ts";
 
 const control = proxyActivities<ReplicationActivities>({
   startToCloseTimeout: "60 s",
@@ -89,7 +90,7 @@ export async function artifactReplication(state: ReplicationState): Promise<void
     const watch = startWatch(at.generation);
     last = await execute({ ...at, cause: why }, executions, watch);
     const waitMs = pauseAfter(last, retryMs);
-    retryMs = last.failed > 0 ? Math.min(retryMs * 2, MAX_RETRY_MS) : FIRST_RETRY_MS;
+    retryMs = last.failed > 0 ? nextDelayMs(retryMs, MAX_RETRY_MS) : FIRST_RETRY_MS;
     setCurrentDetails(`execution ${executions}: ${last.state}, ${last.moved} transfers, ${last.failed} failed`);
     if (waitMs > 0) await condition(() => cause !== undefined || watch.reason !== undefined, waitMs);
     cause ??= watch.reason ?? (last.moved > 0 ? "after transfers" : undefined);

@@ -3,6 +3,7 @@
  * Between "it is about to be launched" and "it is launched" lies a request that may or may not have arrived; so a launch is
  * looked for before it is repeated, and repeated only when a request could no longer be on its way.
  */
+import { backoffDelayMs } from "../backoff.ts";
 
 export type JobFacts = {
   state: "waiting" | "launching" | "running" | "ended";
@@ -74,6 +75,6 @@ const MOST_PATIENCE_MS = 300_000;
 
 /** After the `tries`th failure (1 is the first); `askedMs`: what the other side asked for. */
 export function executorDelayMs(tries: number, askedMs: number | null): number {
-  const ours = Math.min(LONGEST_MS, FIRST_MS * 2 ** Math.min(tries - 1, 10));
+  const ours = backoffDelayMs(tries - 1, { firstMs: FIRST_MS, maxMs: LONGEST_MS });
   return askedMs === null ? ours : Math.min(MOST_PATIENCE_MS, Math.max(ours, askedMs));
 }

@@ -2,6 +2,7 @@
 import { notBefore } from "../rollout/attempt/evaluate-attempt.ts";
 import type { Goal } from "./goal.ts";
 import type { InstallFailure, Status } from "./state.ts";
+import { backoffDelayMs } from "../backoff.ts";
 
 export type HostFacts = {
   connected: boolean;
@@ -109,7 +110,7 @@ function fail(before: InstallFailure | null, version: string, error: string, now
   const earlier = before?.version === version ? before.count : 0;
   const namedMs = notBefore(error);
   const count = namedMs === undefined ? earlier + 1 : Math.max(1, earlier);
-  const delayMs = namedMs === undefined ? FIRST_RETRY_MS * 2 ** earlier : namedMs - nowMs;
+  const delayMs = namedMs === undefined ? backoffDelayMs(earlier, { firstMs: FIRST_RETRY_MS }) : namedMs - nowMs;
   const retryAtMs = nowMs + Math.min(LONGEST_RETRY_MS, Math.max(FIRST_RETRY_MS, delayMs));
   const failure = { version, count, error, retryAtMs };
   return { status: failedStatus(failure), failure };

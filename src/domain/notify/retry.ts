@@ -1,4 +1,5 @@
 /** When a delivery is tried again. Tries are counted, not time: while no worker lives nothing is given up. */
+import { backoffDelayMs } from "../backoff.ts";
 
 const FIRST_MS = 10_000;
 const LONGEST_MS = 30 * 60_000;
@@ -9,7 +10,7 @@ const MOST_PATIENCE_MS = 60 * 60_000;
 
 /** After the `attempt`th try (1 is the first) failed; `askedMs`: what the receiver asked for. */
 export function retryDelayMs(attempt: number, askedMs: number | null): number {
-  const ours = Math.min(LONGEST_MS, FIRST_MS * 2 ** Math.min(attempt - 1, 20));
+  const ours = backoffDelayMs(attempt - 1, { firstMs: FIRST_MS, maxMs: LONGEST_MS });
   return askedMs === null ? ours : Math.min(MOST_PATIENCE_MS, Math.max(ours, askedMs));
 }
 

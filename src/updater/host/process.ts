@@ -15,6 +15,7 @@ import { adaptedCommand, commandWithCopy } from "./adapted-command.ts";
 import { readEnvironmentFile } from "./environment.ts";
 import { endLeftovers, isCollectorOf, isCommand, listProcesses, treeOf, type HostProcess } from "./processes.ts";
 import type { Log, ServiceAccount, ServiceManager } from "./service.ts";
+import { nextDelayMs } from "../../domain/backoff.ts";
 
 export type ProcessManagerOptions = {
   command: readonly string[];
@@ -177,7 +178,7 @@ class ProcessManager implements ServiceManager {
     const restart = new AbortController();
     this.restart = restart;
     const waitMs = this.backoffMs;
-    this.backoffMs = Math.min(LONGEST_RESTART_MS, waitMs * 2);
+    this.backoffMs = nextDelayMs(waitMs, LONGEST_RESTART_MS);
     this.startAgain(waitMs, restart.signal).catch((error: unknown) => {
       if (restart.signal.aborted) return;
       this.options.log.error({ error: String(error) }, "the supervisor could not be started again");

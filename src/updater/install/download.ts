@@ -10,6 +10,7 @@ import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Files } from "../disk/files.ts";
 import { Spool } from "./spool.ts";
+import { backoffDelayMs } from "../../domain/backoff.ts";
 
 export type DownloadHeaders = readonly { key: string; value: string }[];
 export type Download = {
@@ -38,6 +39,7 @@ const MAX_NOT_FOUND = 3;
 /** Tries that a server may put off by 429 or 503. */
 const MAX_THROTTLED = 12;
 const LONGEST_THROTTLE_MS = 300_000;
+const LONGEST_OWN_THROTTLE_MS = 32_000;
 const FIRST_WAIT_MS = 500;
 const LONGEST_WAIT_MS = 15_000;
 
@@ -125,7 +127,7 @@ class Transfer {
     if (tries > (isAway ? MAX_AWAY : MAX_FRUITLESS))
       throw new StepError("download", `the download was cut: ${reason}`, cause);
     this.deps.log.info({ bytes: this.spool.bytes, reason }, "the download was cut; it goes on from here");
-    await this.wait(Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** (tries - 1)));
+    await this.wait(backoffDelayMs(tries - 1, { firstMs: FIRST_WAIT_MS, maxMs: LONGEST_WAIT_MS }));
     return false;
   }
 
@@ -194,7 +196,7 @@ class Transfer {
     if (statusCode === 404) {
       if (++this.notFound >= MAX_NOT_FOUND)
         throw new StepError("download", "the server does not have the archive (404)");
-      await this.wait(FIRST_WAIT_MS * 2 ** this.notFound);
+      await this.wait(backoffDelayMs(this.notFound, { firstMs: FIRST_WAIT_MS }));
       return "waited";
     }
     if ((statusCode === 401 || statusCode === 403) && JSON.stringify(this.download.headers()) !== this.sentHeaders)
@@ -262,7 +264,8 @@ class Transfer {
       ? Number(text) * 1_000
       : Date.parse(text) - Number(this.deps.clock.nowNanos() / 1_000_000n);
     // A server without its database asks for seconds, for minutes on end: the tries must outlast that.
-    const floor = Math.max(Number.isFinite(asked) ? asked : 0, FIRST_WAIT_MS * 2 ** Math.min(this.throttled, 6));
+    const ours = backoffDelayMs(this.throttled, { firstMs: FIRST_WAIT_MS, maxMs: LONGEST_OWN_THROTTLE_MS });
+    const floor = Math.max(Number.isFinite(asked) ? asked : 0, ours);
     await this.wait(Math.min(LONGEST_THROTTLE_MS, floor), 1);
     return "waited";
   }

@@ -7,6 +7,7 @@ import { answered, ApiProblem, NoAnswer, type Api, type Schemas } from "../../..
 import { ERRORS } from "../../../domain/errors.ts";
 import type { Context } from "../../command.ts";
 import { readReleaseFolder, type ReleaseFolder } from "./upload-folder.ts";
+import { nextDelayMs } from "../../../domain/backoff.ts";
 
 type Standing = Schemas["Upload"]["files"][number];
 type Report = (line: string) => void;
@@ -64,7 +65,7 @@ function addDelete(artifacts: Command, context: Context): void {
 /** The whole folder is a release afterwards. Retries resume from the bytes that the server has. */
 async function send(apis: Apis, folder: string, release: ReleaseFolder, report: Report): Promise<Schemas["Uploaded"]> {
   let best = -1;
-  for (let tries = 1, waitMs = FIRST_WAIT_MS; ; tries++, waitMs *= 2) {
+  for (let tries = 1, waitMs = FIRST_WAIT_MS; ; tries++, waitMs = nextDelayMs(waitMs)) {
     try {
       return await sendOnce(apis, folder, release, (received, line) => {
         if (received > best) [best, tries, waitMs] = [received, 0, FIRST_WAIT_MS];
