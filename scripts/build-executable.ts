@@ -42,12 +42,12 @@ const englishOnly: Plugin = {
 };
 
 /** Makes the executable in `folder`; the result is its path. */
-export async function buildExecutable(folder: string): Promise<string> {
+export async function buildExecutable(folder: string, entry = "src/bin/myriarch-updater.ts"): Promise<string> {
   const { version } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8")) as { version: string };
   await mkdir(folder, { recursive: true });
   const work = await mkdtemp(join(folder, ".build-"));
   try {
-    const packages = await bundle(join(work, "updater.cjs"));
+    const packages = await bundle(entry, join(work, "updater.cjs"));
     await writeFile(join(work, "version"), version);
     await writeFile(join(work, "licences"), await licencesOf(ROOT, packages));
     const program = join(work, "program");
@@ -68,10 +68,10 @@ export async function buildExecutable(folder: string): Promise<string> {
 }
 
 /** One script of everything that the program reaches; the result are the folders of the packages in it. */
-async function bundle(outfile: string): Promise<string[]> {
+async function bundle(entry: string, outfile: string): Promise<string[]> {
   const { metafile } = await build({
     absWorkingDir: ROOT,
-    entryPoints: ["src/bin/myriarch-updater.ts"],
+    entryPoints: [entry],
     bundle: true,
     platform: "node",
     target: "node24",

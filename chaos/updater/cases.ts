@@ -1,5 +1,5 @@
 /** Which runs the points of a scenario ask for, and how many ended in which way. */
-import type { FaultPoint } from "../../src/updater/fault-points.ts";
+import type { FaultPoint } from "../../test/support/fakes/fault-points.ts";
 import { FAULTS, OUTCOMES, type Case, type Fault, type Outcome, type Scenario } from "./scenario.ts";
 
 const NEEDS_SPACE = /^(?:before|half) (?:create|write|mkdir|symlink) /;

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import type { FaultPoint } from "../../src/updater/fault-points.ts";
+import type { FaultPoint } from "../../test/support/fakes/fault-points.ts";
 import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
 import { sha256, type Archive } from "../../test/support/worlds/updater-host.ts";
 import { BINARY, BY_HAND, collectorScript, SUPERVISOR_SCRIPT } from "./programs.ts";
@@ -108,7 +108,6 @@ export class ChaosHost {
     const env = {
       PATH: process.env["PATH"],
       NODE_COMPILE_CACHE: join(this.world.folder, "compiled"),
-      NODE_ENV: "test",
       ...(fault === undefined ? {} : { MYRIARCH_FAULT: fault, MYRIARCH_FAULT_FILE: join(this.root, "points") }),
     };
     const child = spawn(process.execPath, [this.world.program, command, "--config", join(this.root, "updater.yaml")], {

@@ -4,7 +4,7 @@
  */
 import { setTimeout } from "node:timers/promises";
 import { isOutcome, type UpdateAttempt } from "../../src/domain/update/health-report.ts";
-import type { FaultPoint } from "../../src/updater/fault-points.ts";
+import type { FaultPoint } from "../../test/support/fakes/fault-points.ts";
 import { ChaosHost, type Activation, type Ending } from "./host.ts";
 import { BY_HAND, FOLLOWING, HEALTHY, UNHEALTHY } from "./programs.ts";
 import type { World } from "./world.ts";

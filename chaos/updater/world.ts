@@ -26,6 +26,7 @@ import {
   type ArchiveServer,
 } from "../../test/support/worlds/updater-host.ts";
 import { BINARY, collectorScript, UNHEALTHY } from "./programs.ts";
+import { FAULTY_UPDATER } from "../../test/support/processes/updater-scripts.ts";
 
 /** Below the longest time that the updater waits for an answer. */
 const COLLECTOR_STARTS_MS = 4_500;
@@ -150,7 +151,7 @@ export class World {
     cpSync(join(ROOT, "package.json"), join(this.folder, "program/package.json"));
     const require = `import { createRequire } from "node:module"; const require = createRequire(import.meta.url);`;
     await build({
-      entryPoints: [join(ROOT, "src/bin/myriarch-updater.ts")],
+      entryPoints: [FAULTY_UPDATER],
       outfile: this.program,
       bundle: true,
       platform: "node",

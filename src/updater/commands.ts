@@ -12,6 +12,7 @@ import { handOverFirstProcess } from "./container/first-process.ts";
 import { addEnrollCommand } from "./enroll/command.ts";
 import { prepareSupervisor } from "./enroll/prepare-supervisor.ts";
 import { CannotStart } from "./disk/host-folder.ts";
+import type { CreatePorts } from "./host-ports.ts";
 import { installService } from "./setup/install-service.ts";
 import { namedFileWarnings } from "./setup/named-files.ts";
 import { recoverOnce, run, type RunOptions } from "./run.ts";
@@ -25,6 +26,7 @@ export type CommandContext = {
   /** How this program is started, for service files. */
   program: readonly string[];
   env: NodeJS.ProcessEnv;
+  createPorts?: CreatePorts | undefined;
   /** Aborted when the program is told to end. */
   signal: AbortSignal;
   /** Licence texts of what the executable holds; undefined when it runs from its source. */
@@ -161,10 +163,11 @@ async function showStatus(file: string, { json }: Options): Promise<number> {
   return status.unreadable.length === 0 ? 0 : 1;
 }
 
-function runOptions(settings: UpdaterSettings, configFile: string, { version, env }: CommandContext): RunOptions {
+function runOptions(settings: UpdaterSettings, configFile: string, context: CommandContext): RunOptions {
+  const { version, env, createPorts } = context;
   // standard output says only that we are ready
   const log = pino({ base: null, timestamp: pino.stdTimeFunctions.isoTime }, pino.destination({ dest: 2, sync: true }));
-  return { settings, configFile, version, log, env };
+  return { settings, configFile, version, log, env, createPorts };
 }
 
 async function runForever(file: string, context: CommandContext): Promise<number> {

@@ -8,7 +8,7 @@ import { isHanging, type StepTimes } from "../domain/update/step-limits.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { openContainer } from "./container/mode.ts";
 import { watchAdoptedConfig } from "./enroll/adopted-config.ts";
-import { hostPorts } from "./fault-points.ts";
+import { systemPorts, type CreatePorts } from "./host-ports.ts";
 import { lockFolder } from "./disk/folder-lock.ts";
 import { CannotStart, prepareFolder, tokenFileWarnings } from "./disk/host-folder.ts";
 import type { Log } from "./host/service.ts";
@@ -31,13 +31,14 @@ export type RunOptions = {
   version: string;
   log: Log;
   env: NodeJS.ProcessEnv;
+  createPorts?: CreatePorts | undefined;
 };
 
 /** Prepares folders and the lock. Throws `CannotStart` with what a person must mend. */
-async function open({ settings, configFile, log, env }: RunOptions) {
+async function open({ settings, configFile, log, createPorts }: RunOptions) {
   await prepareFolder(settings.stateDir, 0o700);
   await prepareFolder(settings.installDir, 0o755);
-  const ports = hostPorts(env, { state: settings.stateDir, install: settings.installDir });
+  const ports = createPorts?.({ state: settings.stateDir, install: settings.installDir }) ?? systemPorts;
   const lock = await lockFolder(settings.stateDir, ports.files);
   try {
     const noToken = await judgeToken({ settings, configFile, log });

@@ -16,7 +16,7 @@ import { createConfigHandover } from "./install/config-handover.ts";
 import type { UpdaterSettings } from "./config.ts";
 import type { Downloader } from "./install/download.ts";
 import type { Perform } from "./disk/effect.ts";
-import type { HostPorts } from "./fault-points.ts";
+import type { HostPorts } from "./host-ports.ts";
 import { readForeignFile, type Files } from "./disk/files.ts";
 import { findHolders } from "./host/ports.ts";
 import { followOutput, type FollowOutput } from "./container/supervisor-output.ts";

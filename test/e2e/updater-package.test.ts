@@ -54,6 +54,12 @@ const BARE = { PATH: "", NODE_OPTIONS: "--require /nowhere/to/be/found.cjs" };
 const bare = (...args: string[]) => spawnSync(built.path, args, { cwd: "/", env: BARE, encoding: "utf8" });
 
 describe("the executable, on a host without Node", () => {
+  it("contains no fault injection", () => {
+    const bytes = readFileSync(built.path);
+    expect(bytes.includes("prepare-supervisor")).toBe(true); // the script is stored as readable text
+    expect(bytes.includes("MYRIARCH_FAULT")).toBe(false);
+  });
+
   it("is one file that says its version, checks a configuration, judges a bundle and prints the licences", () => {
     expect(basename(built.path)).toMatch(/^myriarch-updater-\d+\.\d+\.\d+-\w+-\w+$/);
     expect(bare("--version")).toMatchObject({

@@ -2,7 +2,7 @@
 import { describe, it } from "vitest";
 import { enrolledHost, settled } from "./support/enrolled-host.ts";
 import { collectorConfig } from "./support/fleet.ts";
-import type { Host } from "./support/host.ts";
+import { DOWNLOADS, type Host } from "./support/host.ts";
 import { FIRST, WITHOUT_LIMITER, WITHOUT_RESOURCE, WITHOUT_RESOURCE_EXITS } from "./support/releases.ts";
 import { running } from "./support/running.ts";
 import { until } from "./support/server.ts";
@@ -14,9 +14,14 @@ const OLD_PAIR = { version: WITHOUT_LIMITER, processors: ["resource"] };
 const NEW_PAIR = { version: WITHOUT_RESOURCE, processors: ["memory_limiter"] };
 const SAVED_CONFIG = "/var/lib/opampsupervisor/last_recv_remote_config.dat";
 
-/** Until the next boot, the updater kills itself at this point of an update and is not restarted. */
+/** Until the next boot, the updater's test build runs, kills itself at this point of an update and is not restarted. */
 async function killUpdaterAt(host: Host, point: string): Promise<void> {
-  const dropIn = `[Service]\nRestart=no\nEnvironment=NODE_ENV=test "MYRIARCH_FAULT=kill:${point}"\n`;
+  const dropIn = `[Service]
+Restart=no
+Environment="MYRIARCH_FAULT=kill:${point}"
+ExecStart=
+ExecStart=${DOWNLOADS}/faulty-updater run --config /etc/myriarch/updater.yaml
+`;
   await host.write("/run/systemd/system/myriarch-updater.service.d/fault.conf", dropIn);
   await host.run("systemctl daemon-reload; systemctl restart myriarch-updater");
 }

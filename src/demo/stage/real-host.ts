@@ -28,6 +28,8 @@ export type RealHostOptions = {
   attributes: Readonly<Record<string, string>>;
   /** Default: the stand-in supervisor and the demo collector. */
   software?: HostSoftware;
+  /** Default: the released entry point. */
+  updaterScript?: string;
   /** Added to the updater's environment. */
   env?: Readonly<Record<string, string>>;
   /** Hears what a person should know of this host. */
@@ -85,7 +87,7 @@ export async function startRealHost(options: RealHostOptions): Promise<RealHost>
   const { updaterFile, paths, env } = await prepareRealHost(options);
   const updater = await startProgram({
     name: `host-${name}`,
-    script: programPath("myriarch-updater"),
+    script: options.updaterScript ?? programPath("myriarch-updater"),
     args: ["run", "--config", updaterFile],
     dataDir: options.dataDir,
     env,

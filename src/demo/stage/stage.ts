@@ -17,7 +17,14 @@ import { together } from "../../embedded/together.ts";
 import { openCredentials, type Credentials } from "./credentials.ts";
 import { prepareDepots, type Depots } from "./depots.ts";
 import { writeFileWhole } from "./files.ts";
-import { demoSoftware, FIRST_VERSION, opampOf, startRealHost, type RealHost } from "./real-host.ts";
+import {
+  demoSoftware,
+  FIRST_VERSION,
+  opampOf,
+  startRealHost,
+  type RealHost,
+  type RealHostOptions,
+} from "./real-host.ts";
 import { openDemoRepository, type DemoRepository } from "./repository.ts";
 import { prepareServer, type DemoServer } from "./server.ts";
 
@@ -155,7 +162,7 @@ export async function startHosts(stage: Stage, options: HostOptions = {}, signal
   const names = options.realHosts ?? demoHostNames(stage.services.folder.path);
   await together(
     [
-      ...names.map((name) => (it: AbortSignal) => startHost(stage, name, it)),
+      ...names.map((name) => (it: AbortSignal) => startHost(stage, name, { signal: it })),
       async (it) => stage.programs.set("sim", await startSimulator(stage, options.simArgs ?? [], it)),
     ],
     signal,
@@ -167,7 +174,11 @@ const demoHostNames = (dataDir: string): string[] =>
   existsSync(join(dataDir, "hosts", "real-1")) ? ["real-1", "real-2"] : ["demo-1", "demo-2"];
 
 /** Starts a demo host, for the first time or again: with the same folder, ports and identity. */
-export async function startHost(stage: Stage, name: string, signal?: AbortSignal): Promise<void> {
+export async function startHost(
+  stage: Stage,
+  name: string,
+  options: Pick<RealHostOptions, "signal" | "env" | "updaterScript"> = {},
+): Promise<void> {
   const { path, ports } = stage.services.folder;
   const folder = join(path, "hosts", name);
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -189,7 +200,7 @@ export async function startHost(stage: Stage, name: string, signal?: AbortSignal
     // The tour waits this timeout out for its bad release.
     software: { ...demoSoftware(FIRST_VERSION), healthTimeout: "10s" },
     log: stage.log,
-    signal,
+    ...options,
   });
   const others = stage.hosts.filter((one) => one.name !== name);
   stage.hosts.splice(0, Infinity, ...[...others, host].toSorted((a, b) => a.name.localeCompare(b.name)));

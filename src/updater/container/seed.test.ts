@@ -12,7 +12,7 @@ import {
   sha256,
   TestHost,
 } from "../../../test/support/worlds/updater-host.ts";
-import { portsOf, shorten } from "../fault-points.ts";
+import { portsOf, shorten } from "../../../test/support/fakes/fault-points.ts";
 import type { HostDeps } from "../install/install.ts";
 import { recover } from "../recovery/recover.ts";
 import { sweepState } from "../disk/state-file.ts";

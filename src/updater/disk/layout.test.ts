@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { EffectKind } from "./effect.ts";
-import { portsOf } from "../fault-points.ts";
+import { portsOf } from "../../../test/support/fakes/fault-points.ts";
 import { systemFiles, type Files } from "./files.ts";
 import { Layout, writeMarker } from "./layout.ts";
 

@@ -4,7 +4,7 @@ import { pino } from "pino";
 import { isUntestedSupervisor, TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
 import { systemClock } from "../clock.ts";
 import { compose } from "../wiring.ts";
-import { hostPorts } from "../fault-points.ts";
+import { systemPorts } from "../host-ports.ts";
 import { waitHealthy } from "../install/health.ts";
 import { prepareFolder } from "../disk/host-folder.ts";
 import { lookUpAccount } from "../host/process.ts";
@@ -126,8 +126,7 @@ const start = async ({ name }: Unit): Promise<string> => await systemctl("start"
 
 async function waitForCollector({ plan, timeoutMs, signal }: Run): Promise<void> {
   const { settings, supervisor } = plan;
-  const ports = hostPorts({}, { state: settings.stateDir, install: settings.installDir });
-  const { health, service } = compose(settings, pino({ enabled: false }), ports).host;
+  const { health, service } = compose(settings, pino({ enabled: false }), systemPorts).host;
   // Without repairs: one of them would move the adopted configuration aside, and the empty collector would pass.
   const { mending: _, ...deps } = health.deps;
   try {

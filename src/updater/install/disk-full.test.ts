@@ -17,7 +17,7 @@ import {
   type ArchiveServer,
 } from "../../../test/support/worlds/updater-host.ts";
 import type { EffectKind, Perform } from "../disk/effect.ts";
-import { portsOf } from "../fault-points.ts";
+import { portsOf } from "../../../test/support/fakes/fault-points.ts";
 import type { HostDeps } from "./install.ts";
 import { Layout } from "../disk/layout.ts";
 import { recover } from "../recovery/recover.ts";

@@ -14,6 +14,7 @@ import { startHost, startHosts, type Stage } from "../../../src/demo/stage/stage
 import { eventually } from "../../support/eventually.ts";
 import { myrctl } from "../../support/myrctl.ts";
 import { getFrom, OLD_HOST, untilConnected, UPGRADED_HOST } from "../support/installation.ts";
+import { FAULTY_UPDATER } from "../../support/processes/updater-scripts.ts";
 
 type Rollout = { fleet: string; n: number; state: string; counts: Record<string, number>; total: number };
 
@@ -113,10 +114,7 @@ export async function playScenario(stage: Stage): Promise<void> {
 
 /** Starts an updater that kills itself at that point. Start 1 of the supervisor is the first, 2 the swap, 3 the rollback. */
 async function startDoomed(stage: Stage, name: string, point: string): Promise<void> {
-  Object.assign(process.env, { NODE_ENV: "test", MYRIARCH_FAULT: `kill:${point}` });
-  await startHost(stage, name);
-  delete process.env["NODE_ENV"];
-  delete process.env["MYRIARCH_FAULT"];
+  await startHost(stage, name, { updaterScript: FAULTY_UPDATER, env: { MYRIARCH_FAULT: `kill:${point}` } });
 }
 
 async function keepInterrupted(stage: Stage, name: string): Promise<void> {

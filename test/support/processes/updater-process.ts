@@ -36,8 +36,8 @@ import type { SigningAuthority } from "../../../src/demo/signing/authority.ts";
 import { listProcesses, type HostProcess } from "../../../src/updater/host/processes.ts";
 import { lowPort } from "../low-port.ts";
 import { BINARY, makeArchive, packageOffer, type Archive, type ArchiveServer } from "../worlds/updater-host.ts";
+import { UPDATER, updaterScript } from "./updater-scripts.ts";
 
-const UPDATER = join(import.meta.dirname, "../../../src/bin/myriarch-updater.ts");
 const SUPERVISOR = join(import.meta.dirname, "../../../src/demo/host/supervisor.ts");
 /** Only a failure takes so long: on a machine with other work a host of three processes needs its time to start. */
 const DEADLINE_MS = 150_000;
@@ -199,8 +199,8 @@ export class ProcessHost {
   /** Starts the updater; resolves when it says that it is ready. It is killed at the named point (`fault-points.ts`). */
   async start(killedAt?: string): Promise<void> {
     const fault = killedAt === undefined ? {} : { MYRIARCH_FAULT: `kill:${killedAt}` };
-    const env = { ...this.env, NODE_ENV: "test", ...fault };
-    const [program = "", ...args] = this.command;
+    const env = { ...this.env, ...fault };
+    const [program = "", ...args] = this.command.map((word) => (word === UPDATER ? updaterScript(env) : word));
     const child = spawn(program, args, {
       env,
       stdio: ["ignore", "pipe", "pipe"],
@@ -233,8 +233,9 @@ export class ProcessHost {
   /** Runs the command `recover` to its end; it is killed at the named point. */
   async recover(killedAt?: string): Promise<{ code: number | null; signal: NodeJS.Signals | null; said: string }> {
     const fault = killedAt === undefined ? {} : { MYRIARCH_FAULT: `kill:${killedAt}` };
-    const [program = "", ...args] = this.command.map((word) => (word === "run" ? "recover" : word));
-    const env = { ...this.env, NODE_ENV: "test", ...fault };
+    const env = { ...this.env, ...fault };
+    const command = this.command.map((word) => (word === UPDATER ? updaterScript(env) : word));
+    const [program = "", ...args] = command.map((word) => (word === "run" ? "recover" : word));
     const child = spawn(program, args, { env, stdio: ["ignore", "pipe", "pipe"] });
     let said = "";
     child.stdout.on("data", (part: Buffer) => (said += part.toString()));

@@ -5,7 +5,6 @@ import { closeSync, existsSync, openSync } from "node:fs";
 import { copyFile, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { programPath } from "../../../src/demo/program.ts";
 import {
   currentVersion,
   prepareRealHost,
@@ -17,6 +16,7 @@ import { listProcesses, type HostProcess } from "../../../src/updater/host/proce
 import type { AgentRow, InteropServer } from "./interop-server.ts";
 import { eventually } from "../eventually.ts";
 import { realSoftware, type Peers } from "../processes/peers.ts";
+import { FAULTY_UPDATER, UPDATER, updaterScript } from "../processes/updater-scripts.ts";
 
 const WAIT_MS = 120_000;
 const APPLIED = 1;
@@ -58,7 +58,7 @@ export class InteropHost {
 
   /** Starts the updater, which starts the rest; `env` is added to its environment. */
   async start(env: Readonly<Record<string, string>> = {}): Promise<void> {
-    this.host = await startRealHost(this.real(env));
+    this.host = await startRealHost({ ...this.real(env), updaterScript: updaterScript(env) });
   }
 
   /**
@@ -75,7 +75,7 @@ export class InteropHost {
     const config = parse(await readFile(updaterFile, "utf8")) as object;
     await writeFile(updaterFile, stringify({ ...config, container: { imageDir } }), { mode: 0o600 });
     const log = openSync(this.containerLog, "a");
-    const command = [process.execPath, programPath("myriarch-updater"), "run", "--config", updaterFile];
+    const command = [process.execPath, UPDATER, "run", "--config", updaterFile];
     this.container = spawn("unshare", [...flags, ...command], {
       env: { ...process.env, ...env },
       stdio: ["ignore", log, log],
@@ -204,7 +204,7 @@ export class InteropHost {
 
   /** Supervisor and collector of this host, and nothing else of it. */
   async processes(): Promise<HostProcess[]> {
-    const isUpdater = (args: readonly string[]) => args.includes(programPath("myriarch-updater"));
+    const isUpdater = (args: readonly string[]) => args.includes(UPDATER) || args.includes(FAULTY_UPDATER);
     return (await listProcesses()).filter(
       ({ args }) => !isUpdater(args) && args.some((word) => word.startsWith(`${this.folder}/`)),
     );

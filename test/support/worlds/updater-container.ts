@@ -11,8 +11,8 @@ import { demoBinary, runningPlatform } from "../../../src/demo/host/binary.ts";
 import type { SigningAuthority } from "../../../src/demo/signing/authority.ts";
 import { BINARY, type ArchiveServer } from "./updater-host.ts";
 import { ProcessHost } from "../processes/updater-process.ts";
+import { updaterScript } from "../processes/updater-scripts.ts";
 
-const UPDATER = join(import.meta.dirname, "../../../src/bin/myriarch-updater.ts");
 const DEADLINE_MS = 120_000;
 const UNSHARE = ["--pid", "--fork", "--kill-child", "--mount-proc"];
 const AS_USER = ["--user", "--map-root-user"];
@@ -80,9 +80,9 @@ export class ContainerHost {
   }
 
   launch({ env = {}, before = [] }: StartOptions = {}): void {
-    const command = [...before, process.execPath, UPDATER, "run", "--config", this.host.config];
+    const command = [...before, process.execPath, updaterScript(env), "run", "--config", this.host.config];
     const child = spawn("unshare", [...(namespaceFlags ?? []), ...command], {
-      env: { ...process.env, NODE_ENV: "test", ...env },
+      env: { ...process.env, ...env },
       stdio: ["ignore", "pipe", "pipe"],
     });
     this.stdout = "";

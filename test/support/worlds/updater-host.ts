@@ -25,7 +25,7 @@ import { createJournal } from "../../../src/updater/recovery/attempt-journal.ts"
 import type { Clock } from "../../../src/updater/clock.ts";
 import { createConfigHandover } from "../../../src/updater/install/config-handover.ts";
 import { createDownloader } from "../../../src/updater/install/download.ts";
-import { portsOf, shorten } from "../../../src/updater/fault-points.ts";
+import { portsOf, shorten } from "../fakes/fault-points.ts";
 import { systemFiles, type Files } from "../../../src/updater/disk/files.ts";
 import type { ServiceManager } from "../../../src/updater/host/service.ts";
 import { signatureRule } from "../../../src/updater/wiring.ts";

@@ -2,14 +2,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { hostPorts, systemPorts, type FaultPoint } from "./fault-points.ts";
+import { faultyPorts, type FaultPoint } from "../../test/support/fakes/fault-points.ts";
+import { systemPorts } from "./host-ports.ts";
 
 let root: string;
 beforeEach(() => void (root = mkdtempSync(join(tmpdir(), "updater-faults-"))));
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const portsWith = (fault: string) =>
-  hostPorts({ NODE_ENV: "test", MYRIARCH_FAULT: fault, MYRIARCH_FAULT_FILE: join(root, "points") }, { state: root });
+  faultyPorts({ MYRIARCH_FAULT: fault, MYRIARCH_FAULT_FILE: join(root, "points") }, { state: root });
 const points = (): FaultPoint[] =>
   readFileSync(join(root, "points"), "utf8")
     .split("\n")
@@ -17,12 +18,8 @@ const points = (): FaultPoint[] =>
     .map((line) => JSON.parse(line) as FaultPoint);
 
 describe("fault points", () => {
-  it.each([
-    [{ MYRIARCH_FAULT: "kill:1" }],
-    [{ MYRIARCH_FAULT: "kill:1", NODE_ENV: "production" }],
-    [{ NODE_ENV: "test" }],
-  ])("are not there with %j: the ports are the system's own", (env) => {
-    expect(hostPorts(env, {})).toBe(systemPorts);
+  it("leave the system's ports alone when no fault is named", () => {
+    expect(faultyPorts({}, {})).toBe(systemPorts);
   });
 
   it.each(["", "kill", "kill:", "explode:3"])("refuse %j", (fault) => {

@@ -5,23 +5,13 @@
  *   MYRIARCH_FAULT   record | kill:AT | fail:AT | full:AT      AT: a number of the list, or a label (`after start#2`)
  *   MYRIARCH_FAULT_FILE   file that each point is appended to, a JSON line each
  *
- * Both count only with NODE_ENV=test; otherwise nothing is wrapped at all.
+ * Only the test entry point (`faulty-updater.ts`) reads them. The released updater does not contain this file.
  */
 import { appendFileSync } from "node:fs";
-import { performDirectly, type EffectKind, type Perform } from "./disk/effect.ts";
-import { performed, systemCalls } from "./disk/file-calls.ts";
-import { createFiles, systemFiles, type Files } from "./disk/files.ts";
-import type { ServiceManager } from "./host/service.ts";
-
-/** The ports through which a host is changed. */
-export type HostPorts = {
-  files: Files;
-  /** For what service managers do inside. */
-  perform: Perform;
-  service: (real: ServiceManager) => ServiceManager;
-};
-
-export const systemPorts: HostPorts = { files: systemFiles, perform: performDirectly, service: (real) => real };
+import type { EffectKind, Perform } from "../../../src/updater/disk/effect.ts";
+import { performed, systemCalls } from "../../../src/updater/disk/file-calls.ts";
+import { createFiles } from "../../../src/updater/disk/files.ts";
+import { systemPorts, type HostPorts } from "../../../src/updater/host-ports.ts";
 
 type Position = "before" | "half" | "after";
 /** One line of the list. */
@@ -49,8 +39,8 @@ const FAILURE: Record<EffectKind, { code: string; syscall: string; needsSpace: b
 };
 
 /** The ports as the environment asks for them. `folders` shortens paths in labels. Throws on a fault that is none. */
-export function hostPorts(env: NodeJS.ProcessEnv, folders: Readonly<Record<string, string>>): HostPorts {
-  const asked = env["NODE_ENV"] === "test" ? env["MYRIARCH_FAULT"] : undefined;
+export function faultyPorts(env: NodeJS.ProcessEnv, folders: Readonly<Record<string, string>>): HostPorts {
+  const asked = env["MYRIARCH_FAULT"];
   if (asked === undefined) return systemPorts;
   return portsOf(new FaultPoints(readFault(asked), folders, env["MYRIARCH_FAULT_FILE"]).perform);
 }

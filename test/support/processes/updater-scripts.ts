@@ -1,0 +1,9 @@
+/** The updater's two entry points. */
+import { join } from "node:path";
+
+export const UPDATER = join(import.meta.dirname, "../../../src/bin/myriarch-updater.ts");
+export const FAULTY_UPDATER = join(import.meta.dirname, "faulty-updater.ts");
+
+/** The released entry point, unless the environment asks for a fault. */
+export const updaterScript = (env: Readonly<NodeJS.ProcessEnv>): string =>
+  env["MYRIARCH_FAULT"] === undefined ? UPDATER : FAULTY_UPDATER;
