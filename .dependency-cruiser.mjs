@@ -10,8 +10,21 @@ const only = (name, from, allowed, comment) => ({
   to: { path: "^src/", pathNot: `^src/(${[from, ...allowed].join("|")})(/|\\.)` },
 });
 
+const never = (name, from, to, comment) => ({
+  name,
+  comment,
+  severity: "error",
+  from: { path: from, pathNot: "\\.test\\.ts$" },
+  to: { path: to },
+});
+
 export default {
   forbidden: [
+    never("activities-not-workflows", "^src/activities/", "^src/workflows/", "Names that both sides need belong in src/temporal/messages.ts."),
+    never("cli-not-activities", "^src/cli/", "^src/activities/", "Code that myrctl shares with the worker belongs in src/git or src/domain."),
+    never("production-not-demo", "^src/(?!demo/)", "^src/demo/", "The quickstart, its stand-ins and its signing authority are not part of any released program."),
+    never("production-not-embedded", "^src/(?!demo/|embedded/)", "^src/embedded/", "Only the demo and tests start PostgreSQL and Temporal locally."),
+    never("production-not-tests", "^src/", "^(test|chaos|bench)/", "Fault injection and other test code stay out of released programs: use a test entry point."),
     { name: "no-cycles", severity: "error", comment: "A cycle has no top to read from.", from: {}, to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } } },
     only("domain-decides", "domain", [], "Decisions are pure: they load no other storey."),
     {
@@ -45,13 +58,10 @@ export default {
     },
     only("client-is-shared", "client", ["domain/backoff"], "The web UI and myrctl load the client; it loads only the API's types and the backoff formula."),
     only("cli-column", "cli", ["client", "domain", "verify", "git"], "myrctl talks to the server through the API; it shares the validator and the reader of Git remotes."),
-    {
-      name: "tools-stay-tools",
-      severity: "error",
-      comment: "sim, demo and embedded are loaded by bin, tests, scripts and bench only.",
-      from: { path: "^src/(?!bin/|sim/|demo/|embedded/)", pathNot: "\\.test\\.ts$" },
-      to: { path: "^src/(sim|demo|embedded)/" },
-    },
+    only("git-is-shared", "git", ["domain"], "The worker and myrctl both read Git with it; it may load neither."),
+    only("temporal-is-shared", "temporal", ["domain"], "Workflows, activities and the API share these names; they may load none of them."),
+    never("simulator-is-a-tool", "^src/(?!bin/|sim/|demo/)", "^src/sim/", "Only its own entry point, the demo and tests load the simulator."),
+    never("server-is-a-root", "^src/(?!bin/|server/|demo/)", "^src/server/", "src/server wires the server's parts together; no part loads it."),
     {
       name: "pages-talk-to-the-api",
       comment: "Pages load nothing of the server: words and types only by `import type`, everything else comes by /api/v1.",
