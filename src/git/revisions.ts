@@ -3,7 +3,6 @@
  * borrowed. Both are read from a bare repository of ours in a temporary folder, by the code that reads the server's clone:
  * no work tree, no hook, nothing of the repository's own configuration.
  */
-import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -11,6 +10,7 @@ import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.t
 import { judgeBranch, judgeGitUrl, judgeRevision } from "../domain/gitops/remote-names.ts";
 import { localEnvironment, type GitCredentials } from "./environment.ts";
 import { fetchRefs } from "./fetch.ts";
+import { askGit } from "./local.ts";
 import { readFiles } from "./objects.ts";
 import { GitFailed, runGit } from "./process.ts";
 
@@ -166,16 +166,4 @@ async function askCommit(folder: string, revision: string, place: Place, options
   });
   if (!COMMIT.test(commit)) throw new GitFailed(`${revision} names no commit`);
   return commit;
-}
-
-/** What a git that talks to nobody answers. */
-function askGit(args: readonly string[], { folder, timeoutMs, signal }: Place): Promise<string> {
-  return new Promise((accept, reject) => {
-    const options = { cwd: folder, env: localEnvironment(), timeout: timeoutMs, signal };
-    execFile("git", args, options, (error, stdout, stderr) => {
-      if (error === null) accept(stdout.replace(/\n$/, ""));
-      else
-        reject(new GitFailed(stderr.trim().split("\n")[0] || `git cannot be run: ${error.message}`, { cause: error }));
-    });
-  });
 }

@@ -1,12 +1,11 @@
 /** The quickstart's Git remote: a local bare repository filled from `examples/quickstart`, and a clone to commit from. */
-import { execFile } from "node:child_process";
 import { cp, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { simpleGit, type SimpleGit } from "simple-git";
 import { parseDocument } from "yaml";
+import { failOnExitCode } from "../../git/local.ts";
 
-const run = promisify(execFile);
 const EXAMPLE = fileURLToPath(new URL("../../../examples/quickstart/", import.meta.url));
 
 export type DemoRepository = {
@@ -25,16 +24,13 @@ export type DemoRepository = {
 export async function openDemoRepository(folder: string): Promise<DemoRepository> {
   const bare = join(folder, "origin.git");
   const work = join(folder, "work");
-  const git = async (...args: string[]): Promise<string> => {
-    const { stdout } = await run("git", ["-C", work, ...IDENTITY, ...args], { env: gitEnv() });
-    return stdout.trim();
-  };
+  const git = async (...args: string[]): Promise<string> => await openGit(work).raw(args);
   if (!(await exists(join(folder, "ready")))) {
     await rm(folder, { recursive: true, force: true });
     await mkdir(folder, { recursive: true });
-    await run("git", ["init", "-q", "--bare", "-b", "main", bare], { env: gitEnv() });
+    await openGit(folder).init(true, ["-b", "main", bare]);
     await cp(EXAMPLE, work, { recursive: true });
-    await run("git", ["init", "-q", "-b", "main", work], { env: gitEnv() });
+    await openGit(work).init(["-b", "main"]);
     await git("remote", "add", "origin", bare);
     // The first revision has no fleet: hosts connect, belong to nobody, and are left alone. Then the fleet is committed.
     await git("add", "-A");
@@ -71,14 +67,19 @@ export async function editYaml(file: string, path: readonly (string | number)[],
   await writeFile(file, document.toString());
 }
 
-const IDENTITY = [
-  "-c",
-  "user.name=Demo Operator",
-  "-c",
-  "user.email=operator@example.com",
-  "-c",
-  "commit.gpgsign=false",
-];
+const IDENTITY = ["user.name=Demo Operator", "user.email=operator@example.com", "commit.gpgsign=false"];
+
+function openGit(baseDir: string): SimpleGit {
+  const env = gitEnv();
+  return simpleGit({
+    baseDir,
+    config: IDENTITY,
+    trimmed: true,
+    allowEnvironment: Object.keys(env),
+    errors: failOnExitCode,
+  }).env(env);
+}
+
 /** Nothing of the user's own Git configuration: the demo must behave the same everywhere. */
 const gitEnv = (): NodeJS.ProcessEnv => ({
   PATH: process.env["PATH"],
