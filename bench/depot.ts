@@ -42,14 +42,12 @@ try {
   }
   const sent = await sentByController(files);
   console.log(
-    `${FILES} artifacts of ${MIB} MiB onto two disks, ${ROUNDS} rounds by turns; other: cp, sha256sum and sync of the same bytes twice.`,
+    `${FILES} artifacts of ${MIB} MiB onto two disks, ${ROUNDS} alternating rounds; baseline: cp, sha256sum and sync of the same bytes twice.`,
   );
-  console.log(`Load average of the machine, this benchmark included: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
-  console.log(JSON.stringify(atLeastTimes("put", puts, SHARE, "MiB/s")));
-  console.log(JSON.stringify(atLeastTimes("copy from another node", copies, SHARE, "MiB/s")));
-  console.log(
-    JSON.stringify(atMost("bytes that the control plane sends for three copies", sent, MIN_COPIES, "× size")),
-  );
+  console.log(`Load average: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
+  console.log(JSON.stringify(atLeastTimes("upload", puts, SHARE, "MiB/s")));
+  console.log(JSON.stringify(atLeastTimes("copy from another depot", copies, SHARE, "MiB/s")));
+  console.log(JSON.stringify(atMost("server traffic for three copies", sent, MIN_COPIES, "× size")));
 } finally {
   await rm(root, { recursive: true, force: true });
 }

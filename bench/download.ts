@@ -69,15 +69,15 @@ async function main(): Promise<void> {
       const other = await curl(url, digest);
       if (k > 0) rounds.push({ ours, other });
     }
-    console.log(`${MB} MB from loopback, ${ROUNDS} rounds after one that only warms up.`);
-    console.log(`Load average of the machine, this benchmark included: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
+    console.log(`${MB} MB from loopback, ${ROUNDS} rounds after a warm-up.`);
+    console.log(`Load average: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
     const speeds = (of: (taken: Taken) => number) =>
       rounds.map(({ ours, other }) => ({ ours: MB / of(ours), other: MB / of(other) }));
     const byWall = speeds(({ wallS }) => wallS);
     const byCpu = speeds(({ cpuS }) => cpuS);
     console.log(JSON.stringify(atLeastTimes("download, hash and verify", byWall, SHARE, "MB/s")));
     // curl and sha256sum are two processes: where others want the processors too they get twice our share of them
-    console.log(JSON.stringify(atLeastTimes("the same by processor time", byCpu, SHARE, "MB per CPU s")));
+    console.log(JSON.stringify(atLeastTimes("the same, by CPU time", byCpu, SHARE, "MB per CPU s")));
   } finally {
     server.kill();
     await rm(root, { recursive: true, force: true });

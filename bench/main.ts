@@ -1,13 +1,13 @@
-/** `npm run bench [-- NAME…]`: each benchmark in a process of its own; a table for people, a JSON line per figure, benchmarks.md. */
+/** `npm run bench [-- NAME…]`: runs each benchmark in its own process, prints its figures, and updates benchmarks.md. */
 import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
 import { cpus } from "node:os";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { tableOf, type Figure } from "./report.ts";
+import { tableOf, withResults, type Figure } from "./report.ts";
 
 const run = promisify(execFile);
-/** The longest last: each section is kept as soon as it is measured. */
+/** Longest last. Each result is saved as soon as it is measured. */
 const NAMES = [
   "download",
   "depot",
@@ -27,13 +27,13 @@ const RESULTS = fileURLToPath(new URL("../docs/reference/benchmarks.md", import.
 const asked = process.argv.slice(2);
 const unknown = asked.filter((name) => !NAMES.some((known) => known === name));
 if (unknown.length > 0) {
-  console.error(`no benchmark ${unknown.join(", ")}; there are: ${NAMES.join(", ")}`);
+  console.error(`unknown benchmark ${unknown.join(", ")}; choose from: ${NAMES.join(", ")}`);
   process.exit(2);
 }
 for (const name of NAMES.filter((known) => asked.length === 0 || asked.includes(known))) {
-  // One that cannot run here (no Go, no Chromium) does not keep the others from it.
+  // A benchmark that cannot run here (no Go, no Chromium) does not stop the others.
   await measure(name).catch((error: Error) => {
-    console.error(`${name} was not measured, and its section of benchmarks.md stays as it is: ${error.message}`);
+    console.error(`${name} was not measured, and its results in benchmarks.md are unchanged: ${error.message}`);
     process.exitCode = 1;
   });
 }
@@ -44,20 +44,15 @@ async function measure(name: string): Promise<void> {
   const lines = stdout.split("\n").filter((line) => line !== "");
   const figures = lines.filter((line) => line.startsWith('{"name"')).map((line) => JSON.parse(line) as Figure);
   const notes = lines.filter((line) => !line.startsWith('{"name"'));
-  const section = [`## ${name}`, "", ...notes, "", tableOf(figures), ""].join("\n");
-  console.log(section);
+  if (figures.length === 0) throw new Error(notes.join(" "));
+  console.log([`## ${name}`, "", ...notes, "", tableOf(figures), ""].join("\n"));
   for (const figure of figures) console.log(JSON.stringify(figure));
-  await keep(name, section);
+  const load = notes.findLast((note) => note.startsWith("Load average")) ?? "";
+  const results = `${tableOf(figures)}\n\n${await describeRun()} ${load}`.trimEnd();
+  await writeFile(RESULTS, withResults(await readFile(RESULTS, "utf8"), name, results));
 }
 
-/** Replaces one section of benchmarks.md and leaves the others. */
-async function keep(name: string, section: string): Promise<void> {
-  const before = await readFile(RESULTS, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-    return "";
-  });
-  const others = before.split(/^(?=## )/m).filter((part) => part.startsWith("## ") && !part.startsWith(`## ${name}\n`));
-  const head = `# Results\n\nMeasured with \`npm run bench\` on ${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}. Absolute times differ between machines; ratios are of one run.\n\n`;
-  const parts = [...others, section].toSorted().map((part) => `${part.trimEnd()}\n`);
-  await writeFile(RESULTS, head + parts.join("\n"));
+async function describeRun(): Promise<string> {
+  const { stdout: commit } = await run("git", ["rev-parse", "--short", "HEAD"], { cwd: import.meta.dirname });
+  return `Commit ${commit.trim()}, ${cpus().length} cores (${cpus()[0]?.model}), Node.js ${process.version}.`;
 }

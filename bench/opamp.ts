@@ -24,7 +24,7 @@ const STORM_AGENTS = 2_000;
 const ACCEPT_RATE = 1_000;
 const INSPECT_PORT = 19_229;
 const KINDS = ["beat", "same", "changing"] as const;
-const NAMES = { beat: "heartbeats", same: "health reports, equal", changing: "health reports, changing" } as const;
+const NAMES = { beat: "heartbeats", same: "unchanged health", changing: "changing health" } as const;
 const WANTED = { beat: 1, same: 2, changing: 2 } as const;
 
 type Server = { name: string; pid: () => number; load: Talking };
@@ -66,7 +66,7 @@ async function measure(): Promise<void> {
   await ours.load.stop();
   await replicas.stop();
   await stormAtDefault(pool, { databaseUrl, temporalAddress }, token);
-  console.log(`Load average of the machine, this benchmark included: ${loadavg()[1]?.toFixed(1)}.`);
+  console.log(`Load average: ${loadavg()[1]?.toFixed(1)}.`);
 }
 
 function pidOf(replica: Replica): number {
@@ -96,9 +96,9 @@ async function connectOurs(pool: Pool, replica: Replica, token: string): Promise
   const seconds = (performance.now() - startedAt) / 1000;
   await collectGarbage(pidOf(replica), INSPECT_PORT);
   const perAgent = ((await residentKib(pidOf(replica))) - before) / AGENTS;
-  console.log(`${AGENTS} agents, acceptRate ${ACCEPT_RATE}; ${refused} times one was told to come again.`);
+  console.log(`${AGENTS} agents, acceptRate ${ACCEPT_RATE}; ${refused} connections were deferred.`);
   console.log(JSON.stringify(atMost(`${AGENTS} agents connected and described`, seconds, 30, "s")));
-  console.log(JSON.stringify(atMost("resident memory per agent, with 24 components", perAgent, 20, "KiB")));
+  console.log(JSON.stringify(atMost("memory per agent", perAgent, 20, "KiB")));
   return { name: "ours", pid: () => pidOf(replica), load };
 }
 
@@ -139,7 +139,7 @@ async function compare(ours: Server, others: readonly Server[]): Promise<void> {
     for (const { name } of others) {
       const pairs = rounds.map((rates) => ({ ours: rates["ours"] ?? 0, other: rates[name] ?? 0 }));
       const wanted = name === "floor" ? 1 : WANTED[kind];
-      console.log(JSON.stringify(atLeastTimes(`${NAMES[kind]}, against ${name}`, pairs, wanted, "k per CPU s")));
+      console.log(JSON.stringify(atLeastTimes(`${NAMES[kind]} vs. ${name}`, pairs, wanted, "k per CPU s")));
     }
   }
 }
@@ -152,10 +152,10 @@ async function storm(pool: Pool, replica: Replica, load: Talking, agents: number
   const { ms = Number.NaN, askedForAll = 0, bytes = 0, refused = 0 } = (await load.next()) as Record<string, number>;
   await allWritten(pool, agents);
   console.log(
-    `Storm of ${agents} ${how}: ${askedForAll} were asked for full state, ${bytes} bytes said in all, ${refused} times one was told to come again.`,
+    `Storm of ${agents} ${how}: ${askedForAll} were asked for full state, ${bytes} bytes sent, ${refused} connections were deferred.`,
   );
-  console.log(JSON.stringify(atMost(`${agents} agents back after kill -9, ${how}`, ms / 1000, 60, "s")));
-  console.log(JSON.stringify(atMost(`of these asked for full state`, (100 * askedForAll) / agents, 10, "%")));
+  console.log(JSON.stringify(atMost(`${agents} agents reconnect, ${how}`, ms / 1000, 60, "s")));
+  console.log(JSON.stringify(atMost(`share asked for full state`, (100 * askedForAll) / agents, 10, "%")));
 }
 
 async function stormAtDefault(

@@ -118,19 +118,15 @@ try {
   const perAgentMs = (agents: number): number => ((found.get(agents)?.changeS ?? 0) / agents) * 1000;
   console.log(JSON.stringify(atMost(`plan of ${most} agents`, found.get(most)?.changeS ?? 0, MAX_S, "s")));
   console.log(
-    JSON.stringify(
-      atMostTimes(`per agent, ${most} against ${least}`, perAgentMs(most), perAgentMs(least), GROWTH, "ms"),
-    ),
+    JSON.stringify(atMostTimes(`per agent, ${most} vs. ${least}`, perAgentMs(most), perAgentMs(least), GROWTH, "ms")),
   );
   for (const [i, larger] of SIZES.slice(1).entries())
     for (const [what, key] of [
       ["commit", "changeS"],
-      ["nothing changed", "idleS"],
+      ["no change", "idleS"],
     ] as const) {
       const at = (work = 0) => ({ work, cost: found.get(work)?.[key] ?? 0 });
-      console.log(
-        JSON.stringify(growthOf(`${what}, ${larger} against ${SIZES[i]} agents`, at(SIZES[i]), at(larger), "s")),
-      );
+      console.log(JSON.stringify(growthOf(`${what}, ${larger} vs. ${SIZES[i]} agents`, at(SIZES[i]), at(larger), "s")));
     }
 } finally {
   await services.stop();

@@ -1,4 +1,4 @@
-/** What a benchmark says: one row for people, one JSON line for programs. */
+/** Benchmark figures, and the tables of docs/reference/benchmarks.md that show them. */
 export type Figure = {
   name: string;
   ours: number;
@@ -54,7 +54,7 @@ export function atLeastTimes(
 }
 
 export type Sized = { work: number; cost: number };
-/** Wherever work grows tenfold its cost may grow elevenfold (design/targets). */
+/** When the work grows tenfold, its cost may grow elevenfold. */
 const MOST_PER_TENFOLD = 11;
 
 /** The cost at one size against that at a smaller one. */
@@ -72,12 +72,21 @@ export function median(values: readonly number[]): number {
 
 const round = (value: number): number => Math.round(value * 100) / 100;
 
+const TABLE_HEAD = "| Figure | Result | Baseline | Ratio | Target |";
+
+function rowOf({ name, ours, other, ratio, unit, target, ok }: Figure): string {
+  const cells = [name, `${ours} ${unit}`, other ?? "", ratio ?? "", ok ? target : `${target}, **missed**`];
+  return `| ${cells.join(" | ")} |`;
+}
+
 export const tableOf = (figures: readonly Figure[]): string =>
-  [
-    "| figure | ours | against | ratio | unit | work × | cost × per tenfold work | target | |",
-    "|---|---:|---:|---:|---|---:|---:|---|---|",
-    ...figures.map(
-      (it) =>
-        `| ${it.name} | ${it.ours} | ${it.other ?? ""} | ${it.ratio ?? ""} | ${it.unit} | ${it.growth?.work ?? ""} | ${it.growth?.perTenfold ?? ""} | ${it.target} | ${it.ok ? "met" : "**missed**"} |`,
-    ),
-  ].join("\n");
+  [TABLE_HEAD, "|---|---:|---:|---:|---|", ...figures.map(rowOf)].join("\n");
+
+/** Replaces one section's results, which run from its table to its end. The method above the table stays. */
+export function withResults(page: string, name: string, results: string): string {
+  const parts = page.split(/^(?=## )/m);
+  const index = parts.findIndex((part) => part.startsWith(`## ${name}\n`));
+  const [method, table] = parts[index]?.split(TABLE_HEAD) ?? [];
+  if (table === undefined) throw new Error(`the page has no section "${name}" with a table`);
+  return `${parts.with(index, `${method}${results}\n\n`).join("").trimEnd()}\n`;
+}

@@ -61,9 +61,7 @@ function reportGrowth(small: Measured, large: Measured): void {
   ] as const) {
     const sized = (it: Measured) => ({ work: it.hosts, cost: it[unit] });
     console.log(
-      JSON.stringify(
-        growthOf(`${what}, ${large.hosts} against ${small.hosts} hosts`, sized(small), sized(large), unit),
-      ),
+      JSON.stringify(growthOf(`${what}, ${large.hosts} vs. ${small.hosts} hosts`, sized(small), sized(large), unit)),
     );
   }
 }
@@ -97,7 +95,7 @@ async function measure(hosts: number): Promise<Measured> {
     report(hosts, wallMs);
     const events = await reportHistories(stage, hosts);
     const load = loadavg()[0] ?? 0;
-    console.log(`Load average of the machine, this benchmark included: ${load.toFixed(1)}.`);
+    console.log(`Load average: ${load.toFixed(1)}.`);
     return { hosts, seconds: wallMs / 1000, events };
   } finally {
     await stage.stop();
@@ -140,7 +138,7 @@ async function rollOut(at: Stage, api: TourApi, hosts: number, version: string):
   controlMs = performance.now() - asked;
   await api.control("demo", 1, "resume", {});
   await until("succeeded", async () => (await api.rollout("demo", 1)).state === "succeeded", PATIENTLY);
-  console.log(JSON.stringify(atMost(`${hosts} hosts: pause answered in the last wave`, controlMs, 1_000, "ms")));
+  console.log(JSON.stringify(atMost(`${hosts} hosts: response to a pause`, controlMs, 1_000, "ms")));
   return performance.now() - startedAt;
 }
 
@@ -153,9 +151,7 @@ function report(hosts: number, wallMs: number): void {
   console.log(
     `${hosts} hosts, waves of ${sizes.join(", ")}, ${cap} at a time. Ideal = ${batches} batches × (${HOST_MS} ms on the host + ${HEALTH_WAIT_MS} ms health wait) = ${idealMs / 1000} s.`,
   );
-  console.log(
-    JSON.stringify(atMostTimes(`${hosts} hosts: rollout wall time`, wallMs / 1000, idealMs / 1000, 1.15, "s")),
-  );
+  console.log(JSON.stringify(atMostTimes(`${hosts} hosts: wall time`, wallMs / 1000, idealMs / 1000, 1.15, "s")));
 }
 
 /** Resolves with the events of the longest. */
@@ -171,7 +167,7 @@ async function reportHistories(at: Stage, hosts: number): Promise<number> {
     bytes = Math.max(bytes, size);
   }
   await connection.close();
-  console.log(JSON.stringify(atMost(`${hosts} hosts: events in the longest history`, events, 4_000, "events")));
-  console.log(JSON.stringify(atMost(`${hosts} hosts: bytes of the largest history`, bytes / 1024 ** 2, 4, "MB")));
+  console.log(JSON.stringify(atMost(`${hosts} hosts: longest history`, events, 4_000, "events")));
+  console.log(JSON.stringify(atMost(`${hosts} hosts: largest history`, bytes / 1024 ** 2, 4, "MB")));
   return events;
 }

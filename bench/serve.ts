@@ -68,13 +68,13 @@ async function measure(): Promise<void> {
   }
   const growth = ((await peakKib(pid)) - before) / 1_024;
   console.log(
-    `${MIB} MiB from one depot to ${HOSTS} clients at once, ${ROUNDS} rounds by turns; other: ${other.name}.`,
+    `${MIB} MiB from one depot to ${HOSTS} clients at once, ${ROUNDS} alternating rounds; baseline: ${other.name}.`,
   );
-  console.log(`Load average of the machine, this benchmark included: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
-  console.log(JSON.stringify(atLeastTimes(`served to ${HOSTS} at once`, rounds, SHARE, "MiB/s")));
-  console.log(JSON.stringify(atMost("most memory above that of before", growth, GROWTH_MIB, "MiB")));
+  console.log(`Load average: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
+  console.log(JSON.stringify(atLeastTimes(`throughput to ${HOSTS} clients`, rounds, SHARE, "MiB/s")));
+  console.log(JSON.stringify(atMost("peak memory growth", growth, GROWTH_MIB, "MiB")));
   const large = sized(HOSTS, median(rounds.map(({ ours }) => ours)));
-  console.log(JSON.stringify(growthOf(`${HOSTS} against ${few.length} at once`, small, large, "s")));
+  console.log(JSON.stringify(growthOf(`time, ${HOSTS} vs. ${few.length} clients`, small, large, "s")));
 }
 
 async function store(depot: DepotProcess, file: string, sha256: string, size: number): Promise<void> {

@@ -21,8 +21,8 @@ try {
   const wholeS = (performance.now() - startedAt) / 1000;
   const seconds = Number(/succeeded ([\d.]+) s/.exec(said)?.[1]);
   if (code !== 0 || !Number.isFinite(seconds)) throw new Error(`the quickstart ended with ${code}:\n${said}`);
-  console.log(`62 hosts, three waves, one approval given at once; start to end of everything ${wholeS.toFixed(1)} s.`);
-  console.log(JSON.stringify(atMost("first rollout succeeded after the start", seconds, TARGET_S, "s")));
+  console.log(`62 hosts, three waves, one immediate approval; total run time ${wholeS.toFixed(1)} s.`);
+  console.log(JSON.stringify(atMost("time to the first successful rollout", seconds, TARGET_S, "s")));
 } finally {
   await rm(dataDir, { recursive: true, force: true });
 }

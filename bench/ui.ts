@@ -51,8 +51,8 @@ async function measure(world: PagesWorld): Promise<void> {
     `${LIVE_S} s with one report a second, scrolling meanwhile: ${tasks.length} tasks over 50 ms: ${inMs(tasks)}.`,
   );
   console.log(JSON.stringify(atMost(`first useful paint, ${TARGETS} targets`, median(paints), 2_000, "ms")));
-  console.log(JSON.stringify(atMost("filter, from the key to the rows", median(filters), 100, "ms")));
-  console.log(JSON.stringify(atMost("longest task while live", Math.max(0, ...tasks), 200, "ms")));
+  console.log(JSON.stringify(atMost("filter, from keypress to rows", median(filters), 100, "ms")));
+  console.log(JSON.stringify(atMost("longest task during live updates", Math.max(0, ...tasks), 200, "ms")));
 }
 
 function inMs(values: readonly number[]): string {

@@ -42,7 +42,7 @@ const archives = await serveArchives(releases);
 try {
   await compareDowntime();
   for (const kind of ["executable", "plain Node"] as const) await measureRest(kind);
-  console.log(`Load average of the machine, this benchmark included: ${loadavg()[0]?.toFixed(1)}.`);
+  console.log(`Load average: ${loadavg()[0]?.toFixed(1)}.`);
 } finally {
   await archives.close();
   removeAuthority(authority);
@@ -90,10 +90,10 @@ async function compareDowntime(): Promise<void> {
     await stopByHand(supervisor);
     const more = median(ours) - median(others);
     console.log(
-      `Collector away in an update ${seconds(ours)}, by hand ${seconds(others)} (medians of ${ROUNDS} rounds in turn: ` +
+      `Collector downtime in an update ${seconds(ours)}, by hand ${seconds(others)} (medians of ${ROUNDS} rounds in turn: ` +
         `${median(ours).toFixed(2)} and ${median(others).toFixed(2)} s). Demo supervisor and collector, manager process.`,
     );
-    say(atMost("collector away in an update, beyond stop and start by hand", more, LONGER_S, "s"));
+    say(atMost("collector downtime beyond a manual restart", more, LONGER_S, "s"));
   } finally {
     await updated.destroy();
     await byHand.destroy();
@@ -153,17 +153,17 @@ async function measureRest(kind: "executable" | "plain Node"): Promise<void> {
     await host.start();
     await host.opamp.until("collector", () => host.reportedVersion === "0.160.0");
     await delay(SETTLE_MS);
-    say(atMost(`memory at rest, ${kind}`, rssMib(pidOf(host)), REST_MIB, "MiB"));
+    say(atMost(`idle memory, ${kind}`, rssMib(pidOf(host)), REST_MIB, "MiB"));
     const before = cpuSeconds(pidOf(host));
     await delay(REST_MS);
     const percent = ((cpuSeconds(pidOf(host)) - before) / (REST_MS / 1_000)) * 100;
-    say(atMost(`CPU at rest, ${kind}, the watchdog's messages included`, percent, REST_CPU_PERCENT, "% of a core"));
+    say(atMost(`idle CPU, ${kind}`, percent, REST_CPU_PERCENT, "% of a core"));
     const [release] = releases;
     if (release === undefined) throw new Error("there is no release");
     host.offer(release);
     await host.attemptEnds("succeeded", release.version);
     await delay(SETTLE_MS);
-    say(atMost(`memory at rest after an update, ${kind}`, rssMib(pidOf(host)), REST_MIB, "MiB"));
+    say(atMost(`idle memory after an update, ${kind}`, rssMib(pidOf(host)), REST_MIB, "MiB"));
   } finally {
     listening?.close();
     await host.destroy();

@@ -67,16 +67,16 @@ async function main(): Promise<void> {
     );
     say(atMost("peak memory", median(rounds.map(({ ours }) => ours.peakMib)), MAX_MIB, "MiB"));
     const [warm, cold] = [seconds((it) => it.judge.warmMs), seconds((it) => it.judge.coldMs)];
-    say(atMostTimes("one changed file, the server's judge", warm, cold, ONE_FILE_SHARE, "s"));
+    say(atMostTimes("one changed file, on the server", warm, cold, ONE_FILE_SHARE, "s"));
     const big = await timed([MYRCTL, "validate", largest.folder]).catch((error: unknown) => {
       // a machine that is too slow runs over the budget: that is a figure, not a fault of the benchmark
       if (!/time_budget_exceeded/.test((error as { stdout?: string }).stdout ?? "")) throw error;
       return undefined;
     });
-    say(atMost("the largest repository, cold", (big?.ms ?? Number.POSITIVE_INFINITY) / 1000, LARGEST_S, "s"));
+    say(atMost("largest repository, no cache", (big?.ms ?? Number.POSITIVE_INFINITY) / 1000, LARGEST_S, "s"));
     const small = { work: usual.mib, cost: seconds((it) => it.ours.ms) };
     if (big !== undefined)
-      say(growthOf("the largest against the usual", small, { work: largest.mib, cost: big.ms / 1000 }, "s"));
+      say(growthOf("largest vs. usual repository", small, { work: largest.mib, cost: big.ms / 1000 }, "s"));
     if (big === undefined) console.log("The largest repository ran over its time budget.");
     else console.log(`The largest repository took ${Math.round(big.peakMib)} MiB at most.`);
   } finally {
