@@ -16,9 +16,7 @@ const PARTS = {
 const [part = "", ...args] = process.argv.slice(2);
 const run = Object.hasOwn(PARTS, part) ? PARTS[part as keyof typeof PARTS] : undefined;
 if (run === undefined) {
-  console.error(
-    `which part? There are: ${Object.keys(PARTS).join(", ")}\n${UPDATER_USAGE}\n${DEPOT_USAGE}\n${ROLLOUT_USAGE}`,
-  );
+  console.error(`Choose a part: ${Object.keys(PARTS).join(", ")}\n${UPDATER_USAGE}\n${DEPOT_USAGE}\n${ROLLOUT_USAGE}`);
   process.exitCode = 2;
 } else {
   process.exitCode = await run(args);

@@ -47,7 +47,7 @@ try {
   if (existsSync(DIST)) await rm(DIST, { recursive: true });
   await rename(NEXT, DIST);
 } catch (error) {
-  console.error(`the pages were not built: ${error instanceof Error ? error.message : String(error)}`);
+  console.error(`the web UI build failed: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 1;
 } finally {
   await rm(NEXT, { recursive: true, force: true });

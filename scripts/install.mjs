@@ -20,7 +20,7 @@ export async function ensureInstalled(root) {
   if (stampFits(root)) return;
   mkdirSync(join(root, ".myriarch"), { recursive: true });
   const held = await lock(join(root, ".myriarch", "install.lock"), "npm ci", ({ pid }) =>
-    say(`another start is installing the packages (process ${pid}); waiting for it`),
+    say(`another launcher is installing the packages (process ${pid}); waiting for it`),
   );
   try {
     if (stampFits(root)) return;
@@ -71,7 +71,7 @@ const isForHere = ({ os = [], cpu = [], libc }) =>
   os.includes(process.platform) && cpu.includes(process.arch) && libc === undefined;
 
 function runNpmCi(root) {
-  say("installing the packages of package-lock.json (npm ci), once …");
+  say("installing dependencies (npm ci) …");
   return new Promise((resolve, reject) => {
     // Warnings would be dozens of lines about the Node that npm runs on, which is not the one that runs us.
     const npm = spawn("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], {
@@ -80,7 +80,7 @@ function runNpmCi(root) {
     });
     npm.once("error", (error) => reject(new InstallError(`npm cannot be started: ${error.message}`)));
     npm.once("exit", (code, signal) =>
-      code === 0 ? resolve() : reject(new InstallError(`npm ci failed (${signal ?? code}); its own lines are above`)),
+      code === 0 ? resolve() : reject(new InstallError(`npm ci failed (${signal ?? code}); see its output above`)),
     );
   });
 }

@@ -42,7 +42,7 @@ export async function launch(program, args) {
     throw error;
   }
   if (WITH_PAGES.includes(program) && !(await ensureWebBuilt(ROOT)))
-    say("the pages were not built from these sources; the server says so, its API is not affected");
+    say("the web UI could not be built; the API works without it");
   run(file, args);
 }
 
@@ -55,7 +55,7 @@ function usage(program) {
   const binFolder = join(ROOT, "src", "bin");
   const bins = existsSync(binFolder) ? readdirSync(binFolder).filter((name) => /^[\w-]+\.ts$/.test(name)) : [];
   const names = [...Object.keys(OTHER_PROGRAMS), ...bins.map((name) => name.slice(0, -3))].join(", ");
-  return `${program === undefined ? "which program?" : `there is no program "${program}".`} One of: ${names}`;
+  return `${program === undefined ? "no program given." : `unknown program "${program}".`} One of: ${names}`;
 }
 
 function run(file, args) {

@@ -35,12 +35,12 @@ export async function ensureWebBuilt(root, signal) {
   const canBuild = existsSync(join(root, "node_modules", "vite", "package.json"));
   if (!canBuild) return false;
   mkdirSync(join(root, ".myriarch"), { recursive: true });
-  const held = await lock(join(root, ".myriarch", "web.lock"), "build of the pages", ({ pid }) =>
-    say(`another start is building the pages (process ${pid}); waiting for it`),
+  const held = await lock(join(root, ".myriarch", "web.lock"), "web UI build", ({ pid }) =>
+    say(`another launcher is building the web UI (process ${pid}); waiting for it`),
   );
   try {
     if (stampOf(root) === sourcesOf(root)) return true;
-    say("building the pages of web/, once …");
+    say("building the web UI …");
     return await runBuild(root, signal);
   } finally {
     held.release();

@@ -13,7 +13,7 @@ import { SCENARIOS, type Scenario } from "./scenarios.ts";
 import { Stage, type Counted } from "./stage.ts";
 
 export const DEPOT_USAGE = `chaos depot [--scenario NAME]… [--seed N --seconds S] [--runs N] [--nodes N] [--artifacts N] [--kib N]
-  without --seconds every scenario has all its runs; with it, rounds of all scenarios until the time is over
+  Without --seconds, each scenario runs its full number of runs. With it, all scenarios repeat until the time is up.
   scenarios: ${SCENARIOS.map(({ name, runs }) => `${name} (${runs})`).join(", ")}`;
 
 const OPTIONS = {
@@ -48,8 +48,8 @@ export async function chaosDepot(args: readonly string[]): Promise<number> {
 
 function problemOf({ scenario, nodes }: Options): string | undefined {
   const unknown = scenario?.find((asked) => !SCENARIOS.some(({ name }) => name === asked));
-  if (unknown !== undefined) return `there is no scenario ${unknown}`;
-  return Number(nodes) < 4 ? "--nodes must be at least 4: three copies, and one more" : undefined;
+  if (unknown !== undefined) return `unknown scenario ${unknown}`;
+  return Number(nodes) < 4 ? "--nodes must be at least 4 (three copies and a spare node)" : undefined;
 }
 
 /** PostgreSQL and Temporal of its own, ended and removed after. */
@@ -132,6 +132,6 @@ class Tally {
       return `  ${name}: ${runs} runs, ${counts} (${(ms / runs / 1_000).toFixed(1)} s per run)`;
     });
     const size = `${scale.nodes} nodes × 2 disks, ${scale.artifacts} artifacts of ${scale.bytes / 1_024} KiB`;
-    return [`${size}: ${this.runs} runs made`, ...lines].join("\n");
+    return [`${size}: ${this.runs} runs completed`, ...lines].join("\n");
   }
 }

@@ -58,7 +58,7 @@ function demandPutOnce(stage: Stage): void {
     const puts = control.passed.flatMap(({ method, path, sent }) =>
       method === "PUT" && sent > 0 ? (/^\/artifacts\/([0-9a-f]{64})/.exec(path)?.[1] ?? []) : [],
     );
-    demand(new Set(puts).size === puts.length, `${nodeId} was put an artifact twice`);
+    demand(new Set(puts).size === puts.length, `${nodeId} received an artifact twice`);
   }
 }
 
@@ -80,9 +80,9 @@ async function cuts(stage: Stage, seed: number): Promise<Counted> {
   } finally {
     for (const { control } of stage.nodes) control.cutAfter = () => undefined;
   }
-  demand(left.size === 0, `${left.size} artifacts were not cut`);
+  demand(left.size === 0, `${left.size} transfers were not interrupted`);
   const share = stage.sentBytes() / (MIN_COPIES * stage.scale.artifacts * stage.scale.bytes);
-  demand(share <= MORE_WITH_CUTS, `the control plane sent ${share.toFixed(3)} of what it had to`);
+  demand(share <= MORE_WITH_CUTS, `the control plane sent ${share.toFixed(3)} of the expected bytes`);
   await stage.demandEverywhere("after cuts");
   return {
     cuts: stage.scale.artifacts,
@@ -135,7 +135,7 @@ async function dead(stage: Stage, seed: number): Promise<Counted> {
     for (const [i, { depot }] of away.entries()) if (i % 2 === 0) await depot.start();
   }
   const { did } = await stage.execute();
-  demand(did.failed === 0 && did.skipped.length === 0, "nodes that are back were not served");
+  demand(did.failed === 0 && did.skipped.length === 0, "nodes that came back received no copies");
   await stage.demandEverywhere("after dead nodes came back");
   return { "dead nodes": count };
 }

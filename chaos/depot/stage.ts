@@ -112,7 +112,7 @@ export class Stage {
   async until(what: string, holds: () => Promise<boolean>): Promise<void> {
     for (const end = performance.now() + SETTLE_MS; performance.now() < end; await delay(100))
       if (await holds()) return;
-    throw new Breach(`not within ${SETTLE_MS} ms: ${what}`);
+    throw new Breach(`timed out after ${SETTLE_MS} ms: ${what}`);
   }
 }
 
@@ -162,7 +162,10 @@ export function demandOneExecution(
 
 /** What was staged is there after the first execution; the second moves nothing and releases all of it. */
 export async function demandRelease(world: ReplicationWorld, scale: Scale): Promise<void> {
-  demand((await world.staged()).length === scale.artifacts, "staged copies went before they were listed");
+  demand(
+    (await world.staged()).length === scale.artifacts,
+    "staged copies were released before the depots listed them",
+  );
   const second = await world.execute();
   demand(second.did.puts + second.did.copies + second.did.failed === 0, "the second execution moved something");
   demand(second.released === scale.artifacts, `${second.released} of ${scale.artifacts} staged copies were released`);

@@ -8,10 +8,10 @@ import { runRound } from "./round.ts";
 import { openStage, type Part } from "./stage.ts";
 
 export const ROLLOUT_USAGE = `chaos rollout|system [--rounds N] [--seed N --seconds S] [--hosts N] [--cap N] [--keep]
-  each round rolls out a commit while API, worker, Temporal and PostgreSQL are killed and somebody pauses; round i has seed N + i
-  system adds three demo hosts, kills of depots, updaters and supervisors, a bad network, outages of minutes,
-  freezes and unrelated commits
-  with --seconds no round begins after that time; --keep leaves the data folder with all logs`;
+  Each round rolls out a commit while an operator pauses it and the API, worker, Temporal and PostgreSQL are killed.
+  Round i uses seed N + i. "system" adds three demo hosts, kills of depots, updaters and supervisors, network faults,
+  outages of several minutes, freezes and unrelated commits.
+  With --seconds, no round starts after that time. --keep keeps the data folder with all logs.`;
 
 const OPTIONS = {
   rounds: { type: "string", default: "30" },
@@ -83,7 +83,7 @@ function textOf(done: readonly Done[]): string {
   const updates = done.reduce((sum, round) => sum + round.updates, 0);
   const notes = done.flatMap((round) => round.notes).toSorted();
   return [
-    `${done.length} rounds made (${seconds.toFixed(1)} s per round), ${updates} updates of hosts`,
+    `${done.length} rounds completed (${seconds.toFixed(1)} s per round), ${updates} host updates`,
     ...Array.from(
       Map.groupBy(notes, (what) => what),
       ([what, { length }]) => `${String(length).padStart(6)} × ${what}`,

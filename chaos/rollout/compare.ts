@@ -38,7 +38,7 @@ export async function compareRows(
 
 function aboutEnd({ state, reason, holds, ending }: Rollout): string[] {
   const isGood = state === "succeeded" && Object.keys(holds).length === 0 && ending === null;
-  return isGood ? [] : [`the rollout is ${state} (${reason}), held by ${Object.keys(holds).join(", ") || "nothing"}`];
+  return isGood ? [] : [`the rollout is ${state} (${reason}), holds: ${Object.keys(holds).join(", ") || "none"}`];
 }
 
 function aboutCounts({ counts, total, waves }: Rollout, targets: readonly Target[]): string[] {
@@ -72,7 +72,7 @@ function aboutTargets(targets: readonly Target[], { expected, realSpans }: Round
   const byName = new Map(targets.map((target) => [target.hostName, target]));
   const complaints = expected.flatMap(({ host, fails }): string[] => {
     const target = byName.get(host);
-    if (target === undefined) return [`${host} is no target`];
+    if (target === undefined) return [`${host} is not a target`];
     const wanted = fails ? "rolled_back" : "succeeded";
     const attempts = target.attempts.length;
     return [
@@ -87,7 +87,7 @@ function aboutTargets(targets: readonly Target[], { expected, realSpans }: Round
 /** `succeeded` is said of a host that is at the goal, and anything else only of one that was hit. */
 function aboutRealTarget(story: HostStory, targets: readonly Target[], goal: Goal): string[] {
   const target = targets.find(({ hostName }) => hostName === story.host);
-  if (target === undefined) return isAt(story.before, goal) ? [] : [`${story.host} is no target`];
+  if (target === undefined) return isAt(story.before, goal) ? [] : [`${story.host} is not a target`];
   const { phase, why } = target;
   const hasFailed = phase === "failed" || phase === "rolled_back";
   const isTrue = phase === "succeeded" ? isAt(story.after, goal) : hasFailed && wasHit(story);
@@ -100,7 +100,7 @@ async function aboutRest({ pool, api }: Stage, n: number): Promise<string[]> {
   const held = (await api.fleet(FLEET))?.held;
   return [
     ...(rows.length === 0 ? [] : [`${rows.length} offers are open after rollout ${n} has ended`]),
-    ...(held === null ? [] : [`the fleet is held: ${held?.sentence ?? "it is gone"}`]),
+    ...(held === null ? [] : [`the fleet is blocked: ${held?.sentence ?? "it no longer exists"}`]),
   ];
 }
 
@@ -116,12 +116,12 @@ async function aboutAgents({ api, simulation, ...stage }: Stage, stories: readon
       const row = rows.get(name);
       const is = `${row?.version ?? "nothing"}, ${row?.connected === true ? "connected" : "away"}`;
       const should = `${collector.version}, ${collector.connected ? "connected" : "away"}`;
-      return is === should ? [] : [`the row of ${name} says ${is}; it is ${should}`];
+      return is === should ? [] : [`the row of ${name} has ${is}, expected ${should}`];
     });
   };
   let last: string[] = [];
   const agree = async (): Promise<boolean> => (last = await differ()).length === 0;
-  return stage.until("rows say what hosts are", agree, LONGEST_RECONNECT_MS).then(
+  return stage.until("the database matches the hosts", agree, LONGEST_RECONNECT_MS).then(
     () => [],
     () => last,
   );

@@ -42,7 +42,7 @@ export async function post(
     if (response?.ok) return { outcome: "taken", at };
     if (response?.status === 409) return { outcome: "refused", at };
     if (response !== undefined && response.status < 500 && response.status !== 429)
-      throw new Error(`${path} was answered with ${response.status}`);
+      throw new Error(`${path} returned ${response.status}`);
   }
   return undefined;
 }

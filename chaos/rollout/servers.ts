@@ -29,7 +29,7 @@ export async function keepUp(name: string, start: () => Promise<Server>, log: (l
     outageMs = AGAIN_MS;
     if (ending.signal.aborted) return undefined;
     return start().catch((error: Error) => {
-      log(`${name} does not start (${error.message}); trying again`);
+      log(`${name} failed to start (${error.message}); retrying`);
       return undefined;
     });
   };

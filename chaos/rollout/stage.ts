@@ -167,13 +167,13 @@ export async function writeGoal(work: string, { version, config }: Goal): Promis
 async function configureEverybody(stage: Stage): Promise<void> {
   const { repository, api, simulation, scale, goal } = stage;
   const agents = 2 * (scale.hosts + stage.realHosts.length);
-  await settled("everybody is known", async () => (await api.agents()).length === agents);
+  await settled("all hosts are enrolled", async () => (await api.agents()).length === agents);
   await repository.commit("The fleet", async (work) => {
     await writeFile(join(work, ...POLICY), policyOf("100%"));
     await editYaml(join(work, ...FLEET_FILE), ["spec", "rolloutPolicy"], "chaos");
     await writeGoal(work, goal);
   });
-  await settled("everybody is configured", async () => {
+  await settled("all hosts are configured", async () => {
     const account = simulation.account();
     const fleet = await api.fleet(FLEET);
     return fleet?.configPending === 0 && account.every(({ collector }) => collector.config?.status === "applied");

@@ -26,7 +26,7 @@ export async function inflict(run: Run, fault: Fault): Promise<void> {
 async function killOnHost(run: Run, fault: Extract<Fault, { do: "kill on host" }>): Promise<void> {
   const { stage, signal } = run;
   const host = stage.realHosts.find(({ name }) => name === fault.host);
-  if (host === undefined) throw new Error(`there is no host ${fault.host}`);
+  if (host === undefined) throw new Error(`unknown host ${fault.host}`);
   const hasBegun = async (): Promise<boolean> => signal.aborted || (await host.linesSince(run.since)).some(isBeginning);
   if (fault.inUpdate) await stage.until(`${host.name} begins`, hasBegun, Infinity);
   await sleep(fault.atMs, signal);
@@ -36,7 +36,7 @@ async function killOnHost(run: Run, fault: Extract<Fault, { do: "kill on host" }
 }
 
 /**
- * A service is away for minutes in the middle of a wave. Throws a `Breach` unless the server says so, none of its processes
+ * A service is away for minutes in the middle of a wave. Throws a `Breach` unless the server reports so, none of its processes
  * ends, no agent is cut off, and hosts are begun again soon after it is back (design/decisions, "Server").
  */
 export async function endure({ stage, note }: Run, { of, afterShare, forMs }: Outage): Promise<void> {
@@ -50,7 +50,7 @@ export async function endure({ stage, note }: Run, { of, afterShare, forMs }: Ou
   await delay(forMs - 10_000);
   const said = (await (await fetch(`${stage.api.url}/readyz`)).json()) as { ready: boolean; degraded: boolean };
   const isHonest = of === "postgres" ? !said.ready : said.ready && said.degraded;
-  demand(isHonest, `without ${of} the server says ${JSON.stringify(said)}`);
+  demand(isHonest, `without ${of} the server reports ${JSON.stringify(said)}`);
   // A collector that an update restarted cannot be let in without the database.
   const { connected } = simulation.counts();
   demand(connected >= scale.hosts - scale.cap, `without ${of} only ${connected} hosts stayed connected`);
@@ -58,8 +58,8 @@ export async function endure({ stage, note }: Run, { of, afterShare, forMs }: Ou
   await stage.until(`${of} is back`, async () => servers[of].starts() > before.theirs);
   demand(ours() === before.ours, `a process of the server ended without ${of}`);
   const backAt = performance.now();
-  await stage.until(`work goes on after ${of} is back`, async () => begun() > begunBefore, RESUMES_MS);
+  await stage.until(`work resumes after ${of} is back`, async () => begun() > begunBefore, RESUMES_MS);
   console.error(
-    `${of} was away for ${Math.round(forMs / 1_000)} s; work went on ${((performance.now() - backAt) / 1_000).toFixed(1)} s later`,
+    `${of} was down for ${Math.round(forMs / 1_000)} s; work resumed ${((performance.now() - backAt) / 1_000).toFixed(1)} s later`,
   );
 }

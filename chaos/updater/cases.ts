@@ -46,7 +46,7 @@ export class Tally {
     });
     const each = this.runs === 0 ? 0 : seconds / this.runs;
     return [
-      `${this.points} points enumerated, ${planned} runs planned, ${this.runs} made, ${this.unreached} of them never came to their point`,
+      `${this.points} points enumerated, ${planned} runs planned, ${this.runs} completed, ${this.unreached} of them never reached their point`,
       ...lines,
       `  ${each.toFixed(2)} s per run (${seconds.toFixed(0)} s)`,
     ].join("\n");

@@ -9,7 +9,7 @@ import { FAULTS, OFFERED, SCENARIOS, Stage, type Case, type ChaosWorld, type Sce
 import { World } from "./world.ts";
 
 export const UPDATER_USAGE = `chaos updater [--scenario NAME] [--fault kill|fail|full] [--point N] [--seed N --seconds S] [--jobs N]
-  without --seconds every point runs; with it, a sample drawn by the seed, until the time is over
+  Without --seconds, every fault point runs. With it, a seeded sample runs until the time is up.
   scenarios: ${SCENARIOS.map(({ name }) => name).join(", ")}`;
 
 const OPTIONS = {
@@ -42,8 +42,8 @@ const scenariosOf = ({ scenario }: Options): Scenario[] =>
 
 function problemOf(options: Options): string | undefined {
   const { scenario, fault } = options;
-  if (scenariosOf(options).length === 0) return `there is no scenario ${scenario}`;
-  return fault !== undefined && !FAULTS.some((known) => known === fault) ? `there is no fault ${fault}` : undefined;
+  if (scenariosOf(options).length === 0) return `unknown scenario ${scenario}`;
+  return fault !== undefined && !FAULTS.some((known) => known === fault) ? `unknown fault ${fault}` : undefined;
 }
 
 async function runAll(scenarios: readonly Scenario[], options: Options, until: number, world: ChaosWorld) {

@@ -138,7 +138,9 @@ export class ChaosHost {
     const signal = AbortSignal.timeout(DEADLINE_MS);
     while (this.alive && !holds())
       await once(this.session.changed, "change", { signal }).catch(() => {
-        throw new Error(`never: ${what}; it is ${JSON.stringify(this.session.told?.attempt)}`);
+        throw new Error(
+          `timed out waiting for: ${what}; last reported attempt: ${JSON.stringify(this.session.told?.attempt)}`,
+        );
       });
     return this.alive;
   }

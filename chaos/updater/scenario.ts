@@ -58,7 +58,7 @@ export class Stage {
     if (!isRecovery(scenario)) return stage;
     const host = stage.host();
     const ending = await stage.attempt(host, `kill:${ACTIVATED[scenario.activation]}`);
-    if (ending !== "killed") throw new Breach(`the host of ${scenario.name} was not cut off\n${host.log}`);
+    if (ending !== "killed") throw new Breach(`the host of ${scenario.name} was not interrupted\n${host.log}`);
     stage.from = host;
     return stage;
   }
@@ -128,7 +128,7 @@ export class Stage {
     demand(told, "the start after the fault does not come up");
     const attempt = host.session.told?.attempt;
     if (begun === true) demand(attempt !== undefined, "the attempt is forgotten");
-    if (attempt !== undefined) demand(hasEnded(attempt), `the attempt is still told as ${attempt.status}`);
+    if (attempt !== undefined) demand(hasEnded(attempt), `the attempt is still reported as ${attempt.status}`);
     const outcome = await judge(host, attempt);
     if (fault === "kill")
       demand(outcome !== "both failed, said so", "both versions count as failed, but the old one works");
@@ -187,7 +187,7 @@ function demand(holds: boolean, otherwise: string): asserts holds {
 /** Exactly one of the allowed ends, seen from outside. */
 async function judge(host: ChaosHost, attempt: UpdateAttempt | undefined): Promise<Outcome> {
   const active = host.active([BY_HAND.old, HEALTHY, UNHEALTHY]);
-  demand(active !== undefined, "what is active are the bytes of no version");
+  demand(active !== undefined, "the active binary matches no version");
   if (attempt?.healthy === false) {
     demand(/rollback_failed/.test(attempt.error) && host.journalExists, `unhealthy without a reason: ${attempt.error}`);
     return "both failed, said so";
@@ -203,7 +203,7 @@ async function judge(host: ChaosHost, attempt: UpdateAttempt | undefined): Promi
 /** The updater that met a failing disk, and lives, has to have left its host in order too; its journal may remain. */
 async function judgeAlive(host: ChaosHost, attempt: UpdateAttempt | undefined): Promise<void> {
   const active = host.active([BY_HAND.old, HEALTHY, UNHEALTHY]);
-  demand(active !== undefined, "with the fault: what is active are the bytes of no version");
+  demand(active !== undefined, "with the fault: the active binary matches no version");
   if (attempt?.healthy === false) return;
   demand(active !== UNHEALTHY, "with the fault: the unhealthy version stays active");
   await demandOnePair(host, active);

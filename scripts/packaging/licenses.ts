@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 const TEXT_FILE = /^(licen[cs]e|copying|notice)/i;
 
-/** `packages` are folders below `root`. Throws when one of them tells no licence at all. */
+/** `packages` are folders below `root`. Throws when one of them declares no license at all. */
 export async function licencesOf(root: string, packages: readonly string[]): Promise<string> {
   const node = await nodeLicence(root);
   const own = await readIfThere(join(root, "LICENSE"));
@@ -24,7 +24,7 @@ async function licenceOf(folder: string): Promise<string> {
   };
   const files = (await readdir(folder)).filter((file) => TEXT_FILE.test(file)).toSorted();
   const texts = await Promise.all(files.map(async (file) => await readFile(join(folder, file), "utf8")));
-  if (texts.length === 0 && license === undefined) throw new Error(`${name} ${version} tells no licence`);
+  if (texts.length === 0 && license === undefined) throw new Error(`${name} ${version} declares no license`);
   return section(`${name} ${version}`, license ?? "see below", texts);
 }
 
@@ -35,7 +35,7 @@ async function nodeLicence(root: string): Promise<string> {
     const text = await readIfThere(join(root, folder, machine, "LICENSE"));
     if (text !== undefined) return text;
   }
-  throw new Error(`the licence of Node is not beside it (package ${machine})`);
+  throw new Error(`Node's license file is missing (package ${machine})`);
 }
 
 async function readIfThere(path: string): Promise<string | undefined> {

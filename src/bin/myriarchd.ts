@@ -13,23 +13,24 @@ import { EXIT_CONFIG, supervise } from "../server/supervise.ts";
 
 const command = new Command("myriarchd")
   .description(
-    "The server of Myriarch: REST API, web page, webhook, OpAMP endpoint, artifact downloads, and the Temporal workers.\n" +
-      "Without --roles it supervises one API and one worker process.",
+    "Run the Myriarch server: REST API, web UI, Git webhook, OpAMP endpoint, artifact downloads and Temporal workers.\n" +
+      "Without --roles, myriarchd supervises one API process and one worker process.",
   )
-  .requiredOption("--config <file>", "YAML file; see docs/reference/configuration.md")
-  .option("--roles <role>", "run only this one: api or worker")
+  .helpOption("-h, --help", "Show help")
+  .requiredOption("--config <file>", "Configuration file (YAML); see docs/reference/configuration.md")
+  .option("--roles <role>", "Run only this role: api or worker")
   .action(async (options: { config: string; roles?: string }) => run(options));
 command
   .command("check-config")
-  .description("check the configuration file and print it, secrets left out; exit 0 valid, 1 invalid")
+  .description("Validate the configuration file and print it without secrets; exit 1 if it is invalid")
   .action(async () => {
     process.exitCode = await runCheckConfig(command.opts<{ config: string }>().config);
   });
 command
   .command("after-restore")
-  .description("make a restored database safe to run on, before any server starts; see docs/operate/backup.md")
-  .option("--without-depot <node...>", "depots that are lost and are not asked")
-  .option("--finish", "when the servers run again: let new rollouts start by themselves")
+  .description("Prepare a restored database before any server starts; see docs/operate/backup.md")
+  .option("--without-depot <node...>", "Skip these depots, because they are lost")
+  .option("--finish", "Finish the restore once the servers are running, so that new rollouts start automatically")
   .action(async (options: RestoreOptions) => {
     const settings = await loadSettings(command.opts<{ config: string }>().config);
     const { afterRestore } = await import("../server/after-restore.ts");
@@ -55,7 +56,7 @@ async function run(options: { config: string; roles?: string }): Promise<void> {
   }
   if (options.roles === "api") return (await import("../server/api.ts")).runApi(settings, log);
   if (options.roles === "worker") return (await import("../server/worker.ts")).runWorker(settings, log);
-  throw new Error(`--roles takes api or worker, not ${options.roles}`);
+  throw new Error(`--roles must be api or worker, not ${options.roles}`);
 }
 
 try {

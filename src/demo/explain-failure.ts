@@ -13,5 +13,5 @@ export function explainFailure(error: unknown): string {
   const address = /EADDRINUSE.*?([\d.]+:\d+)/.exec(text)?.[1];
   return address === undefined
     ? text
-    : `${text}\nAnother program listens on ${address}. Start the quickstart again: it then chooses a free port.`;
+    : `${text}\nAnother program is listening on ${address}. Start the quickstart again, and it will choose a free port.`;
 }

@@ -43,7 +43,7 @@ export async function startProgram(options: ProgramOptions): Promise<Program> {
   const note = join(dataDir, "run", `${name}.json`);
   await endEarlier(note);
   // An installation may have replaced the program we run from; then its path has the new one, or nothing.
-  if (!existsSync(process.execPath)) throw new Error(`${process.execPath} is gone: start again`);
+  if (!existsSync(process.execPath)) throw new Error(`${process.execPath} no longer exists. Start again.`);
   const child = await startChild({
     name,
     command: process.execPath,
@@ -86,7 +86,7 @@ export async function untilLogged<T>(
     if (found !== undefined) return found;
     if (exit !== undefined || performance.now() > deadline) {
       const why = exit === undefined ? `is not ready after ${withinMs} ms` : `ended (${exit.signal ?? exit.code})`;
-      throw new Error(`${child.name} ${why}; its log ends:\n${logTail(child)}`);
+      throw new Error(`${child.name} ${why}. Last log lines:\n${logTail(child)}`);
     }
     await within(child.exited, READ_EVERY_MS);
   }

@@ -22,16 +22,15 @@ import { untilEnd } from "./until-end.ts";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const HELP = `npm run quickstart [-- OPTIONS]
 
-Starts PostgreSQL, Temporal, three depots, myriarchd, two demo hosts and 60 simulated ones on 127.0.0.1, commits a first
-version to a local Git repository and shows the rollout. Ctrl-C stops everything; starting again resumes.
+Start PostgreSQL, Temporal, three depots, myriarchd, two demo hosts and 60 simulated hosts on 127.0.0.1, commit a
+first version to a local Git repository, and show the rollout. Ctrl-C stops everything; the next start resumes.
 A demo host runs the real updater with a stand-in supervisor and a demo collector.
 
-  --once           run the scripted tour in a new folder, check every fact from outside, exit 0 or 1; the folder is
-                   removed afterwards, unless MYRIARCH_DATA names it
-  --first-rollout  end when the first rollout has succeeded (approving it); says how long it took
-  --keep           with --once: leave the folder of the tour
-  --record DIR     with --once: write the Temporal histories of the tour, for replay tests
-  --hosts N        simulated hosts (default 60)
+  --once           Run the scripted tour in a temporary folder (or in MYRIARCH_DATA); exit 1 if a check fails
+  --first-rollout  Approve the first rollout, exit when it has succeeded, and print how long it took
+  --keep           With --once: keep the temporary folder
+  --record DIR     With --once: write the tour's Temporal histories to DIR, for replay tests
+  --hosts N        Number of simulated hosts (default 60)
 `;
 const say = (line: string): void => console.log(line);
 /** Since this process began. */
@@ -57,7 +56,7 @@ if (values.help) {
   say(HELP);
   process.exit(0);
 } else if (!Number.isInteger(simulated) || simulated < 1 || simulated > 5_000) {
-  console.error("--hosts takes a whole number from 1 to 5000");
+  console.error("--hosts must be a whole number from 1 to 5000");
   process.exit(2);
 } else if (values.once) process.exit(await once());
 else process.exit(await stay());
@@ -69,7 +68,7 @@ async function once(): Promise<number> {
   const outcome = await onStage(dataDir, (stage) => runTour(stage, say, values.record));
   if (outcome !== "done") return outcome === "failed" ? 1 : 130;
   if (!named && !values.keep) await rm(dataDir, { recursive: true, force: true });
-  say(`\nThe tour went well: every fact was checked from outside, in ${Math.round(seconds())} s.`);
+  say(`\nThe tour passed all checks in ${Math.round(seconds())} s.`);
   return 0;
 }
 
@@ -82,7 +81,7 @@ async function stay(): Promise<number> {
     for (const line of links) say(line);
     if (isFirstOnly) {
       await beginFleet(stage, api, true);
-      return say(`The first rollout has succeeded ${seconds().toFixed(1)} s after the start.`);
+      return say(`The first rollout succeeded ${seconds().toFixed(1)} s after the start.`);
     }
     const live = showLive(api, links, say, () => stage.server.lastFailure(stage.programs.get("myriarchd")));
     await Promise.race([beginFleet(stage, api, false).then(() => ended), ended]).finally(() => live.stop());
@@ -124,9 +123,9 @@ async function linksOf(stage: Stage): Promise<string[]> {
   try {
     const link = await createLoginLink(pool, { principal: "admin", role: "admin", now: new Date() });
     return [
-      `Page        ${stage.server.url}/login?link=${link}  (once, within 15 minutes, on this machine; then ${stage.server.url}/)`,
+      `Page        ${stage.server.url}/login?link=${link}  (single use, valid for 15 minutes on this machine; afterwards open ${stage.server.url}/)`,
       `API docs    ${stage.server.url}/api/docs`,
-      `Temporal UI ${stage.services.temporalUiUrl ?? "the one of your own Temporal"}`,
+      `Temporal UI ${stage.services.temporalUiUrl ?? "use the UI of your own Temporal server"}`,
       `Git         ${stage.repository.work}  (edit, commit, push)`,
       "Commands    npx myrctl rollouts list, npx myrctl agents list, npx myrctl --help",
     ];

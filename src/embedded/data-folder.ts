@@ -20,7 +20,7 @@ export async function openDataFolder(dataDir: string, log: (line: string) => voi
   const lock = tryLock(join(path, "lock"), `Myriarch's data folder ${path}`);
   if (!lock.held)
     throw new Error(
-      `${path} is in use by process ${lock.owner.pid}: end it, or set MYRIARCH_DATA to another folder for a second one`,
+      `${path} is in use by process ${lock.owner.pid}. Stop that process, or set MYRIARCH_DATA to another folder to run a second instance.`,
     );
   try {
     return { path, ports: await openPortBook(join(path, "ports.json"), log), release: lock.release };

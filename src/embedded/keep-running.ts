@@ -21,14 +21,14 @@ export async function keepRunning<T extends Server>(
   let current = await start();
 
   const again = async (waitMs: number): Promise<number> => {
-    log(`${name} ended by itself; starting it again`);
+    log(`${name} exited unexpectedly; restarting it`);
     for (let wait = waitMs; ; wait = nextDelayMs(wait, MAX_WAIT_MS)) {
       await delay(wait, undefined, { signal: stopping.signal });
       try {
         current = await start();
         return nextDelayMs(wait, MAX_WAIT_MS);
       } catch (error) {
-        log(`${name} does not start (${(error as Error).message}); trying again`);
+        log(`${name} failed to start (${(error as Error).message}); retrying`);
       }
     }
   };

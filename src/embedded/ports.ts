@@ -97,7 +97,7 @@ async function readPorts(file: string): Promise<Record<string, number>> {
     throw error;
   }
   const value: unknown = JSON.parse(text);
-  if (typeof value !== "object" || value === null) throw new Error(`${file}: not a table of ports; delete it`);
+  if (typeof value !== "object" || value === null) throw new Error(`${file} is not a valid ports file; delete it`);
   return Object.fromEntries(
     Object.entries(value).filter((entry): entry is [string, number] => Number.isInteger(entry[1])),
   );

@@ -61,9 +61,9 @@ async function findAccount(log: (line: string) => void): Promise<Account> {
   const nobody = await lookUp("nobody");
   if (nobody === undefined)
     throw new Error(
-      "PostgreSQL does not run as root and there is no other account: set DATABASE_URL, or start as a user",
+      "PostgreSQL cannot run as root, and no other account exists: set DATABASE_URL, or start as a regular user",
     );
-  log("PostgreSQL runs as the account nobody, which other programs may share");
+  log('PostgreSQL runs as the user "nobody", which other programs may share');
   return nobody;
 }
 
@@ -87,10 +87,12 @@ async function reachableHome(dataDir: string, account: Account, log: (line: stri
   const there = join(MOVED_ROOT, createHash("sha256").update(dataDir).digest("hex").slice(0, 16));
   await mkdir(there, { recursive: true, mode: 0o755 });
   if (!(await reaches(account, there)))
-    throw new Error(`PostgreSQL's account (uid ${account.uid}) reaches neither ${here} nor ${there}: set DATABASE_URL`);
+    throw new Error(
+      `PostgreSQL's account (uid ${account.uid}) can access neither ${here} nor ${there}: set DATABASE_URL`,
+    );
   await rm(here, { recursive: true, force: true });
   await writeFile(pointer, `${there}\n`);
-  log(`PostgreSQL's account cannot reach ${here}; its programs and data are in ${there}`);
+  log(`PostgreSQL's account cannot access ${here}; its programs and data are in ${there}`);
   return there;
 }
 

@@ -140,7 +140,7 @@ async function checkVersion(bin: string, cluster: string): Promise<void> {
   const theirs = (await readFile(join(cluster, "PG_VERSION"), "utf8")).trim();
   if (ours !== theirs)
     throw new Error(
-      `${cluster} was made by PostgreSQL ${theirs}, this is ${ours ?? stdout}: set MYRIARCH_DATA to another folder`,
+      `${cluster} was created by PostgreSQL ${theirs}, but this is ${ours ?? stdout}: set MYRIARCH_DATA to another folder`,
     );
 }
 
@@ -153,7 +153,7 @@ async function endOrphan({ cluster }: PostgresHome, log: (line: string) => void)
     ([command, ...args]) => command?.endsWith("/postgres") === true && args.includes(cluster),
   );
   for (const orphan of orphans) {
-    log(`ending PostgreSQL (process ${orphan.pid}), left by a run that was killed`);
+    log(`stopping PostgreSQL (process ${orphan.pid}), left over from a run that was killed`);
     await endProcess(orphan, STOP);
   }
   await rm(join(cluster, "postmaster.pid"), { force: true });
@@ -167,7 +167,7 @@ async function untilAnswers(url: string, child: Child, signal: AbortSignal | und
     const failure = await answerOnce(url);
     if (failure === undefined) return;
     if (child.exit() !== undefined || performance.now() > deadline)
-      throw new Error(`PostgreSQL does not answer (${failure.message}); its log ends:\n${logTail(child)}`);
+      throw new Error(`PostgreSQL is not responding (${failure.message}). Last log lines:\n${logTail(child)}`);
     await within(child.exited, 50);
   }
 }

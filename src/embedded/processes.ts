@@ -55,7 +55,7 @@ export async function endProcess(
     signalProcess(target.pid, signal);
     if (await waitGone(target, waitMs)) return;
   }
-  throw new Error(`process ${target.pid} (${target.args[0] ?? "?"}) does not end`);
+  throw new Error(`process ${target.pid} (${target.args[0] ?? "?"}) did not exit`);
 }
 
 function inspectLinux(pid: number): ProcessInfo | undefined {

@@ -81,7 +81,7 @@ export async function startServices(options: ServicesOptions): Promise<Services>
 }
 
 const describePostgres = (postgres: Postgres | undefined): string =>
-  postgres === undefined ? "PostgreSQL: the one of DATABASE_URL" : `PostgreSQL: 127.0.0.1:${postgres.port}`;
+  postgres === undefined ? "PostgreSQL: external (DATABASE_URL)" : `PostgreSQL: 127.0.0.1:${postgres.port}`;
 
 const describeTemporal = (temporal: Temporal | undefined, external: string | undefined): string =>
   temporal === undefined

@@ -112,7 +112,7 @@ test("a wheel with another program than the pinned one installs nothing", async 
 
 test.each([
   ["there is no Python", undefined, "python3"],
-  ["Python has no pip", "echo '/usr/bin/python3: No module named pip' >&2; exit 1", "no pip"],
+  ["Python has no pip", "echo '/usr/bin/python3: No module named pip' >&2; exit 1", "pip is not installed"],
   ["pip refuses the hash", "echo 'THESE PACKAGES DO NOT MATCH THE HASHES' >&2; exit 1", "DO NOT MATCH"],
 ])("when %s, one line names the variable", async (_, script, words) => {
   process.env["PATH"] = join(folder, "bin");

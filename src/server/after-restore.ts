@@ -29,7 +29,10 @@ export async function afterRestore(settings: ServerSettings, options: RestoreOpt
       return await begin(shared, await followDepotTokens(settings.depots, log), options.withoutDepot ?? []);
     for (const ref of await forgottenArtifacts(shared.pool)) await startFetch(shared.client, ref);
     const paused = await finishRestore(shared.pool, new Date());
-    return ["The restore is finished: new rollouts start by themselves.", `Left to resume or abort: ${listed(paused)}`];
+    return [
+      "The restore is finished. New rollouts start automatically.",
+      `Paused rollouts to resume or abort: ${listed(paused)}`,
+    ];
   } finally {
     await shared.close();
   }
@@ -38,11 +41,11 @@ export async function afterRestore(settings: ServerSettings, options: RestoreOpt
 /** Asks everybody before it changes anything. */
 async function begin({ pool, listener, client }: Shared, tokens: DepotTokens, without: readonly string[]) {
   const others = await countOtherListeners(pool, listener.id);
-  if (others > 0) throw refused(`${others} server processes use this database; stop every myriarchd first`);
+  if (others > 0) throw refused(`${others} server processes are using this database; stop every myriarchd first`);
   const [wanted, all] = await Promise.all([readWantedSet(pool), listDepots(pool)]);
   const names = all.map(({ nodeId }) => nodeId);
-  const stranger = without.find((name) => !names.includes(name));
-  if (stranger !== undefined) throw refused(`there is no depot ${stranger}; registered are: ${listed(names)}`);
+  const unknown = without.find((name) => !names.includes(name));
+  if (unknown !== undefined) throw refused(`depot ${unknown} not found; registered depots: ${listed(names)}`);
   const nodes = createDepotClients(tokens);
   try {
     const present = all.filter(({ nodeId }) => !without.includes(nodeId));
@@ -54,9 +57,9 @@ async function begin({ pool, listener, client }: Shared, tokens: DepotTokens, wi
     for (const id of workflows) await terminate(client, id);
     return [
       `Paused: ${listed(paused)}`,
-      `Workflows ended, to be started again from the rows: ${workflows.length}`,
-      `Archives that the backup does not know, to be fetched or uploaded again: ${new Set(asked.flatMap((it) => it.unknown)).size}`,
-      "Start the servers now. New rollouts begin paused until you run this again with --finish.",
+      `Workflows terminated (they restart from the database): ${workflows.length}`,
+      `Archives missing from the backup (must be fetched or uploaded again): ${new Set(asked.flatMap((it) => it.unknown)).size}`,
+      "Start the servers now. New rollouts start paused until you run this command again with --finish.",
     ];
   } finally {
     await nodes.close();
@@ -67,11 +70,13 @@ async function askDepot(name: string, node: DepotClient, wanted: WantedSet): Pro
   const config = await node.config().catch((error: unknown) => {
     if (!isFailure(error)) throw error;
     if (error.code === "not_found") return undefined; // empty disks take any generation
-    throw refused(`${name}: ${error.message}; repair that, or leave it out with --without-depot ${name}`);
+    throw refused(`${name}: ${error.message}; repair the depot, or skip it with --without-depot ${name}`);
   });
   if (config === undefined) return { node, generation: 0, unknown: [] };
   if (config.epoch !== wanted.epoch)
-    throw refused(`${name} belongs to another installation than this database; check that the backup is the right one`);
+    throw refused(
+      `${name} and this database belong to different installations; check that you restored the right backup`,
+    );
   const known = new Set(wanted.artifacts);
   return { node, generation: config.generation, unknown: config.artifacts.filter((sha256) => !known.has(sha256)) };
 }
@@ -83,7 +88,7 @@ async function listOpenWorkflows(client: Client): Promise<string[]> {
   try {
     for await (const { workflowId } of client.workflow.list({ query })) ids.push(workflowId);
   } catch (error) {
-    const because = "Temporal does not list the workflows; see that it runs and that temporal.namespace exists";
+    const because = "cannot list the workflows; check that Temporal is running and that temporal.namespace exists";
     throw failure("restore_refused", { because }, error);
   }
   return ids;

@@ -33,7 +33,12 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   const { pool, listener, client, keys } = shared;
   const recordWork = await startTracing(settings, "api", { pool, log, onEnd });
   onEnd(keepResealing(pool, keys, log));
-  const hub = await createEventHub({ pool, listener, now, onError: (err) => log.warn({ err }, "events not read") });
+  const hub = await createEventHub({
+    pool,
+    listener,
+    now,
+    onError: (err) => log.warn({ err }, "failed to read events"),
+  });
   onEnd(() => hub.close());
   const opamp = createOpampServer({ pool, listener, settings, keys, log, now });
   const plugins = await createPlugins(settings, shared, log);
@@ -41,12 +46,12 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
     pool,
     poke: createGitSyncPoke(client),
     now,
-    onError: (err) => log.warn({ err }, "a delivery still waits"),
+    onError: (err) => log.warn({ err }, "failed to start the Git sync for a pending webhook delivery; retrying"),
   });
   onEnd(() => deliveries.stop());
   const { version } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as { version: string };
   const temporal = { reachable: shared.temporalReachable };
-  const onError = (err: Error): void => log.warn({ err }, "metrics not read");
+  const onError = (err: Error): void => log.warn({ err }, "failed to read metrics");
   const metrics = createMetrics({ pool, version, temporal, opamp, onError });
   const app = await buildApi({
     settings,

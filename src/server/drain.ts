@@ -28,18 +28,17 @@ export async function drainStaging({ pool, listener, client, holder, settings, l
   for (;;) {
     const woken = listener.next(CHANNELS.artifacts, Math.max(0, Math.min(LOOK_MS, until - Date.now())));
     const left = await unreplicated(pool, holder, minCopies).catch((err: unknown) => {
-      log.warn({ err }, "the database does not answer; waiting to see whether staging is replicated");
+      log.warn({ err }, "database unreachable; cannot confirm yet that staged archives are replicated");
       return said ?? 1;
     });
     if (left === 0) {
-      if (said !== undefined)
-        log.info({ waitedMs: Date.now() - since }, "everything staged here is replicated; ending");
+      if (said !== undefined) log.info({ waitedMs: Date.now() - since }, "all staged archives are replicated; exiting");
       return;
     }
     if (Date.now() >= until) {
       log.warn(
         { archives: left, stagingDir },
-        "ending with archives that are staged only here: keep the folder and start the worker again",
+        "exiting with staged archives that are not replicated; keep the staging folder and restart this worker",
       );
       return;
     }
@@ -47,14 +46,14 @@ export async function drainStaging({ pool, listener, client, holder, settings, l
     if (said !== left)
       log.info(
         { archives: left, until: new Date(until).toISOString() },
-        "taking nothing new; waiting until what is staged here is replicated; a second signal ends at once",
+        "draining: waiting for staged archives to be replicated; send a second signal to exit now",
       );
     if (said === undefined) {
       await noteDraining(pool, listener.id, new Date(since), new Date(until)).catch((err: unknown) =>
-        log.warn({ err }, "nobody else sees that this worker waits"),
+        log.warn({ err }, "failed to record that this worker is draining"),
       );
       await createReplicationPoke(client)(`${holder} ends`).catch((err: unknown) =>
-        log.warn({ err }, "Temporal does not answer; replication goes on when it does"),
+        log.warn({ err }, "Temporal unreachable; replication resumes when it is back"),
       );
     }
     said = left;

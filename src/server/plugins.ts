@@ -53,7 +53,7 @@ export async function createPlugins(
     sources: (sha256) => downloadSources(pool, sha256),
     stagingDir: artifacts.stagingDir,
     nowMs: Date.now,
-    onSwitch: (fault) => log.warn(fault, "a depot failed in the middle of a download; going on with another"),
+    onSwitch: (fault) => log.warn(fault, "depot failed during a download; failing over"),
     onWrong: (fault) => void reportWrong(fault),
   });
   return {

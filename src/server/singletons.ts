@@ -13,36 +13,36 @@ export type Singleton = { type: string; workflowId: string; args: [object]; summ
 type Settings = { gitops: Pick<ServerSettings["gitops"], "pollIntervalMs"> };
 
 export const singletons = ({ gitops }: Settings): Singleton[] => [
-  { type: "reconcile", workflowId: WORKFLOW_IDS.reconcile, args: [{}], summary: "plans rollouts and catch-up" },
+  { type: "reconcile", workflowId: WORKFLOW_IDS.reconcile, args: [{}], summary: "Plans rollouts and catch-up" },
   {
     type: "artifactReplication",
     workflowId: WORKFLOW_IDS.artifactReplication,
     args: [{}],
-    summary: "keeps every artifact on every depot",
+    summary: "Replicates every artifact to every depot",
   },
   {
     type: "artifactRetention",
     workflowId: WORKFLOW_IDS.artifactRetention,
     args: [{}],
-    summary: "removes releases that nothing needs any more",
+    summary: "Removes unused releases",
   },
   {
     type: "releaseDiscovery",
     workflowId: WORKFLOW_IDS.releaseDiscovery,
     args: [{}],
-    summary: "looks for new releases",
+    summary: "Checks for new releases",
   },
   {
     type: "noticeWatch",
     workflowId: WORKFLOW_IDS.noticeWatch,
     args: [{}],
-    summary: "looks for certificates and tokens that end, and at the audit chain",
+    summary: "Checks for expiring certificates and tokens, and verifies the audit log",
   },
   {
     type: "gitSync",
     workflowId: WORKFLOW_IDS.gitSync,
     args: [{ pollIntervalMs: gitops.pollIntervalMs }],
-    summary: `reads the repository every ${gitops.pollIntervalMs / 1000} s`,
+    summary: `Polls the Git repository every ${gitops.pollIntervalMs / 1000} s`,
   },
 ];
 
@@ -59,7 +59,7 @@ export function keepSingletons(start: () => Promise<void>, log: Pick<Logger, "wa
   let running: Promise<void> | undefined;
   const timer = setInterval(() => {
     running ??= start()
-      .catch((err: unknown) => log.warn({ err }, "cannot start the singletons; tried again"))
+      .catch((err: unknown) => log.warn({ err }, "failed to start the background workflows; retrying"))
       .finally(() => {
         running = undefined;
       });

@@ -70,7 +70,7 @@ export async function supervise({ program, args, log, drainTimeoutMs }: Options)
         return;
       }
       if (performance.now() - startedAt > STABLE_MS) backoffMs = FIRST_BACKOFF_MS;
-      log.error({ role, code, signal, backoffMs }, "process ended; starting it again");
+      log.error({ role, code, signal, backoffMs }, "process exited; restarting it");
       await delay(backoffMs, undefined, { signal: stopping.signal }).catch((error: Error) => {
         if (error.name !== "AbortError") throw error;
       });
@@ -118,7 +118,7 @@ export function endsGracefully(log: Logger, orphanMs = STOP_MS): Ending {
     closeAll(cause).then(
       () => process.exit(0),
       (error: unknown) => {
-        log.error({ err: error }, "stopping failed");
+        log.error({ err: error }, "shutdown failed");
         process.exit(1);
       },
     );

@@ -42,7 +42,7 @@ export async function startRuntime({ telemetry }: ServerSettings, { log, onEnd }
   const timer = setInterval(() => take(buffer.retrieveUpdates()), EMPTY_BUFFER_MS);
   onEnd(() => clearInterval(timer));
   const metrics = { contentType: registry.contentType, read: () => registry.metrics() };
-  const served = await serveMetrics(metrics, listen, (err) => log.warn({ err }, "metrics not read"));
+  const served = await serveMetrics(metrics, listen, (err) => log.warn({ err }, "failed to read metrics"));
   onEnd(served.close);
   log.info({ metrics: served.url }, "serving metrics");
 }

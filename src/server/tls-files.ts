@@ -33,14 +33,14 @@ export async function readTemporalAccess(
 
 async function readPair(section: string, certFile: string, keyFile: string): Promise<{ cert: string; key: string }> {
   const pair = { cert: await read(`${section}.certFile`, certFile), key: await read(`${section}.keyFile`, keyFile) };
-  check(`${section}: the files cannot be used`, () => createSecureContext(pair));
+  check(`${section}: the certificate and key cannot be used`, () => createSecureContext(pair));
   return pair;
 }
 
 async function readAuthority(key: string, path: string): Promise<string> {
   const pem = await read(key, path);
   // A secure context takes any text as its authority, and then trusts nobody.
-  check(`${key}: ${path} holds no PEM certificate`, () => new X509Certificate(pem));
+  check(`${key}: ${path} contains no PEM certificate`, () => new X509Certificate(pem));
   return pem;
 }
 

@@ -74,7 +74,7 @@ export async function runWorker(settings: ServerSettings, log: Logger): Promise<
     await drainStaging({ ...shared, holder: hostname(), settings: settings.artifacts, log });
   });
   const startAll = (): Promise<void> => startSingletons(shared.client, settings);
-  await untilItWorks("cannot start the singletons", startAll, log, signal);
+  await untilItWorks("failed to start the background workflows", startAll, log, signal);
   log.info({ queues: workers.length }, "worker ready");
   onEnd(keepSingletons(startAll, log));
   onEnd(keepNotifying({ ...shared, log, now: () => new Date() }));
@@ -90,7 +90,7 @@ async function joinStaging({ artifacts }: ServerSettings, { pool, listener }: Sh
 
 async function connect(settings: ServerSettings, log: Logger, signal: AbortSignal): Promise<NativeConnection> {
   const options = await readTemporalAccess(settings.temporal);
-  return untilItWorks("Temporal does not answer yet", () => NativeConnection.connect(options), log, signal);
+  return untilItWorks("Temporal is not reachable yet", () => NativeConnection.connect(options), log, signal);
 }
 
 /** Typed search attributes and retention; where this account may not set them, the log says what to run. */
@@ -115,7 +115,10 @@ async function prepareNamespace(
     signal,
   );
   await raiseRetention(connection, namespace, retentionMs / 86_400_000).catch((err: unknown) =>
-    log.warn({ err }, "cannot raise the retention; run: temporal operator namespace update --retention 90d"),
+    log.warn(
+      { err },
+      "cannot raise the Temporal namespace retention; run: temporal operator namespace update --retention 90d",
+    ),
   );
 }
 

@@ -33,9 +33,9 @@ export async function workflowBundle(log: Log): Promise<{ codePath: string } | W
     await mkdir(join(ROOT, "build"), { recursive: true });
     await writeFile(`${codePath}.${process.pid}`, bundle.code);
     await rename(`${codePath}.${process.pid}`, codePath);
-    log.info({ codePath }, "workflow bundle kept");
+    log.info({ codePath }, "workflow bundle cached");
   } catch (err) {
-    log.warn({ err }, "the workflow bundle cannot be kept; the next start makes it again");
+    log.warn({ err }, "cannot cache the workflow bundle; the next start rebuilds it");
   }
   return bundle;
 }

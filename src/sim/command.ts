@@ -23,16 +23,16 @@ export type Flags = {
 };
 
 const count = (text: string): number => {
-  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError("want a whole number");
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError("Expected a whole number.");
   return Number(text);
 };
 const positive = (text: string): number => {
-  if (count(text) === 0) throw new InvalidArgumentError("want at least 1");
+  if (count(text) === 0) throw new InvalidArgumentError("Expected at least 1.");
   return count(text);
 };
 const hostCount = (text: string): number => {
   const hosts = count(text);
-  if (hosts < 1 || hosts > MAX_HOSTS) throw new InvalidArgumentError(`want 1 to ${MAX_HOSTS}`);
+  if (hosts < 1 || hosts > MAX_HOSTS) throw new InvalidArgumentError(`Expected 1 to ${MAX_HOSTS}.`);
   return hosts;
 };
 const fault = (text: string, before: Fault[]): Fault[] => {
@@ -44,7 +44,7 @@ const fault = (text: string, before: Fault[]): Fault[] => {
 };
 const attribute = (text: string, before: Record<string, string>): Record<string, string> => {
   const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
-  if (key === undefined) throw new InvalidArgumentError("want key=value");
+  if (key === undefined) throw new InvalidArgumentError("Expected key=value.");
   return { ...before, [key]: value ?? "" };
 };
 
@@ -68,39 +68,42 @@ export const createSimCommand = (act: {
   check: (file: string) => Promise<void>;
 }): Command => {
   const command = new Command("myriarch-sim")
-    .description("Simulates hosts (a collector and an updater each) over real OpAMP connections, with scripted faults.")
-    .option("--server <url>", "ws:// or wss:// URL of myriarchd (required)")
-    .option("--token-file <file>", "file with an enrollment token (required)")
-    .option(
-      "--scenario <file>",
-      "YAML file that says which hosts there are and what happens; see docs/reference/simulator.md",
+    .description(
+      "Simulate hosts, each with a collector and an updater, over real OpAMP connections and with scripted faults.",
     )
-    .option("--report <file>", "writes the simulator's own account of all hosts as JSON at the end")
-    .option("--seed <n>", "the same seed, the same decisions (default: the scenario's, else a random one)", count)
-    .option("--hosts <n>", "how many hosts (of a scenario: what its shares are of)", hostCount, 60)
-    .option("--prefix <text>", "host names are <prefix>-0001 and so on", "sim")
-    .option("--state <file>", "keeps names and versions over restarts")
-    .option("--seconds <n>", "end after this time", count)
-    .option("--step-ms <n>", "how long each simulated step takes", count, 200)
-    .option("--fault <pattern:kind>", "scripted fault, repeatable; see below", fault, [])
-    .option("--attribute <key=value>", "reported by every collector, repeatable", attribute, {})
-    .option("--initial-version <version>", "what a new host runs", "0.160.0")
-    .option("--distribution <name>", "service.name of the collectors", "otelcol-contrib")
-    .option("--os <name>", "os.type", "linux")
-    .option("--arch <name>", "host.arch", "amd64")
-    .option("--heartbeat-ms <n>", "longest silence", count, 30_000)
-    .option("--connect-per-second <n>", "hosts started per second", positive, 200)
-    .option("--downloads <n>", "downloads at once", positive, 16)
-    .option("--allow-url <prefix...>", "where updaters may download from (default: artifact path on the server's host)")
-    .option("--local-address <ip...>", "connect from these addresses of this machine, in turn")
-    .option("--backoff-ms <n>", "how long a failed archive is not tried again", count)
-    .option("--ca-file <file>", "CA of the server, PEM")
+    .helpOption("-h, --help", "Show help")
+    .option("--server <url>", "ws:// or wss:// URL of myriarchd (required)")
+    .option("--token-file <file>", "File with an enrollment token (required)")
+    .option("--scenario <file>", "YAML file that defines hosts, faults and events; see docs/reference/simulator.md")
+    .option("--report <file>", "On exit, write the state of all hosts to this file as JSON")
+    .option("--seed <n>", "Seed for repeatable runs (default: the scenario's seed, or a random one)", count)
+    .option("--hosts <n>", "Number of hosts; with a scenario, the total that its shares refer to", hostCount, 60)
+    .option("--prefix <text>", "Host name prefix, as in <prefix>-0001", "sim")
+    .option("--state <file>", "Keep host names and versions in this file across restarts")
+    .option("--seconds <n>", "Exit after this many seconds", count)
+    .option("--step-ms <n>", "Duration of each update step", count, 200)
+    .option("--fault <pattern:kind>", "Inject a fault (repeatable; see below)", fault, [])
+    .option("--attribute <key=value>", "Attribute that every collector reports (repeatable)", attribute, {})
+    .option("--initial-version <version>", "Collector version of a new host", "0.160.0")
+    .option("--distribution <name>", "Reported service.name of the collectors", "otelcol-contrib")
+    .option("--os <name>", "Reported os.type", "linux")
+    .option("--arch <name>", "Reported host.arch", "amd64")
+    .option("--heartbeat-ms <n>", "Heartbeat interval", count, 30_000)
+    .option("--connect-per-second <n>", "Hosts to start per second", positive, 200)
+    .option("--downloads <n>", "Maximum concurrent downloads", positive, 16)
+    .option(
+      "--allow-url <prefix...>",
+      "Allowed download URL prefixes (default: the artifact path on the server's host)",
+    )
+    .option("--local-address <ip...>", "Local addresses to connect from, used in rotation")
+    .option("--backoff-ms <n>", "Delay before a failed archive is retried", count)
+    .option("--ca-file <file>", "PEM file with the server's CA certificate")
     .option(
       "--table-seconds <n>",
-      "how often the state is printed on stderr; 0: never (default: 1 on a terminal, 10 with a scenario, else never)",
+      "Seconds between status updates on stderr; 0 turns them off (default: 1 on a terminal, 10 with a scenario, else 0)",
       count,
     )
-    .option("--log-level <level>", "pino level, on stderr", "warn")
+    .option("--log-level <level>", "Level of the log on stderr", "warn")
     .addHelpText("after", `\nFaults, <host pattern>:<kind>[@<step>][=<version>]:\n${faultHelp()}`)
     .action(async (flags: Flags) => {
       // Not by `requiredOption`, which would ask subcommands for it too.
@@ -109,12 +112,14 @@ export const createSimCommand = (act: {
       const given = new Set(Object.keys(flags).filter((key) => command.getOptionValueSource(key) === "cli"));
       const twice = SAID_BY_SCENARIO.find((key) => given.has(key));
       if (flags.scenario !== undefined && twice !== undefined)
-        command.error(`error: the scenario says ${twice} itself`);
+        command.error(
+          `error: ${twice} cannot be set on the command line together with --scenario; set it in the scenario`,
+        );
       await act.run(flags, given);
     });
   command
     .command("check <file>")
-    .description("check a scenario and say which hosts it has; exit 0 valid, 1 invalid, 2 unreadable")
+    .description("Validate a scenario and list its hosts; exit 1 if it is invalid, 2 if it is unreadable")
     .action((file: string) => act.check(file));
   return command;
 };

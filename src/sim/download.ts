@@ -49,7 +49,11 @@ async function tryOnce(
     const header = response.headers["retry-after"];
     const leastMs = retryAfterMs(Array.isArray(header) ? header[0] : header, Date.now());
     const again = response.statusCode === 429 || response.statusCode >= 500;
-    return { again, because: `the server answered ${response.statusCode}`, ...(leastMs !== undefined && { leastMs }) };
+    return {
+      again,
+      because: `the server returned HTTP ${response.statusCode}`,
+      ...(leastMs !== undefined && { leastMs }),
+    };
   } catch (error) {
     if (signal.aborted || error instanceof StepError) throw error;
     return { again: true, because: (error as Error).message };

@@ -7,19 +7,19 @@ import { normalizeVersion } from "../domain/update/version.ts";
 
 /** What each kind does, as `--help` says it. */
 export const FAULT_KINDS = {
-  fail: "the attempt fails at the step named after @ (default verifying); after the stop it is rolled back",
-  rolled_back: "the new version is not healthy on the host: rolled back",
-  rollback_failed: "as rolled_back, and the way back fails too",
-  offline: "never connects",
-  vanish: "goes away when it is offered something and does not come back",
-  silent: "stays connected and reports nothing of the offer",
-  unhealthy: "the update succeeds on the host, then the collector stays unhealthy",
-  crash_loop: "the update succeeds on the host, then the collector restarts again and again",
-  flapping: "the collector is unhealthy for a moment, again and again",
-  config_failed: "a remote configuration ends FAILED, and the collector stays down until it gets another one",
-  config_rolled_back: "a remote configuration ends FAILED, then the one before is APPLIED again",
-  config_slow: "a remote configuration stays APPLYING for a while",
-  clone: "starts with the instance UIDs of the first host of its group, as a copied machine does",
+  fail: "The update fails at the step after @ (default: verifying), and is rolled back if the collector was stopped",
+  rolled_back: "The new version is unhealthy, and the host rolls back",
+  rollback_failed: "Like rolled_back, but the rollback fails too",
+  offline: "The host never connects",
+  vanish: "The host goes offline for good when it receives an offer",
+  silent: "The host stays connected but never reports on the offer",
+  unhealthy: "The update succeeds, then the collector stays unhealthy",
+  crash_loop: "The update succeeds, then the collector keeps restarting",
+  flapping: "The collector repeatedly turns unhealthy for a moment",
+  config_failed: "A remote configuration ends FAILED, and the collector stays down until it gets another one",
+  config_rolled_back: "A remote configuration ends FAILED, then the previous one is APPLIED again",
+  config_slow: "A remote configuration stays APPLYING for a while",
+  clone: "The host starts with the instance UIDs of its group's first host, like a cloned machine",
 } as const;
 export type FaultKind = keyof typeof FAULT_KINDS;
 export const FAULT_NAMES = Object.keys(FAULT_KINDS) as [FaultKind, ...FaultKind[]];
@@ -56,13 +56,15 @@ export const PLAIN_FAULT = {
 /** Throws a TypeError that says what is wrong with the text. */
 export function parseFault(text: string): Fault {
   const match = /^([\w*?.-]+):(\w+)(?:@(\w+))?(?:=(\S+))?$/.exec(text);
-  if (match === null) throw new TypeError(`${text}: want <host pattern>:<kind>[@<step>][=<version>]`);
+  if (match === null) throw new TypeError(`${text}: expected <host pattern>:<kind>[@<step>][=<version>]`);
   const [, pattern = "", kind = "", step, versionText] = match;
-  if (!Object.hasOwn(FAULT_KINDS, kind)) throw new TypeError(`${text}: ${kind} is none of ${FAULT_NAMES.join(", ")}`);
+  if (!Object.hasOwn(FAULT_KINDS, kind))
+    throw new TypeError(`${text}: unknown fault ${kind}; use one of ${FAULT_NAMES.join(", ")}`);
   if (step !== undefined && !(STEPS as readonly string[]).includes(step))
-    throw new TypeError(`${text}: ${step} is no step`);
+    throw new TypeError(`${text}: unknown step ${step}`);
   const version = versionText === undefined ? undefined : normalizeVersion(versionText);
-  if (versionText !== undefined && version === undefined) throw new TypeError(`${text}: ${versionText} is no version`);
+  if (versionText !== undefined && version === undefined)
+    throw new TypeError(`${text}: invalid version ${versionText}`);
   return {
     ...PLAIN_FAULT,
     hosts: globOf(pattern),

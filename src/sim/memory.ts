@@ -103,7 +103,7 @@ export async function openMemory(file: string | undefined): Promise<Memory> {
     changed() {
       if (file === undefined) return;
       timer ??= setTimeout(() => {
-        save().catch((error: unknown) => process.emitWarning(`the state file was not written: ${String(error)}`));
+        save().catch((error: unknown) => process.emitWarning(`cannot write the state file: ${String(error)}`));
       }, restMs).unref();
     },
     save,
@@ -141,7 +141,7 @@ async function read(file: string | undefined): Promise<State> {
     throw error;
   }
   const state = JSON.parse(text) as Partial<State> & { version?: unknown };
-  if (state.version !== 1 || !Array.isArray(state.hosts)) throw new Error(`${file} is no state file of the simulator`);
+  if (state.version !== 1 || !Array.isArray(state.hosts)) throw new Error(`${file} is not a simulator state file`);
   return { ...empty, ...state };
 }
 

@@ -16,9 +16,9 @@ export function judgeOpenFiles(
   const needed = hosts.reduce((sum, host) => sum + filesOf(host), OTHER_FILES + downloadsAtOnce);
   if (needed <= limit) return undefined;
   return (
-    `${hosts.length} hosts that connect need ${needed} open files, and this process may have ${limit}: ` +
-    `raise the limit before the start (ulimit -n ${needed}; above the hard limit only root may, up to fs.nr_open), ` +
-    "or simulate fewer hosts. The server needs as many"
+    `${hosts.length} hosts need ${needed} open files, but the limit is ${limit}: ` +
+    `raise it first (ulimit -n ${needed}; only root can exceed the hard limit, up to fs.nr_open), ` +
+    "or simulate fewer hosts. The server needs the same limit"
   );
 }
 

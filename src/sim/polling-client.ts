@@ -83,7 +83,7 @@ class PollingClient implements CuttableClient {
     const goodbye = this.encode({ agentDisconnect: true });
     if (wasConnected)
       await this.ask(goodbye, AbortSignal.timeout(STOP_MS)).catch((error: unknown) =>
-        this.options.log.warn({ error: String(error) }, "the goodbye did not arrive"),
+        this.options.log.warn({ error: String(error) }, "failed to send the disconnect message"),
       );
     this.setConnected(false);
   }
@@ -173,7 +173,7 @@ class PollingClient implements CuttableClient {
     const seconds = Number(message.connectionSettings?.opamp?.heartbeatIntervalSeconds ?? 0n);
     if (seconds > 0) this.pollMs = seconds * 1_000;
     const deliver = async (): Promise<void> => this.options.onMessage(message);
-    deliver().catch((error: unknown) => this.options.log.warn({ error: String(error) }, "a message was not handled"));
+    deliver().catch((error: unknown) => this.options.log.warn({ error: String(error) }, "failed to handle a message"));
   }
 
   private setConnected(connected: boolean): void {

@@ -178,10 +178,10 @@ function happen(occurrence: Occurrence, seed: number, hosts: readonly Host[], lo
       // While an update restarts the service anyway, nobody else does.
       collector
         .restartService(memory.version)
-        .catch((error: unknown) => log.info({ error: String(error) }, "a simulated restart was cut off"));
+        .catch((error: unknown) => log.info({ error: String(error) }, "a simulated restart was interrupted"));
     }
   }
-  log.info({ event: event.do, hosts: hit.size }, "an event of the scenario");
+  log.info({ event: event.do, hosts: hit.size }, "scenario event");
 }
 
 function endpointOf(server: string): string {

@@ -9,16 +9,18 @@ import { duration, spread } from "./spread.ts";
 
 export const MAX_HOSTS = 50_000;
 const text = z.string().min(1, "must not be empty");
-const groupName = z.string().regex(/^[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?$/, "write lower-case letters, digits and -");
+const groupName = z
+  .string()
+  .regex(/^[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?$/, "must contain only lowercase letters, digits and -");
 const count = z.int().min(1).max(MAX_HOSTS);
 
 /** `12.5%` → 0.125. */
 const percent = z
   .string()
-  .regex(/^(100|\d{1,2})(\.\d+)?%$/, "not a share: write for example 5% or 12.5%")
+  .regex(/^(100|\d{1,2})(\.\d+)?%$/, "must be a percentage such as 5% or 12.5%")
   .transform((value) => Math.min(1, Number(value.slice(0, -1)) / 100));
 
-const NO_VERSION = "not a version: write for example 0.160.0";
+const NO_VERSION = "must be a version such as 0.160.0";
 const version = z.string().transform((value, context) => {
   const plain = normalizeVersion(value);
   if (plain !== undefined) return plain;
@@ -53,7 +55,11 @@ const group = z.strictObject({
   versions: z.record(z.string(), z.number().min(0)).default({}),
   attributes: z.record(text, z.string()).default({}),
   components: z
-    .array(z.string().regex(/^(receivers|processors|exporters|connectors|extensions)\/\w+$/, "write section/type"))
+    .array(
+      z
+        .string()
+        .regex(/^(receivers|processors|exporters|connectors|extensions)\/\w+$/, "must have the form section/type"),
+    )
     .optional(),
   latency: spread.prefault("0"),
   step: spread.prefault("200ms"),
@@ -195,23 +201,28 @@ function check(it: ScenarioFile, locate: Locate): ConfigIssue[] {
   }
   for (const [i, one] of it.events.entries()) {
     for (const [n, name] of (one.groups ?? []).entries())
-      if (!names.includes(name)) report(["events", i, "groups", n], `there is no group ${name}`);
+      if (!names.includes(name)) report(["events", i, "groups", n], `unknown group ${name}`);
     if ((one.do === "offline") !== (one.for !== undefined))
-      report(["events", i, "for"], one.do === "offline" ? "say for how long" : "only offline lasts for a time");
-    if (one.times > 1 !== (one.every !== undefined)) report(["events", i, "every"], "every and times go together");
+      report(
+        ["events", i, "for"],
+        one.do === "offline" ? "is required for offline events" : "is allowed only for offline events",
+      );
+    if (one.times > 1 !== (one.every !== undefined))
+      report(["events", i, "every"], "every and times must be set together");
   }
   return issues.toSorted((a, b) => a.line - b.line || a.column - b.column);
 }
 
 function checkCounts(it: ScenarioFile, report: Report): void {
   for (const [i, { hosts, share }] of it.groups.entries()) {
-    if ((hosts === undefined) === (share === undefined)) report(["groups", i], "give exactly one of hosts, share");
-    if (share !== undefined && it.hosts === undefined) report(["groups", i, "share"], "a share needs hosts at the top");
+    if ((hosts === undefined) === (share === undefined)) report(["groups", i], "set exactly one of hosts and share");
+    if (share !== undefined && it.hosts === undefined)
+      report(["groups", i, "share"], "share requires the top-level field hosts");
   }
   const shares = it.groups.reduce((sum, { share }) => sum + (share ?? 0), 0);
-  if (shares > 1.000_001) report(["groups"], "the shares are more than 100%");
+  if (shares > 1.000_001) report(["groups"], "the shares add up to more than 100%");
   const total = countsOf(toScenario(it)).reduce((a, b) => a + b, 0);
-  if (total > MAX_HOSTS) report(["groups"], `${total} hosts are more than ${MAX_HOSTS}`);
+  if (total > MAX_HOSTS) report(["groups"], `${total} hosts exceed the maximum of ${MAX_HOSTS}`);
 }
 
 const AFTER_STOP: readonly string[] = ["installing", "restarting", "health_check"];
@@ -219,7 +230,7 @@ const AFTER_STOP: readonly string[] = ["installing", "restarting", "health_check
 function checkFault({ kind, step, class: failureClass, ...more }: z.output<typeof fault>, report: Report): void {
   const isAttempt = ["fail", "rolled_back", "rollback_failed"].includes(kind);
   const only = (key: string, value: unknown, fits: boolean): void => {
-    if (value !== undefined && !fits) report([key], `${kind} has no ${key}`);
+    if (value !== undefined && !fits) report([key], `${kind} does not support ${key}`);
   };
   only("step", step, isAttempt);
   only("class", failureClass, isAttempt);
@@ -228,8 +239,8 @@ function checkFault({ kind, step, class: failureClass, ...more }: z.output<typeo
   const hasOccasions = isAttempt || kind.startsWith("config_") || kind === "silent" || kind === "vanish";
   only("times", more.times, hasOccasions);
   only("skip", more.skip === 0 ? undefined : more.skip, hasOccasions);
-  if (step === "rolling_back") report(["step"], "for a failing way back there is rollback_failed");
+  if (step === "rolling_back") report(["step"], "use the fault rollback_failed to make a rollback fail");
   else if (step !== undefined && isAttempt && kind !== "fail" && !AFTER_STOP.includes(step))
-    report(["step"], `before the stop nothing is rolled back: ${AFTER_STOP.join(", ")}`);
+    report(["step"], `a rollback happens only after the collector was stopped; use one of: ${AFTER_STOP.join(", ")}`);
   if (more.every === 0) report(["every"], "must be longer than 0");
 }

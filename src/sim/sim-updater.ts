@@ -254,7 +254,10 @@ export class SimUpdater {
     const signal = AbortSignal.any([context.signal, running.abort.signal]);
     const sha256 = await context.download(url, () => headersOf(running.offer), signal);
     if (sha256 !== offered.contentHash)
-      throw new StepError("verification", `the archive is ${sha256}, the offer says ${offered.contentHash}`);
+      throw new StepError(
+        "verification",
+        `the archive's SHA-256 is ${sha256}, but the offer specifies ${offered.contentHash}`,
+      );
   }
 
   private answer(set: OfferedSet, status: Answer["status"], error: string): void {

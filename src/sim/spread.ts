@@ -9,7 +9,7 @@ export type Spread =
 
 /** The longest time that a timer knows; a longer one would be over at once. */
 export const LONGEST_MS = 2 ** 31 - 1;
-export const duration = durationMs.refine((ms) => ms <= LONGEST_MS, "longer than 24 days");
+export const duration = durationMs.refine((ms) => ms <= LONGEST_MS, "must be at most 24 days");
 
 /** Nothing takes longer than this many times its 99th percentile: a scenario has an end. */
 const LONGEST = 10;
@@ -25,7 +25,7 @@ const tail = z
 
 /** `2s`, `{min: 1s, max: 5s}` or `{median: 2s, p99: 30s}`. */
 export const spread = z.union([duration.transform((ms): Spread => ({ kind: "fixed", ms })), range, tail], {
-  error: "write a duration, {min, max} or {median, p99}",
+  error: "must be a duration, {min, max} or {median, p99}",
 });
 
 /** Milliseconds for a `chance` in [0, 1). The tail is a log-logistic one: half are below the median, one in a hundred above p99. */

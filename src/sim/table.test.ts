@@ -32,7 +32,7 @@ it("the table has a row for each group, and what is true of all", () => {
     "edge       1          1        1         0  0.160.0: 1",
     "",
     "steps           verifying: 1",
-    "attempts        6 begun, 3 succeeded, 3 failed, 0 rolled back",
+    "attempts        6 started, 3 succeeded, 3 failed, 0 rolled back",
     "configurations  applied: 2, none: 1",
     "messages        3/s sent, 3/s received",
   ]);

@@ -23,7 +23,7 @@ function tally(words: readonly string[], most = 6): string {
 
 const attemptsOf = (hosts: readonly HostAccount[]): string => {
   const sum = (key: keyof HostAccount["attempts"]) => hosts.reduce((total, { attempts }) => total + attempts[key], 0);
-  return `${sum("begun")} begun, ${sum("succeeded")} succeeded, ${sum("failed")} failed, ${sum("rolledBack")} rolled back`;
+  return `${sum("begun")} started, ${sum("succeeded")} succeeded, ${sum("failed")} failed, ${sum("rolledBack")} rolled back`;
 };
 
 const configsOf = (hosts: readonly HostAccount[]): string =>

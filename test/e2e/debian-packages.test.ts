@@ -141,7 +141,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
         const server = await startUnit("myriarchd");
         await untilPrinted(server, '{"ready":true');
         await untilPrinted(server, "worker ready");
-        expect(logTail(server, Infinity)).not.toContain("bundle cannot be kept");
+        expect(logTail(server, Infinity)).not.toContain("cannot cache the workflow bundle");
         const page = await fetch(`http://${address}/`, { headers: { accept: "text/html" } });
         expect([page.status, await page.text()]).toEqual([200, expect.stringContaining("/assets/")]);
         expect(await sh(`myrctl --server http://${address} --token-file admin-token tokens list api`)).toContain("ada");

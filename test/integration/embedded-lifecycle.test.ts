@@ -105,7 +105,7 @@ test("after kill -9 of host, guards, program and servers in any mixture, the nex
 
   const second = start([PROGRAM]);
   expect(await second.ready).toMatchObject({ databaseUrl: before.databaseUrl });
-  expect(second.said()).toContain(`ending PostgreSQL (process ${postgres})`);
+  expect(second.said()).toContain(`stopping PostgreSQL (process ${postgres})`);
   expect(second.said()).toContain(`ending Temporal (process ${temporal})`);
 
   // And everything at once.

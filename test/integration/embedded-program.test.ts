@@ -40,7 +40,7 @@ test("the ready line of an earlier start in the same log is not this start's", a
 });
 
 test("a program that fails before it is ready is an error that shows what it said", async () => {
-  await expect(start("ours", "fail")).rejects.toThrow(/ours ended \(1\); its log ends:[^]*cannot go on/);
+  await expect(start("ours", "fail")).rejects.toThrow(/ours ended \(1\)\. Last log lines:[^]*cannot go on/);
 });
 
 test("one that a killed run left under the same name is ended before the next starts", async () => {

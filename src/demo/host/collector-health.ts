@@ -32,7 +32,7 @@ export function watchHealth(
     if (stopped) return;
     answered ||= health !== undefined;
     if (health !== undefined) onHealth(health);
-    else if (answered) onHealth(unhealthy("the health endpoint does not answer"));
+    else if (answered) onHealth(unhealthy("the health endpoint is unreachable"));
     timer = setTimeout(() => void ask(), answered ? ASK_EVERY_MS : WHILE_STARTING_MS);
   };
   timer = setTimeout(() => void ask(), 0);
@@ -59,7 +59,7 @@ async function askOnce(endpoint: string, pid: number | undefined): Promise<Colle
     const answer: unknown = await response.json();
     const named = typeof answer === "object" && answer !== null && "pid" in answer ? answer.pid : pid;
     if (named !== pid) return undefined;
-    return response.ok ? OK : unhealthy(`the health endpoint answered ${response.status}`);
+    return response.ok ? OK : unhealthy(`the health endpoint returned HTTP ${response.status}`);
   } catch {
     return undefined; // refused, reset or silent: the caller tells a start from an outage
   }

@@ -27,7 +27,7 @@ export async function describeCollector(
 ): Promise<{ name: string; version: string }> {
   const { stdout } = await promisify(execFile)(executable, ["--version"], { timeout: timeoutMs });
   const [, name, version] = /^(\S+) version v?(\S+)/.exec(stdout) ?? [];
-  if (name === undefined || version === undefined) throw new Error("the collector does not tell its version");
+  if (name === undefined || version === undefined) throw new Error("the collector did not report its version");
   return { name, version };
 }
 

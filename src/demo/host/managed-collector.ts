@@ -92,7 +92,7 @@ export class ManagedCollector {
     const { inTurn, log, onCrash } = this.options;
     if (this.child.running !== undefined) return; // another one was started meanwhile
     this.stopWatching();
-    log.warn({ exit }, "the collector ended by itself; it is started again");
+    log.warn({ exit }, "collector exited; restarting it");
     const lastError = `Agent process exited unexpectedly with ${exit}. Will restart in a bit...`;
     this.setHealth({ healthy: false, status: "", lastError });
     await onCrash(exit);

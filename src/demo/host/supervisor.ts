@@ -16,7 +16,7 @@ const log = { info: line("info"), warn: line("warn") };
 
 async function main(): Promise<void> {
   const { values } = parseArgs({ options: { config: { type: "string" } } });
-  if (values.config === undefined) throw new Error("give the configuration with --config");
+  if (values.config === undefined) throw new Error("--config is required");
   const started = Supervisor.start(await readSupervisorConfig(values.config), log);
   process.once("SIGINT", () => {
     started.then((supervisor) => supervisor.stop()).catch(fail);

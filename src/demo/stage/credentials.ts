@@ -39,7 +39,7 @@ async function openToken(
   // A start that was killed between row and file: nobody has ever seen that token.
   await pool.query(`delete from ${table} where name = $1`, [NAME]);
   const created = await create();
-  if (created === undefined) throw new Error(`another start makes the token of ${file} at this moment`);
+  if (created === undefined) throw new Error(`another process is creating the token in ${file}`);
   await writeFileWhole(file, `${created.token}\n`, 0o600);
   return created.token;
 }

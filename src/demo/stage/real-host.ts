@@ -127,7 +127,7 @@ async function argsFor(
   for (const version of await readdir(join(installDir, "versions"))) {
     if (!(await refusesArgs(join(installDir, "versions", version, BINARY)))) continue;
     log?.(
-      `${name} has the collector ${version} of an earlier quickstart, which does not know ${collectorArgs.join(" ")}: it runs without, and its updates need port 8888 free. For a new one end the quickstart and remove its data folder.`,
+      `${name} has collector ${version} from an earlier quickstart, which does not support ${collectorArgs.join(" ")}. It runs without that flag, and its updates need port 8888 to be free. To get a new collector, stop the quickstart and delete its data folder.`,
     );
     return [];
   }

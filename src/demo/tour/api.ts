@@ -42,7 +42,7 @@ export function createTourApi(url: string, token: string): TourApi {
   const call = async <T>(method: string, path: string, body?: object): Promise<T> => {
     const response = await send(method, path, body);
     const text = await response.text();
-    if (!response.ok) throw new Error(`${method} ${path} answered ${response.status}: ${text.slice(0, 500)}`);
+    if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}: ${text.slice(0, 500)}`);
     return JSON.parse(text) as T;
   };
   const get = <T>(path: string): Promise<T> => call<T>("GET", path);

@@ -25,6 +25,6 @@ export async function beginFleet(stage: Stage, api: TourApi, toTheEnd: boolean):
     return (now.state === "waiting_approval" || isPast || hasStopped(now)) && now;
   });
   if (rollout.state === "waiting_approval")
-    await api.control(FLEET, 1, "approve", { wave: waitingWave(rollout), reason: "asked for by --first-rollout" });
+    await api.control(FLEET, 1, "approve", { wave: waitingWave(rollout), reason: "requested by --first-rollout" });
   await finish({ api, facts }, 1, "succeeded");
 }

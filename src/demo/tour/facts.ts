@@ -47,7 +47,7 @@ export function createFacts(say: (line: string) => void, now: () => number): Fac
         if (now() > deadline) {
           const last = trouble || (seen === undefined ? "" : await seen());
           throw new FactFailed(
-            `not within ${withinMs / 1000} s: ${name}${last === "" ? "" : `\n    seen last: ${last}`}`,
+            `timed out after ${withinMs / 1000} s: ${name}${last === "" ? "" : `\n    last seen: ${last}`}`,
           );
         }
         await delay(againMs);

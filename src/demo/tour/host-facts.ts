@@ -13,11 +13,11 @@ const run = promisify(execFile);
 export async function hostComplaints(host: RealHost, version: string, byHand = false): Promise<string> {
   const wrong: string[] = [];
   const current = await currentVersion(host);
-  if (current !== version) wrong.push(`current names ${current}`);
+  if (current !== version) wrong.push(`current points to ${current}`);
   const said = await binaryVersion(host);
-  if (!said.endsWith(` ${version}`)) wrong.push(`--version says "${said}"`);
+  if (!said.endsWith(` ${version}`)) wrong.push(`--version prints "${said}"`);
   const running = collectorsOf(host);
-  if (running !== 1) wrong.push(`${running} collector processes run`);
+  if (running !== 1) wrong.push(`${running} collector processes are running`);
   if (await exists(join(host.stateDir, "journal.json"))) wrong.push("the journal is not cleared");
   wrong.push(...(byHand ? await unmarked(host, version) : await markerComplaints(host, version)));
   return wrong.map((text) => `${host.name}: ${text}`).join("; ");
@@ -35,7 +35,7 @@ export const collectorsOf = (host: Pick<RealHost, "installDir">): number =>
 
 async function unmarked(host: RealHost, version: string): Promise<string[]> {
   const marked = await exists(join(host.installDir, "versions", version, "install.json"));
-  return marked ? ["a version put there by hand has a marker"] : [];
+  return marked ? ["a manually installed version has an install marker"] : [];
 }
 
 async function markerComplaints(host: RealHost, version: string): Promise<string[]> {
@@ -45,7 +45,7 @@ async function markerComplaints(host: RealHost, version: string): Promise<string
   const wrong: string[] = [];
   if (marker["version"] !== version) wrong.push(`the marker says ${String(marker["version"])}`);
   if (marker["binarySha256"] !== createHash("sha256").update(bytes).digest("hex"))
-    wrong.push("the binary is not the one of the marker");
+    wrong.push("the binary's hash does not match the install marker");
   if (marker["source"] !== "package") wrong.push(`the marker's source is ${String(marker["source"])}`);
   return wrong;
 }

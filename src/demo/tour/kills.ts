@@ -5,7 +5,7 @@ import { collectorsOf } from "./host-facts.ts";
 import type { Tour } from "./parts.ts";
 
 export async function killDepot({ stage, facts }: Tour, name: string): Promise<void> {
-  await facts.until("the fetch of 0.161.0 has begun", async () => {
+  await facts.until("the server has started to fetch 0.161.0", async () => {
     const pool = openPool(stage.services.databaseUrl, () => undefined, 1);
     try {
       return ((await pool.query("select 1 from artifacts")).rowCount ?? 0) > 0;
@@ -38,11 +38,11 @@ export async function killServer({ stage, facts }: Pick<Tour, "stage" | "facts">
   for (const { pid } of ours) signalProcess(pid, "SIGKILL");
   await parent.exited;
   await facts.until(
-    "kill -9 of myriarchd, its API and its worker",
+    "myriarchd, its API and its worker are killed with SIGKILL",
     async () => findProcesses((args) => args.includes(stage.server.configFile)).length === 0,
   );
   // A host in the middle of its update has no collector for a moment; it must finish without the server.
-  await facts.settles("the hosts run on meanwhile", () =>
-    stage.hosts.every((host) => collectorsOf(host) === 1) ? "" : "a collector is gone",
+  await facts.settles("the collectors keep running without the server", () =>
+    stage.hosts.every((host) => collectorsOf(host) === 1) ? "" : "a collector has stopped",
   );
 }

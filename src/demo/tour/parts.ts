@@ -36,7 +36,7 @@ export const updating = (counts: Rollout["counts"]): number =>
 
 export const waitingWave = (rollout: Rollout): string => {
   const wave = rollout.waves.find(({ state }) => state === "waiting_approval");
-  if (wave === undefined) throw new Error("no wave waits for approval");
+  if (wave === undefined) throw new Error("no wave is waiting for approval");
   return wave.name;
 };
 
@@ -48,13 +48,13 @@ export async function rolloutCount({ api }: Tour, want: number): Promise<string>
 export async function describeRollout({ api }: Pick<Tour, "api">, n: number): Promise<string> {
   const { state, reason, counts, next } = await api.rollout(FLEET, n);
   const phases = Object.entries(counts).filter(([, count]) => count > 0);
-  return `${FLEET} #${n} ${state}: ${reason}; ${phases.map(([phase, count]) => `${phase} ${count}`).join(", ")}; next: ${next?.what ?? "nothing"}`;
+  return `${FLEET}/${n} ${state}: ${reason}; ${phases.map(([phase, count]) => `${phase} ${count}`).join(", ")}; next: ${next?.what ?? "nothing"}`;
 }
 
 /** Waits until a wave of the rollout waits for an approval, and returns its name. A pause or an end fails at once. */
 export const waitForApproval = (tour: Tour, n: number): Promise<string> =>
   tour.facts.until(
-    `rollout #${n}: the canary succeeded, the second wave waits for an approval`,
+    `rollout ${FLEET}/${n}: the canary succeeded, and the second wave is waiting for approval`,
     async () => {
       const { state, waves, holds } = await tour.api.rollout(FLEET, n);
       if (hasStopped({ state, holds })) throw new FactFailed(await describeRollout(tour, n));
@@ -66,7 +66,7 @@ export const waitForApproval = (tour: Tour, n: number): Promise<string> =>
 /** Waits for the end of a rollout; another end than the wanted one, or a pause, is told at once. */
 export const finish = (tour: Pick<Tour, "api" | "facts">, n: number, state: Rollout["state"]): Promise<unknown> =>
   tour.facts.until(
-    `rollout #${n} ${state}`,
+    `rollout ${FLEET}/${n} ${state}`,
     async () => {
       const now = await tour.api.rollout(FLEET, n);
       if (now.state !== state && hasStopped(now)) throw new FactFailed(await describeRollout(tour, n));
@@ -94,7 +94,7 @@ export async function everybodyRuns(tour: Tour, version: string): Promise<void> 
     return collectors.filter((it) => it.version === version && it.healthy && it.connected).length === total;
   });
   for (const host of stage.hosts)
-    await facts.settles(`${host.name}: current, marker, journal and --version say ${version}`, () =>
+    await facts.settles(`${host.name}: the files on disk and --version confirm ${version}`, () =>
       hostComplaints(host, version),
     );
 }
@@ -102,7 +102,7 @@ export async function everybodyRuns(tour: Tour, version: string): Promise<void> 
 /** A workflow writes the rollout's end to the database first, and completes afterwards. */
 export async function historyIsClosed({ facts, temporal }: Tour, n: number): Promise<void> {
   const handle = temporal.workflow.getHandle(`rollout/${FLEET}/${n}`);
-  await facts.settles(`Temporal has the closed history of rollout/${FLEET}/${n}`, async () => {
+  await facts.settles(`the Temporal workflow rollout/${FLEET}/${n} has completed`, async () => {
     const { status, historyLength } = await handle.describe();
     return status.name === "COMPLETED" && historyLength < 4_000 ? "" : `${status.name}, ${historyLength} events`;
   });

@@ -1,5 +1,6 @@
 /** The live state in the terminal: rollouts, waves, hosts per phase, what it waits for and what a person can do. */
 import { setTimeout as delay } from "node:timers/promises";
+import { isoText } from "../../domain/explain/explain-time.ts";
 import type { FleetView, Rollout, TourApi } from "./api.ts";
 
 const REDRAW_MS = 500;
@@ -21,11 +22,11 @@ export function showLive(
     let last = "";
     while (!stopping.signal.aborted) {
       const picture = await pictureOf(api).catch(
-        (error: Error) => `The server does not answer (${serverFailure() ?? error.message}).`,
+        (error: Error) => `The server is unreachable (${serverFailure() ?? error.message}).`,
       );
       if (inPlace)
         process.stdout.write(
-          `\u001b[H\u001b[J${[...links, "", picture].join("\n")}\n\nCtrl-C stops everything; starting again resumes.\n`,
+          `\u001b[H\u001b[J${[...links, "", picture].join("\n")}\n\nCtrl-C stops everything; the next start resumes.\n`,
         );
       else if (picture !== last) say(picture);
       last = picture;
@@ -34,7 +35,7 @@ export function showLive(
       });
     }
   };
-  draw().catch((error: Error) => say(`The picture ended: ${error.message}`));
+  draw().catch((error: Error) => say(`The live view stopped: ${error.message}`));
   return { stop: () => stopping.abort() };
 }
 
@@ -44,33 +45,31 @@ async function pictureOf(api: TourApi): Promise<string> {
   const fleet = newest && (await api.fleet(newest.fleet));
   const detail = newest && (await api.rollout(newest.fleet, newest.n));
   return [
-    ...(fleet === undefined
-      ? ["No fleet has a rollout yet: waiting for the hosts and the first commit."]
-      : fleetLines(fleet)),
+    ...(fleet === undefined ? ["No rollouts yet. Waiting for the hosts and the first commit."] : fleetLines(fleet)),
     ...(detail === undefined ? [] : rolloutLines(detail)),
     ...rollouts
       .slice(1, 6)
-      .map((it) => `  earlier  ${it.fleet} #${it.n}  ${it.version ?? "configuration"}  ${it.state}  ${it.reason}`),
+      .map((it) => `  Earlier:  ${it.fleet}/${it.n}  ${it.version ?? "configuration"}  ${it.state}  ${it.reason}`),
   ].join("\n");
 }
 
 const fleetLines = (fleet: FleetView): string[] => [
-  `Fleet ${fleet.name}: Git wants ${fleet.wants?.version ?? "configuration only"}; hosts run ${fleet.runs.map(({ version, hosts }) => `${version || "unknown"} × ${hosts}`).join(", ") || "nothing"}; ${fleet.connected} of ${fleet.agents} connected, ${fleet.healthy} healthy`,
-  ...(fleet.held ? [`  HELD: ${fleet.held.sentence}`] : []),
+  `Fleet ${fleet.name}: desired ${fleet.wants?.version ?? "configuration only"}; running ${fleet.runs.map(({ version, hosts }) => `${version || "unknown"} × ${hosts}`).join(", ") || "nothing"}; ${fleet.connected} of ${fleet.agents} connected, ${fleet.healthy} healthy`,
+  ...(fleet.held ? [`  ${fleet.held.sentence}`] : []),
 ];
 
 function rolloutLines(it: Rollout): string[] {
   const lines = [
     "",
-    `Rollout ${it.fleet} #${it.n} → ${it.version ?? "configuration"}   ${it.state.toUpperCase()}   ${it.reason}`,
+    `Rollout ${it.fleet}/${it.n} → ${it.version ?? "configuration"}   ${it.state.toUpperCase()}   ${it.reason}`,
     ...it.waves.map(waveLine),
-    `  hosts  ${Object.entries(it.counts)
+    `  Hosts:    ${Object.entries(it.counts)
       .filter(([, n]) => n > 0)
-      .map(([phase, n]) => `${phase} ${n}`)
-      .join("   ")}`,
+      .map(([phase, n]) => `${n} ${phase}`)
+      .join(", ")}`,
   ];
-  if (it.next) lines.push(`  next   ${it.next.what}${it.next.at ? ` at ${it.next.at}` : ""}`);
-  return [...lines, ...whatToDo(it).map((command, i) => `  ${i === 0 ? "you" : "or "}    ${command}`)];
+  if (it.next) lines.push(`  Next:     ${it.next.what}${it.next.at ? ` (at ${isoText(it.next.at)})` : ""}`);
+  return [...lines, ...whatToDo(it).map((command, i) => `  ${i === 0 ? "Run:" : " or:"}      ${command}`)];
 }
 
 function waveLine(wave: Rollout["waves"][number]): string {

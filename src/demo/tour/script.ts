@@ -75,24 +75,24 @@ async function hostsBegin(tour: Tour): Promise<void> {
     return collectors.length === total && linked.length === total;
   });
   for (const host of stage.hosts)
-    await facts.settles(`${host.name} runs ${FIRST_VERSION}, put there by hand`, () =>
+    await facts.settles(`${host.name} runs ${FIRST_VERSION}, installed manually`, () =>
       hostComplaints(host, FIRST_VERSION, true),
     );
 }
 
 async function firstCommit(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("The first commit: 0.161.0 everywhere, through a depot that dies in the middle");
+  facts.chapter("The first commit rolls out 0.161.0 while a depot is killed");
   const commit = await stage.repository.commit("The demo fleet runs 0.161.0", (work) => setVersion(work, "0.161.0"));
-  await facts.until("the commit is the snapshot in force", async () => (await gitStatus(api)).appliedCommit === commit);
+  await facts.until("the commit is applied", async () => (await gitStatus(api)).appliedCommit === commit);
   await killDepot(tour, "depot-2");
   await approveAndFinish(tour, 1, "succeeded");
   await restartDepot(tour, "depot-2");
-  await facts.check("no host of it had a signed way back, and the plan says so", async () => {
+  await facts.check("the plan shows that no host has a signed rollback target", async () => {
     const targets = await api.targets(FLEET, 1);
     if (targets.length !== stage.simulated + stage.hosts.length) return `the rollout has ${targets.length} targets`;
     const without = targets.filter(({ wayBack }) => wayBack === "yes");
-    return without.length === 0 ? "" : `${without.length} targets claim a way back to ${FIRST_VERSION}`;
+    return without.length === 0 ? "" : `${without.length} targets claim that they can roll back to ${FIRST_VERSION}`;
   });
   await everybodyRuns(tour, "0.161.0");
   await historyIsClosed(tour, 1);
@@ -100,46 +100,46 @@ async function firstCommit(tour: Tour): Promise<void> {
 
 async function invalidCommit(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("An invalid commit changes nothing and is explained");
+  facts.chapter("An invalid commit is reported and changes nothing");
   const before = await gitStatus(api);
-  const bad = await stage.repository.commit("A typing mistake", (work) =>
+  const bad = await stage.repository.commit("A typo", (work) =>
     editYaml(join(work, FLEET_FILE), ["spec", "blueprnt"], "demo"),
   );
-  const status = await facts.until("the state is error, with file and line", async () => {
+  const status = await facts.until("the sync state is error, and the issue has a file and line", async () => {
     const now = await gitStatus(api);
     return now.state === "error" &&
       now.issues?.some(({ code, file, line }) => code === "unknown_field" && file === FLEET_FILE && line > 0)
       ? now
       : undefined;
   });
-  await facts.check(`the snapshot before stays in force (${bad.slice(0, 8)} is not applied)`, () =>
-    status.appliedCommit === before.appliedCommit ? "" : `applied is ${status.appliedCommit}`,
+  await facts.check(`the previous commit stays applied (${bad.slice(0, 8)} is not applied)`, () =>
+    status.appliedCommit === before.appliedCommit ? "" : `the applied commit is ${status.appliedCommit}`,
   );
-  await facts.check("no rollout came of it", () => rolloutCount(tour, 1));
+  await facts.check("no rollout was started", () => rolloutCount(tour, 1));
 }
 
 async function commitThroughKills(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("0.162.0 through waves, with myriarchd, API and worker killed in the middle");
-  await stage.repository.commit("0.162.0, and the mistake mended", async (work) => {
+  facts.chapter("0.162.0 rolls out in waves while myriarchd, its API and its worker are killed");
+  await stage.repository.commit("Update to 0.162.0 and fix the typo", async (work) => {
     await removeTypo(work);
     await setVersion(work, "0.162.0");
   });
   const wave = await waitForApproval(tour, 2);
-  await facts.settles("the canary alone has the new version", async () => {
+  await facts.settles("only the canary has the new version", async () => {
     const updated = (await api.targets(FLEET, 2)).filter(({ runs }) => runs === "0.162.0");
     const isDemoHost = stage.hosts.some(({ name }) => name === updated[0]?.hostName);
     return updated.length === 1 && isDemoHost ? "" : `on [${updated.map(({ hostName }) => hostName).join(", ")}]`;
   });
   await api.control(FLEET, 2, "approve", { wave, reason: "the canary looks good" });
-  await facts.until("the approved wave is on its way", async () => {
+  await facts.until("the approved wave is in progress", async () => {
     const { counts } = await api.rollout(FLEET, 2);
     return updating(counts) > 0 && (counts.succeeded ?? 0) >= 1;
   });
   await killServer(tour);
   stage.programs.set("myriarchd", await stage.server.start());
   await finish(tour, 2, "succeeded");
-  await facts.check("it was the same rollout, and no host was updated twice", async () => {
+  await facts.check("the same rollout continued, and no host was updated twice", async () => {
     const twice = (await api.targets(FLEET, 2)).filter(({ attempts }) => attempts.length !== 1);
     return (
       (await rolloutCount(tour, 2)) || (twice.length === 0 ? "" : `${twice.length} targets have more than one attempt`)
@@ -151,7 +151,9 @@ async function commitThroughKills(tour: Tour): Promise<void> {
 
 async function badRelease(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("0.163.0 is bad: its canary rolls itself back, the threshold pauses, a person aborts");
+  facts.chapter(
+    "0.163.0 is broken: the canary rolls back, the failure threshold pauses the rollout, and a user aborts it",
+  );
   await stage.repository.commit("0.163.0", (work) => setVersion(work, "0.163.0"));
   await facts.until(
     "the threshold paused the rollout",
@@ -169,34 +171,34 @@ async function badRelease(tour: Tour): Promise<void> {
     },
     { seen: () => describeRollout(tour, 3) },
   );
-  await facts.settles(`${host.name}: current, marker, journal and --version say 0.162.0`, () =>
+  await facts.settles(`${host.name}: the files on disk and --version confirm 0.162.0`, () =>
     hostComplaints(host, "0.162.0"),
   );
-  await facts.settles("its update component says rolled_back", async () => {
+  await facts.settles("the canary's updater reports rolled_back", async () => {
     const updater = (await api.agents()).find(({ kind, hostName }) => kind === "updater" && hostName === host.name);
     const detail = updater && (await api.agent(updater.uid));
     const attempt = detail?.updateAttempt as { status?: string; version?: string } | null | undefined;
     return attempt?.status === "rolled_back" && attempt.version === "0.163.0" ? "" : JSON.stringify(attempt);
   });
-  await facts.check("nobody else was offered it", async () => {
+  await facts.check("no other host was offered 0.163.0", async () => {
     const begun = (await api.targets(FLEET, 3)).filter(({ phase }) => phase !== "pending" && phase !== "rolled_back");
-    return begun.length === 0 ? "" : `${begun.length} other targets have begun`;
+    return begun.length === 0 ? "" : `${begun.length} other targets have started`;
   });
-  await api.control(FLEET, 3, "abort", { reason: "0.163.0 answers 503" });
+  await api.control(FLEET, 3, "abort", { reason: "0.163.0 returns 503" });
   await facts.until("the rollout is aborted", async () => (await api.rollout(FLEET, 3)).state === "aborted");
   await facts.until(
-    "the fleet is held: Git says 0.163.0, hosts run 0.162.0",
+    "the fleet is blocked: 0.163.0 is desired, and the hosts run 0.162.0",
     async () => (await api.fleet(FLEET))?.held?.n === 3,
   );
   await pollsPlanNothing(tour, 5);
-  await facts.check("five polls planned nothing", () => rolloutCount(tour, 3));
+  await facts.check("five more Git polls start no rollout", () => rolloutCount(tour, 3));
 }
 
 async function revertLiftsHold(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("A revert lifts the hold; nothing has to be rolled out");
+  facts.chapter("A revert unblocks the fleet without a rollout");
   const commit = await stage.repository.revert(1);
-  await facts.until("the revert is applied and the hold is gone", async () => {
+  await facts.until("the revert is applied and the fleet is unblocked", async () => {
     const fleet = await api.fleet(FLEET);
     return (
       (await gitStatus(api)).appliedCommit === commit && fleet?.held === null && fleet.wants?.version === "0.162.0"
@@ -209,13 +211,13 @@ async function revertLiftsHold(tour: Tour): Promise<void> {
 
 async function rollbackInTheMiddle(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("0.161.0 in one wave, and rollback in its middle");
+  facts.chapter("0.161.0 rolls out in one wave and is rolled back midway");
   await stage.repository.commit("Back to 0.161.0, all at once", async (work) => {
     await editYaml(join(work, FLEET_FILE), ["spec", "rolloutPolicy"], "at-once");
     await setVersion(work, "0.161.0");
   });
   await facts.until(
-    "it is in its middle",
+    "some hosts are updated, but not all",
     async () => {
       const { counts, total } = await api.rollout(FLEET, 4);
       const done = counts.succeeded ?? 0;
@@ -225,7 +227,7 @@ async function rollbackInTheMiddle(tour: Tour): Promise<void> {
   );
   await api.control(FLEET, 4, "rollback", { reason: "the tour changes its mind" });
   await finish(tour, 4, "rolled_back");
-  await facts.check("every host that was changed went back, and only those", async () => {
+  await facts.check("all updated hosts were rolled back, and no others", async () => {
     const targets = await api.targets(FLEET, 4);
     const forward = targets.filter(({ attempts }) =>
       attempts.some((it) => it.direction === "forward" && it.phase === "succeeded"),
@@ -236,7 +238,7 @@ async function rollbackInTheMiddle(tour: Tour): Promise<void> {
     const untouched = back.filter(({ attempts }) => !attempts.some((it) => it.direction === "forward"));
     return forward.length > 0 && forward.every((target) => back.includes(target)) && untouched.length === 0
       ? ""
-      : `${forward.length} were changed, ${back.length} went back, ${untouched.length} of them never offered the change`;
+      : `${forward.length} were updated and ${back.length} rolled back, of which ${untouched.length} were never offered the change`;
   });
   await everybodyRuns(tour, "0.162.0");
   await historyIsClosed(tour, 4);
