@@ -51,7 +51,7 @@ test("a reader that stops reading is cut after the idle time, and its place is f
   const stopped = await stoppedReader(readUrl, "install");
   // whoever comes next waits in the queue, and is cut there itself as long as the place is taken
   const next = () => statusOf(readUrl, "install").catch(() => "cut");
-  await expect.poll(next, { timeout: 15_000 }).toEqual([200, undefined]);
+  await expect.poll(next).toEqual([200, undefined]);
   const cut = new Promise<void>((resolve) => stopped.once("close", resolve));
   stopped.resume();
   await cut;

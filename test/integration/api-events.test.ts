@@ -131,7 +131,10 @@ describe("the event stream", () => {
 
   it("says once a second that agents changed, however many reports there are", async () => {
     const stream = await open();
-    for (let i = 0; i < 50; i++) await notify(api.database.pool, CHANNELS.agents);
+    // One transaction, so that they arrive together on any machine. PostgreSQL would merge equal payloads.
+    await transaction(api.database.pool, async (tx) => {
+      for (let i = 0; i < 50; i++) await notify(tx, CHANNELS.agents, String(i));
+    });
     await expect.poll(() => changes(stream).filter(({ data }) => data["topic"] === "agents").length).toBeGreaterThan(0);
     expect(changes(stream).filter(({ data }) => data["topic"] === "agents").length).toBeLessThanOrEqual(2);
     stream.close();

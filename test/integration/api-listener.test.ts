@@ -109,6 +109,18 @@ function knock(url: string, headers: Record<string, string>, shown: Partial<Issu
   return upgradeStatus(socket);
 }
 
+/** Repeats a refused request until it gets 429. The count starts over at every full minute of the server's clock. */
+async function refusalsUntil429(attempt: (i: number) => Promise<number>): Promise<number> {
+  const minute = (): number => Math.floor(Date.now() / 60_000);
+  const first = minute();
+  for (let refused = 0; ; refused++) {
+    const status = await attempt(refused % 250);
+    if (status === 429) return refused;
+    expect(status).toBe(401);
+    expect(refused).toBeLessThan(PATIENCE * (minute() - first + 1));
+  }
+}
+
 const collector = (host: string) => ({
   agentDescription: description({ "service.name": "otelcol" }, { "host.name": host }),
   health: health(true),
@@ -193,10 +205,7 @@ describe("with TLS of its own", () => {
   });
 
   it("believes no X-Forwarded-For: who is refused too often is told to wait, whatever it writes there", async () => {
-    const statuses: number[] = [];
-    for (let i = 0; i < PATIENCE + 5; i++)
-      statuses.push(await knock(tls.opamp, { ...bearer("wrong"), "x-forwarded-for": `198.51.100.${i}` }));
-    expect(statuses.at(-1)).toBe(429);
+    await refusalsUntil429((i) => knock(tls.opamp, { ...bearer("wrong"), "x-forwarded-for": `198.51.100.${i}` }));
     expect(await tls.log()).not.toContain("198.51.100.");
     expect(await knock(tls.opamp, bearer(token))).toBe(101);
   });
@@ -254,11 +263,9 @@ describe("plain, behind a proxy", () => {
     "who is refused too often at %s is known by the address that the proxy says",
     async (door, bad, other) => {
       const try_ = doors[door];
-      const statuses: number[] = [];
       // What it writes itself stands before what the proxies add, and changes nothing.
-      for (let i = 0; i < PATIENCE; i++) statuses.push(await try_(`198.51.100.${i}, ${bad}, 10.1.2.3`));
-      expect(new Set(statuses)).toEqual(new Set([401]));
-      expect(await try_(`192.0.2.7, ${bad}`)).toBe(429);
+      const via = (i: number) => (i % 2 === 0 ? `192.0.2.${i}, ${bad}` : `198.51.100.${i}, ${bad}, 10.1.2.3`);
+      expect(await refusalsUntil429((i) => try_(via(i)))).toBeGreaterThanOrEqual(PATIENCE);
       expect(await try_(`${bad}, ${other}`)).toBe(401);
       const log = await proxied.log();
       expect(log).toContain(`"address":"${bad}"`);

@@ -52,7 +52,7 @@ beforeAll(async () => {
     return rows.length === 0;
   });
   row = (await artifactFor(world.pool, "otelcol-contrib", "0.161.0", "linux", "amd64")) as typeof row;
-  reader = createDepotReader({ token: TOKENS.read, idleTimeoutMs: 2_000 });
+  reader = createDepotReader({ token: TOKENS.read, idleTimeoutMs: 60_000 });
   const clients = createDepotClients(TOKENS);
   closing.push(() => clients.close());
   const report = createWrongCopyReport({

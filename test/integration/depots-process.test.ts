@@ -60,9 +60,9 @@ describe("a depot process", () => {
     wrong.writeUInt8(wrong.readUInt8(4_000_000) ^ 1, 4_000_000);
     await writeFile(place, wrong);
     await client.scrub("deep");
-    await expect.poll(async () => (await client.status()).scrub.deepEndedAt, { timeout: 30_000 }).not.toBeNull();
+    await expect.poll(async () => (await client.status()).scrub.deepEndedAt).not.toBeNull();
     expect((await client.status()).scrub.found).toMatchObject({ right: 3, wrong: 1 });
-    await expect.poll(async () => (await client.list()).list[digest(A)], { timeout: 30_000 }).toBe(2);
+    await expect.poll(async () => (await client.list()).list[digest(A)]).toBe(2);
     expect(await wrongNames(depot.disks)).toEqual([]);
     expect(await depot.status()).toMatch(/generation 1\D+2\D+2\D+0\D+0\b/);
   });
@@ -92,9 +92,9 @@ describe("a depot process", () => {
     const copies = { bytes: 0 };
     const readers = Array.from({ length: 4 }, () => readAgainAndAgain(depot, copies, stop.signal));
     try {
-      await expect.poll(() => copies.bytes, { timeout: 30_000 }).toBeGreaterThan(cap / 4);
+      await expect.poll(() => copies.bytes).toBeGreaterThan(cap / 4);
       const [fromMs, before] = [performance.now(), copies.bytes];
-      await expect.poll(() => copies.bytes, { timeout: 60_000 }).toBeGreaterThan(before + 4 * cap);
+      await expect.poll(() => copies.bytes).toBeGreaterThan(before + 4 * cap);
       // what was on its way when the clock was read, and a quarter of a second that may be caught up
       const most = ((performance.now() - fromMs) / 1_000 + 0.25) * cap * 1.05 + 4 * 65_536;
       expect(copies.bytes - before).toBeLessThan(most);

@@ -1,7 +1,8 @@
 /** `POST gitops/preview` as the server composes it: a real Git remote, the real judge, the planner, and the agents of the database. */
-import { readdir, rename } from "node:fs/promises";
+import { mkdtemp, readdir, rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { gitopsPreviewRoutes } from "../../src/api/routes/gitops/gitops-preview.ts";
 import { createPreview } from "../../src/server/preview.ts";
 import { planPreview, type PlanPreview } from "../../src/domain/rest/plan.ts";
@@ -83,19 +84,20 @@ const tables = async (): Promise<unknown> =>
         (select count(*) from events) as events, (select count(*) from snapshots) as snapshots`,
     )
   ).rows[0];
-const clones = async (): Promise<string[]> =>
-  (await readdir(tmpdir())).filter((name) => name.startsWith("myriarch-revisions") || name.startsWith("myrctl-"));
 
 describe("what is asked for", () => {
   test("nothing: the head of the followed branch, with its commit; any viewer may; nothing is written or left behind", async () => {
-    const [rows, folders] = [await tables(), await clones()];
+    // Other test files create and remove such folders too.
+    vi.stubEnv("TMPDIR", await mkdtemp(join(repository.folder, "tmp-")));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const rows = await tables();
     const shown = await preview();
     expect(shown).toMatchObject({ valid: true, commit: first, agents: 2, unassigned: 0, cancelled: [] });
     expect(shown.issues.map(({ code, file }) => [code, file])).toEqual([["no_sample_agent", "config/fleet.yaml"]]);
     expect(shown.fleets).toMatchObject([{ fleet: "demo", version: "0.162.0", outcome: "rollout", targets: 1, up: 1 }]);
     expect(shown.fleets[0]?.waves.flatMap(({ hosts }) => hosts)).toMatchObject([]);
     expect(shown.fleets[0]?.refusedHosts).toMatchObject([{ hostName: "core-1", code: "updater_missing" }]);
-    expect([await tables(), await clones()]).toEqual([rows, folders]);
+    expect([await tables(), await readdir(tmpdir())]).toEqual([rows, []]);
     expect((await ask(undefined, {})).statusCode).toBe(401);
   });
 

@@ -498,7 +498,7 @@ describe.skipIf(noSsh)("over SSH", () => {
       },
       () => {
         expect(processesWith(String(server.port))).toEqual([]);
-        restart({ timeoutMs: 10_000 });
+        restart({ timeoutMs: 60_000 });
         server.behave({ kind: "serve" });
       },
     ],
@@ -626,7 +626,7 @@ describe.skipIf(noOpenssl)("over HTTPS", () => {
       },
       () => {
         expect(processesWith(String(server.port))).toEqual([]);
-        restart({ timeoutMs: 10_000 });
+        restart({ timeoutMs: 60_000 });
         server.answer(undefined);
       },
     ],

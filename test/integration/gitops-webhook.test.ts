@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
 import { NativeConnection, Worker } from "@temporalio/worker";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { createGitRemote } from "../../src/git/remote.ts";
 import { createGitopsActivities } from "../../src/activities/gitops/gitops.ts";
 import { createGitSyncPoke } from "../../src/api/temporal/wake-workflows.ts";
@@ -205,9 +205,13 @@ test("over the rate a delivery is refused, and the next poll still applies its c
   // taken over at the next fetch
   pollMs = 3_000;
   await applied(await push().then(async (commit) => (await deliver(), commit)));
+  // The clock stands still, so that the minute in which deliveries are counted does not end in between.
+  vi.useFakeTimers({ toFake: ["Date"] });
+  onTestFinished(() => void vi.useRealTimers());
   const statuses = await Promise.all(Array.from({ length: 160 }, async () => (await deliver()).statusCode));
   expect(statuses).toContain(429);
   const commit = await push();
   expect((await deliver()).statusCode).toBe(429);
+  vi.useRealTimers();
   await applied(commit);
 });

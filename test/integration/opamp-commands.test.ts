@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { agentCommandRoutes } from "../../src/api/routes/agent/agent-commands.ts";
 import { hasBit, SERVER_FLAG, type ServerToAgent } from "../../src/protocol/messages.ts";
 import { putConfigs } from "../../src/store/fleet/desired-state.ts";
@@ -7,6 +7,7 @@ import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { eventually } from "../support/eventually.ts";
 import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
+import { stopMonotonicClock } from "../support/fakes/monotonic-clock.ts";
 
 const CAN_ALL = 0x7c07n;
 const CAN_NOT_RESTART = 0x7807n;
@@ -18,13 +19,15 @@ let opamp: OpampSetup;
 let other: OpampSetup;
 let token: string;
 const agents: TestAgent[] = [];
+let clock: ReturnType<typeof stopMonotonicClock>;
 
 beforeAll(async () => {
   api = await createTestApi({
     guarded: (pool) => [
       agentCommandRoutes({
         pool,
-        now: () => new Date(),
+        // A replica ignores commands that are older than a few seconds. These stay new however long it takes.
+        now: () => new Date(Date.now() + 3_600_000),
         listener: {
           id: "asks",
           on: (...args) => opamp.listener.on(...args),
@@ -39,6 +42,7 @@ beforeAll(async () => {
   other = await startOpamp(api.database);
   ({ token } = await opamp.enroll("commands"));
 });
+beforeEach(() => void (clock = stopMonotonicClock()));
 afterEach(async () => {
   await Promise.all(agents.splice(0).map((agent) => agent.stop()));
 });
@@ -180,7 +184,9 @@ describe("restart", () => {
     });
     // As after the death of the process that held it: the row has not noticed yet.
     await set(uid, { connected: true });
-    expect(await post(uid, "restart")).toMatchObject({ status: 503, body: { code: "command_unanswered" } });
+    const ticking = setInterval(() => clock.advance(1_000), 10);
+    const answer = await post(uid, "restart").finally(() => clearInterval(ticking));
+    expect(answer).toMatchObject({ status: 503, body: { code: "command_unanswered" } });
     const { rows } = await api.database.pool.query("select answer from agent_commands where uid = $1", [uid]);
     expect(rows).toEqual([{ answer: "not_connected" }]);
   });

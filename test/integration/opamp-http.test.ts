@@ -2,7 +2,8 @@
 import { createHash, randomUUID } from "node:crypto";
 import { request } from "node:http";
 import { gzipSync } from "node:zlib";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { EARLY_MESSAGES } from "../../src/domain/agents/identity.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { encodeAgentToServer } from "../../src/protocol/codec.ts";
 import type { AgentToServer } from "../../src/protocol/messages.ts";
@@ -10,6 +11,7 @@ import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { httpAgent, post, type HttpAgent } from "../support/fakes/http-agent.ts";
 import { eventually } from "../support/eventually.ts";
 import { description, health, newUid, startAgent, startOpamp, type OpampSetup } from "../support/worlds/opamp.ts";
+import { stopMonotonicClock } from "../support/fakes/monotonic-clock.ts";
 
 const COLLECTOR = 0x7807n;
 const UPDATER = 0x2819n;
@@ -125,7 +127,7 @@ describe("a refusal", () => {
   });
 
   it("of bodies that become large when unpacked is 413, and their memory is not taken", async () => {
-    const bomb = gzipSync(Buffer.alloc(256 * MIB));
+    const bomb = Buffer.concat(Array<Buffer>(256).fill(gzipSync(Buffer.alloc(MIB))));
     const before = process.memoryUsage().rss;
     const headers = { ...auth(), "content-encoding": "gzip" };
     const answers = await Promise.all(Array.from({ length: 10 }, () => post(opamp.endpoint, bomb, headers)));
@@ -152,7 +154,8 @@ describe("a refusal", () => {
   });
 
   it("of new agents over the accept rate says when to come back; agents that are known are answered", async () => {
-    const slow = await startOpamp(db, { acceptRate: 1 });
+    const at = new Date();
+    const slow = await startOpamp(db, { acceptRate: 1, now: () => at });
     setups.push(slow);
     const [first, second] = [agentAt(slow.endpoint), agentAt(slow.endpoint)];
     await first.say(collector("rate-1"));
@@ -165,16 +168,18 @@ describe("a refusal", () => {
 
 describe("who is there", () => {
   it("is who polled a short while ago", async () => {
-    const short = await startOpamp(db, { offlineAfterMs: 600, sweepMs: 100 });
-    setups.push(short);
-    const agent = agentAt(short.endpoint);
-    // It is connected only for a moment after each poll.
-    const pollUntilConnected = () => eventually("connected", async () => (await agent.say(), connected(agent.uid())));
+    const clock = stopMonotonicClock();
+    const sweeping = await startOpamp(db, { offlineAfterMs: 600_000, sweepMs: 50 });
+    setups.push(sweeping);
+    const agent = agentAt(sweeping.endpoint);
     await agent.say(collector("polls"));
-    await pollUntilConnected();
+    // An agent that returns within its first messages may have restarted, and is asked for its full state.
+    for (let i = 0n; i < EARLY_MESSAGES; i++) await agent.say();
+    await isConnected(agent.uid());
+    clock.advance(600_001);
     await isConnected(agent.uid(), false);
     expect((await agent.say()).message?.flags).toBe(0n);
-    await pollUntilConnected();
+    await isConnected(agent.uid());
   });
 
   it("is not who said goodbye", async () => {
@@ -212,17 +217,18 @@ describe("who is there", () => {
   });
 
   it("may poll one replica and then the other, and is not asked for everything each time", async () => {
-    const other = await startOpamp(db);
-    setups.push(other);
+    const [one, other] = [await startOpamp(db), await startOpamp(db)];
+    setups.push(one, other);
     const uid = newUid();
     const row = () => db.pool.query<{ sequence_num: string }>("select sequence_num from agents where uid = $1", [uid]);
     const flags: (bigint | undefined)[] = [];
     for (let i = 0n; i < 6n; i++) {
-      const { endpoint } = i % 2n === 0n ? opamp : other;
+      const [{ endpoint }, previous] = i % 2n === 0n ? [one, other] : [other, one];
       const agent = agentAt(endpoint, { uid, sequence: i });
       flags.push((await agent.say(i === 0n ? collector("to-and-fro") : {})).message?.flags);
       // Polls are half a minute apart in life: the row is written by then.
       await eventually("the row", async () => (await row()).rows[0]?.sequence_num === String(i));
+      await eventually("the previous replica has released it", () => previous.server.connections() === 0);
     }
     expect(flags).toEqual([0n, 0n, 0n, 0n, 0n, 0n]);
   });
@@ -288,7 +294,9 @@ describe("an offer", () => {
     await isConnected(agent.uid(), false);
     await open(agent);
     const back = agentAt(opamp.endpoint, { uid: agent.uid(), capabilities: UPDATER });
-    const answer = await back.say(updater("offers"));
+    // The server would stop waiting for the offer after two seconds, and send it with the next answer.
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    const answer = await back.say(updater("offers")).finally(() => vi.useRealTimers());
     expect(answer.message?.packagesAvailable?.packages.get("")?.version).toBe("v0.162.0");
   });
 });

@@ -6,7 +6,7 @@ import type { AgentState } from "../../src/protocol/agent-client.ts";
 import type { ServerToAgent } from "../../src/protocol/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import { description, health, HOUR_TOKENS, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 
 const sha256 = (text: string): Buffer => createHash("sha256").update(text).digest();
@@ -211,13 +211,14 @@ describe("a package offer", () => {
   });
 
   it("that is still open at half of the token's life is sent again with a fresh token only [U35][U37][H20]", async () => {
-    const quick = await startOpamp(db, { downloadTokenTtlMs: 2_000 });
+    let aheadMs = 0;
+    const quick = await startOpamp(db, { ...HOUR_TOKENS, now: () => new Date(Date.now() + aheadMs) });
     try {
       const agent = startUpdater(newUid(), quick.endpoint);
       await described(agent);
       const offer = await open(agent.client.instanceUid);
       const [first] = await eventually("the offer", () => offersIn(agent).length === 1 && offersIn(agent));
-      await eventually("half of its life", () => Date.now() - tokenTime(first) > 1_000);
+      aheadMs = HOUR_TOKENS.downloadTokenTtlMs / 2 + 1;
       await db.pool.query(`select pg_notify('${CHANNELS.offers}', $1)`, [agent.client.instanceUid]);
       const [, second] = await eventually("the offer again", () => offersIn(agent).length === 2 && offersIn(agent));
       const parts = [first, second].map((m) => m?.packagesAvailable?.packages.get(""));
@@ -232,11 +233,6 @@ describe("a package offer", () => {
       await quick.stop();
     }
   });
-
-  const tokenTime = (message: ServerToAgent | undefined): number => {
-    const value = message?.packagesAvailable?.packages.get("")?.file?.headers[0]?.value ?? "";
-    return readDownloadToken([opamp.key], value.replace("Bearer ", ""))?.issuedAtMs ?? 0;
-  };
 });
 
 describe("holds", () => {

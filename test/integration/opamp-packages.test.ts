@@ -10,7 +10,15 @@ import { startSimulation } from "../../src/sim/run.ts";
 import { openOffers } from "../../src/store/offer/offers.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
-import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/worlds/opamp.ts";
+import {
+  description,
+  health,
+  HOUR_TOKENS,
+  newUid,
+  silentLog,
+  startAgent,
+  startOpamp,
+} from "../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 
 const UPDATER = 0x2819n;
@@ -185,7 +193,8 @@ describe("an offer that ended INSTALL_FAILED", () => {
   });
 
   it("is sent again when half of its token's life is over", async () => {
-    const quick = await startOpamp(db, { downloadTokenTtlMs: 4_000, sweepMs: 200 });
+    let aheadMs = 0;
+    const quick = await startOpamp(db, { ...HOUR_TOKENS, sweepMs: 200, now: () => new Date(Date.now() + aheadMs) });
     try {
       const it = await host(quick);
       await open(it);
@@ -195,9 +204,11 @@ describe("an offer that ended INSTALL_FAILED", () => {
       await it.updater.stop();
       const again = startUpdater(it.collector, it.updater.client.instanceUid, quick);
       Object.assign(again.state, failed("download: cut"));
+      await eventually("the reconnect", () => again.received.length > 0);
+      aheadMs = HOUR_TOKENS.downloadTokenTtlMs / 2 + 1;
       await sent(again);
       const { rows } = await db.pool.query<{ late: boolean }>(
-        "select token_at - sent_at >= interval '2 seconds' as late from offers where recipient = $1",
+        "select token_at - sent_at >= interval '30 minutes' as late from offers where recipient = $1",
         [again.client.instanceUid],
       );
       expect(rows).toEqual([{ late: true }]);

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { request } from "node:http";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
@@ -9,6 +10,7 @@ import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { description, health, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent, Transport } from "../support/worlds/opamp.ts";
+import { stopMonotonicClock } from "../support/fakes/monotonic-clock.ts";
 
 const COLLECTOR = 0x7806n | 1n;
 const UPDATER = 0x2819n;
@@ -130,7 +132,8 @@ describe("the door", () => {
   });
 
   it("tells those over the accept rate when to come back", async () => {
-    const slow = await startOpamp(db, { acceptRate: 1 });
+    const at = new Date();
+    const slow = await startOpamp(db, { acceptRate: 1, now: () => at });
     setups.push(slow);
     const headers = { Authorization: `Bearer ${token}` };
     expect((await knock(headers, "/v1/opamp", slow.endpoint)).status).toBe(101);
@@ -275,7 +278,11 @@ describe.each(TRANSPORTS)("what agents report over %s", (by) => {
       "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid()",
     );
     agent.report({ health: health(false, { lastError: "after the cut" }) });
-    await rowWhere(agent.client.instanceUid, "the report", (r) => r["last_error"] === "after the cut");
+    await eventually("the report", async () => {
+      // The test shares the pool, and may be handed one of the terminated connections.
+      const row = await rowOf(agent.client.instanceUid).catch(() => undefined);
+      return row?.["last_error"] === "after the cut";
+    });
     expect(agent.client.connected).toBe(true);
   });
 });
@@ -344,7 +351,7 @@ describe("instance UIDs", () => {
         ...collectorState("ORIGINAL"),
       }),
     );
-    await eventually("the older connection to end", () => !original.client.connected);
+    await eventually("the older connection to end", () => original.ends() > 0);
     twin.close();
   });
 
@@ -461,7 +468,8 @@ describe("the sweep", () => {
   });
 
   it("cuts an agent that promised heartbeats and is silent, and keeps one that answers pings only", async () => {
-    const { endpoint } = await started(4_000);
+    const clock = stopMonotonicClock();
+    const { endpoint } = await started(600_000);
     const silent = async (host: string, capabilities: bigint) => {
       const socket = new WebSocket(endpoint, { headers: { Authorization: `Bearer ${token}` } });
       const closed = new Promise((resolve) => socket.once("close", resolve));
@@ -475,10 +483,20 @@ describe("the sweep", () => {
           ...collectorState(host),
         }),
       );
+      await once(socket, "message");
       return { socket, closed };
     };
     const patient = await silent("patient", 0x1803n);
     const first = await silent("silent", 0x3803n);
+    clock.advance(400_000);
+    // The client answers each ping with a pong. The second ping was sent after the clock moved.
+    for (const { socket } of [patient, first]) {
+      await once(socket, "ping");
+      await once(socket, "ping");
+      socket.ping();
+      await once(socket, "pong");
+    }
+    clock.advance(400_000);
     await first.closed;
     // It has been silent for longer than the one that was cut.
     const answered = new Promise((resolve) => patient.socket.once("pong", () => resolve("open")).ping());

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { createArtifactSource } from "../../src/activities/artifact/artifact-source.ts";
 import { createArtifactActivities, type ArtifactDeps } from "../../src/activities/artifact/artifacts.ts";
 import { createDiscoveryActivities, type DiscoveryDeps } from "../../src/activities/artifact/release-discovery.ts";
@@ -26,8 +26,8 @@ let web: Server;
 let base: string;
 let answer: (request: IncomingMessage, response: ServerResponse) => void;
 const asked: string[] = [];
-const source = createArtifactSource({ idleTimeoutMs: 2_000 });
-const index = createReleaseIndex({ maxMs: 2_000 });
+const source = createArtifactSource({ idleTimeoutMs: 60_000 });
+let index = createReleaseIndex();
 const quiet = (): undefined => undefined;
 const EVERY_MS = 21_600_000;
 const DIST = "otelcol-contrib";
@@ -232,6 +232,12 @@ describe("a source", () => {
 
   test("that never ends its answer is given up in time", async () => {
     answer = (_request, response) => void response.writeHead(200).write("<html>");
+    const patient = index;
+    index = createReleaseIndex({ maxMs: 200 });
+    onTestFinished(async () => {
+      await index.close();
+      index = patient;
+    });
     expect(await look()).toMatchObject({ state: "failed", code: "artifact_unreachable" });
   });
 

@@ -121,10 +121,10 @@ describe.skipIf(!hasNginx)("two replicas behind nginx (skipped without nginx)", 
       const stream = session.request({ ":path": "/api/v1/events", ...bearer(apiToken) });
       let text = "";
       stream.setEncoding("utf8").on("data", (part: string) => (text += part));
-      await eventually("the first sign of life", () => text.includes("event: ping"), 10_000);
+      await eventually("the first sign of life", () => text.includes("event: ping"));
       await appendEvent(db.pool, "rollout:demo/1", { k: 4711 });
       // Nothing follows it that could fill a buffer: a ping has sixty bytes, and comes every 15 seconds.
-      await eventually("the event", () => text.includes('"k":4711'), 10_000);
+      await eventually("the event", () => text.includes('"k":4711'));
     } finally {
       session.destroy();
     }

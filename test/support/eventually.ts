@@ -21,11 +21,12 @@ export async function eventually<T>(
   timeoutMs = 90_000,
   { pause, explain }: Waiting = {},
 ): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
+  // Not `performance.now()` or `Date.now()`: tests replace those.
+  const deadline = process.uptime() + timeoutMs / 1_000;
   for (let pauseMs = 5; ; pauseMs = Math.min(100, pauseMs * 1.5)) {
     const found = await probe();
     if (found !== undefined && found !== false) return found;
-    if (performance.now() > deadline) {
+    if (process.uptime() > deadline) {
       const detail = explain === undefined ? "" : `\n${await explain()}`;
       throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}${detail}`);
     }

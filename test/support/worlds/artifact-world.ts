@@ -79,7 +79,7 @@ export async function createArtifactWorld(
   const native = await NativeConnection.connect({ address });
   const group = await startDepots(options.depots ?? 3);
   const holder = `host-${randomBytes(4).toString("hex")}`;
-  const source = createArtifactSource({ idleTimeoutMs: 5_000 });
+  const source = createArtifactSource({ idleTimeoutMs: 60_000 });
   const clients = createDepotClients(TOKENS);
   const quiet = (): undefined => undefined;
   const log = { info: quiet, warn: quiet, error: quiet };

@@ -48,6 +48,9 @@ type Settings = Partial<OpampSettings["agents"] & OpampSettings["artifacts"]> & 
   onRequest?: RequestListener;
 };
 
+/** For tests that move the clock past half the life of a download token. Nobody goes offline by that. */
+export const HOUR_TOKENS = { downloadTokenTtlMs: 3_600_000, offlineAfterMs: 7_200_000 };
+
 /** Starts a replica on `port` (0: any). Several on one database are replicas of each other. */
 export async function startOpamp(db: TestDatabase, settings: Settings = {}): Promise<OpampSetup> {
   const key = Buffer.alloc(32, 7);

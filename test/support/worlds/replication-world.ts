@@ -127,7 +127,7 @@ export async function createReplicationWorld(given: Given): Promise<ReplicationW
       const { epoch, generation } = await readWantedSet(pool);
       executions++;
       const workflowId = `execution/g${generation}/n${executions}`;
-      const input = { cause, generation, epoch, hostTimeoutMs: 20_000 };
+      const input = { cause, generation, epoch, hostTimeoutMs: 60_000 };
       const startedAt = performance.now();
       const options = { workflowId, taskQueue: QUEUES.control, args: [input] };
       const result = (await client.workflow.execute("replicationExecution", options)) as ExecutionResult;

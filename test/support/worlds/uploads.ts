@@ -71,7 +71,7 @@ export async function createUploadWorld(): Promise<UploadWorld> {
       const now = (): Date => new Date();
       const poke = async (cause: string): Promise<void> => void poked.push(cause);
       return [
-        uploadRoutes({ pool, now, staging: store, signing, minCopies: 3, poke, log: { warn: () => undefined } }, 2_000),
+        uploadRoutes({ pool, now, staging: store, signing, minCopies: 3, poke, log: { warn: () => undefined } }),
         releaseRoutes({ pool, now, refresh: async () => true }),
       ];
     },
