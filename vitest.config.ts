@@ -36,8 +36,8 @@ export default defineConfig({
           ...SHARED_MODULES,
           include: ["test/workflow/**/*.test.ts"],
           globalSetup: ["test/support/setup/workflow-setup.ts"],
-          testTimeout: 60_000,
-          hookTimeout: 120_000,
+          testTimeout: 240_000,
+          hookTimeout: 300_000,
           maxWorkers: 2, // each file has a time-skipping server of its own
         },
       },

@@ -4,13 +4,13 @@
  * them on the code of every later day.
  */
 import { WorkflowNotFoundError } from "@temporalio/client";
-import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { recordHistory } from "../../src/demo/tour/record.ts";
 import { controlSignals, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { bundleOf } from "../support/workflows/bundles.ts";
+import { replayAll } from "../support/workflows/workflow-run.ts";
 
 const folder = process.env["RECORD_HISTORIES"];
 let world: World;
@@ -19,7 +19,11 @@ beforeAll(async () => {
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
   await world.startWorker();
 });
+const histories: { workflowId: string; history: unknown }[] = [];
 afterAll(() => world.close());
+afterAll(async () => {
+  expect(await replayAll({ workflowBundle: await bundleOf() }, histories)).toEqual(histories.map(() => undefined));
+});
 beforeEach(() => world.begin());
 
 const TWO_WAVES = [
@@ -55,12 +59,12 @@ const ended = (n: number): Promise<unknown> =>
     return status.name === "COMPLETED";
   });
 
-/** The history as it is now replays; it is kept when that was asked. Says how many events there are. */
+/** The history as it is now must replay after the last test; it is kept when that was asked. Says how many events there are. */
 async function keep(name: string, workflowId: string, status: "RUNNING" | "COMPLETED" = "RUNNING"): Promise<number> {
   const handle = world.client.workflow.getHandle(workflowId);
   const history = await handle.fetchHistory();
   expect((await handle.describe()).status.name).toBe(status);
-  await Worker.runReplayHistory({ workflowBundle: await bundleOf() }, history, workflowId);
+  histories.push({ workflowId, history });
   if (folder !== undefined) await recordHistory(folder, name, history);
   return history.events?.length ?? 0;
 }

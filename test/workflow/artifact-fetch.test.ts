@@ -1,12 +1,12 @@
 import { ApplicationFailure } from "@temporalio/common";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { ArtifactActivities } from "../../src/activities/artifact/artifacts.ts";
 import type { ReplicationActivities } from "../../src/activities/replication/replication.ts";
 import { QUEUES } from "../../src/temporal/messages.ts";
 import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
 import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
+import { startWorkers } from "../support/workflows/workflow-run.ts";
 
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
 let environment: TestWorkflowEnvironment;
@@ -21,16 +21,7 @@ afterAll(() => environment.teardown());
 afterEach(() => stop());
 
 async function work(activities: object, queues: readonly string[]): Promise<void> {
-  const options = { connection: environment.nativeConnection, activities } as const;
-  const workers = [
-    await Worker.create({ ...options, taskQueue: QUEUES.control, workflowBundle: bundle }),
-    ...(await Promise.all(queues.map((taskQueue) => Worker.create({ ...options, taskQueue })))),
-  ];
-  const running = Promise.all(workers.map((worker) => worker.run()));
-  stop = async () => {
-    for (const worker of workers) worker.shutdown();
-    await running;
-  };
+  stop = await startWorkers({ env: environment, workflowBundle: bundle, activities, queues });
 }
 
 test("a host whose staging takes nothing in time is gone: its puts are ended, what it had is given up", async () => {

@@ -1,12 +1,12 @@
 import { Context } from "@temporalio/activity";
 import proto from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { Probe, Reason, ReplicationActivities } from "../../src/activities/replication/replication.ts";
 import { poke, QUEUES, stagingQueue } from "../../src/temporal/messages.ts";
 import { createTimeSkippingEnvironment } from "../support/workflows/time-skipping.ts";
 import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
+import { startWorkers } from "../support/workflows/workflow-run.ts";
 
 const EPOCH = "018f0000-0000-4000-8000-000000000001";
 let environment: TestWorkflowEnvironment;
@@ -100,20 +100,8 @@ beforeEach(() => {
 afterEach(() => stop());
 
 async function work(activities: object, queues: readonly string[]): Promise<void> {
-  const options = {
-    connection: environment.nativeConnection,
-    activities,
-    maxHeartbeatThrottleInterval: "200ms",
-  } as const;
-  const workers = [
-    await Worker.create({ ...options, taskQueue: QUEUES.control, workflowBundle: bundle }),
-    ...(await Promise.all(queues.map((taskQueue) => Worker.create({ ...options, taskQueue })))),
-  ];
-  const running = Promise.all(workers.map((worker) => worker.run()));
-  stop = async () => {
-    for (const worker of workers) worker.shutdown();
-    await running;
-  };
+  const heartbeat = { maxHeartbeatThrottleInterval: "200ms" } as const;
+  stop = await startWorkers({ env: environment, workflowBundle: bundle, activities, queues, heartbeat });
 }
 /** Starts the singleton under an id of this test. `end` takes it away. */
 async function replicate() {

@@ -50,7 +50,7 @@ function hostsOf(hosts: number, cap: number) {
 async function catchUp(asked: object, signals: number): Promise<{ events: number; bytes: number }[]> {
   const { activities, runs } = noteRuns(asked);
   const workflowId = `catch-up/${randomUUID()}`;
-  await withWorkers({ env, workflowBundle, activities, queue: QUEUES.observe }, async () => {
+  await withWorkers({ env, workflowBundle, activities, queues: [QUEUES.observe] }, async () => {
     const options = { workflowId, taskQueue: QUEUES.control, args: [{ fleet: "demo" }] as [object] };
     const handle = await env.client.workflow.start("catchUp", options);
     // The planner wakes it once a minute, whatever it does.

@@ -1,7 +1,6 @@
 import { ApplicationFailure } from "@temporalio/common";
-import type { WorkflowHandle } from "@temporalio/client";
+import type { WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import type {
   Applied,
@@ -17,13 +16,13 @@ import { createTimeSkippingEnvironment } from "../support/workflows/time-skippin
 import { causes } from "../support/workflows/git-sync.workflow.ts";
 import { bundleOf, type Bundle } from "../support/workflows/bundles.ts";
 import { eventually } from "../support/eventually.ts";
+import { startWorkers } from "../support/workflows/workflow-run.ts";
 
 /** Real time: the clock of the test server does not skip reliably past terminated runs. */
 const POLL_MS = 200;
 let environment: TestWorkflowEnvironment;
 let bundle: Bundle;
-let workers: Worker[] = [];
-let running: Promise<unknown>;
+let stop: () => Promise<void>;
 
 /** The repository and the rows as the activities would find them. */
 type World = {
@@ -76,12 +75,7 @@ beforeAll(async () => {
 afterAll(() => environment.teardown());
 beforeEach(async () => {
   world = { head: "c1", applied: null, rejected: null, invalid: new Set(), away: null, calls: [] };
-  const connection = environment.nativeConnection;
-  workers = [
-    await Worker.create({ connection, taskQueue: QUEUES.control, workflowBundle: bundle }),
-    await Worker.create({ connection, taskQueue: QUEUES.io, activities }),
-  ];
-  running = Promise.all(workers.map((worker) => worker.run()));
+  stop = await startWorkers({ env: environment, workflowBundle: bundle, activities, queues: [QUEUES.io] });
 });
 afterEach(async () => {
   for (const id of [WORKFLOW_IDS.gitSync, WORKFLOW_IDS.reconcile]) {
@@ -92,11 +86,10 @@ afterEach(async () => {
         if (error.name !== "WorkflowNotFoundError") throw error;
       });
   }
-  for (const worker of workers) worker.shutdown();
-  await running;
+  await stop();
 });
 
-const start = (more: Partial<GitSyncInput> = {}): Promise<WorkflowHandle<typeof gitSync>> =>
+const start = (more: Partial<GitSyncInput> = {}): Promise<WorkflowHandleWithFirstExecutionRunId<typeof gitSync>> =>
   environment.client.workflow.start(gitSync, {
     taskQueue: QUEUES.control,
     workflowId: WORKFLOW_IDS.gitSync,
@@ -116,11 +109,13 @@ const polls = (n: number): Promise<unknown> => {
 
 test("a commit is fetched, validated and applied, in this order, and the planner is woken [G47]", async () => {
   const planner = await startPlanner();
-  const sync = await start();
+  const sync = await start({ pollIntervalMs: 24 * 3_600_000 });
   await eventually("the sync gets there", () => world.applied === "c1");
   await expect.poll(() => planner.query(causes)).toEqual(["snapshot c1"]);
   expect(world.calls).toEqual(["fetch again", "validate c1", "apply c1"]);
-  expect(await sync.query(progress)).toMatchObject({ last: { state: "applied", commit: "c1", change: { added: 1 } } });
+  await expect
+    .poll(() => sync.query(progress))
+    .toMatchObject({ last: { state: "applied", commit: "c1", change: { added: 1 } } });
 });
 
 test("polling finds the next commit; a head that is in force is fetched and nothing else [G2][G35]", async () => {
@@ -184,7 +179,7 @@ test("without a planner the commit is applied all the same", async () => {
 
 test("the history begins anew after a number of polls, and the loop goes on", async () => {
   const sync = await start({ pollsPerRun: 2 });
-  const { runId } = await sync.describe();
+  const runId = sync.firstExecutionRunId;
   await eventually("the sync gets there", () => world.calls.filter((call) => call === "fetch").length >= 4);
   const now = await environment.client.workflow.getHandle(WORKFLOW_IDS.gitSync).describe();
   expect(now.runId).not.toBe(runId);

@@ -1,7 +1,6 @@
 /** Deliveries over time: when they are tried again, what one receiver does to another, and when it is over. */
 import { ApplicationFailure } from "@temporalio/common";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { NoticeActivities } from "../../src/activities/notify/notice-watch.ts";
 import type { NotifyActivities } from "../../src/activities/notify/notify.ts";
@@ -21,7 +20,7 @@ afterAll(() => environment.teardown());
 async function runNotify(id: string, activities: NotifyActivities): Promise<void> {
   const workflowBundle = await bundleOf();
   const input = { workflowId: `notify/${id}`, taskQueue: QUEUES.control, args: [{ id }] };
-  await withWorkers({ env: environment, workflowBundle, activities, queue: QUEUES.notify }, () =>
+  await withWorkers({ env: environment, workflowBundle, activities, queues: [QUEUES.notify] }, () =>
     environment.client.workflow.execute("notify", input),
   );
 }
@@ -70,13 +69,7 @@ test("the watch looks every six hours, and at once when it is poked, over a new 
   const looks = async (count: number): Promise<void> => {
     while (at.length < count) await new Promise<void>((resolve) => (wake = resolve));
   };
-  const worker = await Worker.create({
-    connection: environment.nativeConnection,
-    taskQueue: QUEUES.control,
-    activities,
-    workflowBundle: await bundleOf(),
-  });
-  await worker.runUntil(async () => {
+  await withWorkers({ env: environment, workflowBundle: await bundleOf(), activities, queues: [] }, async () => {
     const options = { workflowId: "notice-watch", taskQueue: QUEUES.control, args: [{ looksPerRun: 2 }] };
     const handle = await environment.client.workflow.start("noticeWatch", options);
     await looks(1);
@@ -124,13 +117,7 @@ test("the watch begins a new run before its history is long, whatever pokes it [
       return { whole: true, rows: 3 };
     },
   };
-  const worker = await Worker.create({
-    connection: environment.nativeConnection,
-    taskQueue: QUEUES.control,
-    activities,
-    workflowBundle: await bundleOf(),
-  });
-  await worker.runUntil(async () => {
+  await withWorkers({ env: environment, workflowBundle: await bundleOf(), activities, queues: [] }, async () => {
     const options = { workflowId: "notice-watch-long", taskQueue: QUEUES.control, args: [{}] };
     const handle = await environment.client.workflow.start("noticeWatch", options);
     const at = environment.client.workflow.getHandle("notice-watch-long");

@@ -6,11 +6,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { historyFromJSON } from "@temporalio/common/lib/proto-utils.js";
-import { bundleWorkflowCode, DefaultLogger, Worker, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import { bundleWorkflowCode, DefaultLogger, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
 import { beforeAll, describe, expect, test } from "vitest";
 import { BUNDLED } from "../../src/server/workflow-bundle.ts";
 import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
 import { quietRuntime } from "../support/workflows/quiet-runtime.ts";
+import { replayAll } from "../support/workflows/workflow-run.ts";
 
 const root = fileURLToPath(new URL("../histories/", import.meta.url));
 const releases = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory());
@@ -40,10 +41,19 @@ test("there are histories to replay", () => {
 
 describe.each(releases.map(({ name }) => name))("histories of %s", (release) => {
   const files = readdirSync(join(root, release)).filter((name) => name.endsWith(".json"));
-  test.each(files)("%s replays [V29]", async (file) => {
-    const recorded: unknown = JSON.parse(readFileSync(join(root, release, file), "utf8"));
-    const workflowId = file.replace(/\.json$/, "");
-    const sinks = observeWorkflows(undefined);
-    await Worker.runReplayHistory({ workflowBundle, sinks }, historyFromJSON(recorded), workflowId);
+  const read = (file: string): string => readFileSync(join(root, release, file), "utf8");
+  const toReplay = (file: string, text = read(file)) => ({
+    workflowId: file.replace(/\.json$/, ""),
+    history: historyFromJSON(JSON.parse(text)),
   });
+  let errors: (Error | undefined)[];
+  beforeAll(async () => {
+    const changed = toReplay("changed", read("rollout-approved.json").replaceAll("openWave", "otherActivity"));
+    const histories = [...files.map((file) => toReplay(file)), changed];
+    errors = await replayAll({ workflowBundle, sinks: observeWorkflows(undefined) }, histories);
+  });
+
+  test.each(files)("%s replays [V29]", (file) => expect(errors[files.indexOf(file)]).toBeUndefined());
+
+  test("one that was changed does not", () => expect(errors.at(-1)?.name).toBe("DeterminismViolationError"));
 });

@@ -35,7 +35,7 @@ async function run(
   work: (at: Start) => Promise<void>,
 ): Promise<Map<string, string>> {
   const { activities, runs } = noteRuns({ ...memory.activities, ...wave });
-  await withWorkers({ env, workflowBundle, activities, queue: QUEUES.observe }, async () => {
+  await withWorkers({ env, workflowBundle, activities, queues: [QUEUES.observe] }, async () => {
     const handle = await env.client.workflow.start<(input: RolloutInput) => Promise<RolloutResult>>("rollout", {
       workflowId: `rollout/demo/${randomUUID()}`,
       taskQueue: QUEUES.control,

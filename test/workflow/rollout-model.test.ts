@@ -5,7 +5,6 @@
  */
 import type { WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { controlSignals, controlUpdates, QUEUES, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import type { rollout } from "../../src/workflows/rollout.ts";
@@ -15,6 +14,7 @@ import { seededChance } from "../support/seeded-chance.ts";
 import { openTimeSkipping } from "../support/workflows/time-skipping.ts";
 import { createWorkflowEngine, type WorkflowEngine } from "../support/fakes/workflow-engine.ts";
 import { type Bundle } from "../support/workflows/bundles.ts";
+import { startWorkers } from "../support/workflows/workflow-run.ts";
 
 /** Together they reach every state that controls and reports can cause. */
 const SEEDS = [2, 3, 4, 5, 7, 11];
@@ -26,22 +26,16 @@ let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()), 120_000);
 afterAll(() => env.teardown());
 
-type Workers = { stop(): Promise<void> };
-async function startWorkers({ activities }: WorkflowEngine): Promise<Workers> {
-  const base = { connection: env.nativeConnection, activities, maxHeartbeatThrottleInterval: "1s" } as const;
-  const workers = [
-    // nothing is kept: this server waits for ever for a worker that kept a run and has ended, and each task is a replay, too
-    await Worker.create({ ...base, taskQueue: QUEUES.control, workflowBundle, maxCachedWorkflows: 0 }),
-    await Worker.create({ ...base, taskQueue: QUEUES.observe }),
-  ];
-  const runs = workers.map((worker) => worker.run());
-  return {
-    stop: async () => {
-      for (const worker of workers) worker.shutdown();
-      await Promise.all(runs);
-    },
-  };
-}
+/** No workflow is cached, so every task is a replay, as after a restart of the worker. */
+const work = ({ activities }: WorkflowEngine): Promise<() => Promise<void>> =>
+  startWorkers({
+    env,
+    workflowBundle,
+    activities,
+    queues: [QUEUES.observe],
+    heartbeat: { maxHeartbeatThrottleInterval: "1s" },
+    maxCachedWorkflows: 0,
+  });
 
 type Run = {
   real: WorkflowEngine;
@@ -111,7 +105,7 @@ async function runSequence(seed: number, reached: Set<string>): Promise<void> {
   // a fleet of its own: waves of a sequence that has ended may still be closing, and have names by their fleet
   const fleet = `seed-${seed}`;
   const real = createWorkflowEngine(fleet, waves, hosts, cap);
-  let workers = await startWorkers(real);
+  let stop = await work(real);
   const handle = await startWorkflow(fleet);
   const run: Run = { real, model: createEngine(waves, hosts, cap), fleet, handle, log: [`seed ${seed}`] };
   try {
@@ -122,15 +116,15 @@ async function runSequence(seed: number, reached: Set<string>): Promise<void> {
       else if (what < 0.92) reportOne(run, pick(run.model.inFlight())?.host, chance() < 0.75 ? "succeeded" : "failed");
       else {
         run.log.push("restart");
-        await workers.stop();
-        workers = await startWorkers(real);
+        await stop();
+        stop = await work(real);
       }
       await settle(run);
       reached.add(real.rows.state);
     }
   } finally {
     if (!isFinal(real.rows.state)) await run.handle.terminate("the sequence is over");
-    await workers.stop();
+    await stop();
   }
 }
 

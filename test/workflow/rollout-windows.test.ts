@@ -2,7 +2,6 @@
 import { randomUUID } from "node:crypto";
 import type { WorkflowHandle } from "@temporalio/client";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Window } from "../../src/domain/rollout/policy.ts";
 import type { WindowRules } from "../../src/domain/rollout/window/window-gate.ts";
@@ -11,14 +10,18 @@ import { controlUpdates, QUEUES, refresh, type Control } from "../../src/tempora
 import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts";
 import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/fakes/memory-rollout.ts";
 import { openTimeSkipping } from "../support/workflows/time-skipping.ts";
-import { withWorkers } from "../support/workflows/workflow-run.ts";
+import { replayAll, withWorkers } from "../support/workflows/workflow-run.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Bundle } from "../support/workflows/bundles.ts";
 
 let env: TestWorkflowEnvironment;
 let workflowBundle: Bundle;
 beforeAll(async () => void ({ env, workflowBundle } = await openTimeSkipping()));
+const histories: { workflowId: string; history: unknown }[] = [];
 afterAll(() => env.teardown());
+afterAll(async () => {
+  expect(await replayAll({ workflowBundle }, histories)).toEqual(histories.map(() => undefined));
+});
 
 const MIN = 60_000;
 /** Clocks differ by less, and an activity takes its time. */
@@ -49,14 +52,14 @@ async function run(
   });
   const { activities } = memory;
   const heartbeat = { maxHeartbeatThrottleInterval: "1s" } as const;
-  await withWorkers({ env, workflowBundle, activities, queue: QUEUES.observe, heartbeat }, async () => {
+  await withWorkers({ env, workflowBundle, activities, queues: [QUEUES.observe], heartbeat }, async () => {
     const handle: Handle = await env.client.workflow.start("rollout", {
       workflowId: `rollout/demo/${randomUUID()}`,
       taskQueue: QUEUES.control,
       args: [{ fleet: "demo", n: 1 }],
     });
     await work({ memory, handle, rules });
-    await Worker.runReplayHistory({ workflowBundle }, await handle.fetchHistory(), handle.workflowId);
+    histories.push({ workflowId: handle.workflowId, history: await handle.fetchHistory() });
   });
 }
 

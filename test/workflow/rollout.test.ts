@@ -31,7 +31,7 @@ async function run(
   memory.gate.open = !gateClosed;
   const { activities } = memory;
   const heartbeat = { maxHeartbeatThrottleInterval: "1s" } as const;
-  await withWorkers({ env, workflowBundle, activities, queue: QUEUES.observe, heartbeat }, async () => {
+  await withWorkers({ env, workflowBundle, activities, queues: [QUEUES.observe], heartbeat }, async () => {
     const handle = await env.client.workflow.start("rollout", {
       workflowId: `rollout/demo/${randomUUID()}`,
       taskQueue: QUEUES.control,

@@ -2,7 +2,7 @@
 import { Context } from "@temporalio/activity";
 import proto from "@temporalio/proto";
 import type { TestWorkflowEnvironment } from "@temporalio/testing";
-import { Worker } from "@temporalio/worker";
+import { Worker, type ReplayWorkerOptions } from "@temporalio/worker";
 import { QUEUES } from "../../../src/temporal/messages.ts";
 import { type Bundle } from "./bundles.ts";
 
@@ -10,27 +10,63 @@ type Crew = {
   env: TestWorkflowEnvironment;
   workflowBundle: Bundle;
   activities: object;
-  /** Where else activities run than beside the workflows. */
-  queue: string;
+  /** The task queues that get activities, besides the workflows' own. */
+  queues: readonly string[];
   /** For workers whose activities tell of themselves; every heartbeat of skipped time is a message. */
-  heartbeat?: { maxHeartbeatThrottleInterval: "1s" };
+  heartbeat?: { maxHeartbeatThrottleInterval: "1s" | "200ms" };
+  maxCachedWorkflows?: number;
 };
 
-/** While `work` runs, workflows and activities are carried out; both workers have ended when this is over. */
-export async function withWorkers(
-  { env, workflowBundle, activities, queue, heartbeat }: Crew,
-  work: () => Promise<unknown>,
-): Promise<void> {
-  const base = { connection: env.nativeConnection, activities, ...heartbeat } as const;
-  const control = await Worker.create({ ...base, taskQueue: QUEUES.control, workflowBundle });
-  const other = await Worker.create({ ...base, taskQueue: queue });
-  const running = other.run();
-  try {
-    await control.runUntil(work);
-  } finally {
-    other.shutdown();
+const withWorkflowWorker = new WeakSet<TestWorkflowEnvironment>();
+
+/** A workflow worker costs a second of CPU to start, so each server has one, with the first bundle, until its teardown. */
+async function ensureWorkflowWorker({ env, workflowBundle, maxCachedWorkflows = 100 }: Crew): Promise<void> {
+  if (withWorkflowWorker.has(env)) return;
+  withWorkflowWorker.add(env);
+  const options = { connection: env.nativeConnection, taskQueue: QUEUES.control, workflowBundle, maxCachedWorkflows };
+  const stop = run([await Worker.create(options)]);
+  const teardown = env.teardown.bind(env);
+  env.teardown = async () => {
+    await stop();
+    await teardown();
+  };
+}
+
+function run(workers: readonly Worker[]): () => Promise<void> {
+  const running = Promise.all(workers.map((worker) => worker.run()));
+  return async () => {
+    for (const worker of workers) worker.shutdown();
     await running;
+  };
+}
+
+/** Runs workflows and these activities. The returned function stops the activities. */
+export async function startWorkers(crew: Crew): Promise<() => Promise<void>> {
+  await ensureWorkflowWorker(crew);
+  const base = { connection: crew.env.nativeConnection, activities: crew.activities, ...crew.heartbeat };
+  const queues = [QUEUES.control, ...crew.queues];
+  return run(await Promise.all(queues.map((taskQueue) => Worker.create({ ...base, taskQueue }))));
+}
+
+/** Runs workflows and these activities while `work` runs. */
+export async function withWorkers(crew: Crew, work: () => Promise<unknown>): Promise<void> {
+  const stop = await startWorkers(crew);
+  try {
+    await work();
+  } finally {
+    await stop();
   }
+}
+
+/** Replays the histories on one worker. Returns the error of each, or `undefined` where it replays. */
+export async function replayAll(
+  options: ReplayWorkerOptions,
+  histories: readonly { workflowId: string; history: unknown }[],
+): Promise<(Error | undefined)[]> {
+  const errors: (Error | undefined)[] = [];
+  for await (const { error } of Worker.runReplayHistories(options, histories)) errors.push(error);
+  if (errors.length !== histories.length) throw new Error(`replayed ${errors.length} of ${histories.length} histories`);
+  return errors;
 }
 
 /** The same activities, and the runs that asked for one, by their id, with the workflow of each. */
