@@ -102,7 +102,8 @@ function startServer(
       SEARCH_ATTRIBUTES.flatMap((name) => ["--search-attribute", `${name}=Keyword`]),
     ].flat(),
     // HOME inside our folder: the program writes nothing elsewhere and reads nobody's settings.
-    env: { PATH: process.env["PATH"], HOME: folder, TZ: "UTC" },
+    // GOGC: fewer garbage collections trade some memory for CPU.
+    env: { PATH: process.env["PATH"], HOME: folder, TZ: "UTC", GOGC: "400" },
     cwd: folder,
     logFile: join(dataDir, "logs", "temporal.log"),
     stopSteps: STOP,

@@ -1,5 +1,6 @@
 /** The tour's last chapter: a change waits for its maintenance window, and goes on when the clock is put forward into it. */
 import { join } from "node:path";
+import { poke, WORKFLOW_IDS } from "../../temporal/messages.ts";
 import { editYaml } from "../stage/repository.ts";
 import { everybodyRuns, finish, FLEET, historyIsClosed, type Tour } from "./parts.ts";
 
@@ -28,6 +29,8 @@ export async function waitForWindow(tour: Tour, n: number, version: string): Pro
   });
   await stage.programs.get("myriarchd")?.stop();
   stage.programs.set("myriarchd", await stage.server.start(opensMs + A_BIT_MS - Date.now()));
+  // Temporal's timers run on the real clock, so the planner would notice the open window only at its next check, in a minute.
+  await tour.temporal.workflow.getHandle(WORKFLOW_IDS.reconcile).signal(poke, { cause: "the clock was put forward" });
   await finish(tour, n, "succeeded");
   await everybodyRuns(tour, version);
   await historyIsClosed(tour, n);
