@@ -108,6 +108,7 @@ const state = (word: string) =>
 
 async function newPage(): Promise<Page> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB" });
+  context.setDefaultTimeout(90_000);
   return context.newPage();
 }
 

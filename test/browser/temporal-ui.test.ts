@@ -85,6 +85,8 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     await world.state(1, "waiting_approval");
     await world.control("approve", { wave: "rest", reason: "canary is quiet" });
     await world.state(1, "succeeded");
+    // The row ends a moment before the workflow updates its details.
+    await world.client.workflow.result(`rollout/${world.fleet}/1`);
     const text = await details();
     for (const said of [
       /3 succeeded/,

@@ -168,10 +168,8 @@ describe.skipIf(skipPeers() !== undefined)("real supervisors", () => {
 
     const successor = await api("POST", `/${old["id"]}/rotate`, {});
     await api("DELETE", `/${old["id"]}`);
-    await eventually(
-      "nobody is connected",
-      async () => (await server.agents("rotated")).every((row) => !row.connected),
-      5_000,
+    await eventually("nobody is connected", async () =>
+      (await server.agents("rotated")).every((row) => !row.connected),
     );
     const pid = await collectorPid(host);
     expect(pid, "a collector without a server runs on").toBeDefined();

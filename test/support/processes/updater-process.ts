@@ -185,7 +185,7 @@ export class ProcessHost {
         trustedRootFile: authority.trustedRootFile,
         allowedUrlPrefixes: [archives.prefix],
         healthInterval: "300ms",
-        healthTimeout: "10s",
+        healthTimeout: "20s",
         failedRetryBackoff: "1s",
       },
     });

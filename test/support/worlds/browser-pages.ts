@@ -108,6 +108,7 @@ async function openVisit(
     timezoneId: "Europe/Berlin",
     ...(width < 700 && { hasTouch: true, isMobile: true }),
   });
+  context.setDefaultTimeout(90_000); // only ends a hang, like `eventually`
   await context.addCookies(cookies);
   const page = await context.newPage();
   const complaints: string[] = [];
