@@ -11,7 +11,7 @@ export type Tier = {
 export const CAPACITY = 2.5;
 
 /**
- * Files of the first three projects that kill processes, restart servers, package, or work at full scale. `npm test` leaves
+ * Files of the first three projects that kill processes, restart, reset or upgrade servers, package, or work at full scale. `npm test` leaves
  * them to `npm run test:system`.
  */
 export const SYSTEM_FILES = {
@@ -30,26 +30,36 @@ export const SYSTEM_FILES = {
     "src/updater/recovery/recover.test.ts",
     "src/updater/disk/state-files.test.ts",
   ],
-  workflow: ["test/workflow/catch-up.test.ts", "test/workflow/rollout-long.test.ts"],
+  workflow: ["catch-up", "rollout-long", "rollout-model"].map((name) => `test/workflow/${name}.test.ts`),
   integration: [
+    "catch-up-scale",
     "compose",
     "depots-chaos",
     "depots-idle",
+    "depots-invariants",
     "depots-life",
     "depots-process",
+    "depots-replication",
     "embedded-lifecycle",
     "embedded-program",
     "executors",
     "gitops-crash",
     "gitops-remotes",
+    "gitops-same-verdict",
     "gitops-webhook",
     "lifecycle",
     "notifications",
     "opamp-replicas",
+    "opamp-sim",
     "reverse-proxy",
     "rollout-after-temporal",
     "rollout-artifacts",
     "rollout-durability",
+    "rollout-growth",
+    "rollout-histories",
+    "rollout-kills",
+    "rollout-signals",
+    "rollout-upgrade",
     "staging-drain",
   ].map((name) => `test/integration/${name}.test.ts`),
 } as const satisfies Record<string, readonly string[]>;
@@ -64,27 +74,27 @@ const split = (name: keyof typeof SYSTEM_FILES, load: number): Record<string, Ti
   [`${name}-core`]: project(name, load, ...SYSTEM_FILES[name].map((file) => `--exclude=${file}`)),
   [`${name}-system`]: project(name, load, ...SYSTEM_FILES[name]),
 });
-const chaos = (args: string): Tier => ({ run: { program: ["chaos/main.ts", ...args.split(" ")] }, load: 1 });
+const chaos = (args: string, load: number): Tier => ({ run: { program: ["chaos/main.ts", ...args.split(" ")] }, load });
 
 export const TIERS: Readonly<Record<string, Tier>> = {
-  ...split("unit", 2),
+  ...split("unit", 1.25),
   ...split("workflow", 1),
   ...split("integration", 1.25),
   e2e: project("e2e", 0.75),
   model: project("model", 1),
-  compat: project("compat", 1),
+  compat: project("compat", 0.5),
   contract: project("contract", 1),
   browser: project("browser", 1.25),
   interop: project("interop", 0.5),
   host: project("host", 1.75),
-  "chaos-updater": chaos("updater --seed 1 --seconds 60"),
-  "chaos-depot": chaos("depot --seed 1 --seconds 40 --nodes 4 --artifacts 12"),
-  "chaos-system": chaos("system --seed 7 --rounds 1 --hosts 40 --cap 8"),
+  "chaos-updater": chaos("updater --seed 1 --seconds 60", 0.5),
+  "chaos-depot": chaos("depot --seed 1 --seconds 40 --nodes 4 --artifacts 12", 0.5),
+  "chaos-system": chaos("system --seed 7 --rounds 1 --hosts 40 --cap 8", 1),
 };
 
 /** Tiers start in this order, so the long ones come first. */
 export const GROUPS = {
-  default: ["integration-core", "unit-core", "workflow-core"],
+  default: ["integration-core", "workflow-core", "unit-core"],
   system: ["integration-system", "e2e", "workflow-system", "unit-system"],
   /** Everything that `default` leaves out. */
   rest: [

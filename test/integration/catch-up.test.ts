@@ -2,16 +2,14 @@
  * What no commit caused (design "Catch-up"): hosts that join, return, move in, drift or change their attributes, each brought
  * to the proven state by the standing catch-up of its fleet, within the cap that it shares with a rollout.
  */
-import proto from "@temporalio/proto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
-import { CHANNELS } from "../../src/domain/channels.ts";
-import { notify } from "../../src/store/database.ts";
-import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { catchUpSteps } from "../support/worlds/catch-up-steps.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
 
 let world: World;
+const { watchCap, one, mostInFlight, settled, addHosts, proven, everybodyIsBack } = catchUpSteps(() => world);
 beforeAll(async () => {
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
@@ -21,19 +19,6 @@ beforeAll(async () => {
 afterAll(() => world.close());
 beforeEach(() => world.begin());
 
-/** Each statement that moves attempts leaves how many of each fleet were in flight then: the cap is seen broken also for an instant. */
-async function watchCap(): Promise<void> {
-  await world.pool.query(`
-    create table seen_in_flight (fleet text, n bigint);
-    create function note_in_flight() returns trigger language plpgsql as $$ begin
-      insert into seen_in_flight select fleet, count(*) from attempts where finished_at is null and phase <> 'pending' group by 1;
-      return null; end $$;
-    create trigger note_in_flight after update of phase on attempts for each statement execute function note_in_flight()`);
-}
-const one = async <T>(sql: string, values: unknown[] = [world.fleet]): Promise<T> =>
-  Object.values((await world.pool.query<Record<string, T>>(sql, values)).rows[0] ?? {})[0] as T;
-const mostInFlight = async (): Promise<number> =>
-  Number(await one<bigint>("select max(n) from seen_in_flight where fleet = $1"));
 const changes = (): Promise<number> =>
   one<number>("select count(*)::int from rollouts where fleet = $1 and kind = 'change'");
 
@@ -47,29 +32,6 @@ const caught = async (host: string, fleet = world.fleet): Promise<Attempt[]> =>
       [fleet, world.hosts.find(host).uid],
     )
   ).rows;
-/** Nothing is under way any more in any fleet of this test, and so many hosts run this version. */
-const settled = (version: string, count: number): Promise<unknown> =>
-  world.until(`${count} hosts run ${version} and nothing is open`, async () => {
-    const open = await one<number>(
-      `select count(*)::int from attempts a join rollouts r using (fleet, n) where fleet like $1 || '%' and a.finished_at is null
-        and (r.finished_at is null or a.phase <> 'pending')`,
-    );
-    return open === 0 && (await world.hosts.versions())[version] === count;
-  });
-async function addHosts(count: number, version = "0.160.0"): Promise<void> {
-  for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`, version);
-}
-/** A fleet of so many that has come to 0.161.0 by its first rollout. */
-async function proven(count: number, policy: Record<string, unknown> = {}): Promise<void> {
-  await addHosts(count);
-  await world.commit("0.161.0", policy);
-  await world.state(1, "succeeded");
-  await settled("0.161.0", count);
-}
-async function everybodyIsBack(): Promise<void> {
-  await world.pool.query("update agents set connected = true");
-  await notify(world.pool, CHANNELS.agents);
-}
 /** What the planner looks for once a minute, at once. */
 const lookNow = (): Promise<void> => pokeReconcile(world.client, "test");
 
@@ -253,62 +215,6 @@ describe("beside changes", () => {
     expect(await changes()).toBe(2);
   });
 });
-
-describe("a thousand hosts", () => {
-  const CAP = 100;
-  const THOUSAND = 1_000;
-
-  test("that return in the same minute are paced: the cap holds, who came first is first, nobody is forgotten, histories stay small [V37]", async () => {
-    const policy = { maxConcurrent: CAP, targetTimeout: "300s" };
-    await proven(1, policy);
-    await world.hosts.addMany("away", THOUSAND, { connected: false });
-    await notify(world.pool, CHANNELS.agents);
-    const waiting = () =>
-      one<number>("select count(*)::int from attempts where fleet = $1 and n = 0 and phase = 'pending'");
-    await world.until("a thousand wait for their hosts", async () => (await waiting()) === THOUSAND);
-    await everybodyIsBack();
-    await world.until("some have begun", async () => (await waiting()) < THOUSAND);
-    for (const name of ["late0", "late1", "late2"]) await world.hosts.add(name);
-    await world.until(
-      "everybody has caught up",
-      async () => (await world.hosts.versions())["0.161.0"] === THOUSAND + 4,
-      400_000,
-    );
-    await settled("0.161.0", THOUSAND + 4);
-    expect(await mostInFlight()).toBeLessThanOrEqual(CAP);
-    expect(await inTurn()).toEqual({ targets: THOUSAND + 4, tries: 1, early: 0 });
-    const most = await historyOf(WORKFLOW_IDS.catchUp(world.fleet));
-    console.log(`catch-up of 1,000 hosts, ${CAP} at once: ${JSON.stringify(most)}`);
-    expect(most.events).toBeLessThan(4_000);
-    expect(most.bytes).toBeLessThan(4 * 1024 ** 2);
-  }, 600_000);
-});
-
-/** Who had a turn, how often at most, and how many were offered something before another that came earlier. */
-async function inTurn(): Promise<Record<string, number>> {
-  const { rows } = await world.pool.query<Record<string, number>>(
-    `with o as (select t.ord, min(f.opened_at) as at, count(distinct f.attempt)::int as tries from targets t
-        join offers f using (fleet, n, host) where fleet = $1 and n = 0 and f.direction = 'forward' group by t.ord)
-     select count(*)::int as targets, max(tries) as tries,
-       (select count(*)::int from (select at, max(at) over (order by ord rows between unbounded preceding and 1 preceding) as before
-         from o) x where x.at < x.before) as early from o`,
-    [world.fleet],
-  );
-  return rows[0] ?? {};
-}
-
-/** The most events and bytes of one run. */
-async function historyOf(workflowId: string): Promise<{ runs: number; events: number; bytes: number }> {
-  const most = { runs: 0, events: 0, bytes: 0 };
-  for await (const { runId } of world.client.workflow.list({ query: `WorkflowId = '${workflowId}'` })) {
-    const history = await world.client.workflow.getHandle(workflowId, runId).fetchHistory();
-    most.runs += 1;
-    most.events = Math.max(most.events, history.events?.length ?? 0);
-    most.bytes = Math.max(most.bytes, proto.temporal.api.history.v1.History.encode(history).finish().byteLength);
-  }
-  if (most.runs === 0) throw new Error(`${workflowId} never ran`);
-  return most;
-}
 
 const isThere = <T>(it: T | undefined): it is T => it !== undefined;
 

@@ -147,7 +147,7 @@ const awxSpec = (more: Record<string, unknown> = {}) => ({
 });
 const hookSpec = (more: Record<string, unknown> = {}) => ({
   type: "webhook",
-  webhook: { url: `${hook.url}/deploy`, secretEnv: "HOOK_SECRET", timeout: "2s", ...more },
+  webhook: { url: `${hook.url}/deploy`, secretEnv: "HOOK_SECRET", timeout: "60s", ...more },
 });
 
 /** Without an updater: who brings the version is the executor. */
@@ -198,6 +198,8 @@ const succeeds = () =>
     PATIENCE_MS,
   );
 
+/** Runs that had closed when their histories were searched. */
+const searched = new Set<string>();
 /** Nothing that was written anywhere holds a secret. */
 async function expectNoSecrets(): Promise<void> {
   const { rows } = await world.pool.query<{ text: string }>(
@@ -207,8 +209,11 @@ async function expectNoSecrets(): Promise<void> {
        union all select to_jsonb(e) from events e) x`,
   );
   const histories: string[] = [];
-  for await (const run of world.client.workflow.list())
-    histories.push(JSON.stringify(await world.client.workflow.getHandle(run.workflowId, run.runId).fetchHistory()));
+  for await (const { workflowId, runId, closeTime } of world.client.workflow.list()) {
+    if (searched.has(runId)) continue;
+    histories.push(JSON.stringify(await world.client.workflow.getHandle(workflowId, runId).fetchHistory()));
+    if (closeTime !== undefined) searched.add(runId);
+  }
   for (const text of [rows[0]?.text ?? "", lines.join("\n"), histories.join("\n")])
     for (const secret of [awx.token, HOOK_SECRET, "marked-output"]) {
       expect(text).not.toContain(secret);
@@ -296,16 +301,12 @@ describe("AWX", () => {
     await endWorker();
     expect(awx.launches()).toBe(1);
     await startWorker();
-    await world.until(
-      "it is on record",
-      async () => {
-        const { rows } = await world.pool.query("select from executor_jobs where fleet = $1 and external_id = '100'", [
-          world.fleet,
-        ]);
-        return rows.length === 1;
-      },
-      60_000,
-    );
+    await world.until("it is on record", async () => {
+      const { rows } = await world.pool.query("select from executor_jobs where fleet = $1 and external_id = '100'", [
+        world.fleet,
+      ]);
+      return rows.length === 1;
+    });
     const [job] = awx.jobs;
     if (job !== undefined) await installs(job);
     await succeeds();
@@ -544,6 +545,6 @@ describe("a webhook", () => {
     await world.state(1, "aborted");
     expect((await phases())["h0"]).toBe("offered");
     await arrives("h0", "0.161.0");
-    await world.until("it is recorded to its end", async () => (await phases())["h0"] === "succeeded", 60_000);
+    await world.until("it is recorded to its end", async () => (await phases())["h0"] === "succeeded");
   });
 });

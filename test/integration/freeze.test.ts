@@ -187,7 +187,8 @@ test("catch-up waits, and continues when the freeze expires", async () => {
 });
 
 test("a policy's period stops a running rollout, and only a commit ends it early", async () => {
-  const day = (offset: number): string => new Date(Date.now() + offset * 86_400_000).toISOString().slice(0, 10);
+  const today = Date.now();
+  const day = (offset: number): string => new Date(today + offset * 86_400_000).toISOString().slice(0, 10);
   const period = (from: number, to: number) => ({
     start: day(from),
     end: day(to),

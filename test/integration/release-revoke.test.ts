@@ -66,7 +66,7 @@ test("offers that were opened and not sent go back; what a host has begun it fin
   for (let i = 0; i < 3; i += 1) await world.hosts.add(`h${i}`);
   world.hosts.script("h0", { stopsAt: "installing" });
   for (const name of ["h1", "h2"]) world.hosts.script(name, "unsent");
-  await world.commit("0.161.0", { targetTimeout: "60s" });
+  await world.commit("0.161.0");
   await world.state(1, "running");
   const counts = async () => (await world.rollout(1)).counts;
   await world.until("one has begun, two are opened and unsent", async () => {

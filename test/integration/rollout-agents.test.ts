@@ -1,5 +1,6 @@
 /** Rollouts over real agents: simulated hosts on real WebSocket connections, the real server, workflows and database. */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import type { RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,10 +21,16 @@ let api: TestApi;
 let token: string;
 let folder: string;
 const running: Simulation[] = [];
+/** Downloads wait for this. */
+let downloadGate: Promise<void> = Promise.resolve();
+
+/** The digest of a test's artifact is that of its version. */
+const serveArchive: RequestListener = ({ url = "" }, response) =>
+  void downloadGate.then(() => response.end(/_([\d.]+)_linux/.exec(url)?.[1]));
 beforeAll(async () => {
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
-  opamp = await startOpamp(world.database, { heartbeatIntervalMs: 1_000 });
+  opamp = await startOpamp(world.database, { heartbeatIntervalMs: 1_000, onRequest: serveArchive });
   ({ token } = await opamp.enroll("hosts"));
   api = await createTestApi({ world, now: () => new Date() });
   await api.app.listen({ host: "127.0.0.1", port: 0 });
@@ -100,30 +107,22 @@ async function stop(simulation: Simulation): Promise<void> {
 }
 const APPLIED = 1;
 const configured = (hosts: number) =>
-  world.until(
-    `${hosts} hosts have applied their configuration`,
-    async () => {
-      const { rows } = await world.pool.query<{ n: number }>(
-        `select count(*)::int as n from agents a join wanted w on w.host = a.uid and w.fleet = $1
+  world.until(`${hosts} hosts have applied their configuration`, async () => {
+    const { rows } = await world.pool.query<{ n: number }>(
+      `select count(*)::int as n from agents a join wanted w on w.host = a.uid and w.fleet = $1
           where a.remote_config_hash = w.config_hash and a.remote_config_status = $2`,
-        [world.fleet, APPLIED],
-      );
-      return rows[0]?.n === hosts;
-    },
-    60_000,
-  );
+      [world.fleet, APPLIED],
+    );
+    return rows[0]?.n === hosts;
+  });
 /** Nothing is under way, also no health wait of a first configuration. */
 const settled = () =>
-  world.until(
-    "no attempt is open",
-    async () => {
-      const { rowCount } = await world.pool.query("select from attempts where fleet = $1 and finished_at is null", [
-        world.fleet,
-      ]);
-      return rowCount === 0;
-    },
-    60_000,
-  );
+  world.until("no attempt is open", async () => {
+    const { rowCount } = await world.pool.query("select from attempts where fleet = $1 and finished_at is null", [
+      world.fleet,
+    ]);
+    return rowCount === 0;
+  });
 async function myrctl(line: string): Promise<string> {
   const written = { out: "", err: "" };
   const io = {
@@ -204,9 +203,12 @@ describe("configuration handover", () => {
 
   test("an upgrade and its rollback each carry their configuration, and a pause does not stop between the parts", async () => {
     const baking = { waves: [{ name: "all", upTo: "100%", bake: "10m" }] };
-    const { old, next, runs, sent } = await changeBoth({ steps: { health_check: "1500ms" } }, baking);
-    await reaches("health_check");
+    const paused = Promise.withResolvers<void>();
+    downloadGate = paused.promise;
+    const { old, next, runs, sent } = await changeBoth({ download: "real" }, baking);
+    await reaches("downloading");
     await world.control("pause", { reason: "look" });
+    paused.resolve();
     await reaches("succeeded");
     expect(runs()).toEqual(["0.161.0", next, "applied"]);
     await world.control("rollback", { reason: "slow" });
@@ -229,7 +231,9 @@ describe("configuration handover", () => {
 
   test("a pair that fails the health wait is reverted as a pair", async () => {
     const faults = [{ kind: "unhealthy", version: "0.161.0" }];
-    const { old, next, runs, sent } = await changeBoth({ faults }, { targetTimeout: "8s" });
+    const { old, next, runs, sent } = await changeBoth({ faults });
+    await reaches("health_wait");
+    await world.expire(1, "pair-0001");
     await reaches("rolled_back");
     expect(runs()).toEqual(["0.160.0", old, "applied"]);
     expect((await sent()).slice(1)).toEqual([

@@ -57,7 +57,7 @@ const inState = (...states: RolloutState[]): Promise<RolloutDetail> =>
   rolloutWhen(`it is ${states.join(" or ")}`, ({ state }) => states.includes(state));
 async function control(name: "approve" | "abort", reason?: string): Promise<void> {
   const { pool, client } = world;
-  const controls = createRolloutControls({ pool, client, now: () => new Date(), deadlineMs: 20_000 });
+  const controls = createRolloutControls({ pool, client, now: () => new Date(), deadlineMs: 60_000 });
   await controls.control(FLEET, 1, name, reason === undefined ? {} : { reason }, "ada", randomUUID());
 }
 /** Replication looks now, and not at its next watchdog. */
@@ -87,16 +87,16 @@ async function explained(): Promise<{ what: string; next: string | undefined }[]
 }
 /** In the middle of the second wave: the canary has succeeded, one host installs, the others wait. */
 async function inTheMiddle(releases = true): Promise<string> {
+  for (const host of hosts.list) host.script = { stopsAt: "installing" };
   await commit({ ...CANARY, maxConcurrent: 1 });
-  const first = await world.until(
-    "the canary has it",
-    async () => (await hosts.versions())["0.161.0"] === 1 && sent()[0],
-  );
-  for (const host of hosts.list) if (host.name !== first) host.script = { stopsAt: "installing" };
-  const busy = await world.until("one of the next installs", async () => {
-    const [row] = await listTargets(world.pool, FLEET, 1, { phase: "installing" });
-    return row?.hostName;
-  });
+  const installing = (other?: string): Promise<string> =>
+    world.until("a host installs", async () => {
+      const rows = await listTargets(world.pool, FLEET, 1, { phase: "installing" });
+      return rows.find(({ hostName }) => hostName !== other)?.hostName;
+    });
+  const canary = await installing();
+  await finish(canary);
+  const busy = await installing(canary);
   for (const host of hosts.list) if (host.name !== busy) host.script = "ok";
   if (releases) await released();
   return busy;

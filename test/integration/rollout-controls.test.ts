@@ -65,7 +65,7 @@ describe.each(["api", "signal"] as const)("every control by %s [V19]", (by) => {
     world.hosts.script("h0", { stopsAt: "installing" });
     world.hosts.script("h1", "unsent");
     world.hosts.script("h2", "unsent");
-    await world.commit("0.161.0", { targetTimeout: "60s" });
+    await world.commit("0.161.0");
     const phases = async () => (await world.rollout(1)).counts;
     await world.state(1, "running");
     await world.until("one has begun, two are opened and unsent", async () => {

@@ -8,6 +8,7 @@ import { openRollouts, type OpenRollout } from "../../src/store/rollout/open-rol
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
 import { killWorker } from "../support/processes/kill-worker.ts";
+import { createRolloutControls } from "../../src/api/temporal/rollout-controls.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -37,7 +38,7 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
   await addHosts(5);
   for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
   const worker = await world.spawnWorker();
-  await world.commit("0.161.0", { maxConcurrent: 3, targetTimeout: "120s" });
+  await world.commit("0.161.0", { maxConcurrent: 3 });
   await world.until("three are installing", async () => {
     const { rows } = await world.pool.query<{ n: number }>(
       "select count(*)::int as n from attempts where fleet = $1 and phase = 'installing'",
@@ -48,10 +49,11 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
   // Not `killWorker`: this test waits for the timeouts of production.
   worker.kill("SIGKILL");
 
-  const paused = await world.control("pause", { reason: "the worker is away" });
+  const impatient = createRolloutControls({ ...world, now: () => new Date(), deadlineMs: 1_000 });
+  const paused = await impatient.control(world.fleet, 1, "pause", { reason: "the worker is away" }, "ada", "pause");
   expect(paused).toMatchObject({ status: 202, answer: { changed: true, pending: true } });
   expect((await world.rollout(1)).state).toBe("paused");
-  await expect(world.controls.control(world.fleet, 1, "resume", {}, "ada", "unanswered")).rejects.toMatchObject({
+  await expect(impatient.control(world.fleet, 1, "resume", {}, "ada", "unanswered")).rejects.toMatchObject({
     status: 503,
     code: "control_unanswered",
   });
@@ -63,7 +65,7 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
   expect(sentBefore.size).toBe(3);
 
   await world.spawnWorker();
-  await world.until("those in flight are counted", async () => (await world.rollout(1)).counts.succeeded === 3, 60_000);
+  await world.until("those in flight are counted", async () => (await world.rollout(1)).counts.succeeded === 3);
   // A refused answer may still have been applied when the worker came: that is what `repeating is safe` means.
   if ((await world.rollout(1)).state === "paused") await world.control("resume");
   await world.state(1, "succeeded");

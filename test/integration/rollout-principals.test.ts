@@ -16,13 +16,16 @@ beforeAll(async () => {
 afterAll(() => world.close());
 beforeEach(() => world.begin());
 
-const waits = async (approval: "required" | "two_person", policy: object = {}): Promise<void> => {
+const begins = async (approval: "required" | "two_person", policy: object = {}): Promise<void> => {
   for (const name of ["h0", "h1"]) await world.hosts.add(name);
   const waves = [
     { name: "canary", upTo: 1 },
     { name: "rest", upTo: "100%", approval },
   ];
   await world.commit("0.161.0", { waves, ...policy });
+};
+const waits = async (approval: "required" | "two_person"): Promise<void> => {
+  await begins(approval);
   await world.state(1, "waiting_approval");
 };
 const workflow = () => world.client.workflow.getHandle(`rollout/${world.fleet}/1`);
@@ -121,9 +124,9 @@ describe("persons", () => {
   });
 
   test("an approval that does not come holds, resume asks again from now, and one that comes is enough", async () => {
-    await waits("required", { approvalTimeout: "1s" });
-    const asked = (await world.rollout(1)).waves[1]?.askedAt?.getTime() ?? 0;
+    await begins("required", { approvalTimeout: "1s" });
     const held = await world.state(1, "paused");
+    const asked = held.waves[1]?.askedAt?.getTime() ?? Number.NaN;
     expect(held.holds.approval_timeout).toMatchObject({ by: "system", reason: mentioning("rest") });
     await world.pool.query(
       "update rollouts set policy = jsonb_set(policy, '{approvalTimeoutMs}', '3600000') where fleet = $1",

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
+import { configureHosts } from "../support/rows/configure-hosts.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -18,6 +19,12 @@ const addHosts = async (count: number, version = "0.160.0"): Promise<void> => {
 const CANARY = { waves: [{ name: "canary", upTo: 1 }] };
 const phases = async (n: number): Promise<Record<string, string>> =>
   Object.fromEntries((await world.targets(n)).map((target) => [target.hostName, target.attempts.at(-1)?.phase ?? ""]));
+const reaches = (host: string, phase: string): Promise<unknown> =>
+  world.until(`${host} is in ${phase}`, async () => (await phases(1))[host] === phase);
+const sentPackageTo = (name: string): Promise<unknown> =>
+  world.until(`${name} has its offer`, async () =>
+    world.hosts.sent.some(({ host, kind }) => host === name && kind === "package"),
+  );
 const held = async (): Promise<unknown> =>
   (await world.pool.query<{ held: unknown }>("select held from fleets where name = $1", [world.fleet])).rows[0]?.held;
 
@@ -119,7 +126,11 @@ describe("failures", () => {
   test("F1: an updater that says succeeded while its collector runs the old version is no success [U6][U7][V8][F9]", async () => {
     await addHosts(2);
     for (const host of world.hosts.list) host.script = "lies";
-    await world.commit("0.161.0", { targetTimeout: "1s", failureThreshold: { wave: "100%" } });
+    await world.commit("0.161.0", { failureThreshold: { wave: "100%" } });
+    for (const { name } of world.hosts.list) {
+      await reaches(name, "health_wait");
+      await world.expire(1, name);
+    }
     const ended = await world.state(1, "failed", "succeeded");
     expect(ended.state).toBe("failed");
     const [target] = await world.targets(1);
@@ -145,15 +156,25 @@ describe("failures", () => {
       host?.updater,
       JSON.stringify(told),
     ]);
-    await world.commit("0.161.0", { targetTimeout: "2s" });
+    await configureHosts(world.pool, objectsFor(world.fleet, "0.161.0", {}, {}, {}));
+    await world.commit("0.161.0");
+    await sentPackageTo("h0");
+    await world.expire(1, "h0");
     await world.state(1, "paused", "failed", "succeeded");
     expect((await world.targets(1))[0]?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "timeout" });
   });
 
   test("F3: a collector that starts again and again never passes the health wait [V8][F10]", async () => {
     await addHosts(1);
-    world.hosts.script("h0", "crash_loop");
-    await world.commit("0.161.0", { healthWait: "600ms", targetTimeout: "1500ms" });
+    await configureHosts(world.pool, objectsFor(world.fleet, "0.161.0", {}, {}, {}));
+    await world.commit("0.161.0", { healthWait: "1h" });
+    await world.until(
+      "its health wait has begun",
+      async () => (await count("attempts where fleet = $1 and n = 1 and health_from is not null")) === 1,
+    );
+    // The wait began a day ago, but the collector has just restarted.
+    await world.hosts.set("h0", { healthy_since: new Date(), start_time_nanos: "2" });
+    await world.expire(1, "h0");
     const ended = await world.state(1, "paused", "failed", "succeeded");
     expect(ended.state).not.toBe("succeeded");
     expect((await world.targets(1))[0]?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "health" });
@@ -162,7 +183,10 @@ describe("failures", () => {
   test("F5: a host that never answers fails at its deadline, its offer is taken back, and the others go on [V24][F11]", async () => {
     await addHosts(3);
     world.hosts.script("h0", "silent");
-    await world.commit("0.161.0", { targetTimeout: "1s", failureThreshold: { wave: "50%" } });
+    await configureHosts(world.pool, objectsFor(world.fleet, "0.161.0", {}, {}, {}));
+    await world.commit("0.161.0", { failureThreshold: { wave: "50%" } });
+    await sentPackageTo("h0");
+    await world.expire(1, "h0");
     await world.state(1, "succeeded");
     expect(await phases(1)).toEqual({ h0: "failed", h1: "succeeded", h2: "succeeded" });
     const target = (await world.targets(1)).find(({ hostName }) => hostName === "h0");
@@ -237,7 +261,7 @@ describe("changes", () => {
 
   test("a wave bakes before it ends; who falls ill meanwhile counts as regressed", async () => {
     await addHosts(2);
-    await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, bake: "3s" }], failureThreshold: { wave: 0 } });
+    await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, bake: "1h" }], failureThreshold: { wave: 0 } });
     await world.state(1, "baking");
     const canary = (await world.targets(1)).find(({ wave }) => wave === 0)?.hostName ?? "";
     await world.hosts.set(canary, { healthy: false, healthy_since: null });

@@ -190,7 +190,12 @@ test("F7: a host that comes back outside the windows waits for one, and then cat
   await world.commit("0.161.0", withWindow(OPEN(), policy));
   await world.state(1, "succeeded");
   expect(await phases(1)).toEqual({ h0: "succeeded", away: "pending" });
-  await world.commit("0.161.0", withWindow(CLOSED(), policy));
+  const closed = CLOSED();
+  await world.commit("0.161.0", withWindow(closed, policy));
+  await world.until("its catch-up has the new windows", async () => {
+    const row = await world.rollout(0);
+    return row.policy.windows[0]?.start === closed.start;
+  });
   await world.hosts.set("away", { connected: true });
   await world.until("its catch-up waits", async () => {
     const row = await world.rollout(0).catch(() => undefined);

@@ -28,8 +28,6 @@ export type Script =
   | "silent"
   /** Says that it succeeded; its collector goes on with the old version. */
   | "lies"
-  /** Updated, but its collector starts again and again. */
-  | "crash_loop"
   /** Reports this step and waits there. */
   | { stopsAt: Step }
   /** The API process that holds it does not look: its package offer stays unsent. */
@@ -175,7 +173,6 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
       await startCollector(host);
     }
     await say("succeeded");
-    if (script === "crash_loop") track(crashLoop(host));
   }
 
   const startCollector = (host: RowHost): Promise<void> =>
@@ -185,13 +182,6 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
       healthy_since: new Date(),
       start_time_nanos: (BigInt(Date.now()) * 1_000_000n).toString(),
     });
-
-  async function crashLoop(host: RowHost): Promise<void> {
-    while (!closed && host.script === "crash_loop") {
-      await startCollector(host);
-      await new Promise((resolve) => setTimeout(resolve, 150));
-    }
-  }
 
   const insert = `insert into agents (uid, kind, kind_reason, credential, host_name, service_name, version, os, arch,
      attributes, capabilities, connected, healthy, healthy_since, collector_uid, link)

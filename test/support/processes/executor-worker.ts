@@ -17,7 +17,7 @@ import type { SecretRules } from "../../../src/domain/gitops/checks/check-secret
 import { openPool } from "../../../src/store/database.ts";
 import { createListener } from "../../../src/store/listen.ts";
 import { QUEUES } from "../../../src/temporal/messages.ts";
-import { WORKER_TIMES } from "./worker-times.ts";
+import { QUICK_TIMINGS, WORKER_TIMES } from "./worker-times.ts";
 
 export type ExecutorWorkerInput = {
   databaseUrl: string;
@@ -58,7 +58,7 @@ const http: ExecutorHttp = {
   },
 };
 const activities = {
-  ...createRolloutActivities({ pool, listener, client, now, log, executors: gate }),
+  ...createRolloutActivities({ pool, listener, client, now, log, executors: gate, timings: QUICK_TIMINGS }),
   ...createExecutorActivities({ pool, listener, now, log, gate, http, graceMs: input.graceMs }),
 };
 const options = { connection, namespace, activities, ...WORKER_TIMES } as const;

@@ -4,17 +4,27 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** The longest files (`build/test-times` has the figures). The others follow as vitest orders them. */
 const LONGEST = [
   "test/integration/executors.test.ts",
+  "test/integration/lifecycle.test.ts",
+  "test/integration/embedded-lifecycle.test.ts",
   "test/integration/gitops-crash.test.ts",
   "test/integration/staging-drain.test.ts",
-  "test/integration/lifecycle.test.ts",
+  "test/integration/rollout-durability.test.ts",
+  "test/integration/notifications.test.ts",
+  "test/integration/catch-up-scale.test.ts",
   "test/integration/rollout-artifacts.test.ts",
-  "test/integration/catch-up.test.ts",
-  "test/integration/rollout-waves.test.ts",
-  "test/integration/rollout-brakes.test.ts",
-  "test/integration/rollout-controls.test.ts",
   "test/integration/version-choice.test.ts",
+  "test/integration/rollout-waves.test.ts",
+  "test/integration/catch-up.test.ts",
+  "test/integration/rollout-controls.test.ts",
+  "test/integration/rollout-planner.test.ts",
+  "test/integration/rollout-brakes.test.ts",
+  "test/integration/freeze.test.ts",
+  "test/integration/rollout-windows.test.ts",
+  "test/integration/rollout-agents.test.ts",
   "test/integration/telemetry-and-rotation.test.ts",
   "test/workflow/rollout-long.test.ts",
+  "test/workflow/rollout-model.test.ts",
+  "test/e2e/tour.test.ts",
 ];
 
 export class LongestFirst extends BaseSequencer {

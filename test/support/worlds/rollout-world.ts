@@ -9,12 +9,11 @@ import { Client } from "@temporalio/client";
 import { NativeConnection, Worker } from "@temporalio/worker";
 import { createRolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
-import type { Timings } from "../../../src/activities/rollout/timings.ts";
 import { createRolloutControls, type RolloutControls } from "../../../src/api/temporal/rollout-controls.ts";
 import { FAILS_WORKFLOW } from "../../../src/server/failing-workflows.ts";
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import { SPECS, type GitObject } from "../../../src/domain/gitops/kinds.ts";
-import type { Pool } from "../../../src/store/database.ts";
+import { notify, type Pool } from "../../../src/store/database.ts";
 import { createListener, type Listener } from "../../../src/store/listen.ts";
 import { getRollout, listTargets, type RolloutDetail, type TargetView } from "../../../src/store/rollout/rollouts.ts";
 import { QUEUES, type Control } from "../../../src/temporal/messages.ts";
@@ -25,6 +24,7 @@ import { ownServices } from "../own-services.ts";
 import { bundleOf, type Bundle } from "../workflows/bundles.ts";
 import { eventually } from "../eventually.ts";
 import { quietRuntime } from "../workflows/quiet-runtime.ts";
+import { QUICK_TIMINGS } from "../processes/worker-times.ts";
 
 export type World = {
   /** The fleet of this test. */
@@ -54,6 +54,8 @@ export type World = {
     n?: number,
   ): ReturnType<RolloutControls["control"]>;
   signal(control: Control, input?: { by?: string; reason?: string; wave?: string }, n?: number): Promise<void>;
+  /** As if the open attempt of this host had spent a day in its phase, which is past its deadline. Waits for the next phase. */
+  expire(n: number, hostName: string): Promise<void>;
   rollout(n: number): Promise<RolloutDetail>;
   targets(n: number): Promise<TargetView[]>;
   /** Waits until `holds` returns something true, or throws what it saw last. */
@@ -61,9 +63,6 @@ export type World = {
   state(n: number, ...states: string[]): Promise<RolloutDetail>;
   close(): Promise<void>;
 };
-
-/** For workers in this process. Workers that run as processes keep the production values. */
-const QUICK: Timings = { leastWakeMs: 40, fingerprintMs: 250, coalesceMs: 20, postponeMs: 500 };
 
 const workerProgram = new URL("../processes/rollout-worker.ts", import.meta.url).pathname;
 
@@ -82,14 +81,14 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
     onError: () => undefined,
   });
   const now = (): Date => new Date();
-  const controls = createRolloutControls({ pool, client, now, deadlineMs: 5_000 });
+  const controls = createRolloutControls({ pool, client, now, deadlineMs: 60_000 });
   const hosts = await createRowHosts(database.url, pool);
   const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
   const native = await NativeConnection.connect({ address });
   const running = new Set<Worker>();
 
   const startWorker: World["startWorker"] = async (workflows) => {
-    const activities = createRolloutActivities({ pool, listener, client, now, log: silent, timings: QUICK });
+    const activities = createRolloutActivities({ pool, listener, client, now, log: silent, timings: QUICK_TIMINGS });
     const options = { connection: native, namespace, activities, maxHeartbeatThrottleInterval: "1s" } as const;
     const workers = [
       await Worker.create({
@@ -153,7 +152,7 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
     },
     control: (control, input = {}, n = 1) => {
       const key = randomUUID();
-      // After a worker has stopped, Temporal may take longer than the deadline to hand its task to another.
+      // A rollout's row exists a moment before its workflow.
       return eventually(`an answer to ${control}`, () =>
         controls.control(world.fleet, n, control, input, "ada", key).catch((error: unknown) => {
           if ((error as { code?: string }).code !== "control_unanswered") throw error;
@@ -161,6 +160,7 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
         }),
       );
     },
+    expire: (n, hostName) => expireAttempt(pool, world.fleet, n, hostName),
     signal: async (control, input = {}, n = 1) => {
       await client.workflow.getHandle(`rollout/${world.fleet}/${n}`).signal(control, input);
     },
@@ -177,6 +177,9 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
       }),
     state: (n, ...states) =>
       world.until(`rollout ${n} is ${states.join(" or ")}`, async () => {
+        // Reading the whole rollout costs ten times as much.
+        const text = "select from rollouts where fleet = $1 and n = $2 and state = any($3)";
+        if ((await pool.query(text, [world.fleet, n, states])).rowCount === 0) return false;
         const found = await getRollout(pool, world.fleet, n);
         return found !== undefined && states.includes(found.state) ? found : false;
       }),
@@ -193,6 +196,27 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
   return world;
 }
 
+async function expireAttempt(pool: Pool, fleet: string, n: number, hostName: string): Promise<void> {
+  const { rows } = await pool.query<{ host: string; attempt: number; phase: string }>(
+    "select host, attempt, phase from attempts join targets using (fleet, n, host, attempt) where fleet = $1 and n = $2 and host_name = $3 and finished_at is null",
+    [fleet, n, hostName],
+  );
+  const [open] = rows;
+  if (open === undefined) throw new Error(`${hostName} has no open attempt`);
+  const same = "fleet = $1 and n = $2 and host = $3 and attempt = $4 and phase = $5";
+  const values = [fleet, n, open.host, open.attempt, open.phase];
+  // Repeated, because the engine may write back the deadline that it read a moment before.
+  await eventually(`${hostName} has left ${open.phase}`, async () => {
+    const { rowCount } = await pool.query(
+      `update attempts set deadline_at = now(), since = since - interval '1 day', health_from = health_from - interval '1 day'
+       where ${same} and deadline_at > now()`,
+      values,
+    );
+    if (rowCount === 1) await notify(pool, CHANNELS.agents);
+    return (await pool.query(`select from attempts where ${same}`, values)).rowCount === 0;
+  });
+}
+
 async function lastSeen(pool: Pool, fleet: string): Promise<string> {
   const { rows } = await pool.query(
     `select r.fleet, r.n, r.state, r.reason, r.holds, r.ending, (select jsonb_object_agg(k, state) from waves w where w.fleet = r.fleet and w.n = r.n) as waves,
@@ -203,7 +227,7 @@ async function lastSeen(pool: Pool, fleet: string): Promise<string> {
   return rows.map((row) => `\n  ${JSON.stringify(row)}`).join("");
 }
 
-export const QUICK_POLICY = { maxConcurrent: "100%", healthWait: "300ms", targetTimeout: "20s" };
+export const QUICK_POLICY = { maxConcurrent: "100%", healthWait: "300ms", targetTimeout: "10m" };
 
 /** What a commit of the test's fleet holds. */
 export function objectsFor(
