@@ -45,7 +45,7 @@ export async function pokeReconcile(client: Client, cause: string): Promise<void
     args: [{}],
     signal: poke,
     signalArgs: [{ cause }],
-    staticSummary: "plans rollouts and catch-up",
+    staticSummary: "plan rollouts and catch-up",
   });
 }
 
@@ -105,5 +105,5 @@ const catchUpOf = (fleet: string) => ({
   workflowId: WORKFLOW_IDS.catchUp(fleet),
   taskQueue: QUEUES.control,
   args: [{ fleet }] as [object],
-  staticSummary: `fleet ${fleet}: hosts that came late`,
+  staticSummary: `fleet ${fleet}: catch-up`,
 });

@@ -30,13 +30,13 @@ export async function artifactFetch(ref: ArtifactRef): Promise<FetchResult> {
     const { sha256, sizeBytes } = await downloadArtifact(id);
     const proved = await verifyArtifact(id);
     await admitArtifact(id, proved);
-    setCurrentDetails(`verified: sha256 \`${sha256}\`, ${sizeBytes} bytes, signed by ${proved.identity}`);
+    setCurrentDetails(`Verified: sha256 \`${sha256}\`, ${sizeBytes} bytes, signed by ${proved.identity}`);
     return { state: "verified", artifact: id };
   } catch (error) {
     const cause = causeOf(error);
     if (cause === undefined) throw error;
     await giveUpArtifact(id, cause);
-    setCurrentDetails(`given up: ${cause.message} (\`${cause.code}\`)`);
+    setCurrentDetails(`Failed: ${cause.message} (\`${cause.code}\`)`);
     return { state: "failed", artifact: id, code: cause.code };
   }
 }

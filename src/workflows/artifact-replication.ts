@@ -91,7 +91,7 @@ export async function artifactReplication(state: ReplicationState): Promise<void
     last = await execute({ ...at, cause: why }, executions, watch);
     const waitMs = pauseAfter(last, retryMs);
     retryMs = last.failed > 0 ? nextDelayMs(retryMs, MAX_RETRY_MS) : FIRST_RETRY_MS;
-    setCurrentDetails(`execution ${executions}: ${last.state}, ${last.moved} transfers, ${last.failed} failed`);
+    setCurrentDetails(`Execution ${executions}: ${last.state}, ${last.moved} transfers, ${last.failed} failed`);
     if (waitMs > 0) await condition(() => cause !== undefined || watch.reason !== undefined, waitMs);
     cause ??= watch.reason ?? (last.moved > 0 ? "after transfers" : undefined);
     watch.stop();
@@ -128,7 +128,7 @@ async function execute(input: ExecutionInput, n: number, watch: Watch): Promise<
       workflowId: `${WORKFLOW_IDS.artifactReplication}/g${input.generation}/n${n}`,
       args: [input],
       parentClosePolicy: ParentClosePolicy.TERMINATE,
-      staticSummary: `generation ${input.generation}, because of ${input.cause}`,
+      staticSummary: `generation ${input.generation} (trigger: ${input.cause})`,
     }),
   );
   let ended = false;
@@ -254,9 +254,9 @@ type Done = { lost: number; released: number; skipped: string[] };
 
 function detailsOf({ cause, generation }: ExecutionInput, state: string, it: Summary, done: Done): string {
   return [
-    `Generation ${generation}, because of ${cause}: **${state}**`,
-    `- nodes that answered: ${it.nodes}; skipped: ${done.skipped.length === 0 ? "none" : done.skipped.join(", ")}`,
-    `- put ${it.puts}, copied ${it.copies}, failed ${it.failed}, ${it.bytes} bytes`,
-    `- have per node ${it.have} of ${it.want}; lost ${done.lost}; staged copies released ${done.released}`,
+    `Generation ${generation} (trigger: ${cause}): **${state}**`,
+    `- reachable depots: ${it.nodes}; skipped: ${done.skipped.length === 0 ? "none" : done.skipped.join(", ")}`,
+    `- uploaded ${it.puts}, copied ${it.copies}, failed ${it.failed}, ${it.bytes} bytes`,
+    `- artifacts per depot: ${it.have} of ${it.want}; lost: ${done.lost}; staged copies released: ${done.released}`,
   ].join("\n");
 }

@@ -20,8 +20,10 @@ const { applyRetention } = proxyActivities<RetentionActivities>({
 
 export async function artifactRetention(input: ArtifactRetentionInput): Promise<void> {
   await lookNowAndThen(input, input.runsPerHistory ?? RUNS_PER_HISTORY, async () => {
-    const { deleted, kept, more } = await applyRetention.executeWithOptions({ summary: "remove what is unneeded" }, []);
-    setCurrentDetails(`${kept} releases kept. Removed last: ${deleted.length === 0 ? "none" : deleted.join(", ")}.`);
+    const { deleted, kept, more } = await applyRetention.executeWithOptions({ summary: "delete unused releases" }, []);
+    setCurrentDetails(
+      `${kept} releases kept. Deleted in the last run: ${deleted.length === 0 ? "none" : deleted.join(", ")}.`,
+    );
     return more ? SOON_MS : EVERY_MS;
   });
 }

@@ -17,6 +17,6 @@ const { runExecutorJob } = proxyActivities<ExecutorActivities>({
 });
 
 export async function executorJob({ id, fleet, n }: ExecutorJobInput): Promise<void> {
-  setCurrentDetails(`Hands versions over for ${n === 0 ? "the catch-up" : `rollout ${n}`} of fleet ${fleet}.`);
-  await runExecutorJob.executeWithOptions({ summary: "hand over and follow" }, [id]);
+  setCurrentDetails(`Runs an executor job for ${n === 0 ? "the catch-up" : `rollout ${n}`} of fleet ${fleet}.`);
+  await runExecutorJob.executeWithOptions({ summary: "run the executor job" }, [id]);
 }

@@ -83,7 +83,7 @@ async function syncOnce(again: boolean, onFetched: (revision: Fetched) => void):
 const short = ({ commit }: { commit: string }): string => commit.slice(0, 12);
 
 const fetchRevision = (again: boolean): Promise<Fetched> =>
-  git.fetchRevision.executeWithOptions({ summary: "fetch the branch's head" }, [{ again }]);
+  git.fetchRevision.executeWithOptions({ summary: "fetch the branch head" }, [{ again }]);
 
 const validateRevision = (revision: Fetched): Promise<Judgement> =>
   git.validateRevision.executeWithOptions({ summary: `validate ${short(revision)}` }, [revision]);
@@ -106,14 +106,14 @@ async function wakePlanner({ commit }: Fetched): Promise<void> {
     await getExternalWorkflowHandle(WORKFLOW_IDS.reconcile).signal(poke, { cause: `snapshot ${commit}` });
   } catch (error) {
     if (isCancellation(error)) throw error;
-    log.warn("the planner does not run yet", { commit });
+    log.warn("the planner is not running yet", { commit });
   }
 }
 
 async function keepWhatIsInForce(error: unknown): Promise<SyncOutcome> {
   if (isCancellation(error) || !(error instanceof ActivityFailure)) throw error;
   const message = error.cause?.message ?? error.message;
-  await git.recordSyncFailure.executeWithOptions({ summary: "record why" }, [{ message }]);
+  await git.recordSyncFailure.executeWithOptions({ summary: "record the sync failure" }, [{ message }]);
   return { state: "failed", message };
 }
 
@@ -130,15 +130,15 @@ function show(outcome: SyncOutcome, before: SyncOutcome | undefined): void {
 function detailsOf(outcome: SyncOutcome): string {
   switch (outcome.state) {
     case "unchanged":
-      return `Nothing new: the head is \`${short(outcome)}\`.`;
+      return `No new commits. The head is \`${short(outcome)}\`.`;
     case "rejected":
-      return `**Refused** \`${short(outcome)}\`: ${outcome.errors} errors, first \`${outcome.first}\`. The snapshot before stays in force.`;
+      return `**Rejected** \`${short(outcome)}\`: ${outcome.errors} errors; the first is \`${outcome.first}\`. The previous snapshot stays applied.`;
     case "overtaken":
       return `\`${short(outcome)}\` was not applied: ${outcome.because}.`;
     case "applied":
       return `Applied \`${short(outcome)}\`: ${outcome.change.added} objects added, ${outcome.change.changed} changed, ${outcome.change.removed} removed.`;
     case "failed":
     default:
-      return `**The repository could not be read**: ${outcome.message}. The snapshot before stays in force; the next poll tries again.`;
+      return `**The repository could not be read**: ${outcome.message}. The previous snapshot stays applied; the next poll tries again.`;
   }
 }

@@ -20,16 +20,18 @@ const { watchExpiry, watchAudit } = proxyActivities<NoticeActivities>({
 
 export async function noticeWatch(input: NoticeWatchInput): Promise<void> {
   await lookNowAndThen(input, input.looksPerRun ?? LOOKS_PER_RUN, async () => {
-    const expiry = await watchExpiry.executeWithOptions({ summary: "certificates and tokens that end soon" }, []);
-    const audit = await watchAudit.executeWithOptions({ summary: "recompute the audit chain" }, []);
+    const expiry = await watchExpiry.executeWithOptions({ summary: "check certificate and token expiry" }, []);
+    const audit = await watchAudit.executeWithOptions({ summary: "verify the audit log hash chain" }, []);
     setCurrentDetails(detailsOf(expiry, audit));
     return EVERY_MS;
   });
 }
 
 function detailsOf({ certificates, unread, opened }: Watched, audit: { whole: boolean; rows: number }): string {
-  const missing = unread.length === 0 ? "" : ` Not read: ${unread.join(", ")}.`;
+  const missing = unread.length === 0 ? "" : ` Could not read: ${unread.join(", ")}.`;
   const news = opened === 0 ? "" : ` New notices: ${opened}.`;
-  const chain = audit.whole ? `The audit chain is whole: ${audit.rows} rows.` : "**The audit chain is broken.**";
-  return `${certificates} certificates looked at.${missing}${news} ${chain}`;
+  const chain = audit.whole
+    ? `Audit log verified: ${audit.rows} rows.`
+    : "**Audit log hash chain verification failed.**";
+  return `${certificates} certificates checked.${missing}${news} ${chain}`;
 }

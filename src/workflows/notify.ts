@@ -32,7 +32,7 @@ const { deliverNotification } = proxyActivities<NotifyActivities>({
 export async function notify({ id }: NotifyInput): Promise<void> {
   const { title, targets } = await rows.routeNotification(id);
   setCurrentDetails(
-    `${title}\n\n${targets.length === 0 ? "Nobody is configured for it." : `To ${targets.join(", ")}.`}`,
+    `${title}\n\n${targets.length === 0 ? "No notification target is configured for this event." : `Targets: ${targets.join(", ")}.`}`,
   );
   await Promise.all(targets.map((target) => deliver({ id, target })));
   await CancellationScope.nonCancellable(() => rows.settleNotification(id));
@@ -41,7 +41,7 @@ export async function notify({ id }: NotifyInput): Promise<void> {
 /** Never throws for a receiver's sake; a cancellation closes what is open, so that nothing starts it anew. */
 async function deliver(it: DeliveryRef): Promise<void> {
   try {
-    await deliverNotification.executeWithOptions({ summary: `tell ${it.target}` }, [it]);
+    await deliverNotification.executeWithOptions({ summary: `notify ${it.target}` }, [it]);
   } catch (error) {
     const isCancelled = isCancellation(error);
     if (!isCancelled && !(error instanceof ActivityFailure)) throw error;

@@ -45,7 +45,7 @@ export async function reconcile(_input: ReconcileInput): Promise<void> {
   for (let round = 0; round < ROUNDS && !isLong(false); round += 1) {
     causes = [];
     const plan = await planFleets.executeWithOptions({ summary: "plan every fleet" }, []);
-    const { started } = await ensureWorkflows.executeWithOptions({ summary: "start what was planned" }, []);
+    const { started } = await ensureWorkflows.executeWithOptions({ summary: "start planned rollouts" }, []);
     setCurrentDetails(
       `Commit \`${plan.commit?.slice(0, 12) ?? "none"}\`, ${plan.agents} agents. Last round: ${plan.created.length} planned, ${plan.superseded.length} superseded, ${started.length} started.`,
     );

@@ -24,7 +24,7 @@ const { discoverReleases } = proxyActivities<DiscoveryActivities>({
 
 export async function releaseDiscovery(input: ReleaseDiscoveryInput): Promise<void> {
   await lookNowAndThen(input, input.looksPerRun ?? LOOKS_PER_RUN, async () => {
-    const found = await discoverReleases.executeWithOptions({ summary: "ask the source for its releases" }, []);
+    const found = await discoverReleases.executeWithOptions({ summary: "list the source's releases" }, []);
     setCurrentDetails(detailsOf(found));
     return found.againMs;
   });
@@ -33,12 +33,12 @@ export async function releaseDiscovery(input: ReleaseDiscoveryInput): Promise<vo
 function detailsOf(found: Discovered): string {
   switch (found.state) {
     case "off":
-      return "Switched off: `artifacts.discoverEvery` is 0.";
+      return "Disabled: `artifacts.discoverEvery` is 0.";
     case "unused":
       return "No fleet has a collector version.";
     case "looked": {
       const news = found.told.map(({ distribution, version }) => `${distribution} ${version}`).join(", ");
-      return `${found.releases} releases listed. New: ${news === "" ? "nothing" : news}.`;
+      return `${found.releases} releases listed. New: ${news === "" ? "none" : news}.`;
     }
     case "failed":
       return `The source could not be read (\`${found.code}\`): ${found.message}`;

@@ -154,7 +154,7 @@ async function byUpdate(book: Book, control: Control, sent: unknown): Promise<Co
 }
 
 /** For a summary, which is one short line, whatever somebody claims. */
-const asWho = (by: string | undefined): string => (by === undefined ? "" : `, sent as ${by.slice(0, 60)}`);
+const asWho = (by: string | undefined): string => (by === undefined ? "" : `, claimed sender ${by.slice(0, 60)}`);
 
 /**
  * Cancelled in Temporal: a person there wants it to stop, so it is aborted as by `abort`, audited under a name of its own.

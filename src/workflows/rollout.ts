@@ -137,7 +137,7 @@ async function step(book: Book, returned: Promise<View>): Promise<void> {
 
 async function prepare(book: Book): Promise<void> {
   const { fleet, n } = book;
-  const preparing = long.ensureArtifacts.executeWithOptions({ summary: "fetch, verify, replicate the artifacts" }, [
+  const preparing = long.ensureArtifacts.executeWithOptions({ summary: "fetch, verify and replicate artifacts" }, [
     { fleet, n },
   ]);
   const prepared = await whileReading(book, preparing);
@@ -180,8 +180,8 @@ async function runWave(book: Book, k: number | null, direction: "forward" | "bac
 }
 
 const ALL: Record<WaveInput["direction"], string> = {
-  back: "every updated host goes back",
-  forward: "what is in flight ends",
+  back: "roll back updated hosts",
+  forward: "wait for hosts in progress",
 };
 
 async function runChild(book: Book, workflowId: string, input: WaveInput, what: string): Promise<WaveResult> {
@@ -193,12 +193,12 @@ async function runChild(book: Book, workflowId: string, input: WaveInput, what: 
         args: [input],
         parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
         staticSummary: `fleet ${fleet} → ${targetText(view?.version ?? null)}: ${what}`,
-        staticDetails: `${what}, of rollout ${n} of fleet ${fleet}. Its rollout says who approved it and what comes next: \`${WORKFLOW_IDS.rollout(fleet, n)}\``,
+        staticDetails: `Rollout ${n} of fleet ${fleet}: ${what}. For approvals and next steps, see workflow \`${WORKFLOW_IDS.rollout(fleet, n)}\`.`,
       });
     } catch (error) {
       if (!(error instanceof WorkflowExecutionAlreadyStartedError)) return startAgain(book, what, error);
       // A child of a run that was terminated is still being cancelled.
-      await sleep("2s", { summary: "the wave of the run before is ending" });
+      await sleep("2s", { summary: "wait for the previous run's wave to end" });
     }
   }
 }
@@ -222,17 +222,17 @@ async function rollBack(book: Book): Promise<void> {
 async function wait(book: Book, next: Extract<Next, { do: "wait" }>): Promise<void> {
   const { fleet, n, view } = book;
   if (next.for === "window" && view?.state !== "waiting_window") {
-    await step(book, short.noteWindow.executeWithOptions({ summary: "outside all windows" }, [{ fleet, n }]));
+    await step(book, short.noteWindow.executeWithOptions({ summary: "record the closed window" }, [{ fleet, n }]));
     return;
   }
   const isChanged = (): boolean => book.stale || book.isFlooded;
   if (next.untilMs === null || next.untilMs >= Number.MAX_SAFE_INTEGER) return condition(isChanged);
   const waitMs = Math.max(LEAST_WAIT_MS, next.untilMs - Date.now());
-  const hasChanged = await condition(isChanged, waitMs, { summary: `waits for: ${next.what}` });
+  const hasChanged = await condition(isChanged, waitMs, { summary: `waiting for: ${next.what}` });
   if (hasChanged) return;
   const ref = { fleet, n };
   if (next.for === "approval")
-    await step(book, short.expireApproval.executeWithOptions({ summary: "nobody approved" }, [ref]));
+    await step(book, short.expireApproval.executeWithOptions({ summary: "approval timed out" }, [ref]));
   else book.stale = true;
 }
 

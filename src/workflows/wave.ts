@@ -46,7 +46,7 @@ const { observeWave } = proxyActivities<RolloutActivities>({
 
 export async function wave(input: WaveInput): Promise<WaveResult> {
   const { fleet, n, k, direction } = input;
-  const what = direction === "back" ? "back" : `wave ${k === null ? "*" : k + 1}`;
+  const what = direction === "back" ? "rollback" : `wave ${k === null ? "*" : k + 1}`;
   let { holds } = input;
   let isFull = false;
   for (;;) {

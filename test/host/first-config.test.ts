@@ -32,7 +32,7 @@ async function failFirstThenFix({ expect }: TestContext, host: Host): Promise<Fl
   await fleet.commit({ version: FIRST, config: REFUSED });
 
   const { says } = await host.explain(({ verdict }) => verdict === "failed");
-  expect(says).toContain("is back at its base configuration");
+  expect(says).toContain("rolled back to its base configuration");
   await host.run("curl --fail --silent http://127.0.0.1:13133/");
   const { remoteConfig } = await restartSupervisor(host);
   expect(remoteConfig).toMatchObject({ hash: BASE_CONFIG.hash, status: "applied", state: "returned" });

@@ -42,7 +42,7 @@ describe.skipIf(cannotBoot).concurrent("preflight", () => {
     await host.run("chmod 0600 /etc/otlp-secret");
     const before = await running(host);
     const [attempt] = (await fleet.rollOut({ version: THIRD })).target?.attempts ?? [];
-    expect(attempt).toMatchObject({ failureClass: "preflight", error: expect.stringMatching(/may not read a file/) });
+    expect(attempt).toMatchObject({ failureClass: "preflight", error: expect.stringMatching(/no permission to read/) });
     expect(attempt?.error).not.toContain("otlphttp");
     expect(await running(host)).toEqual(before);
   });

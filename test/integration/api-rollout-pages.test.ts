@@ -124,10 +124,8 @@ describe("controls", () => {
     expect(says.get("pause")).toEqual(mentioning(120, 60));
     expect(says.get("abort")).toEqual(mentioning(120, 30));
     expect(says.get("retry")).toEqual(mentioning(30));
-    expect(says.get("retry")).toContain("2026-11-29T02:19:00");
-    expect(says.get("rollback")).toMatchInlineSnapshot(
-      `"174 hosts back (changed hosts return to the last known good state, newest wave first)"`,
-    );
+    expect(says.get("retry")).toContain("2026-11-29 02:19:00 UTC");
+    expect(says.get("rollback")).toEqual(mentioning(174));
     expect(says.get("approve")).toEqual(mentioning("rest", 210));
     expect(waves[1]).toMatchObject({ name: "rest", expected: 210, counts: expect.any(Object) });
   });
@@ -195,9 +193,9 @@ describe("the log", () => {
       [
         "ana: resume: mended",
         "wave rest: running, 240 hosts",
-        "hold operator is lifted",
+        "pause cleared (operator)",
         "running: wave rest",
-        "held by operator: db on fire",
+        "paused (operator): db on fire",
         "paused: paused by ana",
       ]
     `);

@@ -101,12 +101,12 @@ describe("agents", () => {
     });
     expect((body["because"] as { what: string }[]).map(({ what }) => what)).toMatchInlineSnapshot(`
       [
-        "it is a collector",
-        "it belongs to fleet demo",
-        "it runs 0.161.0, Git wants 0.162.0",
-        "its attempt is in phase pending",
-        "its updater: none",
-        "it is not connected; values are from then",
+        "Kind: collector",
+        "Fleet: demo",
+        "Version: 0.161.0, desired 0.162.0",
+        "Attempt: pending",
+        "Updater: none",
+        "Connection: offline, so these values may be out of date",
       ]
     `);
   });

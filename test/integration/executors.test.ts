@@ -285,8 +285,8 @@ describe("AWX", () => {
     const reasons = await Promise.all(["h1", "h2"].map(async (name) => (await lastOf(name))?.error));
     expect(reasons.map((text) => text?.replace(awx.url, "AWX").replaceAll(/10[01]/g, "N"))).toMatchInlineSnapshot(`
       [
-        "executor: job N of other ended failed, it failed on this host; see AWX/#/jobs/playbook/N/output",
-        "executor: job N of other ended failed, it did not come to this host; see AWX/#/jobs/playbook/N/output",
+        "executor: job N of other ended with status failed, the job failed on this host; see AWX/#/jobs/playbook/N/output",
+        "executor: job N of other ended with status failed, the job did not run on this host; see AWX/#/jobs/playbook/N/output",
       ]
     `);
     await expectNoSecrets();
@@ -420,9 +420,9 @@ describe("AWX", () => {
     const errors = await Promise.all(["stranger", "h1", "all"].map(async (name) => (await lastOf(name))?.error));
     expect(errors).toMatchInlineSnapshot(`
       [
-        "executor: the executor other cannot reach stranger: the inventory of the job template has no host of this name (case counts)",
-        "executor: the executor other cannot reach h1: the inventory has a group of this name too, and a limit would mean all of it",
-        "executor: the executor other cannot reach all: its name could mean more than one host to Ansible",
+        "executor: the executor other cannot reach stranger: the job template's inventory has no host with this name (names are case-sensitive)",
+        "executor: the executor other cannot reach h1: the inventory has a group with the same name, so the job would run on the whole group",
+        "executor: the executor other cannot reach all: Ansible could read the host name as a pattern for several hosts",
       ]
     `);
   });

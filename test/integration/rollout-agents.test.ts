@@ -292,7 +292,7 @@ describe("why a host is as it is", () => {
       return rowCount === 1;
     });
     const [good] = (await myrctl("explain agent good-0001")).split("\n");
-    expect(good).toMatchInlineSnapshot(`"good-0001 runs 0.161.0, as Git wants"`);
+    expect(good).toMatchInlineSnapshot(`"good-0001 runs 0.161.0, as desired"`);
     const failed = await myrctl("explain agent fails-0001");
     expect(failed).toEqual(mentioning("fails-0001", "0.160.0", "0.161.0", "verification"));
     expect(failed).toMatch(/Action: +.*digest/);

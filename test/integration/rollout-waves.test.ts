@@ -292,7 +292,7 @@ describe("changes", () => {
       );
       expect(await world.rollout(1)).toMatchObject({
         state: "paused",
-        next: { what: expect.stringMatching(/person/) },
+        next: { what: expect.stringMatching(/operator/) },
       });
       for (const host of world.hosts.list) host.script = "ok";
       await world.control(control, { reason: "seen" });

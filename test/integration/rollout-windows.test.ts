@@ -139,7 +139,7 @@ describe("a window that closes while a wave runs", () => {
     await inPhase(1, "installing", 1);
     await moveWindow(1, CLOSED());
     const waiting = await world.state(1, "waiting_window");
-    expect(waiting.reason).toMatchInlineSnapshot(`"the maintenance window has closed; hosts in flight finish"`);
+    expect(waiting.reason).toMatchInlineSnapshot(`"the maintenance window has closed; hosts in progress finish"`);
     const packages = () => world.hosts.sent.filter(({ kind }) => kind === "package");
     const [busy] = packages();
     world.hosts.script(busy?.host ?? "", "ok");

@@ -149,7 +149,7 @@ describe("choosing", () => {
     await at.world.state(2, "waiting_approval");
     expect((await send("DELETE", { reason: "no" })).statusCode).toBe(200);
     expect((await at.world.state(2, "superseded")).endedBy?.reason).toMatchInlineSnapshot(
-      `"the version choice was taken back"`,
+      `"the version choice was cleared"`,
     );
     await at.world.state(3, "waiting_approval");
     await at.world.control("abort", { reason: "the test is over" }, 3);

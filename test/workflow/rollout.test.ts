@@ -113,7 +113,7 @@ test("two persons are asked over the API: an update that names no row of it, and
     const raw = await send.update(handle, "approve").catch((error: unknown) => error);
     expect((raw as { cause: { type: string; message: string } }).cause).toMatchObject({
       type: "control_conflict",
-      message: expect.stringContaining("two persons") as string,
+      message: expect.stringContaining("two people") as string,
     });
     await send.signal(handle, "approve");
     await eventually("both are judged", () => memory.calls.length === 2);
@@ -135,8 +135,8 @@ test("a message with anything in it is refused and audited, and the next one is 
     await eventually("both are judged", () => memory.calls.length === 2);
     expect(memory.calls.map(({ unreadable }) => unreadable)).toMatchInlineSnapshot(`
       [
-        "wave must be a text of at most 63 characters",
-        "it must be an object of short texts",
+        "wave must be a string of at most 63 characters",
+        "the payload must be an object with string fields",
       ]
     `);
     expect(memory.waves()[1]).toBe("waiting_approval");

@@ -38,7 +38,9 @@ export function createAwx(deps: AwxDeps): Awx {
     findTemplate: async () => toTemplate(deps, await readTemplate(deps, call)),
     findHosts: async (inventory, names) => {
       const named = `name__in=${names.map(encodeURIComponent).join(",")}`;
-      const says = { 403: `its user may not read the inventory of ${template}: give it the role Read there` };
+      const says = {
+        403: `the token's user cannot read the inventory of ${template}; grant it the Read role on that inventory`,
+      };
       const read = async (what: string): Promise<Set<string>> => {
         const rows = await list(deps, call, `inventories/${inventory}/${what}/?${named}`, says);
         return new Set(rows.map((row) => textOf(row["name"])));
@@ -71,7 +73,7 @@ export function createAwx(deps: AwxDeps): Awx {
     cancel: async (id) => {
       const answer = await call("POST", `jobs/${encodeURIComponent(id)}/cancel/`, {});
       const isOver = answer.status === 405 || answer.status === 404;
-      if (!isOver) expectOk(deps, answer, { 403: "its user may not cancel jobs of this template" });
+      if (!isOver) expectOk(deps, answer, { 403: "the token's user cannot cancel jobs of this template" });
     },
   };
 }
@@ -102,9 +104,9 @@ function sayingsOf({ spec }: AwxDeps, more: Readonly<Record<number, string>>): R
   const token =
     spec.tokenEnv === undefined ? `the file ${spec.tokenFile}` : `the environment variable ${spec.tokenEnv}`;
   return {
-    401: `it does not take the token: make a new one and put it into ${token}`,
-    403: `the token's user may not do this: give it the roles Execute of job template ${spec.jobTemplate} and Read of its inventory, and the token the scope write`,
-    404: `there is no job template ${spec.jobTemplate}, or the token's user may not see it`,
+    401: `the token was rejected; create a new one and store it in ${token}`,
+    403: `permission denied; grant the token's user the Execute role on job template ${spec.jobTemplate} and the Read role on its inventory, and give the token the write scope`,
+    404: `job template ${spec.jobTemplate} does not exist, or the token's user cannot see it`,
     ...more,
   };
 }
@@ -121,7 +123,7 @@ function parse({ executor }: AwxDeps, { text, status }: Answer): Row {
   } catch {
     // said below
   }
-  const because = "its answer is not that of AWX's API: is the url right, without /api?";
+  const because = "the response is not from the AWX API; check the url, which must not include /api";
   throw new ExecutorTrouble(failure("executor_refused", { executor, because }), status);
 }
 
@@ -147,8 +149,8 @@ async function readTemplate(deps: AwxDeps, call: Call): Promise<Row> {
   const { executor } = deps;
   const because =
     first === undefined
-      ? `there is no job template ${jobTemplate}, or the token's user may not see it`
-      : `${found.length} job templates are called ${jobTemplate}: give the id of one`;
+      ? `job template ${jobTemplate} does not exist, or the token's user cannot see it`
+      : `${found.length} job templates are named ${jobTemplate}; use the id instead`;
   throw new ExecutorTrouble(failure("executor_refused", { executor, because }), 404);
 }
 
@@ -163,12 +165,14 @@ function toTemplate(deps: AwxDeps, row: Row): Template {
   };
 }
 const notAwx = ({ executor }: AwxDeps) =>
-  failure("executor_refused", { executor, because: "its job template has no id: is this AWX?" });
+  failure("executor_refused", { executor, because: "the job template has no id; check that the url points to AWX" });
 
 function notLaunched(deps: AwxDeps, answer: Answer): ExecutorTrouble {
   if (answer.status !== 400) return refusalOf(deps.executor, answer, sayingsOf(deps, {}));
   const names = namesIn(parse(deps, answer)).join(", ");
-  const says = { 400: `it lacks ${names || "something"}: add it to extraVars, or to the job template` };
+  const says = {
+    400: `the launch is missing ${names || "a required value"}; add it to extraVars or to the job template`,
+  };
   return refusalOf(deps.executor, answer, says);
 }
 
@@ -176,7 +180,7 @@ function notLaunched(deps: AwxDeps, answer: Answer): ExecutorTrouble {
 function launchedJob({ executor }: AwxDeps, { text, status }: Answer): AwxJob {
   const id = /"job"\s*:\s*(\d+)/.exec(text)?.[1];
   if (id !== undefined) return { id, status: "pending" };
-  const because = `it answered ${status}, and not with the id of a job`;
+  const because = `the HTTP ${status} response has no job id`;
   throw new ExecutorTrouble(failure("executor_unreachable", { executor, because }), null);
 }
 

@@ -129,12 +129,12 @@ async function reachable({ deps, job, targets, awx }: AwxWork, template: Templat
   );
   const failures = needed.flatMap(({ host, hostName }): TargetFailure[] => {
     const because = !isPlainHostName(hostName)
-      ? "its name could mean more than one host to Ansible"
+      ? "Ansible could read the host name as a pattern for several hosts"
       : found.groups.has(hostName)
-        ? "the inventory has a group of this name too, and a limit would mean all of it"
+        ? "the inventory has a group with the same name, so the job would run on the whole group"
         : found.hosts.has(hostName)
           ? undefined
-          : "the inventory of the job template has no host of this name (case counts)";
+          : "the job template's inventory has no host with this name (names are case-sensitive)";
     if (because === undefined) return [];
     const { code, message } = failure("executor_host_unknown", { executor: job.executor, host: hostName, because });
     return [{ host, code, message }];
@@ -190,10 +190,10 @@ async function find(work: AwxWork, step: Extract<Step, { do: "find" }>): Promise
 async function look(work: AwxWork): Promise<Stepped> {
   const { deps, job, awx, spec } = work;
   const seen = await awx.readJob(job.externalId ?? "");
-  if (seen === undefined) return close(work, "deleted", "is gone: somebody has deleted it");
+  if (seen === undefined) return close(work, "deleted", "was deleted in AWX");
   const verdict = judgeJob(seen.status);
   if (verdict === "done") return end(work, seen.status, []);
-  if (verdict !== "going") return close(work, seen.status, `ended ${seen.status}`);
+  if (verdict !== "going") return close(work, seen.status, `ended with status ${seen.status}`);
   const now = deps.now();
   const { pollMs, timeoutMs } = awxTimes(spec.awx);
   const nextAt = new Date(now.getTime() + pollMs);
@@ -251,7 +251,7 @@ async function cancel(work: AwxWork, { because }: Extract<Step, { do: "cancel" }
   } catch (error) {
     if (!(error instanceof ExecutorTrouble) || !isFinal(error)) throw error;
     // its end is to be seen all the same
-    deps.log.warn({ ...fields, err: error.failure }, "AWX refuses to cancel a job");
+    deps.log.warn({ ...fields, err: error.failure }, "AWX refused to cancel the job");
   }
   await markCancelled(deps.pool, job, deps.now());
   return AGAIN;

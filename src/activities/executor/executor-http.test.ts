@@ -82,16 +82,16 @@ test("a launch that may have arrived is told apart from one that was refused", a
   server.template.needs = ["ticket"];
   const refused = await trouble(awxOf().launch(7, ["h0"], {}));
   expect(isFinal(refused)).toBe(true);
-  expect(refused.failure.message).toContain("it lacks variables_needed_to_start: ticket");
+  expect(refused.failure.message).toContain("is missing variables_needed_to_start: ticket");
 });
 
 test("a name that two templates have, or none", async () => {
   expect((await trouble(awxOf({ jobTemplate: "other" }).findTemplate())).failure.message).toMatchInlineSnapshot(
-    `"the executor awx refused: there is no job template other, or the token's user may not see it"`,
+    `"the executor awx refused: job template other does not exist, or the token's user cannot see it"`,
   );
   server.fault = () => ({ status: 200, body: { results: [{ id: 1 }, { id: 2 }], next: null } });
   expect((await trouble(awxOf().findTemplate())).failure.message).toMatchInlineSnapshot(
-    `"the executor awx refused: 2 job templates are called install-otelcol: give the id of one"`,
+    `"the executor awx refused: 2 job templates are named install-otelcol; use the id instead"`,
   );
 });
 

@@ -45,7 +45,7 @@ export function createExecutorHttp(now: () => Date): ExecutorHttp {
   return {
     ask: async ({ executor, method, url, headers, body, timeoutMs, verifyTls }) => {
       const dispatcher = agents.get(verifyTls);
-      if (dispatcher === undefined) throw new Error("there are two agents");
+      if (dispatcher === undefined) throw new Error("no HTTP agent for this TLS setting");
       try {
         const signal = AbortSignal.timeout(timeoutMs);
         const answer = await request(url, { method, headers, dispatcher, signal, ...(body !== undefined && { body }) });
@@ -53,7 +53,7 @@ export function createExecutorHttp(now: () => Date): ExecutorHttp {
         const askedMs = readRetryAfter(typeof after === "string" ? after : undefined, now().getTime(), Date.parse);
         return { status: answer.statusCode, text: await readText(answer.body), askedMs };
       } catch (error) {
-        const because = error === TOO_LARGE ? "its answer is too large" : connectionTrouble(error, timeoutMs);
+        const because = error === TOO_LARGE ? "the response is too large" : connectionTrouble(error, timeoutMs);
         throw new ExecutorTrouble(failure("executor_unreachable", { executor, because }, error), null);
       }
     },
@@ -89,12 +89,12 @@ export function refusalOf(
   says: Readonly<Record<number, string>>,
 ): ExecutorTrouble {
   if (isPassing(status)) {
-    const because = `it answered ${status}`;
+    const because = `HTTP ${status}`;
     return new ExecutorTrouble(failure("executor_unreachable", { executor, because }), status, askedMs);
   }
   const because =
     status >= 300 && status < 400
-      ? `it redirects (${status}): name the address it leads to`
-      : `it answered ${status}${says[status] === undefined ? "" : `: ${says[status]}`}`;
+      ? `HTTP ${status} redirect; configure the final URL instead`
+      : `HTTP ${status}${says[status] === undefined ? "" : `: ${says[status]}`}`;
   return new ExecutorTrouble(failure("executor_refused", { executor, because }), status);
 }

@@ -57,7 +57,7 @@ async function step(deps: ExecutorDeps, id: string): Promise<Stepped> {
   if (found === undefined || found.job.state === "ended") return { do: "over" };
   const { job, targets } = found;
   const spec = jobSpecOf(job.definition);
-  if (spec === null) throw new Error(`job ${id} is of no executor that has jobs`);
+  if (spec === null) throw new Error(`the executor of job ${id} does not run jobs`);
   const isIdle = job.state === "waiting" && !targets.some(({ isNeeded }) => isNeeded);
   if (isIdle) {
     await endJob(deps.pool, job, { status: null, failures: [] }, deps.now());
@@ -95,7 +95,7 @@ async function troubled(deps: ExecutorDeps, job: Job, trouble: ExecutorTrouble):
   await markTrouble(deps.pool, job, { code, message }, new Date(nextMs));
   deps.log.warn(
     { err: trouble.failure, job: job.id, executor: job.executor, tries: job.tries + 1 },
-    "executor job waits",
+    "executor job failed to advance; retrying",
   );
   return { do: "wait", untilMs: nextMs };
 }

@@ -24,7 +24,7 @@ async function startJobs({ pool, client, now }: StarterDeps): Promise<void> {
           workflowId: WORKFLOW_IDS.executorJob(id),
           taskQueue: QUEUES.control,
           args: [{ id, fleet, n }],
-          staticSummary: `fleet ${fleet}: hands over to an executor`,
+          staticSummary: `fleet ${fleet}: executor job`,
         }),
       );
       await noteJobStarted(pool, id, now());
@@ -35,4 +35,4 @@ async function startJobs({ pool, client, now }: StarterDeps): Promise<void> {
 
 /** Goes on doing so. Returns what ends it, when the last start has answered. */
 export const keepStartingJobs = (deps: StarterDeps): (() => Promise<void>) =>
-  keepSweeping(deps, CHANNELS.executors, () => startJobs(deps), "jobs for executors wait");
+  keepSweeping(deps, CHANNELS.executors, () => startJobs(deps), "executor jobs");

@@ -71,7 +71,7 @@ async function send({ deps, job, spec, secret }: HookWork, target: JobTarget): P
     timeoutMs: webhookLimits(spec.webhook).timeoutMs,
     verifyTls: true,
   });
-  const says = { 401: "it does not take the signature: both sides must have the same secret" };
+  const says = { 401: "the signature was rejected; both sides must use the same secret" };
   if (answer.status < 200 || answer.status >= 300) throw refusalOf(job.executor, answer, says);
 }
 
@@ -82,7 +82,7 @@ async function refused({ deps, job, spec }: HookWork, target: JobTarget, error: 
   const { code, message: said } = error.failure;
   const isLast = isFinal(error) || tries >= mostTries;
   const message = isLast && tries > 1 ? `${said} (${tries} tries)` : said;
-  deps.log.warn({ err: error.failure, job: job.id, executor: job.executor, host, tries }, "executor request not taken");
+  deps.log.warn({ err: error.failure, job: job.id, executor: job.executor, host, tries }, "executor request failed");
   if (isLast) return failTargets(deps.pool, job, [{ host, code, message }]);
   const nextAt = new Date(deps.now().getTime() + retryDelayMs(tries, error.askedMs));
   await markRequestFailed(deps.pool, job, { host, code, message }, nextAt);

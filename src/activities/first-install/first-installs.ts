@@ -63,7 +63,7 @@ export function createFirstInstalls({ pool, client, now, log, minCopies }: Deps)
   async function advanceIfDue(): Promise<void> {
     const startedMs = performance.now();
     if (startedMs < dueMs) return;
-    await advance().catch((error: unknown) => log.error({ err: error }, "first installs could not be advanced"));
+    await advance().catch((error: unknown) => log.error({ err: error }, "failed to process first installs"));
     dueMs = startedMs + Math.min(REST.mostMs, Math.max(REST.leastMs, REST.factor * (performance.now() - startedMs)));
   }
 

@@ -81,7 +81,7 @@ async function look({ pool, log, now, readCertificate }: NoticeWatchDeps, place:
     await noteCertificate(pool, fact, now());
     return true;
   } catch (error) {
-    log.warn({ err: error, place }, "its certificate could not be read");
+    log.warn({ err: error, place }, "could not read the TLS certificate");
     return false;
   }
 }
@@ -118,7 +118,7 @@ async function watchAudit({ pool, now, log }: NoticeWatchDeps): Promise<{ whole:
   }
   const { because, rows } = verdict;
   const seq = verdict.seq?.toString() ?? null;
-  log.error({ seq, because }, "the audit chain is not whole");
+  log.error({ seq, because }, "audit log hash chain verification failed");
   const key = `audit_broken:${because}:${seq ?? known ?? ""}`;
   await noteNotification(pool, { key, kind: "audit_broken", at: now(), data: { seq, because } });
   return { whole: false, rows };

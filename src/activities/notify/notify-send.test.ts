@@ -99,11 +99,11 @@ describe("a webhook", () => {
   });
 
   test.each([
-    [503, "notification_unreachable", "it answered 503"],
-    [429, "notification_unreachable", "it answered 429"],
-    [408, "notification_unreachable", "it answered 408"],
-    [404, "notification_refused", "it answered 404"],
-    [410, "notification_refused", "it answered 410"],
+    [503, "notification_unreachable", "HTTP 503"],
+    [429, "notification_unreachable", "HTTP 429"],
+    [408, "notification_unreachable", "HTTP 408"],
+    [404, "notification_refused", "HTTP 404"],
+    [410, "notification_refused", "HTTP 410"],
   ])("%i is %s", async (status, code, because) => {
     web.answer(
       (it, response) => void response.writeHead(status, { "retry-after": "120" }).end(`no ${it.path} ${SECRET}`),

@@ -79,8 +79,8 @@ async function hook(post: Post, target: Hook, message: Outgoing, body: string): 
   const patience = readRetryAfter(typeof after === "string" ? after : undefined, post.now().getTime(), Date.parse);
   const because =
     statusCode < 400 && statusCode >= 300
-      ? `it redirects (${statusCode}): name the address it leads to`
-      : `it answered ${statusCode}`;
+      ? `HTTP ${statusCode} redirect; configure the final URL instead`
+      : `HTTP ${statusCode}`;
   const isPassing = statusCode >= 500 || PASSING.has(statusCode);
   if (isPassing) throw new NotSent(failure("notification_unreachable", { target: target.name, because }), patience);
   throw new NotSent(failure("notification_refused", { target: target.name, because }));
@@ -180,7 +180,7 @@ function notMailed(target: Email, error: unknown, timeoutMs: number): NotSent {
     return new NotSent(
       failure("notification_unreachable", { target: target.name, because: connectionTrouble(error, timeoutMs) }, error),
     );
-  const step = STEPS[String((error as { code?: unknown }).code)] ?? "the mail";
+  const step = STEPS[String((error as { code?: unknown }).code)] ?? "the message";
   const detail = { target: target.name, because: `the mail server answered ${step} with ${reply}` };
   return new NotSent(
     reply >= 500 ? failure("notification_refused", detail, error) : failure("notification_unreachable", detail, error),
@@ -200,7 +200,7 @@ const broken = (target: NotifyTarget, because: string, cause?: unknown): NotSent
 
 /** The code of a failed connection: its message may name the whole address. */
 export function connectionTrouble(error: unknown, timeoutMs: number): string {
-  if (error instanceof Error && error.name === "TimeoutError") return `no answer within ${timeoutMs / 1_000} s`;
+  if (error instanceof Error && error.name === "TimeoutError") return `no response within ${timeoutMs / 1_000} s`;
   for (let it: unknown = error; it instanceof Error; it = it.cause) {
     const { code } = it as { code?: unknown };
     if (typeof code === "string" && /^[A-Z][A-Z0-9_]{2,60}$/.test(code)) return code;

@@ -54,7 +54,7 @@ const FORGET_EVERY_MS = 60 * 60_000;
 
 /** Goes on doing so. Returns what ends it, when the last start has answered. */
 export const keepNotifying = (deps: StarterDeps): (() => Promise<void>) =>
-  keepSweeping(deps, CHANNELS.notifications, startAndForget(deps), "notifications wait");
+  keepSweeping(deps, CHANNELS.notifications, startAndForget(deps), "notifications");
 
 /** Starts workflows of rows whenever `channel` tells of some, and now and then. */
 export function keepSweeping(
@@ -74,9 +74,7 @@ export function keepSweeping(
   const sweep = async (): Promise<void> => {
     while (isRung) {
       isRung = false;
-      await start().catch((err: unknown) =>
-        log.warn({ err }, `${what}: their workflows cannot be started; tried again`),
-      );
+      await start().catch((err: unknown) => log.warn({ err }, `could not start workflows for ${what}; retrying`));
     }
   };
   const off = listener.on(channel, run);

@@ -44,7 +44,7 @@ export function createNotifyActivities(deps: NotifyDeps) {
 
 async function route({ pool, targets, now }: NotifyDeps, id: string): Promise<{ title: string; targets: string[] }> {
   const row = await readNotification(pool, BigInt(id));
-  if (row === undefined) return { title: "there is no such notification", targets: [] };
+  if (row === undefined) return { title: "notification not found", targets: [] };
   const { kind, onlyTarget } = row;
   const wants = ({ name, events }: NotifyTarget): boolean =>
     onlyTarget === null ? (events as readonly string[]).includes(kind) : name === onlyTarget;
@@ -74,7 +74,7 @@ async function deliver(deps: NotifyDeps, { id, target: name }: DeliveryRef): Pro
 /** It was configured when it was chosen. Another worker may know it still, and a configuration may come back. */
 const unknown = (target: string): NotSent =>
   new NotSent(
-    failure("notification_target_broken", { target, because: "the server's configuration does not name it" }),
+    failure("notification_target_broken", { target, because: "the target is not in the server configuration" }),
   );
 
 /** Notes why, and when it is tried again; what Temporal is told is the same. */
@@ -101,10 +101,10 @@ async function giveUp(
   { pool, log }: NotifyDeps,
   { id, target, because }: DeliveryRef & { because: "tries" | "cancelled" },
 ): Promise<void> {
-  const why = because === "tries" ? "no try came to its end" : "somebody cancelled its workflow in Temporal";
+  const why = because === "tries" ? "no delivery attempt completed" : "its workflow was cancelled in Temporal";
   const { code, message } = failure("notification_given_up", { target, because: why });
   await rows.gaveUp(pool, BigInt(id), target, { code, message });
-  log.error({ notification: id, target, because: why }, "a notification is not delivered");
+  log.error({ notification: id, target, because: why }, "gave up delivering a notification");
 }
 
 export async function beating<T>(work: () => Promise<T>): Promise<T> {

@@ -11,7 +11,7 @@ export function readCertificate(url: URL, timeoutMs = 10_000): Promise<SeenCerti
   return new Promise((resolve, reject) => {
     // one that ended already, or of an authority of the house, is seen too: judging it is its clients' business
     const socket = connect({ host, port, rejectUnauthorized: false, ...(isIP(host) === 0 && { servername: host }) });
-    socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no answer within ${timeoutMs / 1_000} s`)));
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no response within ${timeoutMs / 1_000} s`)));
     socket.once("error", reject);
     socket.once("secureConnect", () => {
       const { subject, fingerprint256, valid_from, valid_to, subjectaltname } = socket.getPeerCertificate();

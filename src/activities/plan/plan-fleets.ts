@@ -151,7 +151,7 @@ async function endOrphans({ pool, now }: PlanDeps, work: readonly FleetWork[], r
     await transaction(pool, async (tx) => {
       const at = now();
       await lockFleet(tx, fleet);
-      const entries: AuditEntry[] = await supersedeRollout(tx, fleet, n, "the fleet is not in Git any more", at);
+      const entries: AuditEntry[] = await supersedeRollout(tx, fleet, n, "the fleet was removed from Git", at);
       await appendAudits(tx, entries, at);
     });
     report.superseded.push(`${fleet}/${n}`);

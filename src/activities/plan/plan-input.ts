@@ -70,7 +70,7 @@ export async function readFleetInputs(
 
 function mustFind<T>(byFleet: ReadonlyMap<string, T>, name: string): T {
   const found = byFleet.get(name);
-  if (found === undefined) throw new Error(`the row of fleet ${name} is gone`);
+  if (found === undefined) throw new Error(`fleet ${name} has no database row`);
   return found;
 }
 

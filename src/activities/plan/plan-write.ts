@@ -113,8 +113,8 @@ function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
 /** Who wants something else: the commit, or whoever chose or took back a version since. */
 function causeOf({ row, work: { choice } }: PlannedFleet, commit: string): string {
   if (row.seenCommit !== commit || row.seenChoice === (choice?.id ?? null))
-    return `commit ${commit.slice(0, 12)} wants something else`;
-  return choice === null ? "the version choice was taken back" : `${choice.by} chose ${choice.version}`;
+    return `commit ${commit.slice(0, 12)} changed the desired state`;
+  return choice === null ? "the version choice was cleared" : `${choice.by} chose ${choice.version}`;
 }
 
 /** Whose dropped choice is settled: a change was planned, or none is needed, and no rollout is under way. */

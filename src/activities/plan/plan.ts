@@ -143,7 +143,7 @@ function createWakes(): (fleet: string, atMs: number) => boolean {
 
 /** Somebody terminated or deleted its workflow in Temporal, which says nobody's name: it goes on, and that is on record. */
 async function auditRestart({ pool, now }: RolloutDeps, object: string): Promise<void> {
-  const detail = { because: "Temporal had no running workflow of it" };
+  const detail = { because: "its workflow was not running in Temporal" };
   const entry = { principal: "system", action: "rollout.restart", object, outcome: "accepted", detail } as const;
   await transaction(pool, (tx) => appendAudit(tx, entry, now()));
 }

@@ -15,7 +15,7 @@ import { mustView, type RolloutDeps } from "./rollout-deps.ts";
 export type ControlOutcome = { applied: Applied; view: RolloutView };
 type FromRun = Pick<Message, "originalRun">;
 
-const SENT_BEFORE_RESET = "it was sent before the workflow was reset; send a new request if you still want it";
+const SENT_BEFORE_RESET = "the request was sent before the workflow was reset; send a new one if you still want it";
 
 export function createControlActivities({ pool, client, now, log }: RolloutDeps) {
   const findOrigin = createOriginFinder(client);

@@ -161,7 +161,7 @@ function refusalOf(
 ): Omit<Cancellation, "host"> | undefined {
   const goal = goalOf(candidate.target, direction);
   if (direction === "forward" && !candidate.isMember)
-    return { code: "moved", message: "the host belongs to another fleet now" };
+    return { code: "moved", message: "the host moved to another fleet" };
   if (direction === "forward" && acceptsHandover(candidate.updaterFeatures) && isStaleHalf(candidate.target, candidate))
     return { code: "host_changed", message: "" };
   const refusal = refuseOffer(candidate, goal, row.distribution, carrier);
@@ -170,12 +170,12 @@ function refusalOf(
   if (candidate.artifactState === "failed")
     return {
       code: "artifact_incomplete",
-      message: `the artifact of ${goal.version ?? ""} for this platform cannot be had`,
+      message: `the archive of ${goal.version ?? ""} for this platform is unavailable`,
     };
   if (direction === "back" && candidate.artifactState === null)
     return {
       code: "no_way_back",
-      message: `the server has no signed artifact of ${goal.version ?? "an unknown version"}`,
+      message: `the server has no signed archive of ${goal.version ?? "an unknown version"}`,
     };
   return undefined;
 }

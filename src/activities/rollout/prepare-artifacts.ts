@@ -40,7 +40,7 @@ export async function prepareArtifacts(deps: RolloutDeps, fleet: string, n: numb
   }
   if (readiness.failed === undefined || running > 0) return { state: "waiting" };
   const names = absent.map((one) => platformText(one.platform)).join(", ");
-  const because = `the artifact of ${version} (${names}) cannot be had: ${readiness.failed.message}`;
+  const because = `the archive of ${version} (${names}) is unavailable: ${readiness.failed.message}`;
   const since = row.failuresFrom !== null && row.failuresFrom > row.createdAt ? row.failuresFrom : row.createdAt;
   // A failure from before this rollout, or this run of it, is tried once more; its own failure is final.
   if (await hasFailedSince(deps.pool, { distribution, version }, since)) return { state: "failed", because };

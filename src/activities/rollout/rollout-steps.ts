@@ -56,7 +56,7 @@ export function createStepActivities(deps: RolloutDeps) {
           if (row.finishedAt !== null || row.holds.approval_timeout !== undefined) return;
           const wave = await waitingFor(tx, row, now());
           if (wave === undefined) return;
-          const entry = { at: now().toISOString(), by: "system", reason: `nobody approved wave ${wave} in time` };
+          const entry = { at: now().toISOString(), by: "system", reason: `wave ${wave} was not approved in time` };
           await setHolds(tx, row, { ...row.holds, approval_timeout: entry });
           const object = `rollout/${fleet}/${n}`;
           await appendAudit(

@@ -118,7 +118,7 @@ async function chooseHosts(
   const carrier = movesVersion ? carrierOf(await readExecutor(tx, fleet, n)).kind : "updater";
   const refused = unassigned.flatMap((candidate): Cancellation[] => {
     if (!candidate.isMember)
-      return [{ host: candidate.host, code: "moved", message: "the host belongs to another fleet now" }];
+      return [{ host: candidate.host, code: "moved", message: "the host moved to another fleet" }];
     const refusal = refuseOffer(candidate, goalOf(candidate.target, "forward"), distribution, carrier);
     return refusal === undefined ? [] : [{ host: candidate.host, ...refusal }];
   });

@@ -1,4 +1,5 @@
 /** Reads what `decideWave` needs and carries out its decision. */
+import { plural } from "../../domain/plural.ts";
 import { decideWave, describeNoEvidence, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
 import { withoutHold } from "../../domain/rollout/holds.ts";
 import { hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
@@ -80,6 +81,10 @@ async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts, w
 }
 
 export async function holdForOffline(tx: Db, row: RolloutRow, offline: number, now: Date): Promise<void> {
-  const operator = { at: now.toISOString(), by: "system", reason: `${offline} hosts did not come back in time` };
+  const operator = {
+    at: now.toISOString(),
+    by: "system",
+    reason: `${plural(offline, "offline host")} did not reconnect in time`,
+  };
   await setHolds(tx, row, { operator, ...row.holds });
 }

@@ -1,9 +1,10 @@
-/** Why an agent is what it is, as sentences: kind, fleet, wanted and running version, offer, attempt, updater. */
+/** The facts about an agent, each with its reason: kind, fleet, configuration, version, offer, attempt and updater. */
 import { SEE_HOST_LOG } from "../../domain/agents/agent-error.ts";
 import { readRestarts, type CollectorRestarts } from "../../domain/agents/collector-restarts.ts";
 import { configState, type ConfigState } from "../../domain/agents/config-state.ts";
 import { judgeHealth, type HealthVerdict } from "../../domain/agents/evaluate-health.ts";
 import { namesText } from "../../domain/explain/explain-host.ts";
+import { instantText, isoText } from "../../domain/explain/explain-time.ts";
 import { decodeHealth } from "../../protocol/codec.ts";
 import type { AgentDetailView, AgentView } from "../../store/agent/agent-list.ts";
 import { firstInstallOf } from "./show-first-install.ts";
@@ -28,7 +29,7 @@ export const stateOf = (agent: AgentView, now: Date): ConfigState =>
     now.getTime(),
   );
 
-/** Its health as the engine judges it. */
+/** Its health as the rollout engine evaluates it. */
 export function healthOf(agent: AgentView): HealthVerdict {
   const verdict = judgeHealth({
     healthy: agent.healthy,
@@ -52,38 +53,47 @@ function restartsText(agent: AgentView, now: Date): string | undefined {
 
 /** Pure: everything it says comes from the row. */
 export function explainAgent(agent: AgentDetailView, now: Date): Because[] {
-  const lines: Because[] = [{ what: `it is ${article(agent.kind)}`, why: agent.kindReason }];
+  const lines: Because[] = [{ what: `Kind: ${agent.kind}`, why: agent.kindReason }];
   if (agent.kind !== "collector") {
-    if (agent.kind === "updater") lines.push({ what: `its link: ${agent.link}`, why: agent.linkReason });
+    if (agent.kind === "updater") lines.push({ what: `Collector link: ${agent.link}`, why: agent.linkReason });
     return [...lines, ...firstInstallLines(agent)];
   }
   lines.push({
-    what: agent.fleet === null ? "it belongs to no fleet and keeps what it has" : `it belongs to fleet ${agent.fleet}`,
+    what: agent.fleet === null ? "Fleet: none, so the host is left unchanged" : `Fleet: ${agent.fleet}`,
     why: agent.fleetReason,
   });
-  if (agent.renderError !== null) lines.push({ what: "it keeps its configuration", why: agent.renderError });
+  if (agent.renderError !== null)
+    lines.push({ what: "Rendering: failed, so the configuration is left unchanged", why: agent.renderError });
   const config = stateOf(agent, now);
-  if (config.state !== "none") lines.push({ what: `its configuration: ${config.state}`, why: config.text });
+  if (config.state !== "none")
+    lines.push({
+      what: `Configuration: ${config.state}`,
+      why: config.text === config.state ? "reported by the collector" : config.text,
+    });
   if (agent.drift !== null && agent.drift.length > 0)
-    lines.push({ what: "it runs something else than it was sent", why: `different: ${namesText(agent.drift)}` });
+    lines.push({
+      what: "Drift: the effective configuration differs from the one sent",
+      why: `differs in ${namesText(agent.drift)}`,
+    });
   const health = healthOf(agent);
-  if (agent.healthy && !health.ok) lines.push({ what: "it says healthy and is not", why: health.because });
+  if (agent.healthy && !health.ok)
+    lines.push({ what: "Health: unhealthy, although the collector reports healthy", why: health.because });
   const restarts = restartsText(agent, now);
   if (restarts !== undefined) lines.push({ what: restarts, why: SEE_HOST_LOG });
   if (agent.wantedVersion !== null) lines.push(versionLine(agent, agent.wantedVersion));
   else if (agent.leftCode !== null)
-    lines.push({ what: "it is left as it is", why: `${agent.leftNote} (${agent.leftCode})` });
+    lines.push({ what: "Update: skipped", why: `${agent.leftCode}: ${agent.leftNote}` });
   if (agent.offer !== null) lines.push(offerLine(agent.offer));
   if (agent.phase !== null)
     lines.push({
-      what: `its attempt is in phase ${agent.phase}`,
-      why: agent.phaseSince === null ? "it has just begun" : `since ${agent.phaseSince.toISOString()}`,
+      what: `Attempt: ${agent.phase}`,
+      why: agent.phaseSince === null ? "just started" : `since ${instantText(agent.phaseSince.getTime())}`,
     });
-  lines.push({ what: `its updater: ${agent.link}`, why: agent.linkReason });
+  lines.push({ what: `Updater: ${agent.link}`, why: agent.linkReason });
   if (!agent.connected)
     lines.push({
-      what: "it is not connected; values are from then",
-      why: `last heard ${agent.lastSeenAt.toISOString()}`,
+      what: "Connection: offline, so these values may be out of date",
+      why: `last seen ${instantText(agent.lastSeenAt.getTime())}`,
     });
   return lines;
 }
@@ -92,55 +102,56 @@ function firstInstallLines(agent: AgentView): Because[] {
   const install = firstInstallOf(agent);
   if (install === null) return [];
   const { state, message, failure } = install;
-  const lines: Because[] = [{ what: `its first install: ${state}`, why: message }];
-  if (agent.fleet !== null) lines.push({ what: `its host belongs to fleet ${agent.fleet}`, why: agent.fleetReason });
+  const lines: Because[] = [{ what: `First install: ${state}`, why: message }];
+  if (agent.fleet !== null) lines.push({ what: `Fleet: ${agent.fleet}`, why: agent.fleetReason });
   if (failure !== null)
-    lines.push({ what: `failed tries of ${failure.version}: ${failure.count}`, why: failure.error });
+    lines.push({ what: `Failed installs of ${failure.version}: ${failure.count}`, why: failure.error });
   return agent.offer === null ? lines : [...lines, offerLine(agent.offer)];
 }
 
-const article = (kind: AgentDetailView["kind"]): string =>
-  kind === "collector" ? "a collector" : `an ${kind}${kind === "unknown" ? " agent" : ""}`;
-
-/** What keeps it as it is, with the code; empty when nothing does. */
+/** Why the planner skips the host. Empty when it does not. */
 const leftText = ({ leftCode, leftNote }: AgentView): string =>
-  leftCode === null ? "" : `it is left as it is: ${leftNote} (${leftCode})`;
+  leftCode === null ? "" : `skipped: ${leftNote} (${leftCode})`;
 
 const versionLine = (agent: AgentDetailView, wanted: string): Because =>
   agent.version === wanted
-    ? { what: `it runs ${wanted}`, why: "Git wants it, and the collector itself reports it" }
+    ? { what: `Version: ${wanted}`, why: "the desired version, reported by the collector" }
     : {
-        what: `it runs ${agent.version || "a version that it does not report"}, Git wants ${wanted}`,
+        what: `Version: ${agent.version || "not reported"}, desired ${wanted}`,
         why:
           agent.offer !== null
             ? "an offer is open"
-            : leftText(agent) || "nothing is offered now: its rollout or catch-up decides when",
+            : leftText(agent) || "not offered yet; a rollout or catch-up decides when",
       };
 
+const offerText = ({ kind, version }: NonNullable<AgentDetailView["offer"]>): string =>
+  kind === "config" ? "configuration" : `version${version === null ? "" : ` ${version}`}`;
+
 const offerLine = (offer: NonNullable<AgentDetailView["offer"]>): Because => ({
-  what: `a ${offer.kind} offer${offer.version === null ? "" : ` of ${offer.version}`} is open`,
+  what: `Open offer: ${offerText(offer)}`,
   why:
-    offer.sentAt === null ? `opened ${offer.openedAt}, not sent yet` : `opened ${offer.openedAt}, sent ${offer.sentAt}`,
+    offer.sentAt === null
+      ? `opened ${isoText(offer.openedAt)}, not sent yet`
+      : `opened ${isoText(offer.openedAt)}, sent ${isoText(offer.sentAt)}`,
 });
 
-/** One sentence for a list: the most important thing that keeps this agent from being as wanted, or that all is well. */
+/** One line for a list: the main reason why this agent is not in its desired state, or that it is. */
 export function whyNow(agent: AgentView, now: Date): string {
-  if (!agent.connected) return `not heard since ${agent.lastSeenAt.toISOString()}; values are from then`;
+  if (!agent.connected) return `offline since ${instantText(agent.lastSeenAt.getTime())}; values may be out of date`;
   const install = firstInstallOf(agent);
   if (install !== null) return install.message;
-  if (!agent.healthy) return agent.lastError || agent.healthStatus || "it reports itself unhealthy, without a cause";
-  if (agent.link === "mismatch") return `updater refused: ${agent.linkReason}`;
-  if (agent.renderError !== null) return `keeps its configuration: ${agent.renderError}`;
+  if (!agent.healthy) return agent.lastError || agent.healthStatus || "unhealthy; the agent gave no cause";
+  if (agent.link === "mismatch") return `updater not linked: ${agent.linkReason}`;
+  if (agent.renderError !== null) return `configuration does not render: ${agent.renderError}`;
   if (agent.kind !== "collector") return agent.kindReason;
   const health = healthOf(agent);
   if (!health.ok) return health.because;
   const config = stateOf(agent, now);
   if (CONFIG_TROUBLE.includes(config.state)) return `configuration ${config.state}: ${config.text}`;
-  if (agent.offer !== null) return offerLine(agent.offer).what;
+  if (agent.offer !== null) return `open offer: ${offerText(agent.offer)}`;
   if (agent.wantedVersion !== null && agent.wantedVersion !== agent.version)
-    return `Git wants ${agent.wantedVersion}; ${leftText(agent) || "nothing is offered now"}`;
-  if (agent.drift !== null && agent.drift.length > 0)
-    return `runs something else than it was sent: ${namesText(agent.drift)}`;
-  return restartsText(agent, now) ?? (agent.fleet === null ? `unassigned: ${agent.fleetReason}` : "as wanted");
+    return `should run ${agent.wantedVersion}; ${leftText(agent) || "not offered yet"}`;
+  if (agent.drift !== null && agent.drift.length > 0) return `configuration drifted: ${namesText(agent.drift)}`;
+  return restartsText(agent, now) ?? (agent.fleet === null ? `unassigned: ${agent.fleetReason}` : "up to date");
 }
 const CONFIG_TROUBLE: readonly ConfigState["state"][] = ["failed", "returned", "unanswered", "incompatible"];

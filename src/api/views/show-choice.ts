@@ -1,4 +1,4 @@
-/** A fleet's version choice as the API shows it: Git's frame, who chose what and why, what Git dropped. */
+/** A fleet's version choice as the API shows it: the allowed range, who chose what and why, and any dropped choice. */
 import type { z } from "zod";
 import { chosenIn, type Choice, type Choices } from "../../domain/choice/choice.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";

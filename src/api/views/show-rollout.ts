@@ -71,7 +71,7 @@ const temporalUrl = (workflowId: string, { uiUrl, namespace }: TemporalLinks): s
     ? null
     : `${uiUrl}/namespaces/${encodeURIComponent(namespace)}/workflows/${encodeURIComponent(workflowId)}`;
 
-/** `principal`: the controls are judged as if that person pressed them. */
+/** `principal`: the controls are checked as if that user sent them. */
 export type ShownFor = { pool: Pool; temporalLinks: TemporalLinks; now: Date; principal: string; signIn: SignIn };
 
 export async function showDetail(
@@ -169,6 +169,7 @@ function effectFacts(
     retryFrom: latest(byWave, "retryFrom")?.toISOString() ?? null,
     updated: it.control.updated,
     noWayBack: total(byWave, "noWayBack"),
+    back: total(byWave, "back"),
   };
 }
 

@@ -157,12 +157,12 @@ test("explain agent: an archive that is not verified, revoked, and whose revisio
   });
   expect(lines.map(({ step, says }) => `${step}: ${says}`)).toMatchInlineSnapshot(`
     [
-      "running: edge-7 runs otelcol-contrib 0.162.0 on linux/amd64, as its collector reports",
-      "artifact: a.tar.gz, its digest is not known yet, not verified yet",
-      "signature: no signature of it has been verified here",
+      "running: edge-7 runs otelcol-contrib 0.162.0 on linux/amd64 (reported by the collector)",
+      "artifact: a.tar.gz, digest not known yet, not verified yet",
+      "signature: not verified by this server",
       "release: otelcol-contrib 0.162.0, from upload:; revoked: bad build",
-      "rollout: catch-up of edge, attempt 2: health_wait now",
-      "commit: 9fceb02d0ae598e95dc970b74767f19372d61af8; the revision is not kept any more",
+      "rollout: catch-up of edge, attempt 2: currently health_wait",
+      "commit: 9fceb02d0ae598e95dc970b74767f19372d61af8 (revision no longer stored)",
     ]
   `);
 });

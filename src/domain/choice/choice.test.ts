@@ -74,9 +74,9 @@ describe("what a revision drops", () => {
     ["a range that it is outside of", [fleet("edge", { choice: { range: "<0.162.0", default: "0.161.0" } })], "only <"],
     ["a list without it", [fleet("edge", LIST)], "only one of 0.161.0"],
     ["a target", [fleet("edge", { target: "0.162.0" })], "sets the version of edge to 0.162.0"],
-    ["another distribution", [fleet("edge", { distribution: "otelcol", ...RANGE })], "Git wants otelcol"],
-    ["no version at all", [fleet("edge")], "gives edge no version"],
-    ["another name", [fleet("edge-eu", RANGE)], "no fleet edge any more"],
+    ["another distribution", [fleet("edge", { distribution: "otelcol", ...RANGE })], "to otelcol"],
+    ["no version at all", [fleet("edge")], "no longer sets a version"],
+    ["another name", [fleet("edge-eu", RANGE)], "no longer in Git"],
   ])("the choice, by %s [G48]", (_, objects, because) => {
     const [drop, ...more] = dropsOf(...objects);
     expect(more).toEqual([]);

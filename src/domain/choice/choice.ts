@@ -21,7 +21,7 @@ export type Choice = {
   /** What Git gave without a choice when it was made. */
   defaultThen: string;
 };
-/** Choices in force, by fleet. */
+/** Active choices, by fleet. */
 export type Choices = ReadonlyMap<string, Choice>;
 
 /** For people: what may be chosen. */
@@ -36,12 +36,13 @@ export function whyNotAllowed(
   { fleet: name, distribution, version }: Pick<Choice, "fleet" | "distribution" | "version">,
   fleet: Fleet | undefined,
 ): string | null {
-  if (fleet === undefined || fleet.name !== name) return `Git has no fleet ${name} any more`;
+  if (fleet === undefined || fleet.name !== name) return `fleet ${name} is no longer in Git`;
   const wanted = fleet.spec.version;
-  if (wanted === undefined) return `Git gives ${name} no version any more`;
+  if (wanted === undefined) return `Git no longer sets a version for ${name}`;
   if (wanted.choice === undefined) return `Git sets the version of ${name} to ${wanted.target ?? ""}`;
-  if (wanted.distribution !== distribution) return `Git wants ${wanted.distribution} for ${name}, not ${distribution}`;
-  return isAllowedChoice(wanted.choice, version) ? null : `Git allows ${name} only ${frameText(wanted.choice)}`;
+  if (wanted.distribution !== distribution)
+    return `Git sets the distribution of ${name} to ${wanted.distribution}, not ${distribution}`;
+  return isAllowedChoice(wanted.choice, version) ? null : `Git allows only ${frameText(wanted.choice)} for ${name}`;
 }
 
 /** May `version` be chosen for this fleet? Undefined: yes. */

@@ -48,6 +48,6 @@ export function markDrops(
   return [...marks.values()];
 }
 
-/** For people: "the choice of 0.163.0 by kim was dropped: Git allows edge only >=0.160.0 <0.163.0". */
+/** For people: "the choice of 0.163.0 by kim was dropped: Git allows only >=0.160.0 <0.163.0 for edge". */
 export const dropText = ({ choice, because }: { choice: Pick<Choice, "version" | "by">; because: string }): string =>
   `the choice of ${choice.version} by ${choice.by} was dropped: ${because}`;

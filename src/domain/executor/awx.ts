@@ -49,9 +49,9 @@ export type Template = { id: number; inventory: number | null; asksLimit: boolea
 /** Why a template may not be launched; undefined: it may. Without its limit it would run on every host of its inventory. */
 export function whyNotLaunchable(template: Template, name: string): string | undefined {
   const { asksLimit, asksVariables, inventory } = template;
-  if (!asksLimit) return `the job template ${name} ignores a limit: switch on "Prompt on launch" for Limit`;
-  if (!asksVariables) return `the job template ${name} ignores variables: switch on "Prompt on launch" for Variables`;
-  if (inventory === null) return `the job template ${name} has no inventory of its own: give it one`;
+  if (!asksLimit) return `job template ${name} ignores the host limit; enable "Prompt on launch" for Limit`;
+  if (!asksVariables) return `job template ${name} ignores variables; enable "Prompt on launch" for Variables`;
+  if (inventory === null) return `job template ${name} has no inventory; assign one`;
   return undefined;
 }
 
@@ -86,7 +86,8 @@ export function failedHosts(
   return hosts.flatMap((host) => {
     const seen = of.get(host);
     if (verdict === "failed" && seen !== undefined && !seen.failed) return [];
-    const because = seen === undefined ? "it did not come to this host" : seen.failed ? "it failed on this host" : "";
+    const because =
+      seen === undefined ? "the job did not run on this host" : seen.failed ? "the job failed on this host" : "";
     return [{ host, because }];
   });
 }

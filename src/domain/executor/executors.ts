@@ -43,7 +43,7 @@ export function carrierOf(executor: FleetExecutor): Carrier {
   if (spec === null) return { kind: "none", because: `the repository has no Executor ${name}` };
   if (spec.type === "updater") return { kind: "updater" };
   const job = jobSpecOf(spec);
-  if (job === null) return { kind: "none", because: `the Executor ${name} has no section ${spec.type}` };
+  if (job === null) return { kind: "none", because: `Executor ${name} has no ${spec.type} section` };
   return { kind: "job", executor, job };
 }
 

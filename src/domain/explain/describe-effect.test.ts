@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { affectedHosts, describeEffect, type EffectFacts } from "./describe-effect.ts";
-import type { ControlName } from "../rollout/check-control.ts";
+import { CONTROL_EFFECTS, type ControlName } from "../rollout/check-control.ts";
 import { noCounts } from "../rollout/phases.ts";
 
 const facts: EffectFacts = {
@@ -23,25 +23,43 @@ const facts: EffectFacts = {
   retryFrom: "2026-11-29T02:19:00.000Z",
   updated: 186,
   noWayBack: 1,
+  back: 0,
 };
+const CHANGE = { kind: "change", ending: null } as const;
 
 describe("effects of controls", () => {
   it.each<[ControlName, string]>([
-    ["approve", "no wave waits"],
-    ["pause", "2169 not begun wait, 37 in flight finish"],
-    ["resume", "clears threshold: 2169 not begun are offered on, failure counts start at zero"],
-    ["retry", "25 hosts again, the last of them not before 2026-11-29T02:19:00.000Z"],
-    ["rollback", "186 hosts back, of which 1 have no way back"],
-    ["abort", "2169 not begun are cancelled, 16 offers withdrawn, 21 past the stop finish, 179 done stay"],
-  ])("of %s are numbers, then the rule", (control, says) => {
-    expect(describeEffect(control, facts)).toMatch(new RegExp(`^${says} \\(`));
+    ["pause", "2169 pending hosts wait. 37 hosts in progress finish."],
+    ["resume", "Clears: failure threshold exceeded. Failure counts restart at zero. 2169 hosts are pending."],
+    ["retry", "25 hosts are retried. The last host backoff ends at 2026-11-29 02:19:00 UTC."],
+    ["rollback", "186 hosts have the change. The server cannot roll back 1 of them."],
+    [
+      "abort",
+      "Cancels 2169 pending hosts. Of 37 hosts in progress, up to 16 can be stopped before installing; the rest finish. 179 updated hosts keep the change.",
+    ],
+  ])("of %s are the rule, then the numbers", (control, numbers) => {
+    expect(describeEffect(control, facts, CHANGE)).toBe(`${CONTROL_EFFECTS[control]} ${numbers}`);
   });
-  it("of an approval name the wave and how many it takes", () => {
+  it("leave out groups without hosts", () => {
+    const few = { ...facts, counts: { ...noCounts(), pending: 25, succeeded: 1 } };
+    expect(describeEffect("abort", few, CHANGE)).toBe(
+      `${CONTROL_EFFECTS.abort} Cancels 25 pending hosts. 1 updated host keeps the change.`,
+    );
+  });
+  it("of aborting a rollback do not count hosts that rolled back as updated", () => {
+    const half = { ...facts, counts: { ...noCounts(), pending: 3, succeeded: 2 }, back: 2 };
+    const effect = describeEffect("abort", half, { ...CHANGE, ending: "rollback" });
+    expect(effect).toContain("2 hosts are already rolled back");
+    expect(effect).not.toContain("updated host");
+  });
+  it("of an approval name the wave and its size", () => {
     const asked = { ...facts, waiting: { name: "10%", expected: 1 } };
-    expect(describeEffect("approve", asked)).toMatch(/^wave 10% may start: 1 host \(/);
+    expect(describeEffect("approve", asked, CHANGE)).toBe("Lets wave 10% start with 1 host.");
   });
-  it("of a resume that clears nothing say so", () => {
-    expect(describeEffect("resume", { ...facts, holds: {} })).toMatch(/^clears nothing/);
+  it("of a resume say that a revoked release still stops offers", () => {
+    const entry = { at: "2026-11-29T01:08:01.000Z", by: "ada", reason: "" };
+    const effect = describeEffect("resume", { ...facts, holds: { operator: entry, revoked: entry } }, CHANGE);
+    expect(effect).toContain("Clears: manual pause. No new offers are made while the release is revoked.");
   });
   it("count every target once", () => {
     expect(affectedHosts(facts)).toEqual({ notBegun: 2_169, inFlight: 37, done: 179, noWayBack: 1 });

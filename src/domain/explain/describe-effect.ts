@@ -1,7 +1,9 @@
-/** What a control would do, in numbers of hosts: pages and dialogs say it before anybody sends it. */
-import { heldBy, type Holds } from "../rollout/holds.ts";
-import { CONTROL_EFFECTS, type ControlName } from "../rollout/check-control.ts";
+/** What a control would do, with numbers of hosts. The web UI and myrctl show it before the control is sent. */
+import { plural } from "../plural.ts";
+import { HOLD_NAMES, heldBy, type Holds } from "../rollout/holds.ts";
+import { type ControlView, CONTROL_EFFECTS, type ControlName } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
+import { isoText } from "./explain-time.ts";
 
 /** Targets by their current attempt. */
 export type EffectFacts = {
@@ -11,12 +13,14 @@ export type EffectFacts = {
   waiting: { name: string; expected: number } | null;
   /** What `retry` would try again. */
   unsuccessful: number;
-  /** The host's own backoff of one of those ends last then, RFC 3339; null: none has any. */
+  /** When the last backoff of those hosts ends, RFC 3339. Null: none is in backoff. */
   retryFrom: string | null;
   /** What `rollback` would bring back. */
   updated: number;
-  /** Of those: no way back. */
+  /** Updated hosts that the server cannot roll back. */
   noWayBack: number;
+  /** Hosts whose rollback succeeded. `counts.succeeded` includes them. */
+  back: number;
 };
 export type AffectedHosts = { notBegun: number; inFlight: number; done: number; noWayBack: number };
 
@@ -24,32 +28,73 @@ export function affectedHosts({ counts, noWayBack }: EffectFacts): AffectedHosts
   return { notBegun: counts.pending, inFlight: sumOf(counts, isInFlight), done: counts.succeeded, noWayBack };
 }
 
-/** Ends with the general rule, so that the sentence also stands alone. */
-export function describeEffect(control: ControlName, facts: EffectFacts): string {
-  return `${EFFECTS[control](facts, affectedHosts(facts))} (${CONTROL_EFFECTS[control]})`;
-}
+type Rollout = Pick<ControlView, "kind" | "ending">;
 
-const EFFECTS: Record<ControlName, (facts: EffectFacts, hosts: AffectedHosts) => string> = {
-  approve: ({ waiting }) =>
-    waiting === null ? "no wave waits" : `wave ${waiting.name} may start: ${hostsOf(waiting.expected)}`,
-  pause: (_facts, { notBegun, inFlight }) => `${notBegun} not begun wait, ${inFlight} in flight finish`,
-  resume: ({ holds }, { notBegun }) => {
-    const starts = holds.threshold === undefined ? "" : ", failure counts start at zero";
-    const held = heldBy(holds).filter((hold) => hold !== "revoked");
-    return `clears ${held.join(" and ") || "nothing"}: ${notBegun} not begun are offered on${starts}`;
+/** The general rule, then one sentence for each group of hosts that is not empty. */
+export const describeEffect = (control: ControlName, facts: EffectFacts, rollout: Rollout): string =>
+  EFFECTS[control](facts, rollout)
+    .filter((sentence) => sentence !== "")
+    .join(" ");
+
+const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => string[]> = {
+  approve: ({ waiting }) => [
+    waiting === null
+      ? CONTROL_EFFECTS.approve
+      : `Lets wave ${waiting.name} start with ${plural(waiting.expected, "host")}.`,
+  ],
+  pause: ({ counts }) => [
+    CONTROL_EFFECTS.pause,
+    counted(counts.pending, "pending host waits.", "pending hosts wait."),
+    finishing(sumOf(counts, isInFlight)),
+  ],
+  resume: ({ holds, counts }, { ending }) => {
+    const cleared = heldBy(holds).flatMap((hold) => (hold === "revoked" ? [] : [HOLD_NAMES[hold]]));
+    return [
+      ending === "rollback" ? "Continues the rollback." : CONTROL_EFFECTS.resume,
+      cleared.length === 0 ? "" : `Clears: ${cleared.join(", ")}.`,
+      holds.threshold === undefined ? "" : "Failure counts restart at zero.",
+      holds.revoked === undefined || ending === "rollback"
+        ? ""
+        : "No new offers are made while the release is revoked.",
+      counted(counts.pending, "host is pending.", "hosts are pending."),
+    ];
   },
-  retry: ({ unsuccessful, retryFrom }) => {
-    const from = retryFrom === null ? "" : `, the last of them not before ${retryFrom}`;
-    return `${hostsOf(unsuccessful)} again${from}`;
-  },
-  rollback: ({ updated, noWayBack }) =>
-    `${hostsOf(updated)} back${noWayBack === 0 ? "" : `, of which ${noWayBack} have no way back`}`,
-  abort: ({ counts }, { notBegun, inFlight, done }) => {
-    const withdrawn = sumOf(counts, (phase) => isInFlight(phase) && BEFORE_STOP.includes(phase));
-    return `${notBegun} not begun are cancelled, ${withdrawn} offers withdrawn, ${inFlight - withdrawn} past the stop finish, ${done} done stay`;
-  },
+  retry: ({ unsuccessful, retryFrom }) => [
+    CONTROL_EFFECTS.retry,
+    counted(unsuccessful, "host is retried.", "hosts are retried."),
+    retryFrom === null ? "" : `The last host backoff ends at ${isoText(retryFrom)}.`,
+  ],
+  rollback: ({ updated, noWayBack }) => [
+    CONTROL_EFFECTS.rollback,
+    counted(updated, "host has the change.", "hosts have the change."),
+    noWayBack === 0 ? "" : `The server cannot roll back ${noWayBack} of them.`,
+  ],
+  abort: (facts, { kind, ending }) => (ending === "rollback" ? abortRollback(facts) : abortForward(facts, kind)),
 };
 
-const hostsOf = (count: number): string => `${count} ${count === 1 ? "host" : "hosts"}`;
+function abortForward({ counts }: EffectFacts, kind: Rollout["kind"]): string[] {
+  const inFlight = sumOf(counts, isInFlight);
+  // An upper bound: configuration offers and some executors' requests cannot be withdrawn.
+  const early = sumOf(counts, (phase) => isInFlight(phase) && BEFORE_STOP.includes(phase));
+  return [
+    kind === "catch_up" ? "Ends the catch-up." : CONTROL_EFFECTS.abort,
+    counts.pending === 0 ? "" : `Cancels ${plural(counts.pending, "pending host")}.`,
+    early === 0
+      ? finishing(inFlight)
+      : `Of ${plural(inFlight, "host")} in progress, up to ${early} can be stopped before installing; the rest finish.`,
+    counted(counts.succeeded, "updated host keeps the change.", "updated hosts keep the change."),
+  ];
+}
+
+const abortRollback = ({ counts, back }: EffectFacts): string[] => [
+  "Ends the rollback. Hosts that have not started rolling back keep the change.",
+  counts.pending === 0 ? "" : `Cancels ${plural(counts.pending, "pending host")}.`,
+  finishing(sumOf(counts, isInFlight)),
+  counted(back, "host is already rolled back.", "hosts are already rolled back."),
+];
+
+/** Empty for zero. */
+const counted = (count: number, one: string, many: string): string => (count === 0 ? "" : plural(count, one, many));
+const finishing = (count: number): string => counted(count, "host in progress finishes.", "hosts in progress finish.");
 const sumOf = (counts: PhaseCounts, fits: (phase: keyof PhaseCounts) => boolean): number =>
   (Object.keys(counts) as (keyof PhaseCounts)[]).reduce((sum, phase) => sum + (fits(phase) ? counts[phase] : 0), 0);

@@ -1,9 +1,10 @@
-/** The lines of a rollout's log in sentences. What a row says stays in `data`; nothing here decides anything. */
+/** Turns the rows of a rollout's log into sentences. */
+import { plural } from "../plural.ts";
 export const LOG_KINDS = ["state", "hold", "wave", "control", "host"] as const;
 export type LogKind = (typeof LOG_KINDS)[number];
 type Data = Record<string, unknown>;
 
-/** What a row says, and who did it; null: it went by itself. A row of another release says its kind at least. */
+/** `by` is null for an automatic event. Missing fields, as in a row from another release, show as "?". */
 export function describeLog(kind: LogKind, data: Data): { says: string; by: string | null } {
   return { says: SAYS[kind](data), by: kind === "hold" || kind === "control" ? textOf(data, "by") : null };
 }
@@ -15,27 +16,27 @@ const SAYS: Record<LogKind, (data: Data) => string> = {
   },
   hold: (data) =>
     data["isSet"] === true
-      ? `held by ${textOf(data, "hold") ?? "?"}${because(textOf(data, "reason"))}`
-      : `hold ${textOf(data, "hold") ?? "?"} is lifted`,
+      ? `paused (${textOf(data, "hold") ?? "?"})${because(textOf(data, "reason"))}`
+      : `pause cleared (${textOf(data, "hold") ?? "?"})`,
   wave: (data) => {
     const size = data["size"];
-    const of = typeof size === "number" && data["to"] === "running" ? `, ${size} ${size === 1 ? "host" : "hosts"}` : "";
+    const of = typeof size === "number" && data["to"] === "running" ? `, ${plural(size, "host")}` : "";
     return `wave ${textOf(data, "wave") ?? "?"}: ${textOf(data, "to") ?? "?"}${of}`;
   },
   control: (data) => {
     const wave = textOf(data, "wave");
     const asked = `${textOf(data, "control") ?? "?"}${wave === null ? "" : ` wave ${wave}`}`;
     const claimed = textOf(data, "claimed");
-    const who = `${textOf(data, "by") ?? "?"}${claimed === null ? "" : ` (claims ${claimed})`}`;
+    const who = `${textOf(data, "by") ?? "?"}${claimed === null ? "" : ` (unverified sender: ${claimed})`}`;
     if (data["outcome"] === "refused")
       return `${who}: ${asked} refused${because(textOf(data, "because") ?? textOf(data, "code"))}`;
-    const kept = data["changed"] === false ? ", changed nothing" : "";
+    const kept = data["changed"] === false ? " (no change)" : "";
     return `${who}: ${asked}${kept}${because(textOf(data, "reason"))}`;
   },
   host: (data) => {
     const failed = textOf(data, "failureClass") ?? textOf(data, "code");
     const error = textOf(data, "error");
-    const back = data["direction"] === "back" ? ", on its way back" : "";
+    const back = data["direction"] === "back" ? " in the rollback" : "";
     return `${textOf(data, "host") ?? "?"} ${textOf(data, "phase") ?? "?"}${back}${failed === null ? "" : ` (${failed})`}${because(error)}`;
   },
 };

@@ -51,9 +51,9 @@ test("who paused it and why, who approved, who ended it, and when the next thing
   );
   for (const line of [
     "**Next:** the bake of wave canary ends, at 2026-11-30 13:20:05 UTC",
-    String.raw`**Held** (${"`operator`"}) by ada at 2026-11-30 13:20:05 UTC: disk alarm`,
-    "**Held** (`threshold`) by system at 2026-11-30 13:20:05 UTC: no reason given",
-    "**Asked to end** (`abort`) by bob at 2026-11-30 13:20:05 UTC: wrong release",
+    String.raw`**Paused** (${"`operator`"}) by ada at 2026-11-30 13:20:05 UTC: disk alarm`,
+    "**Paused** (`threshold`) by system at 2026-11-30 13:20:05 UTC: no reason given",
+    "**End requested** (`abort`) by bob at 2026-11-30 13:20:05 UTC: wrong release",
     "**Approved** wave rest by cora at 2026-11-30 13:20:05 UTC: looks good",
     "2. rest: `pending`, approvals 1 of 2",
   ])

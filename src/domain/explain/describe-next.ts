@@ -1,6 +1,6 @@
 /**
- * A rollout in Markdown for the details page of its workflow: a person who sees only the Temporal UI learns from it what
- * happens, why it does not go on, who decided what, and what comes next. What people wrote is shown as they wrote it.
+ * A rollout as Markdown for its workflow's details in the Temporal UI: the state and its reason, who decided what, and
+ * what comes next. Text from users is escaped.
  */
 import { HOLDS, type HoldEntry, type Holds } from "../rollout/holds.ts";
 import type { ApprovalEntry } from "../rollout/check-control.ts";
@@ -42,8 +42,8 @@ export function describeNext(it: Described): string {
   const waiting =
     next === null ? [] : [`**Next:** ${text(next.what)}${next.at === null ? "" : `, at ${time(next.at)}`}`];
   const again = run > 1 ? `, run ${run}` : "";
-  const moves = isFinalState(state) ? "." : ": while a wave runs, its hosts move on.";
-  const read = readAt === undefined ? "" : ` Read at ${time(readAt)}${moves}`;
+  const moves = isFinalState(state) ? "." : "; host counts may have changed since.";
+  const read = readAt === undefined ? "" : ` As of ${time(readAt)}${moves}`;
   return [
     `### Fleet ${text(fleet)}, ${what} → ${targetText(it.version)}`,
     `**${state}**: ${reason === "" ? "…" : text(reason)}`,
@@ -54,7 +54,7 @@ export function describeNext(it: Described): string {
     `**Hosts:** ${it.total}${countsText(it.counts)}`,
     ...(it.waves.length === 0 ? [] : [it.waves.map((wave) => waveText(wave, it)).join("\n")]),
     `Commit \`${commit.slice(0, 12)}\`${again}.${read}`,
-    `What is possible now, and why not: \`myrctl rollouts show ${fleet}/${n}\``,
+    `For the current state and the available controls, run \`myrctl rollouts show ${fleet}/${n}\`.`,
   ].join("\n\n");
 }
 
@@ -63,11 +63,11 @@ export const targetText = (version: string | null): string => (version === null 
 const held = ({ holds }: Described): string[] =>
   HOLDS.flatMap((hold) => {
     const entry = holds[hold];
-    return entry === undefined ? [] : [`**Held** (\`${hold}\`) ${entryText(entry)}`];
+    return entry === undefined ? [] : [`**Paused** (\`${hold}\`) ${entryText(entry)}`];
   });
 
 const asked = ({ ending, endedBy = null }: Described): string[] =>
-  ending === null || endedBy === null ? [] : [`**Asked to end** (\`${ending}\`) ${entryText(endedBy)}`];
+  ending === null || endedBy === null ? [] : [`**End requested** (\`${ending}\`) ${entryText(endedBy)}`];
 
 const approved = ({ waves, approvals }: Described): string[] =>
   waves.flatMap(({ k, name }) =>
@@ -94,7 +94,7 @@ const countsText = (counts: Partial<PhaseCounts>): string => {
     : `: ${parts.map(([phase, count]) => `${count} ${phase.replaceAll("_", " ")}`).join(", ")}`;
 };
 
-/** A person's text is no markup, and stays on its line. */
+/** Escapes Markdown and keeps the text on one line. */
 const text = (written: string): string =>
   written.replaceAll(/\s+/g, " ").replaceAll(/[\\`*_~[\]<>#|!&]/g, String.raw`\$&`);
 

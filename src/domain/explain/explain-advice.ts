@@ -1,31 +1,30 @@
 /**
- * Why an attempt ended as it did, and what to do: one entry per class of failure and per code. Total, so that a new class
- * or code does not compile before somebody has said what an operator does about it.
+ * The cause and the advice for each failure class and target code. The records are exhaustive, so a new class or code
+ * does not compile until it has advice.
  */
 import type { FailureClass } from "../brand.ts";
 import type { ErrorCode } from "../errors.ts";
 import type { Explained } from "./explain-situation.ts";
 import type { LeaveCode } from "../rollout/plan/plan-target.ts";
 
-/** What a person does about a failure of this class. */
+/** What an operator does about each class of failure. */
 export const TO_DO: Record<FailureClass, string> = {
-  download: "find out why the host cannot read the archive from its download base (network, proxy, depots), then retry",
-  verification: "do not force it: compare the artifact's digest and signer with the updater's log on the host",
-  policy_refused:
-    "the host's own policy decides: change it in the updater's configuration there, or choose another version",
+  download: "check that the host can download from its download URL (network, proxy, depots), then retry",
+  verification: "do not force the update; compare the artifact's digest and signer with the updater's log on the host",
+  policy_refused: "change the policy in the updater's configuration on the host, or choose another version",
   preflight:
-    "read the updater's log on the host: the new binary did not run there, or it refuses the host's configuration",
-  disk_full: "free space where the updater keeps its versions and state, then retry",
+    "read the updater's log on the host: the new binary either did not run or rejected the host's configuration",
+  disk_full: "free disk space in the updater's install and state directories, then retry",
   install: "read the updater's log on the host, then retry",
   health: "read the collector's log on the host, then commit a fix or revert the change",
   rollback_failed:
-    "go to this host first, its collector may not run: `myriarch-updater status` there says where it stopped",
-  timeout: "see that the host, its supervisor and its updater run and are connected, then retry",
-  no_data: "the collector fell silent: see that the host is up and reaches the server, then retry",
-  executor: "see what the executor says of its job, then retry",
-  withdrawn: "nothing: it was taken back before the host stopped its supervisor; retry offers it again",
-  configuration: "read the error: the collector refused the configuration; mend the object in Git",
-  incompatible: "take the components out of the configuration in Git, or choose a build that has them",
+    "check this host first, because its collector may be down; run `myriarch-updater status` there to see where it stopped",
+  timeout: "check that the host, its supervisor and its updater are running and connected, then retry",
+  no_data: "the collector stopped reporting; check that the host is up and can reach the server, then retry",
+  executor: "check the job's output in the executor, then retry",
+  withdrawn: "the offer was withdrawn before the install began; retry to offer it again",
+  configuration: "the collector rejected the configuration; read the error and fix the configuration in Git",
+  incompatible: "remove the missing components from the configuration in Git, or choose a build that has them",
   regressed: "read the collector's log on the host, then commit a fix or revert the change",
 };
 
@@ -35,7 +34,7 @@ export const TO_DO_WITHOUT_HANDOVER =
   "Upgrade myriarch-updater on the host and retry, or first commit a configuration that both versions accept, then the version. " +
   "If the binary did not run at all, read the updater's log on the host";
 
-/** Why a target takes no part, or takes none any more. */
+/** Why a target is skipped or cancelled. */
 export const TARGET_CODES = [
   "moved",
   "deleted",
@@ -78,79 +77,79 @@ export const isTargetCode = (code: string | null): code is TargetCode =>
 type CodeText = {
   /** Used when the row has no text of its own. */
   says: string;
-  /** What happens by itself afterwards; null: nothing. */
+  /** What happens automatically afterwards; null: nothing. */
   next: string | null;
   waitsFor: Explained["waitsFor"];
   /** Null: nothing is needed. */
   todo: string | null;
 };
-/** What somebody does about a host that is offline. */
-export const BRING_BACK = "bring the host back: see that it is up and reaches the server";
-const MENDED = "catch-up brings it there when that is mended";
+/** Advice for an offline host. */
+export const BRING_BACK = "check that the host is up and can reach the server";
+const AFTER_FIX = "catch-up updates the host once the cause is fixed";
 
 const CODE_TEXTS: Record<TargetCode, CodeText> = {
   moved: {
-    says: "the host belongs to another fleet now",
-    next: "its new fleet brings it where it should be",
+    says: "the host moved to another fleet",
+    next: "the new fleet updates the host",
     waitsFor: "server",
     todo: null,
   },
   deleted: {
-    says: "the agent is gone",
+    says: "the agent was deleted",
     next: null,
     waitsFor: "nobody",
-    todo: "nothing; if the host comes back it is a new agent",
+    todo: "no action needed; if the host returns, it registers as a new agent",
   },
   aborted: {
-    says: "the rollout was aborted before this host began",
+    says: "the rollout was aborted before it reached this host",
     next: null,
     waitsFor: "person",
     todo: "retry the rollout, or commit another change",
   },
   superseded: {
-    says: "a newer change took its place before this host began",
-    next: "the newer rollout brings it there",
+    says: "a newer change replaced the rollout before it reached this host",
+    next: "the newer rollout updates the host",
     waitsFor: "server",
     todo: null,
   },
   rolled_back: {
-    says: "the rollout was rolled back before this host began",
+    says: "the rollout was rolled back before it reached this host",
     next: null,
     waitsFor: "person",
     todo: "retry the rollout, or commit another change",
   },
   withdrawn: {
-    says: "the offer was taken back before the host stopped its supervisor",
+    says: "the offer was withdrawn before the install began",
     next: null,
     waitsFor: "person",
-    todo: "retry offers it again",
+    todo: "retry the rollout to offer it again",
   },
   offline: {
     says: "the host was offline when its turn came",
-    next: "catch-up brings it there when it is back",
+    next: "catch-up updates the host when it reconnects",
     waitsFor: "host",
-    todo: "bring the host back",
+    todo: BRING_BACK,
   },
   host_changed: {
     says: "the host changed version and configuration after this target was planned",
-    next: "catch-up plans it again from what it runs now",
+    next: "catch-up plans the host again from its current state",
     waitsFor: "server",
     todo: null,
   },
   tried_before: {
-    says: "its last attempt towards this state failed",
+    says: "the host's last attempt to reach this state failed",
     next: null,
     waitsFor: "person",
     todo: "retry its rollout, or commit another change",
   },
   refused_before: {
-    says: "its catch-up could not be offered, and nothing has changed since",
-    next: "it is asked again ten minutes after the refusal",
+    says: "catch-up could not make an offer to this host, and nothing has changed since",
+    next: "catch-up tries again ten minutes after its last try",
     waitsFor: "server",
-    todo: "mend what its last attempt names",
+    todo: "fix the error shown for the host's last attempt",
   },
   catch_up_aborted: {
-    says: "its catch-up was aborted by a person",
+    says: "an operator aborted the catch-up of this host",
     next: null,
     waitsFor: "person",
     todo: "retry the catch-up, or commit another change",
@@ -162,82 +161,82 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     todo: null,
   },
   held: {
-    says: "the fleet's change is held",
+    says: "the fleet's change is blocked",
     next: null,
     waitsFor: "person",
-    todo: "retry the held rollout, or commit another change",
+    todo: "retry the blocked rollout, or commit another change",
   },
   updater_missing: {
     says: "no updater is linked to this collector",
-    next: MENDED,
+    next: AFTER_FIX,
     waitsFor: "host",
     todo: "install myriarch-updater on the host and enroll it with the collector's credential",
   },
   updater_mismatch: {
-    says: "the updater that names this collector may not be linked to it",
-    next: MENDED,
+    says: "the updater that claims this collector has a different credential or host name",
+    next: AFTER_FIX,
     waitsFor: "host",
-    todo: "enroll updater and collector of the host with the same credential and host name",
+    todo: "enroll the host's updater and collector with the same credential and host name",
   },
   wrong_distribution: {
-    says: "the host runs another distribution than the fleet wants",
-    next: MENDED,
+    says: "the host does not run the fleet's distribution",
+    next: AFTER_FIX,
     waitsFor: "person",
-    todo: "correct the fleet's distribution in Git, or move the host to a fleet of its own distribution",
+    todo: "correct the fleet's distribution in Git, or move the host to a fleet that uses its distribution",
   },
   unsupported_platform: {
     says: "no archive exists for the host's platform",
-    next: MENDED,
+    next: AFTER_FIX,
     waitsFor: "person",
-    todo: "leave the host out of the fleet in Git, or choose a release with its platform",
+    todo: "exclude the host from the fleet in Git, or choose a release that supports its platform",
   },
   capability_off: {
-    says: "the agent does not report a capability that this needs",
-    next: MENDED,
+    says: "the agent does not report a capability that this change needs",
+    next: AFTER_FIX,
     waitsFor: "host",
-    todo: "switch the capability on in the agent's own configuration on the host",
+    todo: "enable the capability in the agent's configuration on the host",
   },
   incompatible: {
-    says: "its collector lacks components of the configuration",
-    next: MENDED,
+    says: "the collector lacks components that the configuration uses",
+    next: AFTER_FIX,
     waitsFor: "person",
     todo: TO_DO.incompatible,
   },
   artifact_incomplete: {
     says: "the release has no usable archive for the host's platform",
-    next: MENDED,
+    next: AFTER_FIX,
     waitsFor: "person",
-    todo: "choose another version, or upload the missing archive; `myrctl artifacts list` names what failed",
+    todo: "choose another version, or upload the missing archive; `myrctl artifacts list` shows what failed",
   },
   no_way_back: {
-    says: "the server has no signed artifact of the version before",
+    says: "the server has no signed archive of the previous version",
     next: null,
     waitsFor: "person",
-    todo: "upload the release that it ran before, then roll back again; or bring it forward with the next change",
+    todo: "upload the host's previous release and roll back again, or update the host with the next change",
   },
   downgrade_not_allowed: {
     says: "this is a downgrade, and the fleet does not allow it",
-    next: MENDED,
+    next: AFTER_FIX,
     waitsFor: "person",
-    todo: "set `allowDowngrade` in the fleet's version in Git, if it is meant",
+    todo: "if the downgrade is intended, set `allowDowngrade` in the fleet's version in Git",
   },
   render_failed: {
     says: "the configuration does not render for this host",
-    next: MENDED,
+    next: AFTER_FIX,
     waitsFor: "person",
-    todo: "mend the blueprint, the fleet's parameters or the host's inventory entry in Git",
+    todo: "fix the blueprint, the fleet's parameters or the host's inventory entry in Git",
   },
 };
 
-/** With a text of its own `superseded` is of the host, which came back as another agent; without one it is of the rollout. */
+/** `superseded` with a message means that the host has a new agent. Without one, the rollout was superseded. */
 const CAME_BACK: CodeText = {
-  says: "the host came back as another agent",
-  next: "the agent that it came back as is brought there",
+  says: "the host registered again as a new agent",
+  next: "the new agent is updated instead",
   waitsFor: "server",
-  todo: "explain the agent that it came back as; this one stays until it is deleted or forgotten",
+  todo: "run `myrctl explain agent` for the new agent; the old one stays listed until it is deleted or expires",
 };
 
-/** `text`: what the row says. `says` is for a row without a text of its own. */
+/** `text` is the row's own message. `says` is the fallback for a row without one. */
 export function textOfCode(code: TargetCode, text: string): { says: string } & Omit<Explained, "what"> {
   const { next, ...rest } = code === "superseded" && text !== "" ? CAME_BACK : CODE_TEXTS[code];
   return { ...rest, next: next === null ? null : { what: next, atMs: null } };

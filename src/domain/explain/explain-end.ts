@@ -1,11 +1,11 @@
-/** How an attempt ended, why, and what moves the host next. */
+/** How an attempt ended, why, and what happens to the host next. */
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import { isTargetCode, textOfCode, TO_DO, TO_DO_WITHOUT_HANDOVER } from "./explain-advice.ts";
 import { configBeforeText, goalText, wantedVersion, type Explained, type Situation } from "./explain-situation.ts";
 import { lengthText } from "./explain-time.ts";
 import { isFinalState } from "../rollout/phases.ts";
 
-/** Total over the final phases: whoever is asked about an open one gets the sentence of its end as it would be. */
+/** Only for an attempt in a final phase. */
 export function describeEnd(at: Situation): Explained {
   const { phase } = at.attempt;
   if (phase === "succeeded") return describeSuccess(at);
@@ -17,14 +17,14 @@ function describeSuccess(at: Situation): Explained {
   const { attempt, rollout, host } = at;
   if (attempt.failureClass === "regressed")
     return {
-      what: `it reached ${goalText(at)} and became unhealthy afterwards: it counts as a failure and keeps what it has`,
+      what: `the host was updated to ${goalText(at)} but became unhealthy later; it counts as a failure and keeps the update`,
       next: null,
       waitsFor: "person",
       todo: TO_DO.regressed,
     };
   const reached =
-    attempt.direction === "back" ? `it is back at ${goalText(at)}` : `the collector reports ${goalText(at)}`;
-  const now = host === null ? "; its agent is gone now" : drifted(at);
+    attempt.direction === "back" ? `the host rolled back to ${goalText(at)}` : `the collector reports ${goalText(at)}`;
+  const now = host === null ? "; its agent has since been deleted" : drifted(at);
   return {
     what: `${reached} and stayed healthy for ${lengthText(rollout.healthWaitMs)}${now}`,
     next: null,
@@ -33,12 +33,12 @@ function describeSuccess(at: Situation): Explained {
   };
 }
 
-/** A success says what was; the version that it runs now is what is. */
+/** The host may have changed since the attempt succeeded. */
 function drifted(at: Situation): string {
   const { host } = at;
   const reached = wantedVersion(at);
   if (host === null || reached === null || host.version === reached) return "";
-  return `; it reports ${host.version || "no version"} now`;
+  return `; it now reports ${host.version || "no version"}`;
 }
 
 function describeFailure(at: Situation): Explained {
@@ -46,10 +46,10 @@ function describeFailure(at: Situation): Explained {
   const cause = textOf(at);
   const what =
     attempt.phase === "rolled_back"
-      ? `it failed and is back at ${revertedText(at)}: ${cause}`
+      ? `the update failed and the host rolled back to ${revertedText(at)}: ${cause}`
       : attempt.failureClass === "rollback_failed"
-        ? `it failed, and so did its way back: ${cause}`
-        : `it failed, and ${staysText(at)}: ${cause}`;
+        ? `the update failed, and so did the rollback: ${cause}`
+        : `${failureText(at)}: ${cause}`;
   const { code, failureClass, error } = attempt;
   if (!isTargetCode(code) || failureClass !== null) return { what, next: null, waitsFor: "person", todo: todoOf(at) };
   const { next, waitsFor, todo } = textOfCode(code, error);
@@ -64,12 +64,14 @@ function revertedText(at: Situation): string {
   return isAtBase ? `${target.fromVersion} with ${configBeforeText(at)}` : target.fromVersion;
 }
 
-function staysText({ attempt, host }: Situation): string {
-  if (attempt.direction === "back") return "is not back";
-  return host?.healthy === false ? "its collector is down or unhealthy now" : "keeps what it runs now";
+function failureText({ attempt, host }: Situation): string {
+  if (attempt.direction === "back") return "the rollback failed";
+  return host?.healthy === false
+    ? "the update failed, and the collector is now down or unhealthy"
+    : "the update failed, and the host stays as it is";
 }
 
-/** A text of a host begins with its class already. */
+/** An error from a host already starts with its class. */
 function textOf({ attempt: { error, failureClass, code } }: Situation): string {
   if (error === "")
     return failureClass ?? (isTargetCode(code) ? textOfCode(code, error).says : (code ?? "no cause was recorded"));
@@ -88,17 +90,17 @@ function describeCancelled(at: Situation): Explained {
   if (isTargetCode(code)) {
     const { says, next, waitsFor, todo } = textOfCode(code, error);
     const what = error === "" ? says : error;
-    return { what: `it takes no part: ${what} (${code})`, next, waitsFor, todo };
+    return { what: `skipped: ${what} (${code})`, next, waitsFor, todo };
   }
   if (failureClass !== null)
-    return { what: `it was taken back: ${textOf(at)}`, next: null, waitsFor: "person", todo: TO_DO[failureClass] };
+    return { what: `cancelled: ${textOf(at)}`, next: null, waitsFor: "person", todo: TO_DO[failureClass] };
   const why =
     error ||
     code ||
     (isFinalState(rollout.state) ? `the rollout has ended (${rollout.state})` : "no cause was recorded");
-  const named = code === null ? "" : `; docs/reference/errors.md explains ${code}`;
+  const named = code === null ? "" : `; see ${code} in docs/reference/errors.md`;
   return {
-    what: `it takes no part any more: ${why}`,
+    what: `cancelled: ${why}`,
     next: null,
     waitsFor: "person",
     todo: `retry the rollout, or commit another change${named}`,

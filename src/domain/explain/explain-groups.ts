@@ -1,4 +1,4 @@
-/** A rollout's targets that did not arrive, grouped by cause: a person reads causes, not ten thousand rows. */
+/** Groups the targets that were not updated by cause, so that ten thousand rows become a few lines. */
 import { isFailureClass } from "../brand.ts";
 import { isTargetCode, textOfCode, TO_DO } from "./explain-advice.ts";
 import type { Direction, Phase } from "../rollout/phases.ts";
@@ -40,7 +40,7 @@ function groupOf(end: EndCount): CauseGroup {
   const { failureClass, code, count, hosts } = end;
   const kind = kindOf(end);
   const shared = { kind, count, hosts };
-  // A class says more than a code: both stand in a row when the way back of a failure could not be offered.
+  // A row has both when the rollback after a failure could not be offered. The class is more useful.
   if (isFailureClass(failureClass))
     return { ...shared, cause: failureClass, says: exampleText(end, failureClass), todo: TO_DO[failureClass] };
   if (isTargetCode(code)) {
@@ -48,13 +48,13 @@ function groupOf(end: EndCount): CauseGroup {
     return { ...shared, cause: code, says, todo };
   }
   const cause = code ?? "no_cause";
-  const todo = code === null ? "read the server's log of that time" : `docs/reference/errors.md explains ${code}`;
+  const todo = code === null ? "read the server's log for that time" : `see ${code} in docs/reference/errors.md`;
   return { ...shared, cause, says: exampleText(end, "no cause was recorded"), todo };
 }
 
 /** The rows of a group share their class, not their text: one text stands for itself. */
 const exampleText = ({ example, count }: EndCount, none: string): string =>
-  example === "" ? none : count === 1 ? example : `for example ${example}`;
+  example === "" ? none : count === 1 ? example : `for example: ${example}`;
 
 /** Ends that say nothing of the host itself. */
 const OF_THE_ROLLOUT = ["moved", "deleted", "aborted", "superseded", "rolled_back", "withdrawn"];

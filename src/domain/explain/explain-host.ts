@@ -1,6 +1,6 @@
 /**
- * "Why is this host not updated?" in one sentence, with what happens next and what somebody can do. Total: the first cause
- * that holds is the answer, and the last one always holds.
+ * "Why is this host not updated?" in one sentence, with what happens next and what an operator can do. The first
+ * cause that applies is the answer, and the last one always applies.
  */
 import { NEEDS_UPDATER, type CarrierKind } from "../executor/executors.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
@@ -94,11 +94,11 @@ export function explainHost(it: HostFacts): HostExplained {
 
 function ofKind({ kind, hostName, kindReason }: HostFacts): Cause {
   if (kind === "collector") return undefined;
-  const says = `${hostName} is ${kind === "updater" ? "an updater" : "no collector"} and gets no configuration or version itself: ${kindReason}`;
+  const says = `${hostName} is ${kind === "updater" ? "an updater" : "not a collector"}, so it has no desired configuration or version: ${kindReason}`;
   const todo =
     kind === "updater"
-      ? "ask about the collector that it is linked to"
-      : "let the agent accept remote configuration, if it is a collector";
+      ? "run `myrctl explain agent` for the collector that this updater is linked to"
+      : "if the agent is a collector, enable remote configuration in its supervisor";
   return { verdict: "unmanageable", says, next: null, waitsFor: kind === "updater" ? "nobody" : "person", todo };
 }
 
@@ -106,18 +106,18 @@ function ofFleet({ hostName, fleet, fleetReason, isPlanned }: HostFacts): Cause 
   if (!isPlanned)
     return {
       verdict: "unplanned",
-      says: `${hostName} is new: no planning has placed it yet`,
-      next: { what: "the next planning places it", atMs: null },
+      says: `${hostName} is new and has not been matched to a fleet yet`,
+      next: { what: "the next planning run matches the host to a fleet", atMs: null },
       waitsFor: "server",
       todo: null,
     };
   if (fleet !== null) return undefined;
   return {
     verdict: "unassigned",
-    says: `${hostName} belongs to no fleet and keeps what it has: ${fleetReason}`,
+    says: `${hostName} is not in any fleet, so it is left unchanged: ${fleetReason}`,
     next: null,
     waitsFor: "person",
-    todo: "let a fleet's selector in Git match its labels, or give it labels by an inventory entry",
+    todo: "change a fleet's selector in Git to match the host's labels, or add labels with an inventory entry",
   };
 }
 
@@ -126,22 +126,28 @@ const ofFlight = (it: HostFacts): Cause =>
 
 function ofTarget(it: HostFacts, { rollout, explained }: HostTarget, verdict: HostVerdict): HostExplained {
   const { what, next, waitsFor, todo } = explained;
-  return { verdict, says: `${gapText(it)}: in ${rollout}, ${what}`, next, waitsFor, todo };
+  return {
+    verdict,
+    says: `${gapText(it)}. ${rollout.endsWith("/0") ? "Catch-up" : "Rollout"} ${rollout}: ${what}`,
+    next,
+    waitsFor,
+    todo,
+  };
 }
 
 const SHORT = 12;
-/** What is, against what should be. */
+/** The running state, and the desired state where it differs. */
 function gapText({ hostName, version, wantedVersion, wantedConfig, configHash, chosenBy = null }: HostFacts): string {
-  const runs = `${hostName} runs ${version || "a version that it does not report"}`;
+  const runs = `${hostName} runs ${version || "an unreported version"}`;
   if (wantedVersion !== null && wantedVersion !== version)
-    return `${runs}, ${chosenBy === null ? "Git wants" : `${chosenBy} chose`} ${wantedVersion}`;
+    return `${runs} but should run ${wantedVersion}${chosenBy === null ? "" : ` (chosen by ${chosenBy})`}`;
   if (wantedConfig !== null && wantedConfig !== configHash)
-    return `${runs} with ${configText(configHash)}, Git wants ${wantedConfig.slice(0, SHORT)}`;
-  return `${runs}, as Git wants`;
+    return `${runs} with ${configText(configHash)} but should have configuration ${wantedConfig.slice(0, SHORT)}`;
+  return `${runs}, as desired`;
 }
 
 function configText(hash: string | null): string {
-  if (hash === null) return "no configuration of ours";
+  if (hash === null) return "no configuration from Myriarch";
   return hash === BASE_CONFIG.hash ? "its base configuration" : `configuration ${hash.slice(0, SHORT)}`;
 }
 
@@ -150,22 +156,22 @@ export const isAsWanted = (it: HostFacts): boolean =>
   it.renderError === null &&
   (it.wantedConfig === null || (it.configHash === it.wantedConfig && it.config.state === "applied"));
 
-/** It has what Git wants; what it does with that is another question. */
+/** The host has the desired state, but may be offline, unhealthy or drifted. */
 function ofWanted(it: HostFacts): HostExplained {
   const { uid, hostName, connected, lastSeenMs, health, drift } = it;
   const quiet = { next: null, waitsFor: "nobody", todo: null } as const;
   if (!connected)
     return {
       verdict: "offline",
-      says: `${gapText(it)}, as last heard: it is offline since ${instantText(lastSeenMs)}`,
-      next: { what: "it is compared again when it is back", atMs: null },
+      says: `${gapText(it)}, but has been offline since ${instantText(lastSeenMs)}`,
+      next: { what: "the server checks the host again when it reconnects", atMs: null },
       waitsFor: "host",
       todo: BRING_BACK,
     };
   if (!health.ok)
     return {
       verdict: "unhealthy",
-      says: `${gapText(it)}, and is not healthy: ${health.because}`,
+      says: `${gapText(it)}, but is unhealthy: ${health.because}`,
       next: null,
       waitsFor: "person",
       todo: "read the collector's log on the host",
@@ -173,10 +179,10 @@ function ofWanted(it: HostFacts): HostExplained {
   if (drift !== null && drift.length > 0)
     return {
       verdict: "drifted",
-      says: `${hostName} was sent what Git wants and runs something else: ${namesText(drift)}`,
+      says: `${hostName} has drifted from the configuration that it was sent: ${namesText(drift)}`,
       next: null,
       waitsFor: "person",
-      todo: `\`myrctl agents config ${uid} --diff\` shows both; \`myrctl agents resync ${uid}\` sends it again`,
+      todo: `run \`myrctl agents config ${uid} --diff\` to see the difference, or \`myrctl agents resync ${uid}\` to send the configuration again`,
     };
   return { verdict: "in_sync", says: gapText(it), ...quiet };
 }
@@ -191,8 +197,8 @@ const ofRendering = (it: HostFacts): Cause =>
     ? undefined
     : {
         verdict: "not_rendered",
-        says: `${it.hostName} keeps what it has, its configuration does not render: ${it.renderError}`,
-        next: { what: "it gets its configuration with the commit that mends it", atMs: null },
+        says: `${it.hostName} is left unchanged because its configuration does not render: ${it.renderError}`,
+        next: { what: "the host gets its configuration once a commit fixes the error", atMs: null },
         waitsFor: "person",
         todo: textOfCode("render_failed", it.renderError).todo,
       };
@@ -204,7 +210,7 @@ function ofWaiting(it: HostFacts): Cause {
   return ofTarget(it, target, target.isHeld ? "paused" : away ? "offline" : "waiting");
 }
 
-/** Only an end on the way to what Git wants now tells why it is not there. */
+/** A finished attempt only explains the host if it aimed at the current desired state. */
 function ofEnd(it: HostFacts): Cause {
   const { target } = it;
   if (target === null || !isTowards(it, target.goal)) return undefined;
@@ -212,7 +218,7 @@ function ofEnd(it: HostFacts): Cause {
   if (target.phase !== "cancelled" || (target.code !== null && ENDED_BY_OTHERS.includes(target.code))) return undefined;
   return ofTarget(it, target, "refused");
 }
-/** Ends of the rollout, not of this host: what the planner or the hold says of it counts more. */
+/** These codes describe the rollout, not the host. The planner's note or the block explains more. */
 const ENDED_BY_OTHERS = ["aborted", "superseded", "rolled_back", "moved", "deleted"];
 
 const isTowards = ({ wantedVersion, wantedConfig }: HostFacts, goal: HostTarget["goal"]): boolean =>
@@ -223,13 +229,13 @@ function ofLeft(it: HostFacts): Cause {
   const { code, note } = it.left;
   const known = isTargetCode(code) ? textOfCode(code, note) : undefined;
   if (code === "awaiting_first_host" && known !== undefined)
-    return { ...known, verdict: "waiting", says: `${gapText(it)}: ${known.says}` };
+    return { ...known, verdict: "waiting", says: `${gapText(it)}. Waiting: ${known.says}` };
   return {
     verdict: "left",
-    says: `${gapText(it)}: it is left as it is: ${note || known?.says || code} (${code})`,
+    says: `${gapText(it)}. Skipped: ${note || known?.says || code} (${code})`,
     next: known?.next ?? null,
     waitsFor: known?.waitsFor ?? "person",
-    todo: known === undefined ? `docs/reference/errors.md explains ${code}` : known.todo,
+    todo: known === undefined ? `see ${code} in docs/reference/errors.md` : known.todo,
   };
 }
 
@@ -238,12 +244,12 @@ const ofHold = (it: HostFacts): Cause =>
     ? undefined
     : {
         verdict: "held",
-        says: `${gapText(it)}: the change of fleet ${it.fleet ?? ""} is held, because ${it.held.because}`,
+        says: `${gapText(it)}. The change to fleet ${it.fleet ?? ""} is blocked: ${it.held.because}`,
         next: null,
         waitsFor: "person",
         todo:
           it.held.n === null
-            ? `choose a version (\`myrctl fleets versions ${it.fleet ?? ""}\`), or commit another one or allowDowngrade`
+            ? `choose a version (\`myrctl fleets versions ${it.fleet ?? ""}\`), or commit another version or \`allowDowngrade\``
             : `myrctl rollouts retry ${it.fleet ?? ""}/${it.held.n}, or commit another change`,
       };
 
@@ -259,7 +265,7 @@ function ofUpdater(it: HostFacts): Cause {
   const { says, next, waitsFor, todo } = textOfCode(it.link === "none" ? "updater_missing" : "updater_mismatch", "");
   return {
     verdict: "unmanageable",
-    says: `${gapText(it)}: its binary cannot be changed from here: ${it.linkReason || says}`,
+    says: `${gapText(it)}. The server cannot change its version: ${it.linkReason || says}`,
     next,
     waitsFor,
     todo,
@@ -271,16 +277,17 @@ function ofNothing(it: HostFacts): HostExplained {
   if (!connected)
     return {
       verdict: "offline",
-      says: `${gapText(it)}: it is offline since ${instantText(lastSeenMs)}`,
-      next: { what: "it is planned when it is back", atMs: null },
+      says: `${gapText(it)}. The host has been offline since ${instantText(lastSeenMs)}`,
+      next: { what: "the server plans the host's update when it reconnects", atMs: null },
       waitsFor: "host",
       todo: BRING_BACK,
     };
-  const trouble = config.state === "applied" || config.state === "none" ? "" : `; its configuration: ${config.text}`;
+  const trouble =
+    config.state === "applied" || config.state === "none" ? "" : `; configuration ${config.state}: ${config.text}`;
   return {
     verdict: "unplanned",
-    says: `${gapText(it)}: nothing is on its way to it now${trouble}`,
-    next: { what: "the next planning decides whether a rollout or catch-up brings it there", atMs: null },
+    says: `${gapText(it)}. No update is planned yet${trouble}`,
+    next: { what: "the next planning run assigns the host to a rollout or to catch-up", atMs: null },
     waitsFor: "server",
     todo: null,
   };

@@ -1,4 +1,4 @@
-/** Why an attempt has not begun: the first thing that keeps it, in the order in which the engine asks. */
+/** Why an attempt has not started: the first obstacle, in the order in which the engine checks them. */
 import { BRING_BACK } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
 import { instantText, isoText } from "./explain-time.ts";
@@ -8,7 +8,7 @@ import { isFinalState, isOver, type WaveState } from "../rollout/phases.ts";
 
 type Cause = Explained | undefined;
 
-/** Total: the last cause always holds. */
+/** The last cause always applies. */
 export function explainPending(at: Situation): Explained {
   return (
     ofGone(at) ??
@@ -26,21 +26,21 @@ export function explainPending(at: Situation): Explained {
 const ofGone = ({ host }: Situation): Cause =>
   host === null
     ? {
-        what: "its agent is gone",
-        next: { what: "the next planning ends it as deleted", atMs: null },
+        what: "the agent was deleted",
+        next: { what: "the next planning run cancels this target", atMs: null },
         waitsFor: "server",
         todo: null,
       }
     : undefined;
 
-/** Left behind: an end that is for good closes what waits, the others leave it to catch-up. */
+/** The rollout ended without this host. After a success, catch-up takes it. */
 function ofEnd({ rollout: { state }, host }: Situation): Cause {
   if (!isFinalState(state)) return undefined;
   const away = host !== null && !host.connected;
-  const what = `it had not begun when the rollout ended (${state})${away ? `; it is offline since ${instantText(host.lastSeenMs)}` : ""}`;
+  const what = `the rollout ended (${state}) before it updated this host${away ? `; the host has been offline since ${instantText(host.lastSeenMs)}` : ""}`;
   if (state !== "succeeded")
     return { what, next: null, waitsFor: "person", todo: "retry the rollout, or commit another change" };
-  const next = away ? "catch-up brings it there when it is back" : "catch-up brings it there";
+  const next = away ? "catch-up updates the host when it reconnects" : "catch-up updates the host";
   return { what, next: { what: next, atMs: null }, waitsFor: away ? "host" : "server", todo: away ? BRING_BACK : null };
 }
 
@@ -48,25 +48,25 @@ function ofEnding({ rollout: { ending }, attempt: { direction } }: Situation): C
   if (ending === null || direction === "back") return undefined;
   const what = {
     abort: "the rollout is being aborted",
-    supersede: "a newer change waits, and this rollout opens no more offers",
-    rollback: "the rollout goes back, and opens no more forward offers",
+    supersede: "a newer change is waiting, so this rollout makes no more offers",
+    rollback: "the rollout is rolling back and updates no more hosts",
   }[ending];
   return {
     what,
-    next: { what: "it is cancelled with the end of the rollout", atMs: null },
+    next: { what: "this target is cancelled when the rollout ends", atMs: null },
     waitsFor: "server",
     todo: null,
   };
 }
 
-/** Going back only a revoked release does not stop (rollouts, "Wanted and offered"). */
+/** Every hold but `revoked` also stops a rollback. */
 function ofHold({ rollout, attempt, ...at }: Situation): Cause {
   const holds = heldBy(rollout.holds).filter((hold) => attempt.direction === "forward" || hold !== "revoked");
   if (holds.length === 0) return undefined;
   const shown: Holds = Object.fromEntries(holds.map((hold) => [hold, rollout.holds[hold]]));
   const since = holds.map((hold) => rollout.holds[hold]?.at ?? "").toSorted()[0] ?? "";
   return {
-    what: `the rollout is paused since ${isoText(since)}: ${describeHolds(shown)}${awayNote(at.host)}`,
+    what: `the rollout has been paused since ${isoText(since)} (${describeHolds(shown)})${awayNote(at.host)}`,
     next: null,
     waitsFor: "person",
     todo: liftingOf(holds, rollout),
@@ -98,48 +98,53 @@ function ofFreeze({ rollout: { frozen = null }, host }: Situation): Cause {
 /** Not its turn yet: preparation, an approval, a window, or the waves before. */
 function ofWave(at: Situation): Cause {
   const { rollout, attempt } = at;
-  if (rollout.state === "preparing") return waiting(at, rollout.reason || "the artifacts are prepared", "server");
+  if (rollout.state === "preparing") return waiting(at, rollout.reason || "the artifacts are being prepared", "server");
   const own = rollout.waves.find(({ k }) => k === attempt.wave);
   if (own !== undefined && hasBegun(own.state))
     return rollout.state === "waiting_window" ? waiting(at, rollout.reason, "server") : undefined;
   if (rollout.kind === "catch_up" && rollout.state !== "waiting_window") return undefined;
   const { said, next } = turnOf(at);
   const shown = next === undefined ? at : { ...at, rollout: { ...rollout, next: { what: next, atMs: null } } };
-  return waiting(shown, `its wave has not begun: ${said}`, rollout.state === "waiting_approval" ? "person" : "server");
+  return waiting(
+    shown,
+    `the host's wave has not started: ${said}`,
+    rollout.state === "waiting_approval" ? "person" : "server",
+  );
 }
 
-/** Whose turn it is instead; `next` where the rollout's own says less. */
+/** What the rollout is doing instead. `next` is set where it is more specific than the rollout's. */
 function turnOf({ rollout: { state, reason, waves } }: Situation): { said: string; next?: string } {
   if (state === "waiting_window") return { said: reason };
   const current = waves.find((wave) => !isOver(wave.state));
-  if (current === undefined) return { said: "every wave has ended, and none took it", next: "the rollout ends" };
+  if (current === undefined)
+    return { said: "all waves have ended, and none included this host", next: "the rollout ends" };
   const { name } = current;
-  if (state === "waiting_approval") return { said: `wave ${name} waits for an approval` };
-  if (state === "baking") return { said: `wave ${name} bakes before the next one starts` };
+  if (state === "waiting_approval") return { said: `wave ${name} is waiting for approval` };
+  if (state === "baking") return { said: `wave ${name} is baking` };
   if (!hasBegun(current.state)) return { said: `wave ${name} is about to start`, next: `wave ${name} starts` };
-  return { said: `wave ${name} runs before it`, next: `wave ${name} ends` };
+  return { said: `wave ${name} is still running`, next: `wave ${name} ends` };
 }
 
 const hasBegun = (state: WaveState): boolean => state === "running" || state === "baking" || state === "ended";
 
 function waiting({ rollout, host }: Situation, what: string, waitsFor: "person" | "server"): Explained {
-  const next = rollout.next ?? { what: "the rollout goes on", atMs: null };
+  const next = rollout.next ?? { what: "the rollout continues", atMs: null };
   const todo = waitsFor === "person" ? `approve the wave: myrctl rollouts approve ${rollout.fleet}/${rollout.n}` : null;
   return { what: `${what}${awayNote(host)}`, next, waitsFor, todo };
 }
 
 const awayNote = (host: Situation["host"]): string =>
-  host === null || host.connected ? "" : `; the host is offline too, since ${instantText(host.lastSeenMs)}`;
+  host === null || host.connected ? "" : `; the host has also been offline since ${instantText(host.lastSeenMs)}`;
 
 /** A wave that has ended left it behind: catch-up takes it after this rollout. */
 function ofOffline({ host, attempt, rollout }: Situation): Cause {
   if (host === null || host.connected) return undefined;
   const own = rollout.waves.find(({ k }) => k === attempt.wave);
   const isLeft = attempt.direction === "forward" && own?.state === "ended";
-  const what = `it is offline since ${instantText(host.lastSeenMs)}${isLeft ? `; wave ${own.name} ended without it` : ""}`;
+  const what = `the host has been offline since ${instantText(host.lastSeenMs)}${isLeft ? `; wave ${own.name} ended without it` : ""}`;
   const next = isLeft
-    ? "when it is back, catch-up brings it there after this rollout"
-    : "it is offered when it returns";
+    ? "catch-up updates the host after this rollout, once the host reconnects"
+    : "the host gets the offer when it reconnects";
   return { what, next: { what: next, atMs: null }, waitsFor: "host", todo: BRING_BACK };
 }
 
@@ -155,34 +160,34 @@ function ofBackoff({ attempt: { notBeforeMs, error }, target, nowMs }: Situation
     };
   const what =
     error === ""
-      ? "its artifact is not ready, or its updater is not connected"
-      : `the host waits out its backoff: ${error}`;
+      ? "the artifact is not ready, or the host's updater is not connected"
+      : `the host is backing off after a failure: ${error}`;
   return {
     what,
-    next: { what: "it is offered again", atMs: notBeforeMs },
+    next: { what: "the server tries the offer again", atMs: notBeforeMs },
     waitsFor: error === "" ? "server" : "host",
     todo: null,
   };
 }
 
-/** Lost while its wave runs: it is not offered what it could not download. */
+/** The archive became unavailable during the wave. A host is never offered what it cannot download. */
 function ofArtifact({ host, rollout: { artifacts = null } }: Situation): Cause {
   if (host?.isArtifactLost !== true) return undefined;
   const note = artifacts?.lost === true ? artifacts : null;
   return {
-    what: `its archive cannot be downloaded now: ${note?.says ?? "no depot that answers has it"}`,
-    next: { what: note?.next ?? "a depot has it again", atMs: null },
+    what: `the archive is unavailable: ${note?.says ?? "no reachable depot has it"}`,
+    next: { what: note?.next ?? "the archive becomes available on a depot", atMs: null },
     waitsFor: "server",
-    todo: "`myrctl depots status` names the depots that do not answer; upload the release again if it was uploaded",
+    todo: "run `myrctl depots status` to find unreachable depots; if the release was uploaded, upload it again",
   };
 }
 
 const ofSlot = (at: Situation): Explained => ({
   what:
     at.attempt.direction === "back"
-      ? `it goes back to ${goalText(at)} when the waves after its own are back and a slot is free`
-      : "its wave has begun; it waits for a free slot (the policy's maxConcurrent and spacing), after any first configurations",
-  next: { what: "it is offered when a host before it has ended", atMs: null },
+      ? `the host is waiting to roll back to ${goalText(at)}; later waves roll back first, and it needs a free slot`
+      : "the wave has started and the host is waiting for a free slot (see maxConcurrent and spacing in the policy); first configurations have priority",
+  next: { what: "the host gets the offer when an earlier host finishes", atMs: null },
   waitsFor: "server",
   todo: null,
 });

@@ -1,4 +1,4 @@
-/** What an explanation of a target is made from, and what it says. Times in ms since 1970, hashes hexadecimal. */
+/** The inputs and the result of explaining a target. Times in ms since 1970, hashes hexadecimal. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
@@ -8,9 +8,9 @@ import type { Direction, Ending, Part, Phase, RolloutState, WaveState } from "..
 
 export type WaitsFor = "host" | "person" | "server" | "nobody";
 export type Explained = {
-  /** Where it is and why. */
+  /** The current state and its cause. */
   what: string;
-  /** What happens next, and the moment if one is known; null: nothing happens any more, or only a person moves it. */
+  /** What happens next and when. Null: nothing happens automatically. */
   next: { what: string; atMs: number | null } | null;
   waitsFor: WaitsFor;
   /** What an operator can do about it; null: nothing is needed. */
@@ -31,7 +31,7 @@ export type ExplainRollout = {
   healthWaitMs: number;
   /** False: `rollback` would be refused. */
   canRollBack?: boolean;
-  /** What keeps it from its artifacts. */
+  /** Why its artifacts are not ready. */
   artifacts?: ArtifactsNote | null;
   /** The freeze that stops its new offers. */
   frozen?: Frozen | null;
@@ -82,7 +82,7 @@ export type Situation = {
     connected: boolean;
     lastSeenMs: number;
     version: string;
-    /** Nobody who answers has the archive that it needs. */
+    /** No reachable depot has the archive that it needs. */
     isArtifactLost?: boolean;
     /** As its supervisor reported last. */
     healthy?: boolean;
@@ -101,7 +101,7 @@ const wantedConfig = ({ target, attempt: { direction } }: Situation): string | n
 export const configBeforeText = ({ target, attempt }: Situation): string =>
   (target.fromConfig ?? attempt.fallbackConfig) === BASE_CONFIG.hash
     ? "its base configuration"
-    : "the configuration before";
+    : "the previous configuration";
 
 /** What the attempt brings the host to, in words: all of it, or one part. */
 export function goalText(at: Situation, part?: Part): string {
@@ -112,5 +112,5 @@ export function goalText(at: Situation, part?: Part): string {
     ...(config === null ? [] : [`configuration ${config.slice(0, SHORT)}`]),
   ];
   if (parts.length > 0) return parts.join(" with ");
-  return at.attempt.direction === "back" ? "what it had before" : "the new state";
+  return at.attempt.direction === "back" ? "its previous state" : "the new state";
 }

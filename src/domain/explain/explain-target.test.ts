@@ -321,7 +321,7 @@ describe("over the whole union", () => {
 test("a hold shows who, since when and why, whatever it is", () => {
   for (const hold of HOLDS)
     expect(explainTarget(at("pending", pausedBy(hold, "ada", "because"))).what).toMatch(
-      /paused since 2026-11-29 02:14:07Z: .*because$/,
+      /paused since 2026-11-29 02:14:07 UTC \(.*because\)$/,
     );
 });
 

@@ -1,6 +1,6 @@
 /**
- * A target in sentences: where it is and why, what happens next and when, or whom it waits for (decisions, "Waves and
- * targets": every target that is not final shows all of them). Total over phases; the situation decides inside each.
+ * Explains a target. Every unfinished target shows its state, the cause, what happens next and when, and what it waits
+ * for. There is one rule per phase.
  */
 import { describeEnd } from "./explain-end.ts";
 import { explainPending } from "./explain-pending.ts";
@@ -12,7 +12,7 @@ import { isFinalState, type Phase } from "../rollout/phases.ts";
 /** What this phase waits for, or why it ended so. */
 export const explainTarget = (at: Situation): Explained => EXPLAIN[at.attempt.phase](at);
 
-/** A worker looks every few seconds; a deadline that passed longer ago was seen by nobody. */
+/** Workers poll every few seconds, so a deadline this old means that none is running. */
 const OVERDUE_MS = 60_000;
 
 const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
@@ -21,38 +21,44 @@ const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
     at.attempt.part === "config"
       ? flight(
           at,
-          `${goalText(at, "config")} is offered; the collector has not answered yet`,
-          "the collector applies it",
+          `${goalText(at, "config")} was offered; the collector has not responded yet`,
+          "the collector applies the configuration",
         )
       : (handedOver(at) ??
         flight(
           at,
-          `${goalText(at, "package")} is offered; the host's updater has not begun yet`,
-          "the updater begins to download",
+          `${goalText(at, "package")} was offered; the host's updater has not started yet`,
+          "the updater starts the download",
         )),
-  downloading: (at) => flight(at, `the host downloads ${goalText(at, "package")}`, "it verifies the archive"),
+  downloading: (at) =>
+    flight(at, `the host is downloading ${goalText(at, "package")}`, "the host verifies the archive"),
   verifying: (at) =>
     flight(
       at,
-      `the host verifies checksum, signature and version of ${goalText(at, "package")}`,
-      "it stops the supervisor and activates it",
+      `the host is verifying the checksum, signature and version of ${goalText(at, "package")}`,
+      "the host stops the supervisor and installs the new version",
     ),
   installing: (at) =>
     flight(
       at,
-      `the host has stopped its supervisor and activates ${goalText(at, "package")}`,
-      "it starts the supervisor again",
+      `the host has stopped the supervisor and is installing ${goalText(at, "package")}`,
+      "the host restarts the supervisor",
     ),
   restarting: (at) =>
-    flight(at, `the host starts its supervisor with ${goalText(at, "package")}`, "it checks the collector's health"),
+    flight(
+      at,
+      `the host is restarting the supervisor with ${goalText(at, "package")}`,
+      "the host checks the collector's health",
+    ),
   health_check: (at) =>
     flight(
       at,
-      `the host checks the health of ${goalText(at, "package")}`,
-      "the collector reports it here, or the host goes back by itself",
+      `the host is checking the health of ${goalText(at, "package")}`,
+      "the collector reports the version, or the host rolls back automatically",
     ),
   rolling_back: explainRollingBack,
-  applying: (at) => flight(at, `the collector applies ${goalText(at, "config")}`, "it reports whether that worked"),
+  applying: (at) =>
+    flight(at, `the collector is applying ${goalText(at, "config")}`, "the collector reports the result"),
   health_wait: explainHealthWait,
   succeeded: describeEnd,
   failed: describeEnd,
@@ -68,16 +74,24 @@ function handedOver(at: Situation): Explained | undefined {
   const goal = goalText(at, "package");
   const trouble = error === "" ? "" : `; ${error}`;
   if (state === "waiting") {
-    const doing = `${goal} is to be handed over by the executor ${executor}${trouble}`;
-    return { ...flight(at, doing, "it is handed over", "if not it ends as failed (executor)"), waitsFor: "server" };
+    const doing = `${goal} is waiting to be sent to executor ${executor}${trouble}`;
+    return {
+      ...flight(at, doing, "the executor receives the request", "otherwise the attempt fails (executor)"),
+      waitsFor: "server",
+    };
   }
-  const by = job === null ? `the executor ${executor} has taken it` : `job ${job} of ${executor} is to install it`;
-  const doing = `${by}${status === null ? "" : `, last seen ${status}`}${trouble}; the collector does not report ${goal} yet`;
-  return flight(at, doing, `the collector reports ${goal}`, "if not it ends as a timeout");
+  const by = job === null ? `executor ${executor} accepted the request` : `job ${job} of ${executor} was launched`;
+  const doing = `${by}${status === null ? "" : `, last status ${status}`}${trouble}; the collector does not report ${goal} yet`;
+  return flight(at, doing, `the collector reports ${goal}`, "otherwise the attempt times out");
 }
 
-/** The host is at work: its deadline is the latest moment at which this changes. */
-function flight(at: Situation, doing: string, then: string, late = "without progress it ends as a timeout"): Explained {
+/** An attempt in progress. It changes by its deadline at the latest. */
+function flight(
+  at: Situation,
+  doing: string,
+  then: string,
+  late = "without progress, the attempt times out",
+): Explained {
   const { deadlineMs } = at.attempt;
   const what = `${doing}${notesOf(at)}`;
   if (deadlineMs !== null && at.nowMs > deadlineMs + OVERDUE_MS) return overdue(what, deadlineMs);
@@ -86,43 +100,48 @@ function flight(at: Situation, doing: string, then: string, late = "without prog
 }
 
 const overdue = (what: string, deadlineMs: number): Explained => ({
-  what: `${what}; its deadline was ${instantText(deadlineMs)} and no worker has judged it`,
-  next: { what: "a worker judges it as soon as one runs", atMs: null },
+  what: `${what}; the deadline passed at ${instantText(deadlineMs)}, but no worker has processed it`,
+  next: { what: "a worker processes the attempt as soon as one is running", atMs: null },
   waitsFor: "server",
-  todo: "see that a worker runs and reaches Temporal and the database",
+  todo: "check that a worker is running and can reach Temporal and the database",
 });
 
 /** Whatever else an operator must know of a host in flight. */
 function notesOf({ host, rollout, attempt }: Situation): string {
   const notes = [
     host === null
-      ? "its agent is gone"
+      ? "the agent was deleted"
       : host.connected
         ? ""
-        : `the collector is offline since ${instantText(host.lastSeenMs)}`,
-    attempt.code === "moved" ? "the host belongs to another fleet now" : "",
+        : `the collector has been offline since ${instantText(host.lastSeenMs)}`,
+    attempt.code === "moved" ? "the host moved to another fleet" : "",
     isFinalState(rollout.state)
-      ? `the rollout has ended (${rollout.state}); what the host has begun is recorded to its end`
+      ? `the rollout has ended (${rollout.state}), but this attempt is tracked until it finishes`
       : isHeld(rollout.holds)
-        ? `the rollout is held (${describeHolds(rollout.holds)}); what the host has begun it finishes`
+        ? `the rollout is paused (${describeHolds(rollout.holds)}), but this attempt continues`
         : "",
   ].filter((note) => note !== "");
   return notes.length === 0 ? "" : `; ${notes.join("; ")}`;
 }
 
-/** With a class the server takes it back after a failure; without one the updater does so by itself. */
+/** With a failure class, the server is reverting the change. Without one, the updater is rolling back. */
 function explainRollingBack(at: Situation): Explained {
   const { attempt, target } = at;
   if (attempt.failureClass === null)
     return flight(
       at,
-      `the host goes back to ${target.fromVersion ?? "what it ran before"} by itself`,
-      "it reports why",
+      `the host is rolling back automatically to ${target.fromVersion ?? "its previous version"}`,
+      "the host reports the cause",
     );
-  const version = `version ${target.fromVersion ?? "before"}${attempt.paired === true ? ` with ${configBeforeText(at)}` : ""}`;
+  const version = `${target.fromVersion ?? "the previous version"}${attempt.paired === true ? ` with ${configBeforeText(at)}` : ""}`;
   const what = attempt.part === "package" ? version : configBeforeText(at);
-  const doing = `it failed (${attempt.error || attempt.failureClass}) and is taken back: ${what} is offered again`;
-  return flight(at, doing, "the collector reports it and is healthy", "if not it ends as failed (rollback_failed)");
+  const doing = `the update failed (${attempt.error || attempt.failureClass}), and the server is reverting the host to ${what}`;
+  return flight(
+    at,
+    doing,
+    "the collector reports its previous state and is healthy",
+    "otherwise the attempt fails (rollback_failed)",
+  );
 }
 
 /** The collector's own report counts, and health without a break. */
@@ -130,29 +149,32 @@ function explainHealthWait(at: Situation): Explained {
   const { attempt, host, rollout, nowMs } = at;
   const goal = goalText(at);
   if (host === null || !host.connected) {
-    const shown = `${goal} is there, and the collector is silent: the health wait stands still`;
-    return flight(at, shown, "the collector reports again", "silent until then it ends as no_data");
+    const shown = `the host has ${goal}, but the collector is not reporting, so the health wait is suspended`;
+    return flight(at, shown, "the collector reports again", "otherwise the attempt fails (no_data)");
   }
   const version = wantedVersion(at);
   if (version !== null && host.version !== version)
     return flight(
       at,
-      `the host has ${version}, the collector still reports ${host.version || "no version"}`,
-      `it reports ${version}`,
+      `the host installed ${version}, but the collector still reports ${host.version || "no version"}`,
+      `the collector reports ${version}`,
     );
   if (attempt.healthFromMs === null)
     return flight(
       at,
-      `the collector reports ${goal} and is not healthy yet`,
-      `it is healthy for ${lengthText(rollout.healthWaitMs)}`,
-      "if not it ends as failed (health)",
+      `the collector reports ${goal} but is not healthy yet`,
+      `the collector stays healthy for ${lengthText(rollout.healthWaitMs)}`,
+      "otherwise the attempt fails (health)",
     );
   const doneMs = attempt.healthFromMs + rollout.healthWaitMs;
-  const what = `the collector reports ${goal} and is healthy since ${instantText(attempt.healthFromMs)}${notesOf(at)}`;
+  const what = `the collector reports ${goal} and has been healthy since ${instantText(attempt.healthFromMs)}${notesOf(at)}`;
   if (nowMs > doneMs + OVERDUE_MS) return overdue(what, doneMs);
   return {
     what,
-    next: { what: `it has succeeded when it stayed so for ${lengthText(rollout.healthWaitMs)}`, atMs: doneMs },
+    next: {
+      what: `the attempt succeeds once the collector has been healthy for ${lengthText(rollout.healthWaitMs)}`,
+      atMs: doneMs,
+    },
     waitsFor: "host",
     todo: null,
   };

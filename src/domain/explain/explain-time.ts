@@ -1,12 +1,15 @@
-/** Instants and lengths in sentences for people; always UTC, never a locale. */
+/** Times and durations for sentences. Always UTC, never a locale. */
 import { DateTime } from "luxon";
 
-/** `2026-11-29 02:14:07Z`, as every list shows it. */
+/** For example `2026-11-29 02:14:07 UTC`. */
 export const instantText = (ms: number): string =>
-  DateTime.fromMillis(ms, { zone: "utc" }).toFormat("yyyy-MM-dd HH:mm:ss'Z'");
+  DateTime.fromMillis(ms, { zone: "utc" }).toFormat("yyyy-MM-dd HH:mm:ss 'UTC'");
 
-/** The same of an instant as rows have it. */
-export const isoText = (iso: string): string => instantText(DateTime.fromISO(iso).toMillis());
+/** The same for an RFC 3339 time. A text that is not one is returned unchanged. */
+export const isoText = (iso: string): string => {
+  const time = DateTime.fromISO(iso, { zone: "utc" });
+  return time.isValid ? instantText(time.toMillis()) : iso;
+};
 
 const UNITS = [
   ["d", 86_400_000],

@@ -1,4 +1,4 @@
-/** What a commit says of one host: the fleet object, the frame of its version, what renders, and the labels that matched. */
+/** What a commit says of one host: the fleet object, its version rule, the objects that render its configuration, and the labels that matched. */
 import { isSecretKey, MASK } from "../agents/redact-config.ts";
 import type { FleetAgent } from "../fleet/agent.ts";
 import { identifier } from "../fleet/assign.ts";
@@ -61,8 +61,8 @@ function versionText({ spec: { version } }: Fleet): string | null {
   if (version.target !== undefined) return `target ${version.target} of ${version.distribution}`;
   const { choice } = version;
   if (choice === undefined) return null;
-  const frame = choice.range ?? `one of ${(choice.list ?? []).join(", ")}`;
-  return `the default ${choice.default} of its choice (${frame}) of ${version.distribution}`;
+  const allowed = choice.range ?? `one of ${(choice.list ?? []).join(", ")}`;
+  return `default ${choice.default} of ${version.distribution} (allowed: ${allowed})`;
 }
 
 function labelTexts(
@@ -73,7 +73,7 @@ function labelTexts(
   const has = (key: string): string =>
     Object.hasOwn(labels, key)
       ? `the host has ${key}=${isSecretKey(key) ? MASK : (labels[key] ?? "")} (${from(key)})`
-      : `the host has no ${key}`;
+      : `the host has no label ${key}`;
   const exact = Object.entries(selector.matchLabels ?? {}).map(([key, value]) => `${key} = ${value}: ${has(key)}`);
   const conditions = (selector.matchExpressions ?? []).map(({ key, operator, values }) => {
     const wanted = values === undefined ? "" : ` ${values.join(", ")}`;

@@ -1,9 +1,9 @@
 /**
- * From what runs on a host back to where it comes from: binary → artifact → signature → release → version source → rollout
- * and attempt → commit → file, line, object; and the same for its configuration. What is not known is said, never guessed.
+ * Traces what a host runs to its origin: binary → artifact → signature → release → version source → rollout and attempt →
+ * commit → file, line and object, and the same for its configuration. A missing link is reported, never guessed.
  */
 import type { GitTrail, ObjectName } from "./explain-trail.ts";
-import { instantText } from "./explain-time.ts";
+import { isoText, instantText } from "./explain-time.ts";
 import { isFinalState, type Direction, type Phase, type RolloutState } from "../rollout/phases.ts";
 
 export const WALK_STEPS = [
@@ -71,8 +71,7 @@ export type WalkFacts = {
 };
 
 /**
- * The attempt that says where the host is: in flight, else waiting in a rollout that goes on, else what came last (an end, or
- * a wave that left it behind).
+ * The attempt that describes the host now: one in progress, else one pending in an active rollout, else the most recent.
  */
 export function currentAttempt(attempts: readonly HostAttempt[]): HostAttempt | undefined {
   const open = attempts.filter(({ finishedMs }) => finishedMs === null);
@@ -98,12 +97,12 @@ export function walkVersion(it: WalkFacts): WalkLine[] {
   if (version === "") return [line("running", `${hostName} reports no version`)];
   const running = line(
     "running",
-    `${hostName} runs ${distribution} ${version} on ${platform}, as its collector reports`,
+    `${hostName} runs ${distribution} ${version} on ${platform} (reported by the collector)`,
   );
   const { firstInstalled: first = null } = it;
   const origin =
     first === null
-      ? [...originLines(it, broughtVersion), ...versionObject(broughtVersion)]
+      ? [...originLines(broughtVersion), ...versionObject(broughtVersion)]
       : [line("rollout", `first install for fleet ${first.fleet}, at ${instantText(first.atMs)}`)];
   return [running, ...artifactLines(it, artifact), ...origin];
 }
@@ -113,16 +112,16 @@ function artifactLines({ distribution, version, platform }: WalkFacts, artifact:
     return [
       line(
         "artifact",
-        `the server has no record of an archive of ${distribution} ${version} for ${platform}: it came from elsewhere, and there is no signed way back to it`,
+        `not installed from this server: it has no signed archive of ${distribution} ${version} for ${platform}, so it cannot roll a host back to this version`,
       ),
     ];
   const { fileName, sha256, state, verification, sourceUrl, revokedReason } = artifact;
-  const digest = sha256 === null ? "its digest is not known yet" : `SHA-256 ${sha256}`;
+  const digest = sha256 === null ? "digest not known yet" : `SHA-256 ${sha256}`;
   const signature =
     verification === null
-      ? "no signature of it has been verified here"
-      : `signed by ${verification.identity} (issuer ${verification.issuer}), log index ${verification.logIndex}, at ${verification.signedAt.join(", ") || "a moment that the record does not give"}`;
-  const revoked = revokedReason === null ? "" : `; revoked: ${revokedReason || "without a reason"}`;
+      ? "not verified by this server"
+      : `signed by ${verification.identity} (issuer ${verification.issuer}), log index ${verification.logIndex}, at ${verification.signedAt.map(isoText).join(", ") || "an unknown time"}`;
+  const revoked = revokedReason === null ? "" : `; revoked: ${revokedReason || "no reason given"}`;
   return [
     line("artifact", `${fileName}, ${digest}, ${STATES[state]}`),
     line("signature", signature),
@@ -132,23 +131,23 @@ function artifactLines({ distribution, version, platform }: WalkFacts, artifact:
 const STATES: Record<WalkArtifact["state"], string> = {
   verified: "verified",
   fetching: "not verified yet",
-  failed: "could not be had",
-  removed: "verified once; the depots keep it no longer",
+  failed: "could not be fetched or verified",
+  removed: "verified, since removed from the depots",
 };
 
 /** Rollout, attempt and approvals, then the commit. */
-function originLines({ hostName }: WalkFacts, brought: Brought | null): WalkLine[] {
+function originLines(brought: Brought | null): WalkLine[] {
   if (brought === null)
-    return [line("rollout", `no rollout that is kept here brought it: ${hostName} had it before, or got it by hand`)];
+    return [line("rollout", "none on record; the host already had it, or it was installed outside Myriarch")];
   const { fleet, n, kind, attempt, wave, phase, finishedMs, trail, commit, approvals } = brought;
   const name = kind === "catch_up" ? `catch-up of ${fleet}` : `rollout ${fleet}/${n}`;
   const where = kind === "catch_up" || wave === null ? "" : `, wave ${wave + 1}`;
-  const ended = finishedMs === null ? `${phase} now` : `${phase} at ${instantText(finishedMs)}`;
-  const by = trail === null ? "; the revision is not kept any more" : ` "${trail.subject}" by ${trail.author}`;
+  const ended = finishedMs === null ? `currently ${phase}` : `${phase} at ${instantText(finishedMs)}`;
+  const by = trail === null ? " (revision no longer stored)" : ` "${trail.subject}" by ${trail.author}`;
   return [
     line("rollout", `${name}${where}, attempt ${attempt}: ${ended}`),
     ...approvals.map(({ principal, at, reason }) =>
-      line("approval", `${principal} at ${at}${reason === "" ? "" : `: ${reason}`}`),
+      line("approval", `${principal} at ${isoText(at)}${reason === "" ? "" : `: ${reason}`}`),
     ),
     line("commit", `${commit}${by}`),
   ];
@@ -159,24 +158,24 @@ const objectText = ({ kind, name, at }: ObjectName): string => `${kind} ${name} 
 function versionObject(brought: Brought | null): WalkLine[] {
   const trail = brought?.trail ?? null;
   if (trail === null) return [];
-  const source = trail.version === null ? "the fleet object gives no version in that commit" : `Git: ${trail.version}`;
+  const source = trail.version === null ? "the Fleet sets no version in that commit" : `Git: ${trail.version}`;
   const chosen = brought?.chosen ?? null;
-  const by = chosen === null ? "" : `chosen by ${chosen.by} at ${chosen.at}: ${chosen.reason}; `;
+  const by = chosen === null ? "" : `chosen by ${chosen.by} at ${isoText(chosen.at)}: ${chosen.reason}; `;
   return [line("version_source", by + source), line("object", objectText(trail.fleet))];
 }
 
 export function walkConfig(it: WalkFacts): WalkLine[] {
   const { hostName, configHash, broughtConfig } = it;
-  if (configHash === null) return [line("running", `${hostName} has no configuration of ours`)];
+  if (configHash === null) return [line("running", `${hostName} has no configuration from Myriarch`)];
   const running = line("running", `${hostName} has configuration ${configHash}`);
   const trail = broughtConfig?.trail ?? null;
-  if (trail === null) return [running, ...originLines(it, broughtConfig)];
+  if (trail === null) return [running, ...originLines(broughtConfig)];
   const objects = [...trail.blueprints, trail.fleet, ...(trail.inventory === null ? [] : [trail.inventory])];
   const labels =
-    trail.labels.length === 0 ? ["the fleet's selector is empty: it matches every collector"] : trail.labels;
+    trail.labels.length === 0 ? ["the fleet's selector is empty, so it matches every collector"] : trail.labels;
   return [
     running,
-    ...originLines(it, broughtConfig),
+    ...originLines(broughtConfig),
     ...objects.map((object) => line("rendered_from", objectText(object))),
     ...labels.map((label) => line("label", label)),
   ];

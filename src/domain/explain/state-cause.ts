@@ -1,4 +1,4 @@
-/** Who or what brought a rollout into its state, and whom it waits for (ui: "since, why, next, when" of each non-final thing). */
+/** Who or what brought a rollout into its state, and what it waits for. */
 import { heldBy, isHeld, type HoldEntry, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type RolloutState } from "../rollout/phases.ts";
 
@@ -24,7 +24,7 @@ export const waitsForOf = (state: RolloutState): WaitsFor => WAITS[state];
 
 type Standing = { state: RolloutState; holds: Holds; endedBy: HoldEntry | null };
 
-/** Null: nobody, it went by itself. Of several holds the first one that was set. */
+/** Null for an automatic change. With several holds, the earliest one counts. */
 export function broughtBy({ state, holds, endedBy }: Standing): string | null {
   if (state === "paused" || (isHeld(holds) && !isFinalState(state))) {
     const set = heldBy(holds)

@@ -41,11 +41,11 @@ export type Chosen = { release: Release; stop?: Status } | { release: null; stop
 export function chooseRelease(fleet: FleetFacts): Chosen {
   const { name, desired, executor } = fleet;
   if (desired === undefined)
-    return nothing("no_version", `Fleet ${name} manages configuration only and names no collector version.`);
+    return nothing("no_version", `Fleet ${name} manages configuration only and sets no collector version.`);
   if (executor.carrier !== "updater")
     return nothing(
       "unsupported",
-      `Fleet ${name} is updated by executor ${executor.name}, which installs no first collector.`,
+      `Fleet ${name} is updated by executor ${executor.name}, which does not support first installs.`,
     );
   // An unplanned commit looks like a settled one, and its version would skip the waves.
   // Under a former name a rollout may still have to end, and its stop is not known here yet.
@@ -80,7 +80,7 @@ function whyFleetStops({ name, isRestoring, held, catchUp }: FleetFacts): string
   if (catchUp.ending !== null) return `The catch-up ${name}/0 is being aborted.`;
   // That hold is about the desired release. The chosen one is checked by itself.
   const holds = withoutHold(catchUp.holds, "revoked");
-  return isHeld(holds) ? `The catch-up ${name}/0 is stopped (${describeHolds(holds)}).` : undefined;
+  return isHeld(holds) ? `The catch-up ${name}/0 is paused (${describeHolds(holds)}).` : undefined;
 }
 
 function whyRolloutStops({ name, newest }: FleetFacts, version: string, isGood: boolean): string | undefined {
@@ -91,6 +91,6 @@ function whyRolloutStops({ name, newest }: FleetFacts, version: string, isGood: 
   if (hasFailed(newest)) return `${rollout} ended as ${newest.state}.`;
   if (isFinalState(newest.state)) return undefined;
   if (newest.ending !== null) return `${rollout} is ending (${newest.ending}).`;
-  if (isHeld(newest.holds)) return `${rollout} is stopped (${describeHolds(newest.holds)}).`;
+  if (isHeld(newest.holds)) return `${rollout} is paused (${describeHolds(newest.holds)}).`;
   return newest.needsApproval && !isGood ? `${rollout} has a wave that is not approved yet.` : undefined;
 }

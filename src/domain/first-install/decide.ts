@@ -85,7 +85,10 @@ function followOffer(host: HostFacts, offer: NonNullable<HostFacts["offer"]>, go
 const isStillWanted = (version: string, { release, stop }: Goal): boolean =>
   stop === undefined && release?.version === version;
 
-const QUEUED: Status = { state: "queued", message: "The host waits for other first installs of its fleet to end." };
+const QUEUED: Status = {
+  state: "queued",
+  message: "The host is waiting for other first installs in its fleet to finish.",
+};
 
 function begin({ failure, connected, collector }: HostFacts, goal: Goal, hasSlot: boolean, nowMs: number): Step {
   if (goal.release === null) return { status: goal.stop, failure };

@@ -45,13 +45,13 @@ const ADVICE: Record<FirstInstallState, Advice> = {
     verdict: "unmanageable",
     waitsFor: "person",
     next: null,
-    todo: "Remove the cause, or install a collector on the host yourself.",
+    todo: "Fix the cause, or install a collector on the host yourself.",
   },
   blocked: {
     verdict: "held",
     waitsFor: "person",
     next: null,
-    todo: "Resume, approve or retry what is stopped, or commit another version.",
+    todo: "Resume, approve or retry the stopped rollout, or commit another version.",
   },
   waiting_for_archive: {
     verdict: "waiting",

@@ -1,4 +1,5 @@
-/** What a notification says: one line, what to do about it, and where to look. One rule per kind: without one it does not compile. */
+/** The text of each kind of notification: a title, what to do, and a link. A kind without a rule does not compile. */
+import { isoText } from "../explain/explain-time.ts";
 import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
 
@@ -22,18 +23,18 @@ type Rules = { readonly [K in NotificationKind]: (data: NotificationData[K]) => 
 
 const RULES: Rules = {
   invalid_revision: ({ commit, errors, first }) => ({
-    title: `Commit ${short(commit)} was refused: ${plural(errors, "error")}${first === null ? "" : `, first ${first}`}`,
-    todo: "The revision before it stays in force. `myrctl gitops issues` names every error; push a commit that mends them.",
+    title: `Commit ${short(commit)} was rejected: ${plural(errors, "error")}${first === null ? "" : `; the first is ${first}`}`,
+    todo: "The previous revision stays applied. Run `myrctl gitops issues` to list the errors, then push a fix.",
     path: "/#/git",
   }),
   approval_needed: ({ fleet, n, wave, people, until }) => ({
-    title: `Rollout ${n} of fleet ${fleet}: wave ${wave} waits for ${people === 2 ? "two people who approve" : "an approval"}`,
-    todo: `\`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : `, before ${until}: then it pauses`}.`,
+    title: `Rollout ${n} of fleet ${fleet}: wave ${wave} is waiting for ${people === 2 ? "approval from two people" : "approval"}`,
+    todo: `Run \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${isoText(until)}, or the rollout pauses`}.`,
     path: rolloutPath({ fleet, n }),
   }),
   threshold_reached: ({ fleet, n, reason, action }) => ({
     title: `Rollout ${n} of fleet ${fleet} ${THRESHOLD[action]}: ${reason}`,
-    todo: `\`myrctl rollouts show ${fleet}/${n}\` groups the failures by cause. ${AFTER_THRESHOLD[action]}`,
+    todo: `Run \`myrctl rollouts show ${fleet}/${n}\` to see the failures by cause. ${AFTER_THRESHOLD[action]}`,
     path: rolloutPath({ fleet, n }),
   }),
   rollout_paused: ({ fleet, n, reason }) => ({
@@ -41,17 +42,18 @@ const RULES: Rules = {
     todo: `Check it with \`myrctl rollouts show ${fleet}/${n}\`, then resume or abort it.`,
     path: rolloutPath({ fleet, n }),
   }),
-  rollout_succeeded: (end) => ended(end, "succeeded", "Nothing has to be done; failed hosts, if any, are named there."),
+  rollout_succeeded: (end) =>
+    ended(end, "succeeded", "No action is needed. The rollout's page lists any failed hosts."),
   rollout_failed: (end) => ended(end, "failed", WHY_AND_AGAIN),
   rollout_rolled_back: (end) => ended(end, "was rolled back", WHY_AND_AGAIN),
   rollout_aborted: (end) => ended(end, "was aborted", WHY_AND_AGAIN),
   change_held: ({ fleet, n, because }) => ({
-    title: `Fleet ${fleet} holds its change: ${because}`,
-    todo: `Hosts differ from Git until somebody decides: ${n === null ? "" : `\`myrctl rollouts retry ${fleet}/${n}\`, or `}a commit that changes what the fleet should have.`,
+    title: `The change to fleet ${fleet} is blocked: ${because}`,
+    todo: `Hosts differ from Git until you ${n === null ? "" : `run \`myrctl rollouts retry ${fleet}/${n}\` or `}commit another change for the fleet.`,
     path: fleetPath(fleet),
   }),
   freeze_started: ({ fleet, by, reason, until }) => ({
-    title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${until}`}: ${reason}`,
+    title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${isoText(until)}`}: ${reason}`,
     todo: `No new update starts. Rollbacks, reverts and first configurations still pass. To lift the freeze, ${liftText({ fleet, policy: null })}`,
     path: fleet === null ? "/" : fleetPath(fleet),
   }),
@@ -61,77 +63,82 @@ const RULES: Rules = {
     path: fleet === null ? "/" : fleetPath(fleet),
   }),
   choice_dropped: ({ fleet, version, by, because }) => ({
-    title: `Fleet ${fleet}: the version ${version} that ${by} chose was dropped: ${because}`,
-    todo: "Git decides now. Choose again inside what Git allows, or change the fleet in Git.",
+    title: `Fleet ${fleet}: version ${version}, chosen by ${by}, was dropped: ${because}`,
+    todo: "The version in Git now applies. Choose a version that Git allows, or change the fleet in Git.",
     path: fleetPath(fleet),
   }),
   artifact_refused: ({ distribution, version, platform, code, message }) => ({
     title: `${distribution} ${version} ${platform} cannot be used (${code}): ${message}`,
-    todo: "It is offered to nobody, and rollouts that need it do not start. Take another version, or mend the source and fetch again.",
+    todo: "The artifact is not offered, and rollouts that need it do not start. Choose another version, or fix the source and fetch it again.",
     path: "/#/artifacts",
   }),
   artifact_degraded: (it) =>
-    copies(it, "fewer copies than they should", "`myrctl depots status` says which depots are missing."),
+    copies(it, "too few copies", "Run `myrctl depots status` to see which depots are missing."),
   artifact_unreachable: (it) =>
-    copies(it, "copies only on depots that do not answer", "Bring those depots back: `myrctl depots status`."),
+    copies(
+      it,
+      "copies only on unreachable depots",
+      "Run `myrctl depots status` to find the unreachable depots, and restore them.",
+    ),
   artifact_lost: (it) =>
     copies(
       it,
-      "no copy any more",
-      "They are fetched again if their source has them; else upload them: `myrctl artifacts upload`.",
+      "no copies left",
+      "The server fetches them again if their source still has them. Otherwise, run `myrctl artifacts upload`.",
     ),
-  artifact_healed: (it) => copies(it, "all their copies again", "Nothing has to be done."),
+  artifact_healed: (it) => copies(it, "enough copies again", "No action is needed."),
   copy_corrupt: ({ node, count, disks }) => ({
-    title: `Depot ${node} found wrong bytes: ${plural(count, "copy").replace("copys", "copies")}, on ${disks.join(", ")}`,
-    todo: "The copies are made anew from other depots. Look after the disks named.",
+    title: `Depot ${node} found ${plural(count, "corrupt copy", "corrupt copies")} on ${disks.join(", ")}`,
+    todo: "The copies are restored from other depots. Check the listed disks.",
     path: "/#/depots",
   }),
   release_available: ({ distribution, version }) => ({
-    title: `${distribution} ${version} is out`,
-    todo: "Nothing is installed by it. Name the version in Git when you want it, or acknowledge the notice: `myrctl notices list`.",
+    title: `${distribution} ${version} is available`,
+    todo: "Nothing is installed automatically. Set the version in Git to roll it out, or acknowledge the notice (see `myrctl notices list`).",
     path: "/#/notices",
   }),
   release_revoked: ({ distribution, version, by, reason }) => ({
     title: `${distribution} ${version} was revoked by ${by}: ${reason}`,
-    todo: "It is offered to nobody, and its rollouts are held. `myrctl notices list` names the hosts that run it; give their fleets another version.",
+    todo: "The release is no longer offered, and its rollouts are paused. Run `myrctl notices list` to see the hosts that run it, and move their fleets to another version.",
     path: "/#/notices",
   }),
   certificate_expiring: ({ place, subject, expiresAt }) => ({
-    title: `The certificate of ${place} (${subject}) ends ${expiresAt}`,
-    todo: "Renew it before that: whoever checks it is refused afterwards.",
+    title: `The certificate of ${place} (${subject}) expires at ${isoText(expiresAt)}`,
+    todo: "Renew the certificate before then. Clients reject an expired certificate.",
     path: "/#/notices",
   }),
   token_expiring: ({ what, name, expiresAt }) => ({
-    title: `The ${what === "api" ? "API" : "enrollment"} token ${name} ends ${expiresAt}`,
+    title: `The ${what === "api" ? "API" : "enrollment"} token ${name} expires at ${isoText(expiresAt)}`,
     todo:
       what === "api"
-        ? "Create another one for whoever uses it, then revoke it: `myrctl tokens create`."
-        : "Give its agents a successor before that: `myrctl tokens rotate`.",
+        ? "Create a replacement with `myrctl tokens create`, switch its users over, then revoke the old token."
+        : "Rotate the token before then with `myrctl tokens rotate`.",
     path: "/#/tokens",
   }),
   audit_broken: ({ seq, because }) => ({
-    title: `The audit log is not whole${seq === null ? "" : ` at row ${seq}`}: ${AUDIT[because]}`,
-    todo: "Somebody changed the database beside the server. `myrctl audit verify` says where; compare with a backup and with the heads in the log.",
+    title: `Audit log hash chain verification failed${seq === null ? "" : ` at row ${seq}`}: ${AUDIT[because]}`,
+    todo: "The database was changed outside the server. Run `myrctl audit verify` to find where, then compare with a backup and with the chain heads in the server's log.",
     path: "/#/audit",
   }),
   test: ({ by, target }) => ({
-    title: `Test of the notification target ${target}, asked for by ${by}`,
-    todo: "Nothing has to be done.",
+    title: `Test of notification target ${target}, requested by ${by}`,
+    todo: "No action is needed.",
     path: "/",
   }),
 };
 
-const WHY_AND_AGAIN = "Its page names the causes; `retry` tries the hosts again that were not updated.";
+const WHY_AND_AGAIN =
+  "The rollout's page lists the causes. Use `myrctl rollouts retry` to try again on the hosts that were not updated.";
 const THRESHOLD = { pause: "was paused", abort: "is being aborted", rollback: "is being rolled back" } as const;
 const AFTER_THRESHOLD = {
-  pause: "Then resume, abort or roll back: nothing goes on by itself.",
+  pause: "The rollout stays paused until you resume, abort or roll it back.",
   abort: "Hosts that have the change keep it.",
-  rollback: "Its hosts go back to the state before by themselves.",
+  rollback: "Updated hosts return to their previous state automatically.",
 } as const;
 const AUDIT = {
   changed: "a row was changed after it was written",
   missing_before: "a row before it was removed",
-  head_not_found: "its end was cut off",
+  head_not_found: "the last rows were removed",
 } as const;
 
 const ended = (
@@ -148,29 +155,25 @@ function copies({ count, artifacts }: NotificationData["artifact_lost"], have: s
   const named = artifacts.slice(0, 3).join(", ");
   const rest = count > 3 ? ` and ${count - 3} more` : "";
   const title = `${plural(count, "artifact")} ${count === 1 ? "has" : "have"} ${have}: ${named}${rest}`;
-  return {
-    title: count === 1 ? title.replace("they should", "it should").replace("their", "its") : title,
-    todo,
-    path: "/#/depots",
-  };
+  return { title, todo, path: "/#/depots" };
 }
 
 const MAX_TITLE = 500;
 
 /**
- * What it says. What this release does not know (a newer or older one wrote it) is named and no more: one such row must not
- * hide all others.
+ * A notification from a newer or older release that this one cannot read shows only its kind, so that one such row does
+ * not hide the others.
  */
 export function describeNotification(kind: string, data: Readonly<Record<string, unknown>>): Told {
   if (!isNotificationKind(kind))
-    return { title: kind, todo: "Update this server: it does not know this kind.", path: "/" };
+    return { title: kind, todo: "This server does not know this kind of notification. Upgrade the server.", path: "/" };
   const rule = RULES[kind] as (data: never) => Told;
   try {
     const told = rule(data as never);
     return { ...told, title: oneLine(told.title) };
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    return { title: kind, todo: "Another release wrote this: look at its data.", path: "/" };
+    return { title: kind, todo: "Another release of the server wrote this notification. See its data.", path: "/" };
   }
 }
 

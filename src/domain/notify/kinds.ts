@@ -1,5 +1,5 @@
 /**
- * What people are told, and what each kind is about (design/rollouts, "notifications"). Names are permanent: receivers and
+ * The kinds of notification and their data (docs/guides/notifications.md). Names are permanent: receivers and
  * `notifications[].events` of the configuration name them. `data` is shown and sent; it never holds a secret.
  */
 type Release = { distribution: string; version: string };
@@ -39,35 +39,35 @@ export type NotificationKind = keyof NotificationData;
 
 /** When each is written, for docs and for choosing `events`. */
 export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
-  invalid_revision: "a commit was refused; the revision before it stays in force",
-  approval_needed: "a wave waits for somebody who approves it",
+  invalid_revision: "a commit was rejected; the previous revision stays applied",
+  approval_needed: "a wave is waiting for approval",
   threshold_reached: "a rollout had more failures than its policy allows, and was paused, aborted or rolled back",
   rollout_paused: "a wave has no healthy host, or a rollout starts paused because of an earlier stop",
   rollout_succeeded: "every wave of a rollout ended within its thresholds",
   rollout_failed: "a rollout ended and no host was updated",
-  rollout_rolled_back: "a rollout ended with its hosts back at the state before",
+  rollout_rolled_back: "a rollout was rolled back",
   rollout_aborted: "a rollout was aborted",
-  change_held: "a change is not planned again until somebody decides; hosts differ from Git",
+  change_held: "a change is blocked until you retry it or commit another; hosts differ from Git",
   freeze_started: "a person froze one fleet or all fleets",
   freeze_ended: "a freeze that a person set was lifted or expired",
-  choice_dropped: "Git no longer allows a version that somebody chose",
-  artifact_refused: "an archive cannot be had or was not proved, for good",
+  choice_dropped: "Git no longer allows a version that a user chose",
+  artifact_refused: "an archive could not be fetched or verified, and is not retried",
   artifact_degraded: "artifacts have fewer copies than `artifacts.minCopies`",
-  artifact_unreachable: "copies of artifacts are only on depots that do not answer",
-  artifact_lost: "no depot has artifacts any more",
-  artifact_healed: "artifacts of which that was told have all their copies again",
-  copy_corrupt: "a depot found wrong bytes on its disks",
-  release_available: "a newer release of a distribution that fleets use is out",
-  release_revoked: "somebody revoked a release",
-  certificate_expiring: "a certificate of this server or of a depot ends soon",
-  token_expiring: "an API or enrollment token ends soon",
-  audit_broken: "the audit log's chain is not whole",
-  test: "somebody asked for it; sent whatever `events` says",
+  artifact_unreachable: "all copies of some artifacts are on unreachable depots",
+  artifact_lost: "some artifacts have no copy on any depot",
+  artifact_healed: "artifacts that were reported as degraded, unreachable or lost have enough copies again",
+  copy_corrupt: "a depot found corrupt copies on its disks",
+  release_available: "a newer release is available for a distribution that a fleet uses",
+  release_revoked: "a user revoked a release",
+  certificate_expiring: "a certificate of this server or of a depot expires soon",
+  token_expiring: "an API or enrollment token expires soon",
+  audit_broken: "verification of the audit log's hash chain failed",
+  test: "a user requested a test; sent regardless of `events`",
 };
 
 export const isNotificationKind = (text: string): text is NotificationKind => Object.hasOwn(NOTIFICATION_KINDS, text);
 
-/** What `events` may name: everything that happens by itself. */
+/** What `events` may name: every kind except `test`. */
 export const EVENT_KINDS = Object.keys(NOTIFICATION_KINDS).filter((kind) => kind !== "test") as Exclude<
   NotificationKind,
   "test"

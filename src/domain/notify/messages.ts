@@ -1,4 +1,5 @@
-/** A notification as each type of receiver gets it. What leaves is made of the row alone, so that every try sends the same. */
+/** The message for each type of receiver. It depends only on the stored row, so every retry sends the same. */
+import { isoText } from "../explain/explain-time.ts";
 import { describeNotification } from "./describe.ts";
 
 export type Outgoing = {
@@ -38,7 +39,7 @@ const MAX_SUBJECT = 150;
 export function emailText(it: Outgoing, publicUrl: string): { subject: string; text: string } {
   const { title, todo, path } = describeNotification(it.kind, it.data);
   const subject = `[Myriarch] ${title.length > MAX_SUBJECT ? `${title.slice(0, MAX_SUBJECT - 1)}…` : title}`;
-  const text = [title, todo, `${publicUrl}${path}`, `${it.kind}, ${it.at}`].join("\n\n");
+  const text = [title, todo, `${publicUrl}${path}`, `${it.kind}, ${isoText(it.at)}`].join("\n\n");
   return { subject, text: `${text}\n` };
 }
 

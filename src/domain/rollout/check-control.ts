@@ -1,19 +1,20 @@
 /**
- * Which control is possible now, and what it would do (rollouts, "Controls"). One judgement for the API, for the
- * workflow's validators, for raw signals and for the buttons of the page: none of them can disagree.
+ * Decides whether a control is allowed now (docs/guides/rollouts.md). The API, the workflow's validators, raw signals and
+ * the web UI's buttons all use this one function, so they cannot disagree.
  */
+import { plural } from "../plural.ts";
 import { isHeld, isResumable, needsReasonToResume, type Holds } from "./holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
-/** `api`: an authenticated person. The others are messages to Temporal, whose sender nobody has proven. */
+/** `api`: an authenticated person. The others are messages to Temporal, whose sender is not authenticated. */
 export type ControlVia = "api" | "signal" | "update" | "cancel";
 export type ControlName = "pause" | "resume" | "abort" | "approve" | "retry" | "rollback";
 /** `isOidc`: given in a session that the identity provider opened. Release 0.1.0 did not record it. */
 export type ApprovalEntry = { principal: string; at: string; reason: string; isOidc?: true };
 /** How the caller signed in, and whether `auth.oidc.requiredForTwoPerson` is on. */
 export type SignIn = { isOidc: boolean; isOidcRequired: boolean };
-/** What the judgement needs of a rollout. */
+/** The facts about a rollout that the decision needs. */
 export type ControlView = {
   kind: "change" | "catch_up";
   state: RolloutState;
@@ -31,7 +32,7 @@ export type ControlView = {
   updated: number;
   /** Targets that began and did not succeed. */
   unsuccessful: number;
-  /** Targets on their way back, of a rollback that was aborted: what they have begun they finish. */
+  /** Targets that are still finishing their rollback after the rollback was aborted. */
   returning?: number;
   /** False: Git no longer asks for its change. */
   isCurrent?: boolean;
@@ -54,7 +55,7 @@ const conflict = (because: string): Verdict => ({ do: "refuse", code: "control_c
 const nothing = (message: string): Verdict => ({ do: "nothing", message });
 const APPLY: Verdict = { do: "apply" };
 
-/** Judges one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
+/** Checks one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
 export function judgeControl(view: ControlView, ask: ControlAsk): Verdict {
   if (isFinalState(view.state)) return judgeFinal(view, ask);
   return JUDGES[ask.control](view, ask);
@@ -63,54 +64,59 @@ export function judgeControl(view: ControlView, ask: ControlAsk): Verdict {
 function judgeFinal(view: ControlView, { control }: ControlAsk): Verdict {
   if (view.state === "superseded") return conflict("a newer change superseded this rollout");
   if (control !== "retry" && control !== "rollback") return conflict(`the rollout has ended (${view.state})`);
-  if (!view.newest) return conflict("a newer rollout of this fleet exists");
+  if (!view.newest) return conflict("this fleet has a newer rollout");
   if (view.kind === "catch_up" && control === "rollback") return conflict(NOTHING_BEHIND);
   const { returning = 0 } = view;
   // They would end where they came from, and the rollout would say that it succeeded.
   if (control === "retry" && returning > 0)
-    return conflict(`${returning} hosts are still on their way back; retry when they have ended`);
+    return conflict(`the rollback of ${plural(returning, "host")} is still in progress; retry when it has finished`);
   if (control === "retry") return judgeFinalRetry(view);
-  return view.state === "rolled_back" ? conflict("it was rolled back already") : judgeRollback(view);
+  return view.state === "rolled_back" ? conflict("the rollout is already rolled back") : judgeRollback(view);
 }
 
 /** Retrying is also how a person unblocks a change, so it needs no failed target then. */
 function judgeFinalRetry({ kind, state, unsuccessful, isCurrent = true }: ControlView): Verdict {
-  if (!isCurrent) return conflict("Git no longer asks for this change");
+  if (!isCurrent) return conflict("Git no longer specifies this change");
   const isBlocked = kind === "change" && state !== "succeeded";
-  return unsuccessful > 0 || isBlocked ? APPLY : conflict("every target has succeeded");
+  return unsuccessful > 0 || isBlocked ? APPLY : conflict("all hosts were updated successfully");
 }
 
 function judgeRollback({ updated, isRevert = false }: ControlView): Verdict {
-  if (isRevert) return conflict("this rollout is a revert: it returns hosts to the last known good state already");
-  return updated > 0 ? APPLY : conflict("no target was updated");
+  if (isRevert) return conflict("this rollout is a revert, so it already returns hosts to the last known good state");
+  return updated > 0 ? APPLY : conflict("no host has been updated");
 }
 
-const NOTHING_BEHIND = "catch-up brings hosts to the proven state; there is nothing to return to";
+const NOTHING_BEHIND = "a catch-up cannot be rolled back, because it only applies the last known good state";
+const ENDING: Record<Ending, string> = {
+  abort: "the rollout is being aborted",
+  rollback: "the rollout is rolling back",
+  supersede: "a newer change is superseding this rollout",
+};
 type Judge = (view: ControlView, ask: ControlAsk) => Verdict;
 const JUDGES: Record<ControlName, Judge> = {
-  pause: ({ holds }) => (holds.operator === undefined ? APPLY : nothing("it is paused already")),
+  pause: ({ holds }) => (holds.operator === undefined ? APPLY : nothing("the rollout is already paused")),
   resume: ({ holds }, { reason = "" }) => {
-    if (!isHeld(holds)) return nothing("it is not paused");
-    if (!isResumable(holds)) return nothing("a revoked release holds it");
+    if (!isHeld(holds)) return nothing("the rollout is not paused");
+    if (!isResumable(holds)) return nothing("the rollout's release is revoked; unrevoke it or choose another version");
     if (needsReasonToResume(holds) && reason.trim() === "")
       return {
         do: "refuse",
         code: "reason_required",
-        because: "resume after a threshold or a wave without a healthy host",
+        because: "resuming after too many failures or a wave without a healthy host",
       };
     return APPLY;
   },
-  abort: ({ ending }) => (ending === "abort" ? nothing("it is being aborted") : APPLY),
+  abort: ({ ending }) => (ending === "abort" ? nothing("the rollout is already being aborted") : APPLY),
   approve: judgeApproval,
   retry: ({ ending, unsuccessful }) => {
-    if (ending !== null) return conflict(`it is ending (${ending})`);
-    return unsuccessful > 0 ? APPLY : nothing("no target has failed");
+    if (ending !== null) return conflict(ENDING[ending]);
+    return unsuccessful > 0 ? APPLY : nothing("no host has failed");
   },
   rollback: (view) => {
     const { ending, kind } = view;
     if (kind === "catch_up") return conflict(NOTHING_BEHIND);
-    if (ending === "rollback") return nothing("it is rolling back already");
-    if (ending === "abort") return conflict("it is being aborted");
+    if (ending === "rollback") return nothing("the rollout is already rolling back");
+    if (ending === "abort") return conflict(ENDING[ending]);
     return judgeRollback(view);
   },
 };
@@ -119,23 +125,30 @@ function judgeApproval(
   { waiting, passed, ending, chosenBy = null }: ControlView,
   { wave, principal, via, signIn }: ControlAsk,
 ): Verdict {
-  if (ending !== null) return conflict(`it is ending (${ending})`);
+  if (ending !== null) return conflict(ENDING[ending]);
   if (wave !== undefined && wave !== waiting?.name) {
-    if (passed.includes(wave)) return nothing(`wave ${wave} needs no approval any more`);
-    return conflict(waiting === null ? "no wave waits for an approval" : `wave ${waiting.name} waits, not ${wave}`);
+    if (passed.includes(wave)) return nothing(`wave ${wave} no longer needs approval`);
+    return conflict(
+      waiting === null
+        ? "no wave is waiting for approval"
+        : `wave ${waiting.name} is waiting for approval, not wave ${wave}`,
+    );
   }
-  if (waiting === null) return conflict("no wave waits for an approval");
+  if (waiting === null) return conflict("no wave is waiting for approval");
   if (waiting.approval !== "two_person") return APPLY;
-  if (via !== "api") return conflict("this wave needs two persons, and a message to Temporal is none: use the API");
+  if (via !== "api")
+    return conflict(
+      "this wave needs approval from two people, and a Temporal message does not identify its sender; use the API",
+    );
   if (signIn?.isOidcRequired === true && !signIn.isOidc)
     return conflict(
       "only people signed in through the identity provider count for this two_person wave, and API tokens do not; sign in to the web UI and approve there",
     );
-  if (principal === chosenBy) return conflict(`${principal} chose this version: two other persons approve it`);
+  if (principal === chosenBy) return conflict(`${principal} chose this version, so two other people must approve it`);
   const mine = countedApprovals(waiting.approval, waiting.approvals, signIn).some(
     (entry) => entry.principal === principal,
   );
-  return mine ? nothing("a second person must approve") : APPLY;
+  return mine ? nothing("you have already approved; a second person must approve") : APPLY;
 }
 
 /** The approvals that count. Others were given before `auth.oidc.requiredForTwoPerson` was switched on. */
@@ -154,12 +167,12 @@ export const isApproved = (approval: Approval, entries: readonly ApprovalEntry[]
 export const needsReason = (control: ControlName, holds: Holds): boolean =>
   control === "abort" || control === "rollback" || (control === "resume" && needsReasonToResume(holds));
 
+/** The first sentence of each control's effect. */
 export const CONTROL_EFFECTS: Record<ControlName, string> = {
-  pause: "no new offers; what a host has begun it finishes",
-  resume: "clears the holds; offers go on",
-  abort:
-    "stops for good: offers not past the host's stop are withdrawn, targets not begun are cancelled, the change is held",
-  approve: "the waiting wave may start",
-  retry: "targets that did not succeed are offered again, health wait from zero",
-  rollback: "changed hosts return to the last known good state, newest wave first",
+  pause: "Stops new offers.",
+  resume: "Continues the rollout.",
+  abort: "Ends the rollout and blocks its change until you retry it or commit another.",
+  approve: "Lets the waiting wave start.",
+  retry: "Tries again on hosts that did not succeed, with a new health wait.",
+  rollback: "Returns updated hosts to the last known good state, newest wave first.",
 };

@@ -1,4 +1,4 @@
-/** A rollout as controls see it, and the buttons that follow from it: what is possible, why not, what it would do. */
+/** The controls of a rollout: whether each is allowed, why not, and what it would do. */
 import { affectedHosts, describeEffect, type AffectedHosts, type EffectFacts } from "../explain/describe-effect.ts";
 import type { Holds } from "./holds.ts";
 import {
@@ -52,12 +52,12 @@ export type ControlButton = {
   code: string | null;
   reason: string | null;
   needsReason: boolean;
-  /** In numbers, then the rule. */
+  /** Complete sentences, with numbers of hosts. */
   effect: string;
   hosts: AffectedHosts;
 };
 
-/** All controls with what speaks against them, for pages and myrctl. Judged as `principal` at the API would be. */
+/** All controls for the web UI and myrctl, checked as if `principal` sent them to the API. */
 export const controlButtons = (
   view: ControlView,
   facts: EffectFacts,
@@ -73,7 +73,7 @@ export const controlButtons = (
       code: verdict.do === "refuse" ? verdict.code : null,
       reason: because,
       needsReason: needsReason(name, view.holds),
-      effect: describeEffect(name, facts),
+      effect: describeEffect(name, facts, view),
       hosts: affectedHosts(facts),
     };
   });

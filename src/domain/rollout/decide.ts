@@ -92,7 +92,7 @@ export function decide(view: DecideView): Next | { do: "ended"; outcome: FinalSt
         untilMs: view.approvalDeadlineMs,
       };
     case "window":
-      return { do: "wait", for: "window", what: "the maintenance window opens", untilMs: view.windowOpensMs };
+      return { do: "wait", for: "window", what: "the next maintenance window", untilMs: view.windowOpensMs };
     case "run_wave":
     case "open_wave":
       break;

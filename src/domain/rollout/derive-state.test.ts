@@ -32,14 +32,14 @@ test.each<[string, Partial<StateFacts>, object]>([
   [
     "degraded it goes on, and says so",
     { note: few },
-    { state: "running", reason: `wave rest; ${few.says}`, next: { what: "hosts report" } },
+    { state: "running", reason: `wave rest is in progress; ${few.says}`, next: { what: "hosts report their progress" } },
   ],
   [
     "lost in the middle of a wave: who needs it waits",
     { note: lost },
     {
       state: "running",
-      reason: `${lost.says}; hosts that need it wait, what is in flight finishes`,
+      reason: `${lost.says}; hosts that need the archive wait, and hosts in progress finish`,
       next: { what: lost.next },
     },
   ],
@@ -49,5 +49,5 @@ test.each<[string, Partial<StateFacts>, object]>([
     { state: "running", reason: expect.stringContaining(lost.says), next: { what: lost.next } },
   ],
   ["a person's hold is said first", { note: lost, holds: { operator: hold } }, { state: "paused" }],
-  ["an end too", { note: lost, ending: "abort" }, { reason: "it is being aborted" }],
+  ["an end too", { note: lost, ending: "abort" }, { reason: "the rollout is being aborted" }],
 ])("%s", (_what, change, derived) => expect(deriveState(facts(change))).toMatchObject(derived));

@@ -1,5 +1,6 @@
-/** State, reason and next of a rollout, derived from its rows in one place: no two writers can disagree. */
+/** Derives a rollout's state, reason and next step from its rows. It happens in one place so that writers cannot disagree. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import { plural } from "../plural.ts";
 import { stepOf } from "./decide.ts";
 import { describeHolds, isHeld, type Holds } from "./holds.ts";
 import type { ApprovalEntry } from "./check-control.ts";
@@ -13,7 +14,7 @@ export type StateFacts = {
   holds: Holds;
   ending: Ending | null;
   prepared: boolean;
-  /** Why versions can be handed to nobody now. */
+  /** Why the fleet's executor cannot be used. */
   executorProblem?: string | null;
   approvals: Record<string, ApprovalEntry[]>;
   waves: readonly {
@@ -27,9 +28,9 @@ export type StateFacts = {
   approvalTimeoutMs: number | null;
   /** Outside all maintenance windows: when the next one opens. Absent inside one. */
   closedUntilMs?: number | null;
-  /** The same in words: why no host is begun now, and when one will be. */
+  /** The same in words: why no host can start now, and when one can. */
   closedSays?: { why: string; opening: string };
-  /** What keeps it from its artifacts, or how few copies they have. */
+  /** Why its artifacts are not ready, or that they have too few copies. */
   note?: ArtifactsNote | null;
   /** Updated hosts that became unhealthy afterwards. */
   regressed?: number;
@@ -45,14 +46,14 @@ export function deriveState(facts: StateFacts): Derived {
   if (isHeld(facts.holds)) return paused(facts);
   if (!facts.prepared) return preparing(facts);
   if (!("wave" in step))
-    return { state: "running", reason: "every wave has ended", next: { what: "the rollout ends", atMs: null } };
+    return { state: "running", reason: "all waves have ended", next: { what: "the rollout ends", atMs: null } };
   const { wave } = step;
   if (step.at === "approval") return waitingForApproval(facts, wave);
   if (wave.state === "baking")
     return {
       state: "baking",
-      reason: `wave ${wave.name} bakes`,
-      next: { what: `the bake of wave ${wave.name} ends`, atMs: wave.bakeUntilMs },
+      reason: `wave ${wave.name} is baking`,
+      next: { what: `wave ${wave.name} finishes baking`, atMs: wave.bakeUntilMs },
     };
   if (facts.closedUntilMs === undefined) return running(facts, wave.name);
   const { why = "outside all maintenance windows", opening = "the maintenance window opens" } = facts.closedSays ?? {};
@@ -61,7 +62,7 @@ export function deriveState(facts: StateFacts): Derived {
 
 function paused({ holds }: StateFacts): Derived {
   const returns = holds.no_evidence === undefined ? "" : "a host of the wave becomes healthy, or ";
-  const what = `${returns}a person resumes, aborts or rolls back`;
+  const what = `${returns}an operator resumes, aborts or rolls back`;
   return { state: "paused", reason: describeHolds(holds), next: { what, atMs: null } };
 }
 
@@ -70,20 +71,23 @@ function waitingForApproval(
   { name, askedMs }: StateFacts["waves"][number],
 ): Derived {
   const atMs = approvalTimeoutMs === null || askedMs === null ? null : askedMs + approvalTimeoutMs;
-  const what = `a person approves wave ${name}${atMs === null ? "" : ", or it pauses"}`;
-  const warning = regressed === 0 ? "" : `; ${regressed} of the updated hosts became unhealthy`;
-  return { state: "waiting_approval", reason: `wave ${name} needs an approval${warning}`, next: { what, atMs } };
+  const what = `an operator approves wave ${name}${atMs === null ? "" : "; otherwise the rollout pauses"}`;
+  const warning = regressed === 0 ? "" : `; ${plural(regressed, "updated host")} became unhealthy`;
+  return { state: "waiting_approval", reason: `wave ${name} needs approval${warning}`, next: { what, atMs } };
 }
 
-/** It is looked at again every few seconds. */
-const USABLE = { what: "a commit or the server's configuration makes the executor usable", atMs: null };
+/** The executor is checked again every few seconds. */
+const USABLE = {
+  what: "the rollout continues once the executor is fixed in Git or in the server configuration",
+  atMs: null,
+};
 
 function preparing({ executorProblem = null, note = null }: StateFacts): Derived {
   if (executorProblem !== null) return { state: "preparing", reason: executorProblem, next: USABLE };
   return {
     state: "preparing",
-    reason: note?.says ?? "artifacts are fetched, verified and replicated",
-    next: { what: note?.next ?? "the artifacts are ready", atMs: null },
+    reason: note?.says ?? "fetching, verifying and replicating artifacts",
+    next: { what: note?.next ?? "the rollout starts when the artifacts are ready", atMs: null },
   };
 }
 
@@ -92,17 +96,21 @@ function running({ executorProblem = null, note = null, kind }: StateFacts, wave
   if (note?.lost === true)
     return {
       state: "running",
-      reason: `${note.says}; hosts that need it wait, what is in flight finishes`,
+      reason: `${note.says}; hosts that need the archive wait, and hosts in progress finish`,
       next: { what: note.next, atMs: null },
     };
   if (kind === "catch_up")
     return {
       state: "running",
-      reason: "it stands by: hosts that join, return or drift are brought to the proven state",
-      next: { what: "hosts report", atMs: null },
+      reason: "watching for new, reconnected and drifted hosts, which get the last known good state",
+      next: { what: "any such host is updated automatically", atMs: null },
     };
   const few = note === null ? "" : `; ${note.says}`;
-  return { state: "running", reason: `wave ${wave}${few}`, next: { what: "hosts report", atMs: null } };
+  return {
+    state: "running",
+    reason: `wave ${wave} is in progress${few}`,
+    next: { what: "hosts report their progress", atMs: null },
+  };
 }
 
 function rollingBack({ holds, executorProblem = null }: StateFacts): Derived {
@@ -111,23 +119,23 @@ function rollingBack({ holds, executorProblem = null }: StateFacts): Derived {
   return isHeld(holds)
     ? {
         state: "paused",
-        reason: `rolling back; ${describeHolds(holds)}`,
-        next: { what: "a person resumes or aborts", atMs: null },
+        reason: `rollback stopped: ${describeHolds(holds)}`,
+        next: { what: "an operator resumes or aborts", atMs: null },
       }
     : {
         state: "rolling_back",
-        reason: "changed hosts return to the last known good state",
-        next: { what: "hosts report", atMs: null },
+        reason: "returning updated hosts to the last known good state",
+        next: { what: "hosts report their progress", atMs: null },
       };
 }
 
 function ending({ ending, holds, state }: StateFacts): Derived {
   const shown = isHeld(holds) ? "paused" : state === "paused" ? "running" : state;
   return ending === "abort"
-    ? { state: shown, reason: "it is being aborted", next: { what: "the abort ends", atMs: null } }
+    ? { state: shown, reason: "the rollout is being aborted", next: { what: "the abort completes", atMs: null } }
     : {
         state: shown,
-        reason: "a newer change waits; hosts in flight finish",
-        next: { what: "the last host in flight ends", atMs: null },
+        reason: "a newer change is waiting for the hosts in progress to finish",
+        next: { what: "the last host in progress finishes", atMs: null },
       };
 }

@@ -33,7 +33,7 @@ function firstFreeMoment(freezes: readonly Freeze[], fromMs: number): number | n
   return active.endsMs === null ? null : firstFreeMoment(freezes, active.endsMs);
 }
 
-/** For example `all fleets are frozen by ada until 2027-01-04 08:00:00Z: incident 42`. */
+/** For example `all fleets are frozen by ada until 2027-01-04 08:00:00 UTC: incident 42`. */
 export function freezeText({ fleet, by, policy, endsMs, reason }: Omit<Freeze, "id" | "startsMs">): string {
   const scope = fleet === null ? "all fleets are" : `fleet ${fleet} is`;
   const until = endsMs === null ? "" : ` until ${instantText(endsMs)}`;
@@ -55,5 +55,5 @@ export const liftAllText = ({ freezes }: Pick<Frozen, "freezes">): string =>
 /** What a frozen rollout waits for. */
 export const thawText = (frozen: Frozen): string =>
   frozen.endsMs === null
-    ? `a person lifts the freeze (${liftAllText(frozen)})`
+    ? `an operator lifts the freeze (${liftAllText(frozen)})`
     : `the freeze ends (to end it earlier, ${liftAllText(frozen)})`;

@@ -1,6 +1,6 @@
 /**
- * Holds: reasons why a rollout opens no forward offers. One party's hold is not another's (a pause is not a threshold);
- * any of them stops, `resume` shows and clears all but `revoked`.
+ * A hold is a reason why a rollout makes no new offers. Holds are independent (a pause is not a threshold): any one of
+ * them stops the rollout, and `resume` clears all but `revoked`.
  */
 export const HOLDS = ["operator", "threshold", "approval_timeout", "revoked", "no_evidence", "earlier_stop"] as const;
 export type Hold = (typeof HOLDS)[number];
@@ -10,7 +10,7 @@ export type Holds = Partial<Record<Hold, HoldEntry>>;
 
 export const heldBy = (holds: Holds): Hold[] => HOLDS.filter((hold) => holds[hold] !== undefined);
 export const isHeld = (holds: Holds): boolean => heldBy(holds).length > 0;
-/** What is left after `resume`, `retry` or `rollback`: only a revoked release goes on holding. */
+/** What is left after `resume`, `retry` or `rollback`: only the hold of a revoked release. */
 export const clearedHolds = (holds: Holds): Holds => (holds.revoked === undefined ? {} : { revoked: holds.revoked });
 /** What is left when one of them is lifted. */
 export const withoutHold = (holds: Holds, lifted: Hold): Holds =>
@@ -20,13 +20,22 @@ export const needsReasonToResume = (holds: Holds): boolean =>
   holds.threshold !== undefined || holds.no_evidence !== undefined;
 /** Holds that `resume` clears. */
 export const isResumable = (holds: Holds): boolean => isHeld(withoutHold(holds, "revoked"));
-/** For people: "paused by ada: disk alarm; threshold: 2 of 8 failed". */
+/** How sentences name each hold. */
+export const HOLD_NAMES: Record<Hold, string> = {
+  operator: "manual pause",
+  threshold: "failure threshold exceeded",
+  approval_timeout: "approval timed out",
+  revoked: "release revoked",
+  no_evidence: "no healthy updated host",
+  earlier_stop: "includes a stopped change",
+};
+/** For example "paused by ada: disk alarm; release revoked: bad build". */
 export const describeHolds = (holds: Holds): string =>
   HOLDS.flatMap((hold) => {
     const entry = holds[hold];
     if (entry === undefined) return [];
     const why = entry.reason === "" ? "" : `: ${entry.reason}`;
     if (hold === "no_evidence") return [entry.reason];
-    if (hold === "earlier_stop") return [`it still carries a stopped change${why}`];
-    return [hold === "operator" ? `paused by ${entry.by}${why}` : `${hold}${why}`];
+    if (hold === "earlier_stop") return [`includes a change that was stopped earlier${why}`];
+    return [hold === "operator" ? `paused by ${entry.by}${why}` : `${HOLD_NAMES[hold]}${why}`];
   }).join("; ");

@@ -14,9 +14,9 @@ test.each<[string, unknown, object]>([
 test.each<[string, unknown, string]>([
   ["a text", "approve it", "an object"],
   ["a list", ["rest"], "an object"],
-  ["a number for a wave", { wave: 2 }, "wave must be a text"],
-  ["an object for a name", { by: { name: "ada" } }, "by must be a text"],
-  ["a reason without end", { reason: "x".repeat(2_001) }, "reason must be a text of at most 2000"],
+  ["a number for a wave", { wave: 2 }, "wave must be a string"],
+  ["an object for a name", { by: { name: "ada" } }, "by must be a string"],
+  ["a reason without end", { reason: "x".repeat(2_001) }, "reason must be a string of at most 2000"],
 ])("%s is refused, and says why", (_what, sent, why) => expect(readControlRequest(sent).unreadable).toContain(why));
 
 test("at most 20 extra keys are listed, and the rest is counted", () => {

@@ -1,6 +1,6 @@
 /**
- * What a message to a rollout's workflow says. Anybody who reaches Temporal can send one, so anything may be in it: only
- * short texts are read, and a message with anything else in one of its fields is refused as a whole, never obeyed in part.
+ * Parses a message to a rollout's workflow. Anyone who can reach Temporal can send one, so only short strings are read. A
+ * message with anything else in a known field is refused as a whole.
  */
 export type ReadRequest = {
   by?: string;
@@ -27,13 +27,14 @@ export const recordedName = (name: string): string =>
 /** Nothing at all is a message without fields. Other fields are accepted: alerting systems add their own. */
 export function readControlRequest(sent: unknown): ReadRequest {
   if (sent === undefined || sent === null) return {};
-  if (typeof sent !== "object" || Array.isArray(sent)) return { unreadable: "it must be an object of short texts" };
+  if (typeof sent !== "object" || Array.isArray(sent))
+    return { unreadable: "the payload must be an object with string fields" };
   const read: ReadRequest = {};
   for (const [field, max] of Object.entries(MAX_LENGTHS) as [Field, number][]) {
     const value: unknown = Object.hasOwn(sent, field) ? (sent as Record<string, unknown>)[field] : undefined;
     if (value === undefined || value === null) continue;
     if (typeof value === "string" && value.length <= max) read[field] = value;
-    else read.unreadable = `${field} must be a text of at most ${max} characters`;
+    else read.unreadable = `${field} must be a string of at most ${max} characters`;
   }
   const extra = Object.keys(sent).filter((key) => !Object.hasOwn(MAX_LENGTHS, key));
   if (extra.length > 0) read.extraKeys = extra.slice(0, MAX_EXTRA_KEYS).map(recordedName);

@@ -1,5 +1,6 @@
 /** How many failures a policy allows (gitops-schema, failureThreshold): rounded down, checked against each that is given. */
 import { allowDown, type Share } from "../gitops/share.ts";
+import { plural } from "../plural.ts";
 
 /** Targets in play at the start, and how many of them failed, rolled back or regressed since the counts began. */
 export type Tally = { size: number; failures: number };
@@ -21,4 +22,4 @@ export function judgeThreshold(threshold: Threshold, tallies: { wave: Tally; rol
 }
 
 export const describeThreshold = (verdict: Extract<ThresholdVerdict, { broken: true }>): string =>
-  `${verdict.failures} failed in this ${verdict.of}, ${verdict.allowed} ${verdict.allowed === 1 ? "is" : "are"} allowed`;
+  `${plural(verdict.failures, "host")} failed in this ${verdict.of} (${verdict.allowed} allowed)`;

@@ -12,17 +12,17 @@ const PORT_OF: Record<string, string> = { "http:": "80", "ws:": "80", "https:": 
 export function judgeUrl(text: string, prefixes: readonly string[]): Verdict {
   const url = parse(text);
   if (url === undefined) return refuse("the download URL is not an http or https URL");
-  if (url.username !== "" || url.password !== "") return refuse("the download URL carries credentials");
-  if (climbs(text)) return refuse("the download URL's path climbs");
+  if (url.username !== "" || url.password !== "") return refuse("the download URL contains credentials");
+  if (climbs(text)) return refuse("the download URL's path contains . or ..");
   if (prefixes.some((prefix) => isBelow(url, prefix))) return { allowed: true };
-  return refuse(`${url.origin} is not below an allowed URL prefix at this path`);
+  return refuse(`the download URL on ${url.origin} does not match any allowed URL prefix`);
 }
 
 /** Judges hop number `hop` (1-based) of a redirect. */
 export function judgeRedirect(from: string, to: string, hop: number, prefixes: readonly string[]): Verdict {
   if (hop > CONTRACT_DEFAULTS.maxRedirects) return refuse(`more than ${CONTRACT_DEFAULTS.maxRedirects} redirects`);
   if (parse(from)?.protocol === "https:" && parse(to)?.protocol === "http:")
-    return refuse("a redirect from https to http");
+    return refuse("redirects from https to http are not allowed");
   const verdict = judgeUrl(to, prefixes);
   return verdict.allowed ? verdict : refuse(`redirect: ${verdict.because}`);
 }
@@ -31,7 +31,7 @@ export function judgeRedirect(from: string, to: string, hop: number, prefixes: r
 export function judgePrefix(prefix: string): Verdict {
   const url = parse(prefix);
   if (url === undefined) return refuse("must be an http or https URL");
-  if (url.username !== "" || url.password !== "") return refuse("must not carry credentials");
+  if (url.username !== "" || url.password !== "") return refuse("must not contain credentials");
   if (/[?#]/.test(prefix)) return refuse("must not have a query or fragment");
   return climbs(prefix) ? refuse("must not have . or .. in its path") : { allowed: true };
 }

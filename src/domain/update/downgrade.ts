@@ -20,12 +20,12 @@ export function judgeVersion(offered: string, active: ActiveVersion | undefined,
   if (active === undefined || policy.allowDowngrade) return { allowed: true };
   const current = normalizeVersion(active.version);
   if (current === undefined)
-    return refuse(`the active version ${quoted(active.version)} is malformed, so a downgrade cannot be told`);
+    return refuse(`the active version ${quoted(active.version)} is malformed, so the downgrade check is not possible`);
   if (compareVersions(version, current) >= 0) return { allowed: true };
   if (active.previousVersion !== undefined && normalizeVersion(active.previousVersion) === version)
     return { allowed: true };
   return refuse(
-    `v${version} is older than the active v${current} and not the version before it (allowDowngrade is off)`,
+    `v${version} is older than the active v${current} and is not the previous version (allowDowngrade is off)`,
   );
 }
 

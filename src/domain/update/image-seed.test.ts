@@ -26,11 +26,11 @@ const TABLE: [SeedFacts["precedence"], SeedFacts["active"], SeedHistory, string]
   ["newer", undefined, "ran", "seed"],
   ["newer", undefined, "taken_back", "seed"],
   ["newer", OLDER, "new", "seed"],
-  ["newer", OLDER, "ran", "this image's collector ran here already and was replaced since"],
-  ["newer", OLDER, "taken_back", "this image's collector was taken back before: it did not become healthy"],
+  ["newer", OLDER, "ran", "this image's collector already ran here and has since been replaced"],
+  ["newer", OLDER, "taken_back", "this image's collector was rolled back earlier because it did not become healthy"],
   ["newer", NEWER, "new", "the active version is newer than the image"],
   ["newer", SAME, "new", "the image's collector is active"],
-  ["newer", REBUILT, "new", "the active version is never overwritten with other bytes"],
+  ["newer", REBUILT, "new", "the active version is never overwritten with a different binary"],
   ["never", undefined, "new", "seed"],
   ["never", OLDER, "new", "imagePrecedence is never"],
   ["never", NEWER, "new", "imagePrecedence is never"],
@@ -41,9 +41,9 @@ const TABLE: [SeedFacts["precedence"], SeedFacts["active"], SeedHistory, string]
   ["always", OLDER, "ran", "seed"],
   ["always", NEWER, "new", "seed"],
   ["always", NEWER, "ran", "seed"],
-  ["always", NEWER, "taken_back", "this image's collector was taken back before: it did not become healthy"],
+  ["always", NEWER, "taken_back", "this image's collector was rolled back earlier because it did not become healthy"],
   ["always", SAME, "ran", "the image's collector is active"],
-  ["always", REBUILT, "new", "the active version is never overwritten with other bytes"],
+  ["always", REBUILT, "new", "the active version is never overwritten with a different binary"],
 ];
 
 describe("the seed of a container's image", () => {

@@ -29,7 +29,7 @@ const SEED = { do: "seed" } as const;
 const keep = <const Because extends string>(because: Because) => ({ do: "keep", because }) as const;
 
 const same = keep("the image's collector is active");
-const otherBytes = keep("the active version is never overwritten with other bytes");
+const otherBytes = keep("the active version is never overwritten with a different binary");
 const older = keep("the active version is newer than the image");
 const never = keep("imagePrecedence is never");
 
@@ -52,8 +52,8 @@ const BY_PRECEDENCE = {
   },
 } as const satisfies Record<ImagePrecedence, Record<SeedRelation, { do: "seed" } | { do: "keep"; because: string }>>;
 
-const takenBack = keep("this image's collector was taken back before: it did not become healthy");
-const superseded = keep("this image's collector ran here already and was replaced since");
+const takenBack = keep("this image's collector was rolled back earlier because it did not become healthy");
+const superseded = keep("this image's collector already ran here and has since been replaced");
 const belowFloor = keep("the image is below minimumVersion");
 
 export type SeedDecision =

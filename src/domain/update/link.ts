@@ -9,10 +9,12 @@ export type Link = { link: "none" | "linked" | "mismatch"; reason: string };
 
 /** `named`: whether the updater's attribute names a UID; `collector`: the agent with that UID, if there is one. */
 export function judgeLink(updater: LinkSide, named: boolean, collector: LinkTarget | undefined): Link {
-  if (!named) return none("the updater names no collector yet");
-  if (collector === undefined) return none("the collector that it names has not registered");
+  if (!named) return none("the updater has not reported its collector yet");
+  if (collector === undefined) return none("the updater's collector has not registered");
   if (collector.kind !== "collector")
-    return none(`the agent that it names is no collector but ${collector.kind}: is its remote configuration off?`);
+    return none(
+      `the agent that the updater reports is of kind ${collector.kind}, not a collector; check that its remote configuration is enabled`,
+    );
   if (collector.credential !== updater.credential)
     return mismatch("updater and collector registered with different credentials");
   if (isOtherHost(updater.hostName, collector.hostName))

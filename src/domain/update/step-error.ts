@@ -46,7 +46,7 @@ function noSpaceText({ code, path, disk }: NoSpace): string {
 export function asStepError(error: unknown, step: Step): StepError {
   if (error instanceof StepError) return error;
   if (isNoSpace(error)) return diskFull(step, noSpaceText(error), error);
-  const text = error instanceof Error ? error.message : "it ended without a reason";
+  const text = error instanceof Error ? error.message : "unknown error";
   return new StepError(CLASS_OF_STEP[step], isFailure(error) ? `${text} [${error.code}]` : text, error);
 }
 

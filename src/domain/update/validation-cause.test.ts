@@ -14,7 +14,7 @@ it.each([
     /^receivers\/otlp: /,
   ],
   [`exporters::otlp_http/b: endpoint "https://u:SECRET@h" is invalid`, /^exporters\/otlp_http\/b: /],
-  ["unable to read the file file:/SECRET: open /SECRET: permission denied", /may not read/],
+  ["unable to read the file file:/SECRET: open /SECRET: permission denied", /no permission/],
   ["unable to read the file file:/SECRET: open /SECRET: no such file or directory", /not exist/],
   [`invalid argument "+SECRET" for "--feature-gates" flag: no such feature gate "SECRET"`, /feature gate/],
   ["unknown flag: --SECRET", /agent\.args/],

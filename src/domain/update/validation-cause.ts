@@ -7,13 +7,13 @@ const NAME = String.raw`[\w./-]{1,100}`;
 const SECTION = "(receivers|processors|exporters|connectors|extensions)";
 
 const KINDS: readonly (readonly [pattern: RegExp, cause: string])[] = [
-  [/permission denied|access is denied/i, "the supervisor's account may not read a file that it needs"],
-  [/no such file or directory|cannot find the (?:file|path)/i, "a file that it needs does not exist"],
-  [/has invalid keys/, "it has settings that this version does not know"],
+  [/permission denied|access is denied/i, "the supervisor's account has no permission to read a required file"],
+  [/no such file or directory|cannot find the (?:file|path)/i, "a required file does not exist"],
+  [/has invalid keys/, "the configuration has settings that this version does not support"],
   [/feature ?gate/i, "a feature gate is missing, unknown or can no longer be changed"],
   [
     /unknown flag|flag provided but not defined/,
-    "this version does not know an argument in the supervisor's agent.args",
+    "this version does not support an argument in the supervisor's agent.args",
   ],
   [/which is not configured/, "a pipeline or the service uses a component that is not defined"],
 ];

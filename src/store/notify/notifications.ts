@@ -50,7 +50,7 @@ export const noteNotification = async <K extends NotificationKind>(tx: Db, note:
 /** A message for one receiver that says that it arrives; `uid` names the occasion. Its id. */
 export async function noteTest(tx: Db, uid: string, data: NotificationData["test"], at: Date): Promise<bigint> {
   const id = await insert(tx, { key: `test:${uid}`, kind: "test", at, data, onlyTarget: data.target });
-  if (id === undefined) throw new Error("two tests have one id");
+  if (id === undefined) throw new Error("duplicate test notification id");
   return id;
 }
 

@@ -263,7 +263,7 @@ async function failImpossible(
   if (hosts.length === 0) return;
   await tx.query(
     `update attempts a set phase = 'failed', finished_at = $5, code = 'no_way_back',
-        error = a.error || case when a.error = '' then '' else '; ' end || 'there is no way back from the server'
+        error = a.error || case when a.error = '' then '' else '; ' end || 'the server cannot roll this host back'
        from unnest($3::uuid[], $4::int[]) as x(host, attempt)
       where a.fleet = $1 and a.n = $2 and a.host = x.host and a.attempt = x.attempt and a.finished_at is null`,
     [fleet, n, hosts.map((one) => one.host), hosts.map((one) => one.attempt), now],

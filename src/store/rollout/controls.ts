@@ -1,6 +1,6 @@
 /**
- * One control in one transaction: judged on the locked row, applied, audited, announced, and its answer kept under the
- * idempotency key. API and worker both come here, so a pause holds whether or not a worker lives.
+ * Applies one control in one transaction: checks it against the locked row, applies, audits and announces it, and stores
+ * the result under the idempotency key. The API and the worker both call this, so a pause works without a worker.
  */
 import {
   describeHolds,
@@ -133,7 +133,7 @@ async function refuse(
 }
 
 function describe(control: ControlName, holds: Holds, after: RolloutRow): string {
-  if (control === "resume") return `cleared: ${describeHolds(holds)}`;
+  if (control === "resume") return `resumed (was: ${describeHolds(holds)})`;
   return after.next === null ? after.reason : `${after.reason}; next: ${after.next.what}`;
 }
 
@@ -223,7 +223,7 @@ async function acceptMissingEvidence(tx: Db, row: RolloutRow, now: Date): Promis
 
 const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
   at: now.toISOString(),
-  by: call.claimed === undefined ? call.principal : `${call.principal} (says ${call.claimed})`,
+  by: call.claimed === undefined ? call.principal : `${call.principal} (claims to be ${call.claimed})`,
   reason: call.reason ?? "",
 });
 

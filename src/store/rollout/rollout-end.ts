@@ -1,4 +1,4 @@
-/** The end of a rollout: targets not begun are closed, the change is held or proven, and pages learn why. */
+/** The end of a rollout: pending targets are closed, the change is blocked or becomes the last known good, and the reason is announced. */
 import { jsonb } from "../jsonb.ts";
 import type { HeldChange } from "./rollouts.ts";
 import { isResumable } from "../../domain/rollout/holds.ts";
@@ -60,7 +60,7 @@ export async function endRolloutRow(
   await announce(tx, fleet, n, outcome);
 }
 
-/** Somebody paused, aborted or rolled back after this end was decided: what was promised to that person is done instead. */
+/** An operator paused, aborted or rolled back after this end was decided. Their control wins. */
 function isOvertaken({ ending, holds }: RolloutRow, outcome: FinalState): boolean {
   if (outcome === "aborted" || outcome === "rolled_back") return false;
   if (ending === "rollback" || ending === "abort") return true;
@@ -85,9 +85,9 @@ async function sentence(tx: Db, row: RolloutRow, outcome: FinalState): Promise<s
   const phases = (["succeeded", "failed", "rolled_back", "cancelled", "pending"] as const)
     .filter((phase) => counts[phase] > 0)
     .map((phase) => `${counts[phase]} ${phase === "pending" ? "left offline" : phase.replace("_", " ")}`);
-  const parts = back === 0 ? phases : [`${back} back as before`, ...phases];
-  const list = parts.length === 0 ? "no targets" : parts.join(", ");
-  return outcome === "failed" ? `no target succeeded: ${list}` : `${whoEnded(row, outcome)}${list}`;
+  const parts = back === 0 ? phases : [`${back} returned to the previous state`, ...phases];
+  const list = parts.length === 0 ? "no hosts" : parts.join(", ");
+  return outcome === "failed" ? `no host was updated successfully: ${list}` : `${whoEnded(row, outcome)}${list}`;
 }
 
 /** Hosts that run again what they ran before: their phase is `succeeded` too, and nobody may take it for the new version. */
@@ -104,7 +104,7 @@ async function countBack(tx: Db, { fleet, n }: RolloutRow): Promise<number> {
 function whoEnded({ ending, endedBy }: RolloutRow, outcome: FinalState): string {
   if (endedBy === null || outcome === "succeeded" || ending === null) return "";
   const why = endedBy.reason === "" ? "" : `: ${endedBy.reason}`;
-  return `${endedBy.by === "system" ? `by itself${why}` : `by ${endedBy.by}${why}`}; `;
+  return `${endedBy.by === "system" ? `automatically${why}` : `by ${endedBy.by}${why}`}; `;
 }
 
 /** The same wanted state is not planned again until someone changes their mind; the fleet's page says so. */
@@ -112,14 +112,14 @@ async function holdChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: 
   const held: HeldChange = {
     n: row.n,
     wantedKey: row.wantedKey,
-    because: `rollout ${row.n} was ${outcome.replace("_", " ")}: ${reason}`,
+    because: `rollout ${row.n} ${outcome === "failed" ? "failed" : `was ${outcome.replace("_", " ")}`} (${reason})`,
     at: now.toISOString(),
   };
   await tx.query("update fleets set held = $2 where name = $1", [row.fleet, jsonb(held)]);
   await noteHeld(tx, row.fleet, held);
 }
 
-/** Proven is what the newest rollout that succeeded, and was not rolled back since, has brought; nothing if there is none. */
+/** The last known good state is that of the newest rollout that succeeded and was not rolled back, if any. */
 async function proveNewest(tx: Db, fleet: string): Promise<void> {
   await tx.query(
     `update fleets set (proven_version, proven_commit) = (select version, commit from rollouts

@@ -411,6 +411,6 @@ export async function lockFleet(tx: Db, name: string): Promise<FleetRow> {
   await tx.query("insert into fleets (name) values ($1) on conflict do nothing", [name]);
   const { rows } = await tx.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets where name = $1 for update`, [name]);
   const row = rows[0];
-  if (row === undefined) throw new Error(`the row of fleet ${name} is gone`);
+  if (row === undefined) throw new Error(`fleet ${name} has no database row`);
   return row;
 }

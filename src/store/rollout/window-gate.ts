@@ -63,7 +63,7 @@ export async function holdWhenNothingFits(tx: Db, row: RolloutRow, gate: WindowG
   if (gate.open || gate.why !== "never_fits" || !isFree || !(await hasWaiting(tx, row))) return row.holds;
   const { fleet, n } = row;
   const first = lengthText(expectedHostMs(row.policy));
-  const reason = `${neverFitsText(gate)}; resume lets hosts begin by the first estimate again (${first})`;
+  const reason = `${neverFitsText(gate)}; resume the rollout to reset the estimate to ${first} per host`;
   const operator: HoldEntry = { at: now.toISOString(), by: "system", reason, cause: "window" };
   const holds = { ...row.holds, operator };
   await tx.query("update rollouts set holds = $3 where fleet = $1 and n = $2", [fleet, n, jsonb(holds)]);

@@ -334,7 +334,7 @@ describe("redirects", () => {
     const allowedUrlPrefixes = [`${base}/api/v1/artifacts`, `${plain.base}/api/v1/artifacts`];
     const tls = { ca: Buffer.from(authority.ca) };
     await expect(get(base, { allowedUrlPrefixes }, tls)).rejects.toThrow(
-      /^policy_refused: a redirect from https to http$/,
+      /^policy_refused: redirects from https to http are not allowed$/,
     );
     expect([asked, plain.requests.length, files()]).toEqual([["Bearer hunter2"], 0, []]);
   });

@@ -1,4 +1,4 @@
-/** Is the host of an open attempt still its fleet's (decisions, "Waves and targets")? */
+/** Checks whether the host of an open attempt still belongs to the rollout's fleet. */
 import type { Phase } from "../phases.ts";
 
 export type LeavingFacts = {
@@ -18,12 +18,12 @@ export type LeavingVerdict = {
 
 /** Undefined: it stays a target of `fleet`. */
 export function judgeLeaving(fleet: string, phase: Phase, facts: LeavingFacts): LeavingVerdict | undefined {
-  if (!facts.isKnown) return { code: "deleted", message: "the agent is gone", finishes: false };
+  if (!facts.isKnown) return { code: "deleted", message: "the agent was deleted", finishes: false };
   if (facts.successor !== null)
-    return { code: "superseded", message: `the host came back as ${facts.successor}`, finishes: false };
+    return { code: "superseded", message: `the host registered again as agent ${facts.successor}`, finishes: false };
   if (facts.fleet === fleet) return undefined;
-  const where = facts.fleet === null ? "no fleet" : `fleet ${facts.fleet}`;
+  const where = facts.fleet === null ? "is no longer in any fleet" : `moved to fleet ${facts.fleet}`;
   const finishes = phase !== "pending";
-  const rest = finishes ? "; what it has begun is recorded to its end" : "";
-  return { code: "moved", message: `the host belongs to ${where} now${rest}`, finishes };
+  const rest = finishes ? "; its attempt is tracked until it finishes" : "";
+  return { code: "moved", message: `the host ${where}${rest}`, finishes };
 }

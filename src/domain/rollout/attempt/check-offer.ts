@@ -1,4 +1,4 @@
-/** Whether a target can be offered what it should get, or the code that says why not (errors: "offers"). */
+/** Checks whether a target can be offered its desired state. The error codes are listed in docs/reference/errors.md. */
 import { platformOf } from "../../artifact/asset.ts";
 import type { ErrorCode } from "../../errors.ts";
 import { failure } from "../../errors.ts";

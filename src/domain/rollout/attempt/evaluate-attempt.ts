@@ -1,6 +1,6 @@
 /**
- * What the reports of a host say of its attempt (rollouts, "Targets and attempts"). Pure and total: each phase against
- * each evidence; `undefined` means that nothing changes. Nothing here trusts an offer to have worked: only the
+ * Evaluates an attempt against its host's reports. Pure, and defined for every phase and every
+ * report; `undefined` means that nothing changes. Nothing here trusts an offer to have worked: only the
  * collector's own report does.
  *
  *   offered ─► downloading ─► verifying ─► installing ─► restarting ─► health_check ─► health_wait ─► succeeded
@@ -73,16 +73,16 @@ function whyTooLate(at: Evidence): { failureClass: FailureClass; error: string }
   if (attempt.phase !== "health_wait" && attempt.part === "package" && handover !== null)
     return whyHandoverLate(at, handover);
   if (attempt.phase !== "health_wait")
-    return { failureClass: "timeout", error: `timeout: no progress in ${attempt.phase} until the deadline` };
+    return { failureClass: "timeout", error: `timeout: no progress in ${attempt.phase} before the deadline` };
   if (collector === null || !collector.connected)
-    return { failureClass: "no_data", error: "no_data: the collector did not report until the deadline" };
+    return { failureClass: "no_data", error: "no_data: the collector did not report before the deadline" };
   if (goal.version !== null && collector.version !== goal.version)
     return {
       failureClass: "timeout",
       error: `timeout: the collector still reports ${collector.version || "no version"}`,
     };
   if (goal.config !== null && !hasConfig(collector, goal.config, nowMs - attempt.offeredMs))
-    return { failureClass: "configuration", error: "configuration: it was not applied until the deadline" };
+    return { failureClass: "configuration", error: "configuration: not applied before the deadline" };
   const worse = newlyUnhealthy(collector, target);
   const verdict = healthOf(collector, goal.version);
   const what =
@@ -164,7 +164,7 @@ function judgeWithoutHostAttempt(at: Evidence): Transition | undefined {
   if (notBeforeMs <= at.nowMs) return undefined;
   return {
     phase: "pending",
-    close: "the host waits out its backoff",
+    close: "the host is in backoff",
     notBeforeMs,
     error: status.error,
     progress: false,
@@ -177,7 +177,11 @@ function judgeWithoutHostAttempt(at: Evidence): Transition | undefined {
  */
 function failedWithoutAttempt(at: Evidence, error: string): Transition | undefined {
   if (at.updater?.attempt != null && !error.startsWith(BRAND.unsupportedPackage)) return undefined;
-  return failOrTakeBack(at, failureClassOf(error) ?? "install", error || "the updater says that it failed, not why");
+  return failOrTakeBack(
+    at,
+    failureClassOf(error) ?? "install",
+    error || "the updater reported a failure without a cause",
+  );
 }
 
 /** The moment that a host names when it refuses a re-offer inside its backoff, in ms since 1970. */

@@ -41,10 +41,10 @@ export function whyHandoverLate(
   it: HandoverFacts,
 ): { failureClass: "executor" | "timeout"; error: string } {
   if (it.state === "waiting") {
-    const because = it.error === "" ? "nothing could be handed over until the deadline" : it.error;
+    const because = it.error === "" ? "the request could not be sent before the deadline" : it.error;
     return { failureClass: "executor", error: `executor: ${because}` };
   }
   const reports = collector?.version || "no version";
-  const what = it.name === null ? `${it.executor} took the request` : `${it.name} of ${it.executor} was to install it`;
-  return { failureClass: "timeout", error: `timeout: ${what}, and the collector still reports ${reports}` };
+  const what = it.name === null ? `${it.executor} accepted the request` : `${it.name} of ${it.executor} was launched`;
+  return { failureClass: "timeout", error: `timeout: ${what}, but the collector still reports ${reports}` };
 }

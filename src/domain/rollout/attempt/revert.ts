@@ -89,14 +89,14 @@ export function judgeTakeBack(at: Evidence): Transition | undefined {
   const { attempt, nowMs } = at;
   if (isReverted(at)) {
     const next = nextToRevert(at);
-    return { ...(next === undefined ? { phase: "rolled_back" } : revert(at, next)), close: "taken back" };
+    return { ...(next === undefined ? { phase: "rolled_back" } : revert(at, next)), close: "reverted" };
   }
   const refusal = whyRevertFailed(at);
   if (refusal === undefined && (attempt.deadlineMs === null || nowMs < attempt.deadlineMs)) return undefined;
   return {
     phase: "failed",
     failureClass: "rollback_failed",
-    error: `${attempt.error}; it could not be taken back${refusal ? `: ${refusal}` : ""}`,
+    error: `${attempt.error}; the revert also failed${refusal ? `: ${refusal}` : ""}`,
     close: "failed",
   };
 }

@@ -273,7 +273,7 @@ describe("plans", () => {
         const plan = planFleet(input);
         const waits =
           plan.action.do === "supersede" ||
-          (plan.action.do === "nothing" && plan.action.because.endsWith("ends first"));
+          (plan.action.do === "nothing" && plan.action.because.endsWith("must end first"));
         if (waits) return;
         const created = plan.action.do === "create" ? plan.action.targets : [];
         const known = new Set(uids([...created, ...plan.joiners, ...plan.catchUp, ...plan.leftOut]));

@@ -94,12 +94,12 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
   const { supersededBy = null } = host;
   const differs = targetOf(host, host.want) !== undefined;
   if (supersededBy !== null) {
-    if (differs) found.leftOut.push(leave(host, "superseded", `its host came back as ${supersededBy}`));
+    if (differs) found.leftOut.push(leave(host, "superseded", `the host registered again as agent ${supersededBy}`));
     return;
   }
   if (host.hasFailed && (goal?.by !== "first_config" || goal.state.config === host.want.config)) {
     if (host.openIn === "none" && differs && context.planned?.has(host.uid) !== true)
-      found.leftOut.push(leave(host, "tried_before", "its last attempt to reach this state failed"));
+      found.leftOut.push(leave(host, "tried_before", "the host's last attempt to reach this state failed"));
     return;
   }
   const isInRollout = host.isTarget || host.openIn === "rollout" || context.planned?.has(host.uid) === true;

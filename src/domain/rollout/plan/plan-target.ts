@@ -131,17 +131,20 @@ const isSameGoal = (tried: TriedChange, target: PlanTarget): boolean =>
 export function whyNotAgain(host: PlanHost, target: PlanTarget): Omit<LeftOut, "host" | "hostName"> | undefined {
   const { refused = null, aborted = null, failed = null } = host;
   if (failed !== null && isSameGoal(failed, target))
-    return { code: "tried_before", message: "its catch-up to the last known good state failed" };
+    return { code: "tried_before", message: "the host's catch-up to the last known good state failed" };
   // It waits for another configuration or build; each try would only be cancelled again.
   if (host.isIncompatible === true && target.toVersion === null)
-    return { code: "incompatible", message: "its build lacks components of the wanted configuration" };
+    return { code: "incompatible", message: "the collector lacks components that the desired configuration uses" };
   if (refused !== null && isSameGoal(refused, target))
-    return { code: "refused_before", message: "its catch-up could not be offered, and nothing has changed since" };
+    return {
+      code: "refused_before",
+      message: "catch-up could not make an offer to this host, and nothing has changed since",
+    };
   if (aborted === null || !isSameGoal(aborted, target)) return undefined;
   if (aborted.fromVersion !== target.fromVersion || aborted.fromConfig !== target.fromConfig) return undefined;
   return {
     code: "catch_up_aborted",
-    message: "its catch-up was aborted: retry, a change or the host itself lifts that",
+    message: "the host's catch-up was aborted; it restarts after a retry, a new change, or a change on the host",
   };
 }
 

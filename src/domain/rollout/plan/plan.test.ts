@@ -124,7 +124,7 @@ describe("while a rollout is active", () => {
     expect(planFleet(input({ active })).action).toEqual({ do: "supersede", n: 3, isRevert: false });
     const ending = planFleet(input({ active: { ...active, ending: "supersede" } }));
     expect(ending).toMatchObject({
-      action: { do: "nothing", because: "rollout 3 ends first" },
+      action: { do: "nothing", because: "rollout 3 must end first" },
       settles: false,
       joiners: [],
       catchUp: [],

@@ -227,7 +227,7 @@ function whyDropHolds({ dropped = null, hosts, state }: PlanInput, changeKey: st
   if (dropped === null || forbidden === 0) return null;
   const { held = null } = state;
   if (held !== null && held.n === null && held.wantedKey !== changeKey) return null;
-  return `${dropped}; ${forbidden} of ${hosts.length} hosts would go down, which the fleet does not allow`;
+  return `${dropped}; ${forbidden} of ${hosts.length} hosts would be downgraded, which the fleet does not allow`;
 }
 
 function decideAction(
@@ -238,15 +238,15 @@ function decideAction(
   if (change === undefined)
     return {
       do: "nothing",
-      because: newest?.wantedKey === changeKey ? `planned: ${newest.state}` : "nothing to change",
+      because: newest?.wantedKey === changeKey ? `already planned (${newest.state})` : "nothing to change",
     };
   const { targets, leftOut, isRevert, holds, stops } = change;
   if (active !== null) {
     if (active.ending !== null || (active.onNewChange === "queue" && !isRevert))
-      return { do: "nothing", because: `rollout ${active.n} ends first` };
+      return { do: "nothing", because: `rollout ${active.n} must end first` };
     return { do: "supersede", n: active.n, isRevert };
   }
-  if (awaits !== null) return { do: "nothing", because: `rollout ${awaits} ends first` };
+  if (awaits !== null) return { do: "nothing", because: `rollout ${awaits} must end first` };
   // A stopped change needs a rollout even without targets: resuming it is how a person lifts the stop.
   if (targets.length === 0 && !isHeld(holds)) return { do: "nothing", because: "no agent would change" };
   return { do: "create", targets, leftOut, isRevert, holds, stops };

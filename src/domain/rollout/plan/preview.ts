@@ -127,7 +127,7 @@ function judgeOutcome(
 ): { outcome: Outcome; because: string; follows: FleetPlan } {
   const { action } = now;
   if (action.do === "create")
-    return { outcome: "rollout", because: "the commit changes what hosts should have", follows: now };
+    return { outcome: "rollout", because: "the commit changes the desired state", follows: now };
   const isNew = now.changeKey !== plan.state.plannedKey;
   const first = plan.active?.n ?? plan.awaits ?? null;
   if (first !== null && isNew) {
@@ -137,10 +137,10 @@ function judgeOutcome(
       awaits: null,
       hosts: plan.hosts.map((host) => ({ ...host, isTarget: false, openIn: "none" })),
     });
-    const then = after.hold === null ? "this follows" : `the change is held: ${after.hold}`;
+    const then = after.hold === null ? "this change starts" : `the change is blocked: ${after.hold}`;
     return action.do === "supersede"
-      ? { outcome: "supersedes", because: `rollout ${first} takes no new host, then ${then}`, follows: after }
-      : { outcome: "waits", because: `rollout ${first} ends first`, follows: after };
+      ? { outcome: "supersedes", because: `rollout ${first} stops making offers, then ${then}`, follows: after }
+      : { outcome: "waits", because: `rollout ${first} must end first`, follows: after };
   }
   const because = action.do === "nothing" ? action.because : "";
   if (now.hold !== null) return { outcome: "held", because, follows: now };
@@ -159,7 +159,7 @@ function whyNotOffered(
   if (refusal !== undefined || target.toVersion === null || host.artifactState !== "failed") return refusal;
   return {
     code: "artifact_incomplete",
-    message: `the artifact of ${target.toVersion} for this platform cannot be had`,
+    message: `the archive of ${target.toVersion} for this platform is unavailable`,
   };
 }
 

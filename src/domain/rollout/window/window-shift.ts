@@ -23,20 +23,20 @@ export function shiftText(windows: readonly Window[], nowMs: number, { fromMs, t
 }
 
 const leftOutText = ({ clock, window }: WindowDay): string =>
-  `the window of ${dayText(clock.fromMs)} does not open: the clocks of ${window.timezone} go forward over it`;
+  `the window on ${dayText(clock.fromMs)} does not open because the clocks in ${window.timezone} skip it`;
 
 function changedText(day: WindowDay): string[] {
   const { clock, spans } = day;
   const isMs = spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0);
   const saysMs = clock.toMs - clock.fromMs;
   const parts = spans.length > 1 ? ` in ${spans.length} parts` : "";
-  const length = `it is open for ${lengthText(isMs)}${parts}, not ${lengthText(saysMs)}`;
+  const length = `the window is open for ${lengthText(isMs)}${parts} instead of ${lengthText(saysMs)}`;
   if (isMs === saysMs) return [];
-  if (isMs > saysMs) return [`${twiceText(day)}, the clocks go back: ${length}`];
+  if (isMs > saysMs) return [`${twiceText(day)} because the clocks go back, so ${length}`];
   const gap = gapOf(day);
   const missing = [clock.fromMs, clock.toMs].find((ms) => gap !== undefined && gap.fromMs <= ms && ms < gap.toMs);
-  if (missing === undefined) return [`the clocks go forward in it: ${length}`];
-  return [`${hourText(missing)} does not exist on ${dayText(missing)}, the clocks go forward`];
+  if (missing === undefined) return [`the clocks go forward, so ${length}`];
+  return [`${hourText(missing)} does not exist on ${dayText(missing)} because the clocks go forward`];
 }
 
 function twiceText({ clock, stretches }: WindowDay): string {
@@ -44,8 +44,8 @@ function twiceText({ clock, stretches }: WindowDay): string {
     ({ byMs, fromMs, toMs }) => byMs < 0 && fromMs < clock.toMs && clock.fromMs < toMs,
   );
   return again === undefined
-    ? "a part of it exists twice"
-    : `${hourText(again.fromMs)} to ${hourText(again.toMs)} exists twice on ${dayText(again.fromMs)}`;
+    ? "part of the window occurs twice"
+    : `${hourText(again.fromMs)} to ${hourText(again.toMs)} occurs twice on ${dayText(again.fromMs)}`;
 }
 
 /** What clocks leave out of this window. */

@@ -1,8 +1,9 @@
 /**
- * Maintenance windows in words: when the next one opens and closes by the clock of its zone, what a change of that clock
- * makes of it, and why no host is begun now. The same sentences in plan, state, page and Temporal.
+ * Describes maintenance windows: when the next one opens and closes in its time zone, how a clock change affects it, and
+ * why no host can start now. The plan, the rollout state, the web UI and Temporal share these sentences.
  */
 import { DateTime } from "luxon";
+import { plural } from "../../plural.ts";
 import { expectedHostMs, type Measured } from "../plan/estimate-host.ts";
 import { lengthText } from "../../explain/explain-time.ts";
 import { frozenText, thawText } from "../freeze.ts";
@@ -61,7 +62,7 @@ function openText(
 ): string {
   if (span === undefined || untilMs === null) return "open";
   const zone = zoneOf(windows, span, nowMs);
-  const last = untilMs < span.toMs ? `; hosts begin until ${clockText(untilMs, zone)}` : "";
+  const last = untilMs < span.toMs ? `; hosts can start until ${clockText(untilMs, zone)}` : "";
   return `open until ${clockText(span.toMs, zone)}${last}`;
 }
 
@@ -72,15 +73,15 @@ function closedText(gate: ClosedGate, windows: readonly Window[], nowMs: number,
   return `opens ${clockText(span.fromMs, zone)}, closes ${clockText(span.toMs, zone)}`;
 }
 
-/** Why no host is begun, without the moment of the next opening. `isRunning`: hosts of it are on their way. */
+/** Why no host can start, without the time of the next opening. `isRunning`: some hosts are in progress. */
 export function closedReason(gate: WaitingGate, windows: readonly Window[], nowMs: number, isRunning: boolean): string {
-  const finish = isRunning ? "; hosts in flight finish" : "";
+  const finish = isRunning ? "; hosts in progress finish" : "";
   if (gate.why === "frozen") return `${frozenText(gate.frozen)}${finish}`;
   if (gate.why === "closed")
     return isRunning ? `the maintenance window has closed${finish}` : "outside all maintenance windows";
   const span = { fromMs: nowMs, toMs: gate.closesMs };
   const closes = clockText(gate.closesMs, zoneOf(windows, span, nowMs));
-  return `the maintenance window closes ${closes}, and ${needText(gate.need)}: none is begun before the next one${finish}`;
+  return `the maintenance window closes ${closes} and ${needText(gate.need)}, so no host starts until the next window${finish}`;
 }
 
 /** What is waited for, with what the clock makes of it. */
@@ -88,17 +89,17 @@ export function openingText(gate: WaitingGate, windows: readonly Window[], nowMs
   if (gate.why === "frozen") return thawText(gate.frozen);
   const { opensMs } = gate;
   const span = spansFrom(windows, nowMs).find(({ fromMs }) => fromMs === opensMs);
-  if (span === undefined) return "the maintenance window opens, in more than two weeks";
+  if (span === undefined) return "the maintenance window opens in more than two weeks";
   const shift = shiftText(windows, nowMs, span);
   return `the maintenance window opens (${clockText(span.fromMs, zoneOf(windows, span, nowMs))}${shift === null ? "" : `: ${shift}`})`;
 }
 
 /** A person must decide: no window of two weeks is long enough. */
 export const neverFitsText = ({ need, longestMs }: Extract<ClosedGate, { why: "never_fits" }>): string =>
-  `no maintenance window is long enough: ${needText(need)}, the longest one is open for ${lengthText(longestMs)}`;
+  `no maintenance window is long enough: ${needText(need)}, but the longest window lasts ${lengthText(longestMs)}`;
 
 const needText = ({ ms, hosts }: Need): string =>
-  `a host takes about ${lengthText(ms)} (${hosts === 0 ? "assumed: none has ended yet" : `90th percentile of ${hosts}`})`;
+  `a host takes about ${lengthText(ms)} (${hosts === 0 ? "assumed; no host has finished yet" : `90th percentile of ${plural(hosts, "host")}`})`;
 
 /** `2027-03-28 03:00+02:00 Europe/Berlin`. */
 const clockText = (ms: number, timezone: string): string =>

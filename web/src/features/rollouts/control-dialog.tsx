@@ -51,7 +51,7 @@ export function ControlDialog({ rollout, control, close }: Props) {
       <form onSubmit={submit}>
         <h2 id="control-title">{title}</h2>
         <p>
-          {control.effect}. <span className="muted">{WAY_BACK[name]}</span>
+          {control.effect} <span className="muted">{WAY_BACK[name]}</span>
         </p>
         <Changed text={changed.text} unread={unread} read={changed.read} />
         {!now.allowed && <p className={css.answer}>Not possible now: {now.reason ?? "the server gives no reason"}.</p>}
