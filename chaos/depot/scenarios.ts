@@ -1,4 +1,4 @@
-/** What a run does to the depots, and what may not happen (design/artifacts, "Accept by"). Each seed is another run. */
+/** What a run does to the depots, and what may not happen. Each seed is another run. */
 import { open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

@@ -6,7 +6,7 @@ import { sleep, type Run } from "../rollout/run.ts";
 import { isBeginning } from "./check.ts";
 import type { Fault, Outage } from "./plan.ts";
 
-/** After PostgreSQL or Temporal is back (design/decisions, "Server"). */
+/** After PostgreSQL or Temporal is back. */
 const RESUMES_MS = 30_000;
 
 /** Resolves when the fault has happened, or the rollout ended before its time. */
@@ -37,7 +37,7 @@ async function killOnHost(run: Run, fault: Extract<Fault, { do: "kill on host" }
 
 /**
  * A service is away for minutes in the middle of a wave. Throws a `Breach` unless the server reports so, none of its processes
- * ends, no agent is cut off, and hosts are begun again soon after it is back (design/decisions, "Server").
+ * ends, no agent is cut off, and hosts are begun again soon after it is back.
  */
 export async function endure({ stage, note }: Run, { of, afterShare, forMs }: Outage): Promise<void> {
   const { servers, simulation, scale } = stage;

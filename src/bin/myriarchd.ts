@@ -1,6 +1,6 @@
 /**
- * myriarchd: the server. Plain it supervises one API and one worker process; `--roles` runs one of them.
- * Each of the three processes imports only its own code: loading everything costs over a second of CPU.
+ * myriarchd, the server. By default it supervises one API process and one worker process; `--roles` runs one of them.
+ * Each of the three imports only its own code, because loading everything costs over a second of CPU.
  */
 import { Command } from "commander";
 import { fileURLToPath } from "node:url";

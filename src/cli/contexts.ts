@@ -1,6 +1,6 @@
 /**
- * The servers that a person works with, by name, in one file of theirs: `$MYRIARCH_CONFIG`, else
- * `myriarch/myrctl.yaml` below `$XDG_CONFIG_HOME` or `~/.config`. It may hold tokens, so only its owner may read it.
+ * The user's contexts file: `$MYRIARCH_CONFIG`, or else `myriarch/myrctl.yaml` under `$XDG_CONFIG_HOME` or
+ * `~/.config`. It may contain tokens, so only its owner may read it.
  */
 import { chmod, mkdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";

@@ -1,4 +1,4 @@
-/** Ctrl-C and the like end a command in order: git's processes end, temporary folders go. */
+/** Handles Ctrl-C and similar signals, so that a command can stop git and remove its temporary folders. */
 
 export const INTERRUPTED = 130;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

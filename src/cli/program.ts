@@ -37,7 +37,7 @@ const EXIT_HELP = `
 Server and token, highest precedence first:
   1. --server and --token-file
   2. --context
-  3. MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, or the quickstart in $MYRIARCH_DATA
+  3. MYRIARCH_SERVER and MYRIARCH_TOKEN_FILE, or MYRIARCH_DATA (a quickstart)
   4. The current context (see myrctl config)
   5. A running quickstart (.myriarch/cli.json)
 
@@ -73,7 +73,7 @@ export async function runMyrctl(
 ): Promise<number> {
   let exitCode: number = EXIT.done;
   const program = new Command("myrctl")
-    .description("Inspect and control Myriarch, which manages fleets of OpenTelemetry Collectors from Git.")
+    .description("Manage fleets of OpenTelemetry Collectors with Myriarch.")
     .version(version, "-V, --version", "Print the version")
     .helpOption("-h, --help", "Show help")
     .option("--server <url>", "Server URL, for example https://fleet.example.com")

@@ -1,4 +1,4 @@
-/** How people name a rollout: `FLEET/N`, also `FLEET#N`. */
+/** Parses a rollout name: `FLEET/N` or `FLEET#N`. */
 import { UsageError } from "./usage-error.ts";
 
 /** The path of the API for it. Throws `UsageError`. */

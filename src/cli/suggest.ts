@@ -1,4 +1,4 @@
-/** What somebody may have meant. */
+/** "Did you mean" suggestions for mistyped names. */
 import { editDistance } from "../domain/edit-distance.ts";
 
 /** The names that differ from `text` in at most a third of it, the nearest first; at most three. */

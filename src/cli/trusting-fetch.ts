@@ -1,4 +1,4 @@
-/** A fetch that trusts an authority of one's own besides those of the system. */
+/** A fetch that trusts a private CA in addition to the system's CAs. */
 import { getCACertificates } from "node:tls";
 import { Agent, fetch } from "undici";
 import { trustSystemCertificates } from "../verify/system-ca.ts";

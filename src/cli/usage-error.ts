@@ -1,4 +1,4 @@
-/** Wrong use: the text says what to do. Exit code 2. */
+/** A usage error. The message says what to do, and the exit code is 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }

@@ -1,6 +1,6 @@
 /**
- * The client of programs: with a bearer token, time limits, an Idempotency-Key on whatever changes something, and
- * repetition of what is safe to repeat. Pages do not load it: a browser has its session.
+ * The API client for programs: bearer token, timeouts, an Idempotency-Key on every write, and retries where they are
+ * safe. The web UI uses its session instead.
  */
 import { createApi, NoAnswer, type Api } from "./client.ts";
 import { whyNoAnswer } from "./no-answer.ts";

@@ -1,6 +1,6 @@
 /**
- * The API with the types of its own description: the one way in which myrctl and the pages ask the server. Runs in Node
- * and in browsers. The types are made by `node scripts/generate-client.ts`.
+ * The typed API client that myrctl and the web UI share. It runs in Node and in browsers. The types are generated from
+ * the OpenAPI document by `node scripts/generate-client.ts`.
  */
 import createFetchClient, { type Client } from "openapi-fetch";
 import type { components, paths } from "./generated/api.ts";

@@ -1,6 +1,6 @@
 /**
- * The server's events for a program: one endless sequence over restarts of the server, resumed where it broke. For pages
- * the browser's own EventSource does this.
+ * Follows the server's event stream, and resumes it after a disconnect or a server restart. The web UI uses the
+ * browser's EventSource instead.
  */
 import { ApiProblem, isProblem } from "./client.ts";
 import { whyNoAnswer } from "./no-answer.ts";

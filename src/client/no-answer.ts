@@ -1,4 +1,4 @@
-/** Why a server did not answer, in words that say what to do. */
+/** Turns a network error into a message that says what to do. */
 
 /** `isUnseen`: the request cannot have reached a server. `isLate`: the time limit ended it. */
 export type Why = { text: string; isUnseen: boolean; isLate: boolean };

@@ -1,6 +1,6 @@
 /**
- * Loaded before a program of the tour (`node --import`): its clock is put forward, so that a maintenance window opens now that
- * nobody wants to wait for. Only what asks for the present moment is changed; timers run as ever.
+ * Preloaded into a program of the tour (`node --import`) to move its clock forward into a maintenance window. Only the
+ * current time changes; timers run normally.
  */
 const aheadMs = Number(process.env["MYRIARCH_CLOCK_AHEAD_MS"]);
 const present = Date.now.bind(Date);

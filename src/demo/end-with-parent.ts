@@ -1,7 +1,7 @@
 /**
- * Loaded before a program of ours that `program.ts` starts (`node --import`): its standard input is a pipe from the
- * parent, and when that closes, because the parent is gone, the program is told to end as by `kill -TERM`, and is ended
- * if it does not. Only the program itself watches: its threads and its own children inherit the option, not the parent.
+ * Preloaded (`node --import`) into the programs that `program.ts` starts. Standard input is a pipe from the parent.
+ * When it closes, the program gets SIGTERM, and is ended if it does not exit. Only the program itself watches the
+ * pipe: its threads and children inherit the option but have another parent.
  */
 import { isMainThread } from "node:worker_threads";
 

@@ -1,4 +1,4 @@
-/** A failure of the quickstart as its user reads it. */
+/** Formats a quickstart failure for the user. */
 
 /** Mistakes in our code: only for these does a stack trace help. */
 const BUGS = [TypeError, RangeError, ReferenceError, SyntaxError];

@@ -1,4 +1,4 @@
-/** Our own programs as children: `node src/bin/x.ts …`, with a log file, a ready line, and an end no later than ours. */
+/** Starts Myriarch's programs as child processes, with a log file and a ready line. They exit with their parent. */
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * `npm run quickstart`: everything of Myriarch on this machine, with the main job running in it. `--once` runs the scripted
- * tour on a data folder of its own and exits 0, or 1 naming the first fact that failed.
+ * `npm run quickstart`: runs all of Myriarch on this machine, with a first rollout. `--once` runs the scripted tour in
+ * its own data folder, and exits with 1 at the first failed check.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -61,7 +61,7 @@ if (values.help) {
 } else if (values.once) process.exit(await once());
 else process.exit(await stay());
 
-/** The tour. A folder that it made itself is removed when it went well; one that somebody named is theirs and stays. */
+/** Runs the tour. A temporary folder is removed on success; a folder named by MYRIARCH_DATA is kept. */
 async function once(): Promise<number> {
   const named = process.env["MYRIARCH_DATA"];
   const dataDir = named || (await mkdtemp(join(tmpdir(), "myriarch-tour-")));

@@ -1,6 +1,6 @@
 /**
- * When a program on a terminal should end: Ctrl-C, TERM, HUP, or the launcher above it is gone (killed by -9, it passes
- * no signal on). npm, the shell and the terminal may deliver one keystroke several times.
+ * Detects when a terminal program should exit: on Ctrl-C, SIGTERM or SIGHUP, or when its launcher is gone (SIGKILL is
+ * not forwarded). npm, the shell and the terminal may deliver one keystroke several times.
  */
 import { readFileSync } from "node:fs";
 

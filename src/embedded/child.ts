@@ -1,8 +1,8 @@
 /**
- * Child processes that outlive nobody. Each runs in a group of its own, so that Ctrl-C on the terminal reaches us alone
- * and we stop the children in order; and each has a guard, a small shell whose standard input is a pipe from us: when we
- * are gone, even by kill -9, the pipe ends and the guard ends the child. What escapes both (the guard killed as well) is
- * found by its command line at the next start.
+ * Child processes that never outlive their parent. Each runs in its own process group, so that Ctrl-C reaches only the
+ * parent, which stops the children in order. Each also has a guard: a small shell that reads a pipe from the parent
+ * and kills the child when the pipe closes, even after SIGKILL. If the guard is killed too, the next start finds the
+ * child by its command line.
  */
 import { spawn, type ChildProcess, type StdioOptions } from "node:child_process";
 import { closeSync, openSync, readFileSync, renameSync, statSync } from "node:fs";
@@ -24,7 +24,7 @@ export type ChildOptions = {
   user?: { uid: number; gid: number } | undefined;
   /** In order; the last must be one that cannot be refused. */
   stopSteps: readonly StopStep[];
-  /** "stdin": no guard; standard input is a pipe from us, and the program ends by itself when it closes. */
+  /** "stdin": no guard; standard input is a pipe from us, and the program exits when it closes. */
   endsBy?: "guard" | "stdin";
 };
 
@@ -136,7 +136,7 @@ i=0
 while [ $i -lt 15 ]; do kill -0 "$1" 2>/dev/null || exit 0; sleep 1; i=$((i+1)); done
 kill -KILL "$1" 2>/dev/null`;
 
-/** Has the process ended once we are gone. Call the result when it has ended by itself. */
+/** Kills the process when this one is gone. Call the result once the process has exited. */
 export function guardProcess(pid: number, signal: NodeJS.Signals): () => void {
   const guard = spawn("/bin/sh", ["-c", GUARD, "myriarch-guard", String(pid), signal.replace("SIG", "")], {
     cwd: "/",
@@ -148,7 +148,7 @@ export function guardProcess(pid: number, signal: NodeJS.Signals): () => void {
   guard.stdin?.on("error", () => undefined); // likewise when somebody killed the guard
   guard.unref();
   (guard.stdin as unknown as { unref?: () => void } | null)?.unref?.();
-  // Killed, not closed: a guard whose pipe closes signals an id that may belong to somebody else by now.
+  // Killed, not closed: a guard whose pipe closes signals an id that may belong to another process by now.
   return () => void guard.kill("SIGKILL");
 }
 

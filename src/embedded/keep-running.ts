@@ -1,4 +1,4 @@
-/** Starts a server again when it ended and nobody asked it to, a little later each time. */
+/** Restarts a server that exits unexpectedly, with backoff. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Child } from "./child.ts";
 import { nextDelayMs } from "../domain/backoff.ts";

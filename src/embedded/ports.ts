@@ -1,4 +1,4 @@
-/** Ports of one data folder: chosen once, written down, kept; chosen again only when a stranger holds one. */
+/** The ports of one data folder. Each is chosen once and saved, and replaced only if another program takes it. */
 import { once } from "node:events";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";

@@ -32,7 +32,7 @@ const USER = "myriarch";
 const DATABASE = "myriarch";
 const run = promisify(execFile);
 const PORT_TAKEN = "could not create any TCP/IP sockets";
-/** Failures that another try mends: a stranger took the port, or sessions of a killed server are still going. */
+/** Failures worth a retry: another program took the port, or sessions of a killed server are still running. */
 const PASSING = new RegExp(`${PORT_TAKEN}|pre-existing shared memory block`);
 
 /** Starts the server, ending an orphan of an earlier run first. Afterwards `url` answers and its database exists. */

@@ -1,4 +1,4 @@
-/** Every activity of every part, with the real outside things behind them. */
+/** Wires all Temporal activities to their real dependencies. */
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import type { Logger } from "pino";

@@ -1,4 +1,4 @@
-/** `myriarchd check-config`: says whether the configuration file holds, and prints it without its secrets. */
+/** `myriarchd check-config`: validates the configuration file and prints it without secrets. */
 import { readFile } from "node:fs/promises";
 import { stringify } from "yaml";
 import { describeConfig, parseServerConfig } from "../domain/config/server-config.ts";

@@ -1,7 +1,7 @@
 /**
- * A worker that is told to end while its staging has what depots lack (contract, artifact-replication, "Loss of all sleds
- * with the only copy"): it takes nothing new and stays until that is replicated, in bounded time. Replication itself goes
- * on meanwhile, in this process if it is the only one.
+ * Drains a worker that is asked to stop while it has the only copy of a staged archive. The worker accepts no new
+ * uploads or fetches and waits, for a limited time, until the depots have the archive. Replication continues
+ * meanwhile, in this process if it is the only worker.
  */
 import type { Logger } from "pino";
 import { CHANNELS } from "../domain/channels.ts";

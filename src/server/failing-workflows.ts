@@ -1,6 +1,6 @@
 /**
- * A history that the code of this release does not fit (one release back) ends its workflow instead of blocking it: rollouts
- * and catch-ups are started again from their rows by the planner, singletons by every worker (docs/adr/0012).
+ * A history that this release cannot replay (after a downgrade) fails its workflow instead of blocking it. The planner
+ * restarts rollouts and catch-ups from the database, and the workers restart singletons (docs/adr/0012).
  */
 import type { WorkerOptions } from "@temporalio/worker";
 

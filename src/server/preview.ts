@@ -1,4 +1,4 @@
-/** What the preview of a plan is made of: the repository as the sync reads it, its judge, and the planner's own code. */
+/** Wires the plan preview to the same repository reader, validator and planner that the sync uses. */
 import { GitFailed } from "../git/process.ts";
 import { createJudge, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
 import { fetchRevisions, RevisionRefused } from "../git/revisions.ts";

@@ -1,4 +1,4 @@
-/** The workflows of which one installation has exactly one: uniqueness comes from the workflow id, not from an election. */
+/** Workflows that run exactly once per installation. The workflow ID makes them unique; there is no election. */
 import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { startOnce } from "../activities/start-workflows.ts";
@@ -54,7 +54,7 @@ export async function startSingletons(client: Client, settings: Settings): Promi
   }
 }
 
-/** Goes on starting what has ended. Returns what ends that, when the last start has answered. */
+/** Keeps restarting singletons that have ended. The returned function stops that and awaits the last start. */
 export function keepSingletons(start: () => Promise<void>, log: Pick<Logger, "warn">): () => Promise<void> {
   let running: Promise<void> | undefined;
   const timer = setInterval(() => {

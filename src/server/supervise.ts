@@ -1,6 +1,7 @@
 /**
- * Plain `myriarchd`: one API and one worker process under one parent (architecture: a native fault in the worker must
- * not cut ten thousand agents off). A child that dies is started again with backoff; the parent ends when both ended.
+ * `myriarchd` without `--roles`: one API process and one worker process under one parent, so that a native crash in
+ * the worker does not disconnect the agents. A child that dies is restarted with backoff, and the parent exits after
+ * both have exited.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,12 +11,12 @@ import { nextDelayMs } from "../domain/backoff.ts";
 export const ROLES = ["api", "worker"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** A child that exits with this code has a configuration, or a database schema, that no restart mends. */
+/** A child that exits with this code has a configuration, or a database schema, that a restart cannot fix. */
 export const EXIT_CONFIG = 78;
 const FIRST_BACKOFF_MS = 250;
 const MAX_BACKOFF_MS = 15_000;
 const STABLE_MS = 30_000;
-/** Longer than what a role takes by itself: agents say goodbye, activities are handed on. */
+/** Longer than a role's normal shutdown, in which it disconnects agents and hands over activities. */
 const STOP_MS = 30_000;
 
 type Options = {

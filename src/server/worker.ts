@@ -70,7 +70,7 @@ export async function runWorker(settings: ServerSettings, log: Logger): Promise<
   onEnd(async (cause) => {
     // staging is durable, and whoever started us starts a new one that goes on
     if (cause === "parent gone") return;
-    shutDown([io]); // nothing new comes in; what replicates goes on
+    shutDown([io]); // no new archives are staged; replication continues
     await drainStaging({ ...shared, holder: hostname(), settings: settings.artifacts, log });
   });
   const startAll = (): Promise<void> => startSingletons(shared.client, settings);
@@ -108,7 +108,7 @@ async function prepareNamespace(
     () =>
       registerSearchAttributes(connection, namespace).catch((err: { code?: number }) => {
         if (err.code !== PERMISSION_DENIED && err.code !== UNIMPLEMENTED) throw err;
-        // Somebody who may has to do it; waiting would not.
+        // This needs a Temporal admin, so retrying does not help.
         log.warn({ err }, "cannot register search attributes; run: temporal operator search-attribute create");
       }),
     log,

@@ -1,7 +1,4 @@
-/**
- * The workflows as one bundle, kept by what it was made from: a worker starts five times faster with it, and a bundle of
- * other sources, or of another SDK, is never loaded.
- */
+/** Caches the workflow bundle, keyed by its sources and the SDK version. A worker starts five times faster with it. */
 import { createHash } from "node:crypto";
 import { mkdir, readdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";

@@ -1,4 +1,4 @@
-/** The simulator's own account of its hosts: what the server has to say of them once everything has arrived. */
+/** The simulator's own record of its hosts, which the server's view must eventually match. */
 import type { UpdateAttempt } from "../domain/update/health-report.ts";
 import { REMOTE_CONFIG_STATUS } from "../protocol/messages.ts";
 import type { Answer, HostMemory } from "./memory.ts";

@@ -1,6 +1,6 @@
 /**
- * Chance that can be repeated. Every decision of a simulation is a question with a name; its answer depends on the seed
- * and the question alone, never on the order in which hosts happen to ask: that order is the network's.
+ * Repeatable randomness. Every decision has a name, and its result depends only on the seed and that name, never on
+ * the order in which hosts ask, which varies with the network.
  */
 import { hash } from "node:crypto";
 

@@ -1,11 +1,11 @@
-/** What happens to simulated hosts, entry by entry: who checks a server from outside reads this instead of its rows. */
+/** A log of what happens to simulated hosts, for checking a server without reading its database. */
 import type { AttemptOutcome } from "../domain/update/attempt.ts";
 
 export type HostEvent =
   /** An offer of a package arrived, a repeated one too. */
   | { what: "offer"; version: string }
   | { what: "begun"; version: string }
-  /** From here on an attempt is not taken back. */
+  /** From here on an attempt cannot be withdrawn. */
   | { what: "stopping"; version: string }
   | { what: "ended"; version: string; outcome: AttemptOutcome }
   /** A configuration arrived that the host does not have yet. */

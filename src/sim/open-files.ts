@@ -1,4 +1,4 @@
-/** Each connection is an open file: whether this process may have enough of them is known before the first one. */
+/** Checks before the start that the open-file limit is high enough for all connections. */
 import type { HostProfile } from "./plan.ts";
 
 /** Beside the connections: files, standard streams, what Node itself holds. */
@@ -22,7 +22,7 @@ export function judgeOpenFiles(
   );
 }
 
-/** Node has raised it to the hard limit by itself. */
+/** Node has already raised it to the hard limit. */
 export function openFilesLimit(): number {
   const report = process.report.getReport() as { userLimits?: { open_files?: { soft?: unknown } } };
   const soft = report.userLimits?.open_files?.soft;

@@ -1,4 +1,4 @@
-/** State of a simulated updater: what the real one reports (contract, "Identity", "Update health component"). */
+/** The state of a simulated updater, as the real one reports it (docs/internals/updater-protocol.md). */
 import { BRAND } from "../domain/brand.ts";
 import { serverEndpointAttribute } from "../domain/update/allowed-url.ts";
 import { toComponentHealth } from "../domain/update/health-report.ts";

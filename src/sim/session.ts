@@ -1,4 +1,4 @@
-/** One run of the program: files and flags in, a ready line, a table while it lasts, an account at the end. */
+/** One run of the simulator: reads flags and files, prints a ready line and a status table, and writes the report. */
 import { randomInt } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";

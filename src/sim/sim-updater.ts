@@ -1,6 +1,6 @@
 /**
- * The updater of a simulated host: judges offers by the rules of the real one, really downloads and hashes, walks the real
- * steps, and only the installing is none. Its collector then restarts and reports the new version.
+ * The updater of a simulated host. It evaluates offers by the real rules, downloads and hashes the archive, and
+ * reports the real steps, but installs nothing. Its collector then restarts and reports the new version.
  */
 import { setTimeout as wait } from "node:timers/promises";
 import { UPDATER_CAPABILITIES, type Step } from "../domain/brand.ts";

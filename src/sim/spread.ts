@@ -1,4 +1,4 @@
-/** How long something takes on different hosts: always the same, anything between two bounds, or with a long tail. */
+/** Distributions of durations across hosts: fixed, between two bounds, or with a long tail. */
 import { z } from "zod";
 import { durationMs } from "../domain/config/units.ts";
 

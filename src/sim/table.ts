@@ -1,4 +1,4 @@
-/** What people see while a simulation runs: a table that is drawn anew on a terminal, one line at a time elsewhere. */
+/** The simulator's status output: a table that is redrawn on a terminal, or one line at a time elsewhere. */
 import type { HostAccount } from "./account.ts";
 
 export type Snapshot = {

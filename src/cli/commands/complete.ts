@@ -1,4 +1,4 @@
-/** What may stand at the end of a command line, from the commands themselves and, for names, from the server. */
+/** Computes shell completions from the command definitions, and resource names from the server. */
 import type { Argument, Command, Option } from "commander";
 import { KINDS, kindOf } from "./kinds.ts";
 import { readContexts } from "../contexts.ts";

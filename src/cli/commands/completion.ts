@@ -1,4 +1,4 @@
-/** `myrctl completion SHELL`: the script that a shell loads, and the hidden command that the script asks. */
+/** `myrctl completion SHELL`: the completion scripts, and the hidden command that they call. */
 import { Argument, type Command } from "commander";
 import type { Context } from "../command.ts";
 import { complete } from "./complete.ts";

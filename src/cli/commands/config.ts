@@ -1,4 +1,4 @@
-/** `myrctl config …`: the servers that a person works with. Tokens go in, and never out. */
+/** `myrctl config …`: manages contexts. Tokens are stored but never printed. */
 import type { Command } from "commander";
 import { resolve } from "node:path";
 import type { Context } from "../command.ts";

@@ -1,6 +1,6 @@
 /** `myrctl approve|pause|resume|retry|rollback|abort`, and the same below `rollouts`. */
 import { randomUUID } from "node:crypto";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { answered, ApiProblem, NoAnswer } from "../../client/client.ts";
 import { CONTROL_NAMES, type ControlName } from "../../domain/rest/rollout.ts";
 import type { Context } from "../command.ts";
@@ -13,9 +13,11 @@ export function addControls(parent: Command, context: Context): void {
       .command(control)
       .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
       .summary(HELP[control])
-      .description([HELP[control], DETAILS[control]].filter(Boolean).join(". "))
+      .description([HELP[control], DETAILS[control]].filter(Boolean).join("\n\n"))
       .option("--reason <text>", REASON_HELP[control] ?? "Reason, recorded in the audit log")
-      .option("--wave <name>", "For approve: fail unless this is the wave that is waiting")
+      .addOption(
+        new Option("--wave <name>", "Fail unless this is the wave that is waiting").hideHelp(control !== "approve"),
+      )
       .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once")
       .action(async (name: string, options: ControlOptions) => send(context, control, name, options));
 }

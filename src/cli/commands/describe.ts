@@ -1,4 +1,4 @@
-/** Everything about one thing, by the singular of its kind. */
+/** `myrctl describe`: the detail view of each kind of resource. */
 import { answered, type Api, type Schemas } from "../../client/client.ts";
 import { showArtifact } from "./artifact/artifacts.ts";
 import { ARTIFACT_COLUMNS } from "../output/artifact-text.ts";

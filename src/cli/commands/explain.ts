@@ -31,7 +31,7 @@ const MAX_NAMESAKES = 1_000_000;
 
 /**
  * The UID of a host's collector, since what is updated is the collector; a UID is its own. Fails with `UsageError` for a
- * name that nobody has, or that several have.
+ * name that matches no agent, or several.
  */
 export async function uidOf(api: Api, host: string): Promise<string> {
   if (UID.test(host)) return host.toLowerCase();

@@ -1,4 +1,4 @@
-/** `myrctl get` and `myrctl describe`: one way to look at every kind of thing. */
+/** `myrctl get` and `myrctl describe`, for every kind of resource. */
 import type { Command } from "commander";
 import { limitOf, type Context } from "../command.ts";
 import { KINDS, kindOf } from "./kinds.ts";
@@ -6,14 +6,15 @@ import { table } from "../output/print.ts";
 import { UsageError } from "../usage-error.ts";
 
 const HELP = `
-Kinds: ${KINDS.map(({ names: [plural, , ...short] }) => [plural, ...short].join(" or ")).join(", ")}.
+Kinds (singular names work too):
+${KINDS.map(({ names: [plural, , ...short] }) => `  ${plural}${short.map((name) => ` (${name})`).join("")}`).join("\n")}
 
 Examples:
-  myrctl get agents                  List all collectors
-  myrctl get rollout edge/9          Show one rollout as a table row
-  myrctl get fleets -o json          List fleets as JSON
-  myrctl describe rollout edge/9     Show a rollout's state, waves, failures and controls
-  myrctl describe rollout edge/9/web-1   Show one host of a rollout, with all attempts`;
+  myrctl get agents                      List all collectors
+  myrctl get rollout edge/9              Show one rollout as a table row
+  myrctl get fleets -o json              List fleets as JSON
+  myrctl describe rollout edge/9         Show a rollout in detail
+  myrctl describe rollout edge/9/web-1   Show one host of a rollout in detail`;
 
 /** Adds the commands to `program`. */
 export function addGet(program: Command, context: Context): void {

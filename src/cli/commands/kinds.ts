@@ -1,4 +1,4 @@
-/** What `get` and `describe` know: for each kind how it is read, shown as a table, named, and told in full. */
+/** The resource kinds of `get` and `describe`, and how each is fetched, named and printed. */
 import { answered, type Api } from "../../client/client.ts";
 import { AGENT_COLUMNS, NO_AGENTS, readAgents } from "./agents.ts";
 import { ARTIFACT_COLUMNS, NO_ARTIFACTS } from "../output/artifact-text.ts";

@@ -15,7 +15,7 @@ export function addNotices(program: Command, context: Context): void {
     .description(
       "List and acknowledge notices about new, revoked or unusable releases, and expiring certificates and tokens",
     )
-    .summary("List and acknowledge notices about releases and expiring credentials");
+    .summary("List and acknowledge release and expiry notices");
   notices
     .command("list")
     .description("List notices, newest first")

@@ -1,4 +1,4 @@
-/** `myrctl plan`: what a revision, or a folder as it is on disk, would change now. Asks the server's planner; changes nothing. */
+/** `myrctl plan`: previews a revision or a local folder with the server's planner. Changes nothing. */
 import type { Command } from "commander";
 import { answered, type Schemas } from "../../client/client.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";

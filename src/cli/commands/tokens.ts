@@ -18,7 +18,7 @@ type CreateOptions = {
 
 /** `myrctl tokens create|list|revoke api|enrollment`, and what becomes of agents' credentials. Needs the role admin. */
 export function addTokens(program: Command, context: Context): void {
-  const tokens = program.command("tokens").description("Manage API tokens, enrollment tokens and client certificates");
+  const tokens = program.command("tokens").description("Manage API and enrollment tokens, and client certificates");
   tokens
     .command("create")
     .argument("<kind>", "api or enrollment")

@@ -1,4 +1,4 @@
-/** `myrctl rollouts watch`: a rollout as it goes, over restarts of the server, until it has ended. */
+/** `myrctl rollouts watch`: follows a rollout until it ends, across server restarts. */
 import { Option, type Command } from "commander";
 import { stringify } from "yaml";
 import { answered, ApiProblem, NoAnswer, type Api } from "../../client/client.ts";

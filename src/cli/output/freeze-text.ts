@@ -1,4 +1,4 @@
-/** Freezes in words, for the freeze commands and for rollouts. */
+/** Text output for freezes, shared by the freeze and rollout commands. */
 import type { Schemas } from "../../client/client.ts";
 import { shortTime } from "./print.ts";
 

@@ -1,4 +1,4 @@
-/** Unified diffs of configurations, in colours where they are welcome. */
+/** Unified diffs of configurations, with optional color. */
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import type { Paint } from "./terminal.ts";
 

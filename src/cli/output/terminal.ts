@@ -1,4 +1,4 @@
-/** What a terminal may see: colours where they are welcome, no control characters, and how wide a text is. */
+/** Terminal helpers: color, removal of control characters, and display width. */
 import { styleText } from "node:util";
 
 export type Paint = (style: "red" | "green" | "yellow" | "cyan" | "bold" | "dim", text: string) => string;

@@ -1,4 +1,4 @@
-/** A maintenance window in one line: by the clock of the policy's zone, with what a change of that clock makes of it. */
+/** A maintenance window on one line, in the policy's time zone, with a note on any clock change. */
 import type { Schemas } from "../../client/client.ts";
 
 type Window = Pick<NonNullable<Schemas["RolloutDetail"]["window"]>, "says" | "shift">;

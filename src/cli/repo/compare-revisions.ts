@@ -1,4 +1,4 @@
-/** What one revision changes against another: objects, versions, and what the sample agents' collectors would run. Pure. */
+/** Compares the objects, versions and sample configurations of two revisions. Pure. */
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import { compareObjects, type Change } from "../../domain/gitops/change.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
@@ -11,7 +11,7 @@ import { patchOf } from "../output/patch.ts";
 export type FleetChange = {
   fleet: string;
   what: "added" | "changed" | "removed";
-  /** The version that Git wants, when it differs. */
+  /** The desired version, if it changed. */
   version?: { before: string | null; after: string | null };
   /** Each difference once, with the samples that have it. */
   configurations: { samples: string[]; patch: string }[];

@@ -1,4 +1,4 @@
-/** What fleets give to sample agents: the bytes that the server would send, without a server. Pure. */
+/** Renders fleet configurations for sample agents, byte for byte as the server would. Pure. */
 import { createHash } from "node:crypto";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";

@@ -1,6 +1,6 @@
 /**
- * The revision that a command judges: a folder as it is on disk, a ref of a Git remote, or a commit of the repository
- * that a folder lies in.
+ * Reads the revision that a command works on: a folder on disk, a ref of a Git remote, or a commit of the repository
+ * that contains a folder.
  */
 import { existsSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -43,7 +43,7 @@ export type Source = {
   remove: () => Promise<void>;
 };
 
-/** Nothing could be judged; the text says why and what to do. Exit code 2. */
+/** The revision could not be read; the message says why and what to do. Exit code 2. */
 export class CannotRun extends Error {
   override readonly name = "CannotRun";
 }

@@ -48,7 +48,7 @@ export async function knowsSet(collector: string): Promise<boolean> {
   }
 }
 
-/** Puts an executable binary at `path`, as somebody would by hand: no archive, no marker. */
+/** Puts an executable binary at `path`, like a manual install: no archive, no marker. */
 export async function writeDemoBinary(path: string, version: string): Promise<void> {
   const demo = DEMO_VERSIONS.find((known) => known.version === version) ?? { version };
   await mkdir(dirname(path), { recursive: true });

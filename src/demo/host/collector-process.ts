@@ -12,7 +12,7 @@ export type CollectorOptions = {
   args: readonly string[];
   environment: NodeJS.ProcessEnv;
   logFile: string;
-  /** Called when the collector ended although nobody stopped it. */
+  /** Called when the collector exits unexpectedly. */
   onCrash: (exit: string) => void;
 };
 
@@ -45,7 +45,7 @@ export class CollectorProcess {
     return pid === undefined ? undefined : { pid, startedAtMs: this.started };
   }
 
-  /** Starts the collector on a configuration file. An end by itself is told through `onCrash`, a failed start too. */
+  /** Starts the collector on a configuration file. `onCrash` reports an unexpected exit or a failed start. */
   async start(configFile: string): Promise<void> {
     const { executable, args, environment, logFile, onCrash } = this.options;
     const log = await open(logFile, "w", 0o600);

@@ -3,7 +3,7 @@
  * - Saved before checked: a remote configuration that does not parse is on disk, and the next start fails for ever. Bytes
  *   that do not decode are passed over; no byte at all is a configuration without content, on which no collector runs.
  * - APPLYING at once, APPLIED only `config_apply_timeout` later and only if the collector is healthy then; FAILED at
- *   once when the collector exits. No way back: the collector is started again with the same configuration.
+ *   once when the collector exits. No rollback: the collector is started again with the same configuration.
  * - The collector is described once, at the start of the supervisor: after a swap the service must be restarted.
  * - Only SIGINT stops it cleanly (see `supervisor.ts`).
  * Version and health that are reported come from the collector process, never from an offer or a name.

@@ -1,4 +1,4 @@
-/** Small files of the stage: written whole, secrets readable by their owner only. */
+/** Writes the quickstart's small files. Only the owner can read secrets. */
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";

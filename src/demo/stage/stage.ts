@@ -1,6 +1,6 @@
 /**
- * Everything of the quickstart on one machine: services, depots, server, Git remote, signed mirror, hosts. `openStage`
- * prepares and starts them; `stop` ends them in the reverse order. A second start resumes where the first one was.
+ * All parts of the quickstart: services, depots, server, Git remote, signed mirror and hosts. `openStage` starts them,
+ * and `stop` stops them in reverse order. A second start resumes where the first one stopped.
  */
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** How a quickstart without a script begins. */
+/** The first rollout of the interactive quickstart. */
 import type { Stage } from "../stage/stage.ts";
 import type { TourApi } from "./api.ts";
 import { createFacts } from "./facts.ts";

@@ -1,4 +1,4 @@
-/** Facts of the tour: each is checked from outside, within a deadline; the first that fails ends the tour with its name. */
+/** The tour's checks ("facts"). Each has a deadline, and the first failure ends the tour. */
 import { setTimeout as delay } from "node:timers/promises";
 
 export class FactFailed extends Error {

@@ -1,4 +1,4 @@
-/** Parts that several chapters of the tour share: what they ask, what they wait for. */
+/** Queries and waits that several chapters of the tour share. */
 import { join } from "node:path";
 import type { Client } from "@temporalio/client";
 import { editYaml } from "../stage/repository.ts";

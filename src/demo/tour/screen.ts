@@ -1,4 +1,4 @@
-/** The live state in the terminal: rollouts, waves, hosts per phase, what it waits for and what a person can do. */
+/** The quickstart's live terminal view: rollouts, waves, hosts per phase, and the next command to run. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isoText } from "../../domain/explain/explain-time.ts";
 import type { FleetView, Rollout, TourApi } from "./api.ts";

@@ -1,4 +1,4 @@
-/** A folder that holds one release: which archives it has, and whether each is complete, before anything is sent. */
+/** Reads a folder with one release and checks that its archives are complete, before anything is uploaded. */
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { describeUpload, readName, type DescribedFile } from "../../../domain/artifact/upload.ts";

@@ -1,4 +1,4 @@
-/** What every format prints: a revision, what was found in it, and whether that is enough. */
+/** The input of every report format: a revision, its issues, and whether it counts as valid. */
 import { createHash } from "node:crypto";
 import type { Issue } from "../../../domain/gitops/issue-codes.ts";
 import { isBlocking } from "../../../domain/gitops/validate.ts";

@@ -61,7 +61,7 @@ const TAB = "    ";
 /** What the caret underlines: the word or the quoted text at the place. */
 const WORD = /^(?:"[^"]*"|'[^']*'|[\p{L}\p{N}_./$-]+)/u;
 
-/** From the bytes that were judged: nothing is read again, no link is followed. */
+/** From the bytes that were validated: nothing is read again, no link is followed. */
 function linesOf({ revision }: Report, file: string): string[] {
   const found = revision.files.find(({ path }) => withBase(revision.limits, path) === file);
   if (found?.bytes === undefined) return [];
