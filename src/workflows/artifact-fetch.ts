@@ -1,7 +1,7 @@
 /**
- * One artifact: fetched from the source, verified, made wanted by the depots. Id
- * `artifact-fetch/<distribution>/<version>/<platform>`; started again after a failure it tries again. A source that does
- * not answer is tried for as long as it takes; what no retry mends ends the fetch with its cause.
+ * Fetches one artifact from its source, verifies it, and adds it to the depots' desired set. The id is
+ * `artifact-fetch/<distribution>/<version>/<platform>`, and starting it again after a failure retries. An unreachable
+ * source is retried indefinitely; a permanent error ends the fetch with its cause.
  */
 import { ActivityFailure, ApplicationFailure, proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { ArtifactActivities } from "../activities/artifact/artifacts.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps every wanted artifact on every depot (contract, artifact-replication, "Nexus implementation"). One singleton
- * decides when; one child workflow per execution does all six steps, and its history is the record of it.
+ * Keeps every desired artifact on every depot (docs/internals/replication.md). A singleton decides when to run. Each
+ * execution is a child workflow that does all six steps, and its history is the record.
  */
 import {
   ActivityCancellationType,

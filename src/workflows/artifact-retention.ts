@@ -1,6 +1,6 @@
 /**
- * Removes releases that nothing needs any more, some time after the last need (`artifacts.keepFor`). One workflow for the
- * whole installation; it looks every hour, when it is poked, and soon again when there is more to do.
+ * Deletes releases that have been unused for `artifacts.keepFor`. One workflow per installation. It runs every hour, on
+ * a wake signal, and again soon when there is more to delete.
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { RetentionActivities } from "../activities/artifact/retention.ts";

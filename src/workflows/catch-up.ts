@@ -1,6 +1,6 @@
 /**
- * The standing catch-up of a fleet: hosts that no commit moved (joined, returned, first configuration) are brought to the
- * proven state, without waves and approval. Its row stands; this workflow runs while there is something to do.
+ * A fleet's catch-up: brings new, reconnected and drifted hosts to the last known good state, without waves or
+ * approval. Its row is permanent, and this workflow runs while there is work.
  */
 import {
   CancellationScope,

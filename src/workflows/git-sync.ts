@@ -1,7 +1,6 @@
 /**
- * The repository's loop: fetch, validate the whole revision, apply it or keep what is in force, wake the planner. One
- * workflow for the whole installation; a webhook pokes it, otherwise it polls (contract, "How a revision is read and
- * applied").
+ * The Git sync loop: fetch, validate the whole revision, apply it or keep the previous one, and wake the planner
+ * (docs/internals/gitops.md). One workflow per installation. It polls, and a webhook wakes it early.
  */
 import {
   ActivityFailure,

@@ -1,6 +1,6 @@
 /**
- * Looks now and then for what only time or somebody beside the server changes: certificates and tokens that end soon, and an
- * audit log that is not whole any more. One workflow for the whole installation.
+ * Periodically checks for expiring certificates and tokens, and verifies the audit log's hash chain. One workflow per
+ * installation.
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { NoticeActivities, Watched } from "../activities/notify/notice-watch.ts";

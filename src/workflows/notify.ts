@@ -1,6 +1,6 @@
 /**
- * Delivers one notification to each receiver that is configured for it: each on its own, again and again until the receiver
- * has it, refuses it, or about a day of tries is over. What is known of each delivery stands in its row.
+ * Delivers one notification to each configured receiver independently. It retries until the receiver accepts or refuses
+ * it, or for about a day. The state of each delivery is in its row.
  */
 import {
   ActivityFailure,

@@ -1,4 +1,4 @@
-/** What the installation's watchers have in common: they look, wait for their time or a poke, and begin a new run now and then. */
+/** The loop of the periodic workflows: run a check, wait for the interval or a wake signal, and continue as new. */
 import { condition, continueAsNew, setHandler } from "@temporalio/workflow";
 import { poke } from "../temporal/messages.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Looks for new releases now and then (`artifacts.discoverEvery`), or when it is poked. One workflow for the whole
- * installation. A source that does not answer is asked again sooner, and says so; nothing waits for it.
+ * Checks for new releases every `artifacts.discoverEvery` or on a wake signal. One workflow per installation. An
+ * unreachable source is reported and retried sooner; nothing waits for it.
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { Discovered, DiscoveryActivities } from "../activities/artifact/release-discovery.ts";

@@ -1,6 +1,7 @@
 /**
- * What a rollout's workflow knows, and its controls. Rows are the truth: a message only writes them (through one activity,
- * in order of arrival, exactly once) and marks the book as stale; the loop reads again and decides.
+ * A rollout workflow's state and its control handlers. The database is the source of truth: a message only writes to it
+ * (through one activity, in order of arrival, exactly once) and marks the state as stale. The loop then reloads and
+ * decides.
  */
 import {
   allHandlersFinished,

@@ -1,6 +1,6 @@
 /**
- * A rollout, top to bottom: artifacts, then wave after wave with its window and approval, then the end. `decide` says what
- * comes next from the rows alone, so a run that was lost is started again and goes on where the rows are.
+ * A rollout from start to end: artifacts, then each wave with its window and approval. `decide` chooses the next step
+ * from the stored rows alone, so a lost run is started again and continues where it stopped.
  */
 import {
   CancellationScope,

@@ -1,6 +1,6 @@
 /**
- * The part of AWX's API v2 that hands a release over: job templates, their launch, jobs and what became of their hosts. Every
- * address is built here from the Executor's `url`; links in answers are not followed. Each call throws `ExecutorTrouble`.
+ * A client for the parts of AWX's API v2 that we use: job templates, launches, jobs and their results per host. Every
+ * URL is built from the Executor's `url`; links in responses are not followed. Calls throw `ExecutorTrouble`.
  */
 import { failure } from "../../domain/errors.ts";
 import { JOB_VARIABLE, namesIn, type HostSummary, type Template } from "../../domain/executor/awx.ts";

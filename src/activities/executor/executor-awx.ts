@@ -1,4 +1,4 @@
-/** One step of a job of AWX: launch it, find it again, look at it, cancel it, or close it. */
+/** One step of an AWX job: launch it, find an earlier launch, poll it, cancel it, or close it. */
 import { failure } from "../../domain/errors.ts";
 import {
   extraVarsOf,

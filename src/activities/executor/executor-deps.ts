@@ -1,4 +1,4 @@
-/** What the steps of jobs for executors need, and what they come to. */
+/** The dependencies and results of the steps of an executor job. */
 import type { JobSpec } from "../../domain/executor/executors.ts";
 import type { Pool } from "../../store/database.ts";
 import type { Job, JobTarget } from "../../store/offer/executor-work.ts";

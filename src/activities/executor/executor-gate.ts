@@ -1,6 +1,6 @@
 /**
- * May the executor of a fleet be used now? The server's own configuration decides which secrets executors may use and where
- * each may be sent (contract, "No secrets in Git"); what it does not allow is handed over to nobody, and waits.
+ * Checks whether a fleet's executor may be used. Git holds no secrets: the server configuration decides which secrets
+ * executors may use and where each may be sent. Hosts of an executor that it does not allow wait.
  */
 import type { Secret } from "../../domain/config/secret.ts";
 import { isFailure } from "../../domain/errors.ts";

@@ -1,6 +1,6 @@
 /**
- * Requests to executors: bounded in time and size, no redirect followed, and only a failure of the catalogue comes out. What
- * it says never holds the address, a secret, or what the other side wrote.
+ * HTTP requests to executors. They are limited in time and size, follow no redirects, and fail only with catalog
+ * errors. An error never contains the URL, a secret, or the response body.
  */
 import { Agent, request } from "undici";
 import { failure, type Failure } from "../../domain/errors.ts";

@@ -1,7 +1,6 @@
 /**
- * Carries out a job for an executor: one activity for as long as the job lasts, on a queue of its own, with heartbeats. All
- * that it knows stands in rows, so any worker goes on where another was killed. Success is not decided here: only the
- * collector's own report does that.
+ * Runs an executor job as one heartbeating activity on its own task queue. All state is in the database, so any worker
+ * can continue a job. Success is not decided here: only the collector's own report counts.
  */
 import { failure } from "../../domain/errors.ts";
 import { jobSpecOf, type ExecutorType, type JobSpec } from "../../domain/executor/executors.ts";

@@ -1,6 +1,6 @@
 /**
- * Starts `executor/<id>` for each job that was opened: at once when PostgreSQL tells of it, else by the next sweep. Every
- * worker does it; the workflow's id makes it one. With Temporal away jobs wait.
+ * Starts the workflow `executor/<id>` for each new job, on a PostgreSQL notification or at the next sweep. Every worker
+ * does this, and the workflow id removes duplicates. Jobs wait while Temporal is down.
  */
 import type { Client } from "@temporalio/client";
 import { CHANNELS } from "../../domain/channels.ts";

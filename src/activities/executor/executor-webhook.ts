@@ -1,6 +1,6 @@
 /**
- * One step of a job of a webhook: each host is one signed request, with the same key and body at every try. A request that
- * was taken is handed over; whether it worked only the collector says.
+ * One step of a webhook job. Each host gets one signed request, with the same key and body on every retry. An accepted
+ * request only means that the work was handed over; the collector's report decides success.
  */
 import { webhookLimits, type JobSpec } from "../../domain/executor/executors.ts";
 import { webhookBodyOf, webhookKey } from "../../domain/executor/webhook.ts";

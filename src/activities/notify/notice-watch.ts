@@ -1,6 +1,6 @@
 /**
- * What the workflow `notice-watch` looks at: certificates that this server and its depots present, tokens, and the audit
- * chain. What is found becomes a notice or a notification, once.
+ * The checks of the `notice-watch` workflow: the certificates of this server and its depots, tokens, and the audit
+ * log's hash chain. Each finding becomes one notice or notification.
  */
 import type { Logger } from "pino";
 import { expiringSoon, type CertificateFact, type TokenFact } from "../../domain/notices.ts";

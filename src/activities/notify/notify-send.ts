@@ -1,7 +1,7 @@
 /**
- * Sending one notification to one receiver, once, by HTTP or SMTP. Only to the address that the configuration names, which
- * may be a private one; no redirect is followed. What is reported of a failure never holds the address, a secret, or what
- * the receiver said, in which either could stand.
+ * Sends one notification to one receiver by HTTP or SMTP. It connects only to the configured address, which may be
+ * private, and follows no redirects. An error never contains the address, a secret, or the response, which could
+ * contain either.
  */
 import { createHmac } from "node:crypto";
 import { createTransport } from "nodemailer";

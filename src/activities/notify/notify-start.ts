@@ -1,6 +1,6 @@
 /**
- * Starts `notify/<id>` for each notification that was written: at once when PostgreSQL tells of it, else by the next sweep.
- * Every worker does it; the workflow's id makes it one. With Temporal away rows wait.
+ * Starts the workflow `notify/<id>` for each new notification, on a PostgreSQL notification or at the next sweep. Every
+ * worker does this, and the workflow id removes duplicates. Notifications wait while Temporal is down.
  */
 import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";

@@ -1,4 +1,4 @@
-/** What the workflow `notify/<id>` does outside of it: who gets it, one try at one receiver, and the end. */
+/** The activities of `notify/<id>`: choose the receivers, try one delivery, and record the result. */
 import { ApplicationFailure } from "@temporalio/common";
 import { Context } from "@temporalio/activity";
 import type { Logger } from "pino";

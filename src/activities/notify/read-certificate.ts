@@ -1,4 +1,4 @@
-/** Which certificate somebody presents. It is only looked at: nothing is sent, and nothing believed. */
+/** Reads the certificate that a TLS server presents, without trusting it or sending any data. */
 import { isIP } from "node:net";
 import { connect } from "node:tls";
 

@@ -1,6 +1,6 @@
 /**
- * Planning all fleets: assign, render, then compare, decide and write, some fleets in one transaction. Replicas that plan at
- * once wait for each other at the fleets' rows, and the later one finds the change planned.
+ * Plans all fleets: assign, render, compare, decide and write, several fleets per transaction. Replicas that plan at
+ * the same time wait on the fleets' row locks, and the later one finds the change already planned.
  */
 import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";

@@ -1,4 +1,4 @@
-/** Everything that the planner is told of some fleets, read at once. The preview reads the same, and writes nothing. */
+/** Reads all planner input for a set of fleets at once. The preview reads the same and writes nothing. */
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import type { Settings } from "../../domain/rollout/plan/config-changes.ts";
 import type { ActiveRollout, PlanHost, PlanInput, WantedState } from "../../domain/rollout/plan/plan.ts";

@@ -1,6 +1,6 @@
 /**
- * `gitops/preview`: the plan that the planner would make of a revision now. The same code as the planner's, in one read-only
- * transaction: nothing is written, started or offered.
+ * `gitops/preview`: the plan that a revision would get now. It runs the planner's code in a read-only transaction, so
+ * nothing is written, started or offered.
  */
 import { parse } from "yaml";
 import { needsOf } from "../../domain/agents/config-needs.ts";

@@ -1,4 +1,4 @@
-/** What every agent of a snapshot should have: assigned, rendered, and compared with what its build can run. */
+/** Computes each agent's desired state: assigns a fleet, renders, and checks that its build has the components. */
 import { createHash } from "node:crypto";
 import { chosenIn, type Choice, type Choices } from "../../domain/choice/choice.ts";
 import { identifier, type Assignment } from "../../domain/fleet/assign.ts";

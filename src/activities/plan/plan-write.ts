@@ -1,4 +1,4 @@
-/** Writes what was decided of some fleets, in the caller's transaction, which has locked their rows. */
+/** Writes the plans of a set of fleets in the caller's transaction, which has locked their rows. */
 import { isDeepStrictEqual } from "node:util";
 import type { Assignment } from "../../domain/fleet/assign.ts";
 import { isHeld, withoutHold } from "../../domain/rollout/holds.ts";

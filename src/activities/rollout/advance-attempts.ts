@@ -1,6 +1,6 @@
 /**
- * One pass over the attempts of a rollout that are in flight: judge each by what its host reports, write what follows, and
- * stop the rollout at once when too many failed. Every pass is one transaction at most.
+ * One pass over a rollout's attempts in progress: evaluates each against its host's reports, writes the result, and
+ * stops the rollout as soon as too many have failed. A pass is at most one transaction.
  */
 import { UNANSWERED_MS } from "../../domain/agents/config-state.ts";
 import { describeThreshold } from "../../domain/rollout/threshold.ts";

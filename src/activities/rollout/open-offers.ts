@@ -1,4 +1,4 @@
-/** Opening offers: who may be offered now, in bounded batches, under the rollout's lock. */
+/** Opens offers for the hosts that are ready, in bounded batches, under the rollout's lock. */
 import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { carrierOf, UPDATER, type CarrierKind, type FleetExecutor } from "../../domain/executor/executors.ts";
 import { goalOf, openingOf, partsOf, CONFIG_STATUS, type Goal } from "../../domain/rollout/attempt/attempt-facts.ts";

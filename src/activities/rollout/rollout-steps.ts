@@ -1,4 +1,4 @@
-/** Activities of a rollout between its waves: read it, make its artifacts ready, let an approval run out, end it. */
+/** A rollout's activities between waves: load it, prepare its artifacts, expire an approval, and end it. */
 import type { FinalState } from "../../domain/rollout/phases.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { appendAudit } from "../../store/auth/audit.ts";

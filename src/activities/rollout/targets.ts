@@ -58,7 +58,7 @@ export function createTargetActivities(deps: RolloutDeps) {
 }
 
 /**
- * A wave does not start before its artifacts have their copies (design/artifacts, "Replication"): they may have become fewer
+ * A wave does not start before its artifacts have their copies (docs/internals/replication.md): they may have become fewer
  * since the rollout was prepared. Then it is prepared again, and its row says what it waits for.
  */
 async function lacksArtifacts(deps: RolloutDeps, { fleet, n, k }: WaveRef, now: Date): Promise<boolean> {

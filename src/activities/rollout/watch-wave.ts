@@ -1,6 +1,6 @@
 /**
- * Watching a wave. Wakes on reports and at deadlines, settles what moved, and returns only when the workflow must decide:
- * so ten thousand hosts cost a few hundred events of history.
+ * Watches a wave. It wakes on reports and deadlines, advances attempts, and returns only when the workflow must decide,
+ * so ten thousand hosts cost a few hundred history events.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import { heldBy, type Holds } from "../../domain/rollout/holds.ts";

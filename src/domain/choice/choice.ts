@@ -1,6 +1,6 @@
 /**
- * A version that a person chose, inside the frame that Git gives (gitops-schema, `version.choice`). Git always wins: what is
- * outside of the frame counts for nothing, whatever a row says.
+ * A version that a user chose within the range that `version.choice` allows in Git. Git always wins: a stored choice
+ * outside that range is ignored.
  */
 import { failure, type Failure } from "../errors.ts";
 import type { Fleet } from "../gitops/kinds.ts";

@@ -1,6 +1,6 @@
 /**
- * What becomes of choices when a revision is applied: those that it allows stay, the others are dropped. Choices belong to a
- * fleet's name, so one of a renamed fleet is dropped, and the fleet that its hosts are in now answers for it.
+ * Decides which version choices survive a new revision. A choice belongs to a fleet's name, so renaming a fleet drops
+ * it, and the drop is reported on the fleet that its hosts are in now.
  */
 import type { Fleet } from "../gitops/kinds.ts";
 import { fleets, type Objects } from "../gitops/snapshot.ts";

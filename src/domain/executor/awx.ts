@@ -1,6 +1,6 @@
 /**
- * AWX in words of its API v2: what is sent to a job template, what its answers mean. Pure; the requests are in
- * `activities/executor/awx-client`. Nothing that AWX says in free text is repeated: tasks print what they like.
+ * What is sent to an AWX job template, and what the responses mean. The requests are in
+ * `activities/executor/awx-client`. Free text from AWX is never repeated, because tasks can print anything.
  */
 
 export type LaunchFacts = {

@@ -1,6 +1,6 @@
 /**
- * Who carries a version to the hosts of a fleet (design/gitops-schema, "Executor"). What an executor does differently from
- * the updater stands in tables over its type here, so that a new type does not compile until every question is answered.
+ * Which executor installs versions on a fleet's hosts (docs/guides/executors.md). The differences from the updater are
+ * tables by type, so a new type does not compile until it has every entry.
  */
 import { durationMs } from "../gitops/duration.ts";
 import type { Executor, Fleet, GitObject } from "../gitops/kinds.ts";

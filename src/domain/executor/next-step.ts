@@ -1,7 +1,7 @@
 /**
- * What a job for an executor needs next, from its rows alone: whoever takes it up after a crash comes to the same answer.
- * Between "it is about to be launched" and "it is launched" lies a request that may or may not have arrived; so a launch is
- * looked for before it is repeated, and repeated only when a request could no longer be on its way.
+ * Decides an executor job's next step from its rows alone, so a worker that takes over after a crash decides the same.
+ * A launch request may or may not have arrived, so the launch is searched for first, and repeated only when the request
+ * can no longer be in transit.
  */
 import { backoffDelayMs } from "../backoff.ts";
 

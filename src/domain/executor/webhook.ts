@@ -1,6 +1,6 @@
 /**
- * What a webhook executor is told of one host. Made of rows alone, so that every try sends the same; the key names target,
- * attempt and direction, so that a receiver that has it already does nothing twice.
+ * The request to a webhook executor for one host. It depends only on stored rows, so every retry is the same. The key
+ * identifies target, attempt and direction, so that receivers can drop duplicates.
  */
 export type WebhookFacts = {
   fleet: string;

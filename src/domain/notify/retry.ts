@@ -1,4 +1,4 @@
-/** When a delivery is tried again. Tries are counted, not time: while no worker lives nothing is given up. */
+/** When a delivery is retried. The limit counts tries, not time, so nothing is given up while no worker runs. */
 import { backoffDelayMs } from "../backoff.ts";
 
 const FIRST_MS = 10_000;

@@ -1,6 +1,6 @@
 /**
- * What a rollout does next: one answer for the loop of the workflow, for its query and for the sentence on the page.
- * Reads rows only, so a workflow that was lost goes on from them.
+ * Decides what a rollout does next. The workflow loop, its query and the displayed state share this answer. It depends
+ * only on stored rows, so a lost workflow can be started again.
  */
 import { describeHolds, isHeld, isResumable, type Holds } from "./holds.ts";
 import { isApproved, type ApprovalEntry } from "./check-control.ts";

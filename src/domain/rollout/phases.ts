@@ -1,4 +1,4 @@
-/** Phases of an attempt and states of a rollout (rollouts, "Targets and attempts" and "States"). A final one never changes. */
+/** The phases of an attempt and the states of a rollout (docs/internals/architecture.md). */
 import { STEPS } from "../brand.ts";
 
 export const PHASES = [

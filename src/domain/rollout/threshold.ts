@@ -1,4 +1,4 @@
-/** How many failures a policy allows (gitops-schema, failureThreshold): rounded down, checked against each that is given. */
+/** How many failures `failureThreshold` allows. Shares are rounded down, and each limit is checked. */
 import { allowDown, type Share } from "../gitops/share.ts";
 import { plural } from "../plural.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Who is in a wave (decisions, "Waves and targets"): the share is cumulative, rounded up, counted when the wave starts
- * over the targets in play; what earlier waves took counts; joiners change no share and go to the last wave.
+ * Assigns targets to waves. A wave's share is cumulative and rounded up, and is computed from the remaining and already
+ * assigned targets when the wave starts. Hosts that join later change no share and go to the last wave.
  */
 import { takeUp, type Share } from "../gitops/share.ts";
 

@@ -1,7 +1,4 @@
-/**
- * Where a host may download from (contract, "Download base URLs", last rules). Judged on the text as it was sent: URL
- * parsers resolve `..` silently, and what they make of it is not what the server meant.
- */
+/** Where a host may download from. The URL is checked as it was sent, because URL parsers silently resolve `..`. */
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import type { Verdict } from "./downgrade.ts";
 

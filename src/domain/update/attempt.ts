@@ -1,5 +1,5 @@
 /**
- * The attempt as a state machine (contract, "Update health component").
+ * The attempt as a state machine (docs/internals/updater-protocol.md).
  *
  *   downloading → verifying → installing → restarting → health_check → succeeded
  *        │            │           │ stop        │             │
@@ -70,7 +70,7 @@ export function stepFailed(attempt: RunningAttempt, cause: string, versions: Ver
   return { ...attempt, step: "rolling_back", cause };
 }
 
-/** Takes the attempt back, or answers undefined when the stop was asked for already (decisions, "Withdrawal"). */
+/** Withdraws the attempt. Undefined once the supervisor's stop was requested: from then on the attempt must finish. */
 export function withdraw(attempt: RunningAttempt): EndedAttempt | undefined {
   if (attempt.supervisorStopped) return undefined;
   return { kind: "ended", outcome: "failed", cause: `withdrawn: ${WITHDRAWN}`, healthy: true };

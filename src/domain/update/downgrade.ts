@@ -1,6 +1,4 @@
-/**
- * Which versions a host accepts, decided on the host before any byte is fetched (contract, "Anti-downgrade policy").
- */
+/** The anti-downgrade policy: which versions a host accepts. The host decides before it downloads anything. */
 import { compareVersions, normalizeVersion } from "./version.ts";
 
 export type DowngradePolicy = { minimumVersion?: string | undefined; allowDowngrade: boolean };

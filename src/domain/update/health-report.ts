@@ -1,6 +1,6 @@
 /**
- * The attempt as the wire carries it: the component `dev.myriarch.update` in the updater's health (contract, "Update
- * health component"), and back. State, not events: each report holds every step, so a lost one does no harm.
+ * Encodes and decodes an attempt as the component `dev.myriarch.update` of the updater's health
+ * (docs/internals/updater-protocol.md). Each report contains every step, so a lost report does no harm.
  */
 import { BRAND, STEPS, type Step } from "../brand.ts";
 import { OUTCOMES, type Attempt, type AttemptOutcome, type Versions } from "./attempt.ts";

@@ -1,6 +1,6 @@
 /**
- * Whether a container takes the collector of its image (design "Container mode"): an empty volume does, a newer image
- * replaces an older active version, and what a person or the server decided since is not undone by a mere restart.
+ * Whether a container installs the collector of its image (docs/operate/containers.md). An empty volume does, and a
+ * newer image replaces an older active version. A restart never undoes a later decision by a user or the server.
  */
 import { compareVersions } from "./version.ts";
 

@@ -1,7 +1,7 @@
 /**
- * The linking rule (contract, "Identity and attributes"): an updater belongs to the collector that its attribute names,
- * but only if both registered with the same credential and, when both report one, the same host name without regard to
- * case. So no agent can attach itself to a collector of another credential or another host.
+ * Links an updater to the collector that its attribute names, but only if both registered with the same credential and,
+ * when both report one, the same host name (ignoring case). So an agent cannot attach itself to a collector of another
+ * credential or host.
  */
 export type LinkSide = { credential: string; hostName: string };
 export type LinkTarget = LinkSide & { kind: "collector" | "updater" | "unknown" };

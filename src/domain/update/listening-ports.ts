@@ -1,7 +1,6 @@
 /**
- * The TCP ports that a collector will open, by its configuration: those of its own metrics, and of the extensions and
- * receivers that are known to listen. `endpoint` of other components may as well name what they connect to, so what is not
- * in the tables is not asked about.
+ * The TCP ports that a collector's configuration opens: its own metrics, and the extensions and receivers that are
+ * known to listen. Other components are ignored, because their `endpoint` may be a remote address.
  */
 import { isMap } from "../agents/config-compare.ts";
 

@@ -1,6 +1,6 @@
 /**
- * What a host does with an offered set of packages (contract, "Rules that follow from the OpAMP client library"; decisions,
- * "Withdrawal"). A set is always complete; one attempt at a time; a set equal to the installed one is only confirmed.
+ * What a host does with an offered set of packages. A set is always complete, only one attempt runs at a time, and a
+ * set that equals the installed one is only confirmed.
  */
 import { BRAND } from "../brand.ts";
 

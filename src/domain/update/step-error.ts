@@ -1,6 +1,6 @@
 /**
- * Errors of a step: class, colon, text. The server reads the class there and nowhere else (decisions, "Waves and
- * targets"), so every error of the host program passes through here once.
+ * Step errors have the form `class: text`. The server reads the failure class only from that prefix, so every error of
+ * the updater passes through here once.
  */
 import { CONTRACT_DEFAULTS, FAILURE_CLASSES, type FailureClass, type Step } from "../brand.ts";
 import { isFailure } from "../errors.ts";

@@ -1,7 +1,7 @@
 /**
- * How long a step may take before the program counts as hanging. Each step has limits of its own (idle time, health
- * timeout, bounded tries) and ends by them; only something that no limit of ours covers, such as a file system that does
- * not answer, gets past these. Then the service manager restarts the program, and the journal repairs the host.
+ * How long a step may take before the updater counts as hung. Steps normally end by their own limits (idle time, health
+ * timeout, bounded retries). Only something like an unresponsive file system exceeds these; the service manager then
+ * restarts the updater, which repairs the host from its journal.
  */
 import type { Step } from "../brand.ts";
 

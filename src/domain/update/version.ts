@@ -1,6 +1,6 @@
 /**
- * Versions as the protocol writes them: strict semver, in packages with a leading `v`, in collectors' reports without.
- * Everything else is malformed and refused: `0.162`, `v0.0162.0`, ` v0.162.0` name no release (decisions, "Host").
+ * Versions in the protocol are strict semver, with a leading `v` in packages and without it in collectors' reports.
+ * Anything else, such as `0.162`, `v0.0162.0` or ` v0.162.0`, is refused as malformed.
  */
 import semver from "semver";
 

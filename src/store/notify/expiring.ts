@@ -1,4 +1,4 @@
-/** What ends by itself: certificates as they were seen last, and tokens. */
+/** Things that expire: tokens, and certificates as they were last seen. */
 import type { CertificateFact, TokenFact } from "../../domain/notices.ts";
 import type { Db } from "../database.ts";
 

@@ -1,4 +1,4 @@
-/** Notices (domain/notices): the rows, the facts that they are judged by, and what release discovery remembers. */
+/** Stores notices (domain/notices), the facts that they are evaluated against, and the state of release discovery. */
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import type { FleetUse } from "../../domain/artifact/discovery.ts";
 import { fleets } from "../../domain/gitops/snapshot.ts";

@@ -1,4 +1,4 @@
-/** What people have to be told: an outbox, each occasion once, kept for pages; and what became of it at each receiver. */
+/** The notification outbox: one row per event, kept for the web UI, with the result for each receiver. */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { NotificationData, NotificationKind } from "../../domain/notify/kinds.ts";
 import { notify, type Db } from "../database.ts";

@@ -1,4 +1,4 @@
-/** What people are told of rollouts: each occasion once, in the transaction that makes it so. */
+/** Writes each rollout notification once, in the transaction that causes it. */
 import type { NotificationData } from "../../domain/notify/kinds.ts";
 import type { FinalState } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";

@@ -1,6 +1,6 @@
 /**
- * A job as the activity that carries it out reads and writes it. Each write names the state that it was decided from: of two
- * that work on it at once (one was believed dead) the second changes nothing. Locks: the rollout first, then the job.
+ * Reads and writes an executor job for the activity that runs it. Each write is conditional on the state that it was
+ * decided from, so of two concurrent workers the second changes nothing. Lock order: rollout, then job.
  */
 import { mayLeave } from "../../domain/agents/offer-gate.ts";
 import type { ExecutorSpec } from "../../domain/executor/executors.ts";

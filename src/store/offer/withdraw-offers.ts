@@ -1,4 +1,4 @@
-/** Offers that were opened and have not left: a hold, an end, a freeze and the end of a window take them back. */
+/** Withdraws offers that were opened but not sent when a rollout pauses, ends, is frozen or leaves its window. */
 import type { Db } from "../database.ts";
 
 /**

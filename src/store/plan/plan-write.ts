@@ -1,4 +1,4 @@
-/** What a plan writes besides new rollouts: joiners, the standing catch-up of a fleet, what is superseded, and its decision. */
+/** What a plan writes besides new rollouts: joining hosts, catch-up targets, superseded rollouts and its decision. */
 import type { Holds } from "../../domain/rollout/holds.ts";
 import type { PlanTarget } from "../../domain/rollout/plan/plan.ts";
 import type { AuditEntry } from "../auth/audit.ts";

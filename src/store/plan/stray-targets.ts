@@ -1,6 +1,6 @@
 /**
- * Targets whose host is not theirs any more (decisions, "Waves and targets"): deleted, forgotten, come back under another
- * UID, or moved to another fleet. They end as `cancelled` with that reason, free their slot, and are no failure.
+ * Targets whose host was deleted, expired, registered again under another UID, or moved to another fleet. They end as
+ * `cancelled` with that reason, free their slot, and do not count as failures.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Direction, Phase } from "../../domain/rollout/phases.ts";

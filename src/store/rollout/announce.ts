@@ -1,6 +1,6 @@
 /**
- * Telling that a rollout changed. Observers are woken each time; pages get one event per second and rollout, and a new state
- * at once. What a second swallowed is owed, and told by whoever watches (`announceDue`).
+ * Announces that a rollout changed. Observers are woken every time. The web UI gets a new state at once, and otherwise
+ * at most one event per second and rollout; `announceDue` sends the delayed ones.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { RolloutState } from "../../domain/rollout/phases.ts";

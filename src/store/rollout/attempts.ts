@@ -1,6 +1,6 @@
 /**
- * Attempts in flight: read with everything the host reports, and moved on by compare-and-set. A transition is written only
- * onto the row that it was judged from, so an observer that was overtaken changes nothing.
+ * Reads attempts in progress with their hosts' reports, and advances them by compare-and-set. A transition applies only
+ * to the row state that it was evaluated from, so a stale observer changes nothing.
  */
 import type { FailureClass } from "../../domain/brand.ts";
 import type {

@@ -1,4 +1,4 @@
-/** How the artifacts stand that the open targets of a rollout need, and what its row says of them. */
+/** The state of the artifacts that a rollout's open targets need, and the note about them in its row. */
 import { describeStands, type ArtifactsNote, type ArtifactStand } from "../../domain/artifact/describe-stands.ts";
 import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
 import type { Db } from "../database.ts";

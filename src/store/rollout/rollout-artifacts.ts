@@ -1,4 +1,4 @@
-/** Which artifacts rollouts need: platforms of their targets, and what nobody has asked for yet. */
+/** Which artifacts rollouts need for their targets' platforms, and which have not been requested yet. */
 import type { ArtifactRef, Platform } from "../../domain/artifact/asset.ts";
 import type { Db } from "../database.ts";
 

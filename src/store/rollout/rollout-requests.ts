@@ -1,6 +1,6 @@
 /**
- * Who really asks (docs/adr/0014). The API writes what an authenticated person asked into a row and the update names that
- * row; a message to Temporal that names none is automation and acts for nobody, whatever it claims.
+ * Identifies who sent a control (docs/adr/0014). The API stores an authenticated request in a row, and the Temporal
+ * update refers to that row. A message without one counts as automation, whatever sender it claims.
  */
 import { createHash } from "node:crypto";
 import type { ControlVia, SignIn } from "../../domain/rollout/check-control.ts";

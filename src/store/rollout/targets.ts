@@ -1,4 +1,4 @@
-/** Targets of a wave: who is in it, who can be offered now, who cannot and why, and how far all of them are. */
+/** The targets of a wave: its members, which can get an offer now, why others cannot, and their progress. */
 import { BRAND } from "../../domain/brand.ts";
 import type { ErrorCode } from "../../domain/errors.ts";
 import type { TargetChange } from "../../domain/rollout/attempt/attempt-facts.ts";

@@ -1,6 +1,6 @@
 /**
- * What the windows of a rollout say now, with what its hosts took so far; and the hold of one whose hosts take longer than
- * any window is open. It is put where the state is derived, so it is there whatever made it so.
+ * Evaluates a rollout's windows with its hosts' measured durations, and pauses a rollout whose hosts take longer than
+ * any window. This runs wherever the state is derived, so no cause is missed.
  */
 import { expectedHostMs, NOTHING_MEASURED, type Measured } from "../../domain/rollout/plan/estimate-host.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";

@@ -1,4 +1,4 @@
-/** Failed targets of a rollout, counted by what they said; the texts are grouped by the domain. */
+/** Counts a rollout's failed targets by error message. The domain groups similar messages. */
 import type { FailureCount } from "../../domain/explain/group-failures.ts";
 import type { Db } from "../database.ts";
 import { IS_FAILURE } from "./rollout-facts.ts";

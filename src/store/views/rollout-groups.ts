@@ -1,4 +1,4 @@
-/** How the targets of a rollout ended, counted by cause, and which of them have no way back. */
+/** Counts a rollout's finished targets by cause, and those that cannot be rolled back. */
 import type { EndCount } from "../../domain/explain/explain-groups.ts";
 import type { Db } from "../database.ts";
 

@@ -1,4 +1,4 @@
-/** Targets of a rollout as short rows: one statement, so that whatever is counted of them adds up. */
+/** A rollout's targets as short rows, read in one statement so that all counts are consistent. */
 import type { ShortRow } from "../../domain/explain/short-rows.ts";
 import type { Db } from "../database.ts";
 import { IS_FAILURE } from "./rollout-facts.ts";

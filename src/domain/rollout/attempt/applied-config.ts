@@ -1,4 +1,4 @@
-/** Whether a collector runs a configuration, by what it reports or, when it says nothing, by what it runs. */
+/** Whether a collector runs a configuration, by its reported status or else by its effective configuration. */
 import { UNANSWERED_MS } from "../../agents/config-state.ts";
 import { CONFIG_STATUS, type CollectorFacts } from "./attempt-facts.ts";
 
@@ -7,6 +7,6 @@ export function hasConfig(collector: CollectorFacts, hash: string, waitedMs: num
   if (collector.configHash === hash && collector.configStatus !== CONFIG_STATUS.unset)
     return collector.configStatus === CONFIG_STATUS.applied;
   if (collector.failedConfig?.hash === hash) return false;
-  // Older supervisors are silent when equal content comes under a new hash (design/opamp, 4 #7).
+  // Older supervisors are silent when equal content comes under a new hash.
   return waitedMs >= UNANSWERED_MS && collector.effectiveOf === hash;
 }

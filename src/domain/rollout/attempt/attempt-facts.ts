@@ -1,4 +1,4 @@
-/** What is known of one attempt when it is judged: its row, its open offer, and what the host reports. Times in ms. */
+/** The inputs for evaluating one attempt: its row, its open offer, and the host's reports. Times in ms. */
 import type { FailureClass } from "../../brand.ts";
 import type { StepReport, UpdateAttempt } from "../../update/health-report.ts";
 import { compareVersions } from "../../update/version.ts";

@@ -1,6 +1,6 @@
 /**
- * An attempt that an executor other than the updater carries out. It only hands over: what ends the attempt well is the
- * collector's own report of the version, whatever the job says of itself; a job that failed ends it badly at once.
+ * Evaluates an attempt that is carried out by an executor other than the updater. It succeeds only when the collector
+ * reports the version, whatever the job's status. A failed job fails it at once.
  */
 import { goalOf, type Evidence, type HandoverFacts, type Transition } from "./attempt-facts.ts";
 import { failOrTakeBack } from "./revert.ts";

@@ -1,4 +1,4 @@
-/** Hosts that no new rollout takes: those that join the running one, those that catch up, and why others stay as they are. */
+/** Plans the hosts outside a new rollout: those that join the running one, catch up, or are skipped. */
 import { goalOfHost, runsConfig, withRollbackTarget, type FleetGoal, type HostGoal } from "./host-goal.ts";
 import type { PlanInput } from "./plan.ts";
 import {

@@ -1,4 +1,4 @@
-/** One host of a plan: what it takes to bring it to a state, and why it may be left as it is. */
+/** Plans one host: what must change to reach a state, or why the host is skipped. */
 import { failure } from "../../errors.ts";
 import { compareVersions } from "../../update/version.ts";
 

@@ -1,9 +1,8 @@
 /**
- * The planner: what a fleet's agents should have, what they have and what was planned
- * already → what to do now. Pure; a plan also says why it does nothing.
- *
- * A change is what a commit, or a version choice, made different for some agent. Each change is planned once: whatever becomes of its rollout,
- * syncs, sweeps, joiners and restarts never plan it again. What no commit caused is catch-up's.
+ * The planner: from the desired state, the reported state and earlier plans to the next action, or the reason for none.
+ * A change is a difference in some agent's desired state that a commit or a version choice caused. Each change is
+ * planned once: syncs, sweeps, new hosts and restarts never plan it again, however its rollout ends. Catch-up handles
+ * all other differences.
  */
 import { isHeld, type HoldEntry } from "../holds.ts";
 import { runsConfig, type FleetGoal, type KnownGood, type Stage } from "./host-goal.ts";

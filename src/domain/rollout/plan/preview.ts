@@ -1,6 +1,6 @@
 /**
- * The plan that would be made, as people read it before a merge (rollouts, "From commit to plan"): waves with counts, who
- * cannot be offered and why, times, approvals, who has no way back. Made by the planner itself, so it cannot say otherwise.
+ * The plan as users read it before a merge: waves with counts, times, approvals, and the hosts that cannot be updated
+ * or rolled back. The planner itself produces it, so the two cannot differ.
  */
 import type { CarrierKind } from "../../executor/executors.ts";
 import { takeUp, type Share } from "../../gitops/share.ts";

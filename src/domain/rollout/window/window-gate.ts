@@ -1,6 +1,6 @@
 /**
- * Whether forward offers may be made now: inside a maintenance window and, with `finishInWindow`, early enough that a host
- * is expected to finish in it (gitops-schema, RolloutPolicy). One answer for offers, state and plan.
+ * Whether forward offers may be made now: inside a maintenance window and, with `finishInWindow`, early enough that a
+ * host is expected to finish in it. Offers, the rollout state and the plan share this answer.
  */
 import { expectedHostMs, type Measured } from "../plan/estimate-host.ts";
 import type { Frozen } from "../freeze.ts";

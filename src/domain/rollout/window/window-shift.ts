@@ -1,4 +1,4 @@
-/** What a change of the clock (daylight saving) makes of a window, in words: people plan by the hours that the policy says. */
+/** Describes how a daylight saving change affects a window, since users plan by the hours in the policy. */
 import { DateTime } from "luxon";
 import { lengthText } from "../../explain/explain-time.ts";
 import type { Window } from "../policy.ts";

@@ -1,7 +1,7 @@
 /**
- * Maintenance windows (gitops-schema): an instant is in a window when the wall clock of the window's zone is, counted from
- * the day of the start, over midnight and the week's end. So what the clock leaves out is not open, a start or an end in
- * such a gap is the gap's end, and of an hour that exists twice the part that is in the window is open twice.
+ * Maintenance windows. An instant is in a window when the wall clock of the window's time zone is. A window belongs to
+ * the day on which it starts and may cross midnight or the end of the week. A skipped hour is not open, and a start or
+ * end inside it moves to its end. In a repeated hour, the part inside the window is open twice.
  */
 import { IANAZone } from "luxon";
 import type { Window } from "../policy.ts";
