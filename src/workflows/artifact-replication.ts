@@ -190,7 +190,7 @@ async function release(input: ExecutionInput, it: Execution, holder: string): Pr
   }
 }
 
-/** Activities that do not come back end their own work as failed; nobody waits for it then. */
+/** An activity that does not return records its own work as failed, so nothing waits for it. */
 async function transfer(input: ExecutionInput, it: Execution, plan: Planned): Promise<void> {
   const { pushes, pulls, holders = [...new Set(pushes.map(({ holder }) => holder))] } = plan;
   const push = async ({ holder, node }: Planned["pushes"][number]): Promise<void> => {

@@ -25,7 +25,7 @@ export type GitSyncInput = {
   poked?: boolean;
   /** After how many polls the history begins anew. */
   pollsPerRun?: number;
-  /** Set by continue-as-new: the first round does not judge a refused head once more. */
+  /** Set by continue-as-new, so that the first round does not validate a rejected head again. */
   continued?: boolean;
 };
 export type SyncOutcome =
@@ -66,7 +66,7 @@ export async function gitSync(input: GitSyncInput): Promise<void> {
   await continueAsNew<typeof gitSync>({ ...input, pollIntervalMs, poked: isPoked, continued: true });
 }
 
-/** What happens when somebody pushes a commit, top to bottom. */
+/** What happens after a push, from start to end. */
 async function syncOnce(again: boolean, onFetched: (revision: Fetched) => void): Promise<SyncOutcome> {
   const revision = await fetchRevision(again);
   onFetched(revision);
@@ -99,7 +99,7 @@ const rejected = ({ commit }: Fetched, { errors, first }: Judgement): SyncOutcom
   first,
 });
 
-/** The planner sees the new generation by itself within its watchdog; the signal only makes it sooner. */
+/** The planner's watchdog finds the new generation anyway. The signal only makes it sooner. */
 async function wakePlanner({ commit }: Fetched): Promise<void> {
   try {
     await getExternalWorkflowHandle(WORKFLOW_IDS.reconcile).signal(poke, { cause: `snapshot ${commit}` });

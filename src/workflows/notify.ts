@@ -25,7 +25,7 @@ const { deliverNotification } = proxyActivities<NotifyActivities>({
   taskQueue: QUEUES.notify,
   startToCloseTimeout: "2m",
   heartbeatTimeout: "15s",
-  // the activity says when: this counts for tries that nobody lived to tell of
+  // The activity sets the delay. This one applies when the worker died during a try.
   retry: { initialInterval: "10s", maximumInterval: "60s", maximumAttempts: MOST_TRIES },
 });
 

@@ -5,7 +5,7 @@ import { poke } from "../temporal/messages.ts";
 /** `poked`: set by continue-as-new, for a poke that came while the last run ended. */
 export type LookInput = { poked?: boolean };
 
-/** `look` returns how long to wait after it, at most; 0: until somebody pokes. A new run begins after `looks`. */
+/** `look` returns the longest wait until the next check; 0 waits for a wake signal. A new run begins after `looks`. */
 export async function lookNowAndThen(input: LookInput, looks: number, look: () => Promise<number>): Promise<void> {
   let isPoked = input.poked ?? false;
   setHandler(poke, () => void (isPoked = true));

@@ -154,7 +154,7 @@ async function byUpdate(book: Book, control: Control, sent: unknown): Promise<Co
   return { changed, state, message };
 }
 
-/** For a summary, which is one short line, whatever somebody claims. */
+/** Truncated, because a summary is one short line. */
 const asWho = (by: string | undefined): string => (by === undefined ? "" : `, claimed sender ${by.slice(0, 60)}`);
 
 /**

@@ -58,7 +58,7 @@ const long = proxyActivities<RolloutActivities>({
   retry: RETRY,
 });
 
-/** Cancelled in Temporal, it ends its rows as aborted first: nobody is offered anything behind the back of that person. */
+/** When cancelled in Temporal, it first marks the rollout as aborted, so that no further offer is made. */
 export async function rollout(input: RolloutInput): Promise<RolloutResult> {
   const book = openBook(input.fleet, input.n);
   try {

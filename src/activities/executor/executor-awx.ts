@@ -171,7 +171,7 @@ async function took({ deps, job, spec }: AwxWork, { id, status }: AwxJob): Promi
   return AGAIN;
 }
 
-/** A launch of which nobody knows whether it arrived. */
+/** A launch request that may or may not have arrived. */
 async function find(work: AwxWork, step: Extract<Step, { do: "find" }>): Promise<Stepped> {
   const { deps, job, awx } = work;
   const template = await awx.findTemplate();

@@ -21,7 +21,7 @@ export class ExecutorTrouble extends Error {
   }
 }
 
-/** No retry mends it. */
+/** A permanent error: retrying does not help. */
 export const isFinal = ({ failure: { handling } }: ExecutorTrouble): boolean => handling === "halt";
 
 export type Asked = {

@@ -33,6 +33,6 @@ async function startJobs({ pool, client, now }: StarterDeps): Promise<void> {
   }
 }
 
-/** Goes on doing so. Returns what ends it, when the last start has answered. */
+/** Keeps starting jobs. The returned function stops that and waits for the last start. */
 export const keepStartingJobs = (deps: StarterDeps): (() => Promise<void>) =>
   keepSweeping(deps, CHANNELS.executors, () => startJobs(deps), "executor jobs");

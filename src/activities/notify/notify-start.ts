@@ -52,7 +52,7 @@ function startAndForget(deps: Pick<StarterDeps, "pool" | "client" | "now">): () 
 }
 const FORGET_EVERY_MS = 60 * 60_000;
 
-/** Goes on doing so. Returns what ends it, when the last start has answered. */
+/** Keeps starting notifications. The returned function stops that and waits for the last start. */
 export const keepNotifying = (deps: StarterDeps): (() => Promise<void>) =>
   keepSweeping(deps, CHANNELS.notifications, startAndForget(deps), "notifications");
 

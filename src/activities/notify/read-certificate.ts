@@ -9,7 +9,7 @@ export function readCertificate(url: URL, timeoutMs = 10_000): Promise<SeenCerti
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const port = url.port === "" ? 443 : Number(url.port);
   return new Promise((resolve, reject) => {
-    // one that ended already, or of an authority of the house, is seen too: judging it is its clients' business
+    // Expired and privately signed certificates must be readable too. Validating them is up to the clients.
     const socket = connect({ host, port, rejectUnauthorized: false, ...(isIP(host) === 0 && { servername: host }) });
     socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no response within ${timeoutMs / 1_000} s`)));
     socket.once("error", reject);

@@ -22,7 +22,7 @@ import { noteMissing, renderAll, type FleetWork } from "./plan-render.ts";
 import { writePlans, type PlannedFleet } from "./plan-write.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 
-/** Planning itself starts no workflow and waits for nobody. */
+/** Planning itself starts no workflow and never waits. */
 export type PlanDeps = Pick<RolloutDeps, "pool" | "now">;
 export type PlanReport = { commit: string | null; agents: number; created: string[]; superseded: string[] };
 
@@ -127,7 +127,7 @@ async function planChunk(
     );
     const at = now();
     const same = await unchangedFleets(tx, context.commit, works.map(toPlanned));
-    // Somebody chose, or Git changed a frame, since this plan began: the next one is for that.
+    // A choice or its allowed range changed since this plan began. The next plan handles it.
     const current = works.filter(({ fleet }) => same.has(fleet.name));
     const drops = await readOpenDrops(tx);
     const inputs = await readFleetInputs(tx, rows, current, { ...context, drops, now: at });

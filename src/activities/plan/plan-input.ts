@@ -48,7 +48,7 @@ export async function readFleetInputs(
     return { row, isSeen, formerFleets: hosts.map(({ agent }) => historyOf(agent.uid).formerFleet) };
   });
   const histories = await readFleetHistories(db, asked, context.fleets);
-  // While a rollout simply runs, nobody asks what its targets ran before.
+  // What targets ran before is not needed while a rollout runs normally.
   const running = asked.flatMap(({ row, isSeen }) => {
     const { active } = mustFind(histories, row.name);
     const isRunning = active?.ending === null && isSeen && row.changeKey === row.plannedKey;

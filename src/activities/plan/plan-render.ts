@@ -89,7 +89,7 @@ function renderInto(
   return { config, error: null };
 }
 
-/** Heartbeats and connections of this process go on between chunks. */
+/** Chunks let this process serve heartbeats and connections in between. */
 const yieldThread = (beat: () => void): Promise<void> =>
   new Promise((resolve) => {
     setImmediate(() => {
@@ -133,7 +133,7 @@ export function createProven(
   const fleet = findObject(proven, "Fleet", name);
   const configs: Configs = new Map();
   if (fleet === undefined) return { of: () => null, configs };
-  // Most fleets run what is proven, and nobody asks.
+  // Most fleets run their last known good state, so this is rarely needed.
   let agents: Map<string, PlanAgent> | undefined;
   let identify: ReturnType<typeof identifier> | undefined;
   return {

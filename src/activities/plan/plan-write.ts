@@ -103,7 +103,7 @@ function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
   if (action.do !== "create") return [];
   const { targets, leftOut, isRevert, holds, stops } = action;
   const { choice } = one.work;
-  // Of a rollout that moves no version nobody has chosen one.
+  // A rollout that changes no version has no version choice.
   const chosen = choice !== null && targets.some(({ toVersion }) => toVersion !== null) ? choice : null;
   const policy = isRevert ? revertPolicy(one.work.policy) : one.work.policy;
   const change = { wantedKey: changeKey, targets, leftOut, chosen, policy, isRevert, holds, stops };

@@ -121,7 +121,7 @@ async function ensureWorkflows(
   return { started, fetches: await fetchForWaiting(deps) };
 }
 
-/** Rendering remembers by object: a revision keeps its objects while it is in force, and afterwards as the proven one. */
+/** Rendering caches by object identity, so the applied and last known good revisions keep their objects. */
 function createInForce(db: Db, proven: ProvenSnapshots): () => Promise<Snapshot | undefined> {
   let kept: Snapshot | undefined;
   return async () => {
@@ -141,7 +141,7 @@ function createWakes(): (fleet: string, atMs: number) => boolean {
   };
 }
 
-/** Somebody terminated or deleted its workflow in Temporal, which says nobody's name: it goes on, and that is on record. */
+/** Audits the restart of a workflow that was terminated or deleted. Temporal does not say by whom. */
 async function auditRestart({ pool, now }: RolloutDeps, object: string): Promise<void> {
   const detail = { because: "its workflow was not running in Temporal" };
   const entry = { principal: "system", action: "rollout.restart", object, outcome: "accepted", detail } as const;

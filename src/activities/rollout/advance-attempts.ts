@@ -25,7 +25,7 @@ export type Settled = {
   nextMs: number | null;
 };
 
-/** Judges and writes. Undefined when there is no such rollout. */
+/** Evaluates the attempts and writes the results. Undefined when there is no such rollout. */
 export async function settleRollout(pool: Pool, fleet: string, n: number, now: Date): Promise<Settled | undefined> {
   const row = await readRollout(pool, fleet, n);
   if (row === undefined) return undefined;
@@ -91,7 +91,7 @@ function nextMoment(inFlight: readonly InFlight[], policy: FrozenPolicy, nowMs: 
     const isCounting = facts.phase === "health_wait" && facts.healthFromMs !== null && collector?.connected === true;
     const healthy = isCounting ? [(facts.healthFromMs ?? 0) + policy.healthWaitMs] : [];
     const longest = policy.targetMaxTimeMs === null ? [] : [facts.offeredMs + policy.targetMaxTimeMs];
-    // A configuration that nobody answers for is judged by what the collector runs.
+    // Without a reported status, the collector's effective configuration decides.
     const unansweredMs = facts.sinceMs + UNANSWERED_MS;
     const isAsked = facts.part === "config" && (facts.phase === "offered" || facts.phase === "rolling_back");
     const unanswered = isAsked && unansweredMs > nowMs ? [unansweredMs] : [];

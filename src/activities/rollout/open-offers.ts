@@ -127,7 +127,7 @@ const movesVersion = ({ target }: Candidate): boolean => target.toVersion !== nu
 
 type Sorted = { begin: { candidate: Candidate; part: Part | null }[]; cancel: Cancellation[]; later: string[] };
 
-/** What a version needs before it is handed over. Nobody can carry it out: it waits, and the rollout says why. */
+/** What a version needs before it is offered. Without a usable executor it waits, and the rollout says why. */
 const IS_READY: Record<CarrierKind, (candidate: Candidate) => boolean> = {
   updater: ({ artifactState, updaterConnected }) => artifactState === "verified" && updaterConnected,
   job: ({ artifactState }) => artifactState === "verified",

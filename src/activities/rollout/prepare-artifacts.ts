@@ -65,7 +65,7 @@ async function readReadiness(deps: RolloutDeps, row: RolloutRow): Promise<Readin
 export const areArtifactsReady = async (deps: RolloutDeps, row: RolloutRow): Promise<boolean> =>
   (await readReadiness(deps, row))?.ready !== false;
 
-/** Asked again at every look: a commit, or the server's configuration, mends it. The rollout says why it waits. */
+/** Checked at every poll, since a commit or the server configuration can fix it. The rollout says why it waits. */
 async function isExecutorUsable(deps: RolloutDeps, { fleet, n }: RolloutRow): Promise<boolean> {
   const executor = await readExecutor(deps.pool, fleet, n);
   const problem = await whyUnusable(deps)(executor);
@@ -91,7 +91,7 @@ async function holdRevoked({ pool, now }: RolloutDeps, fleet: string, n: number)
   });
 }
 
-/** Starts fetches for hosts that joined later, or catch up, on a platform or version that nobody asked for yet. */
+/** Starts fetches for platforms and versions that only joining or catch-up hosts need. */
 export async function fetchForWaiting(deps: RolloutDeps): Promise<number> {
   const missing = await missingArtifacts(deps.pool);
   for (const ref of missing) await startFetch(deps.client, ref);

@@ -146,7 +146,7 @@ async function carryOut(pool: RolloutDeps["pool"], row: RolloutRow, decided: Dec
   // A rollback also returns the hosts that are still on their way forward.
   if (row.kind === "change") return row.ending !== "rollback" || !(await hasForwardInFlight(pool, row));
   await endRound(pool, row, now);
-  // Nobody needs an archive any more who could be given one.
+  // No host that can get an offer still needs an archive.
   await transaction(pool, (tx) => noteArtifacts(tx, row, null, now));
   return true;
 }

@@ -173,7 +173,7 @@ function effectFacts(
   };
 }
 
-/** Targets of each wave: those that it has, and of one that has not begun those that it would take now. */
+/** The size of each wave. For a wave that has not started, the size that it would have now. */
 async function expectedSizes(
   pool: Pool,
   it: RolloutDetail,

@@ -27,7 +27,7 @@ export type Step =
   | { do: "find"; otherwise: "wait" | "relaunch" | "drop" }
   | { do: "look" }
   | { do: "cancel"; because: "withdrawn" | "too_long" }
-  /** Nobody needs it any more, and nothing of it is known to run. */
+  /** The job is no longer needed and is not known to be running. */
   | { do: "drop" }
   | { do: "over" }
   | { do: "wait"; untilMs: number };
@@ -58,7 +58,7 @@ const isGivenUp = ({ state, deadlineMs, launchedMs }: JobFacts, nowMs: number): 
 };
 const GIVE_UP_MS = 24 * 3_600_000;
 
-/** A job that works for some host that goes on is not cancelled for another's sake. */
+/** A job is not cancelled for one host while another host still needs it. */
 function whyCancel(
   { deadlineMs }: JobFacts,
   targets: readonly TargetFacts[],

@@ -179,7 +179,7 @@ function leftAs(code: TargetCode): HostFacts["left"] {
 const page = ({ verdict, says, next, waitsFor, todo }: HostExplained): string =>
   [
     `[${verdict}] ${says}`,
-    `  next   ${next === null ? "nothing by itself" : `${next.what}${next.atMs === null ? "" : ` (${instantText(next.atMs)})`}`}`,
+    `  next   ${next === null ? "none" : `${next.what}${next.atMs === null ? "" : ` (${instantText(next.atMs)})`}`}`,
     `  waits  ${waitsFor}`,
     ...(todo === null ? [] : [`  do     ${todo}`]),
   ].join("\n");

@@ -211,7 +211,7 @@ const CASES: [string, Situation][] = [
   [
     "failed, no way back",
     at("failed", {
-      attempt: { direction: "back", code: "no_way_back", error: "there is no way back from the server" },
+      attempt: { direction: "back", code: "no_way_back", error: "the server cannot roll this host back" },
     }),
   ],
   [
@@ -242,7 +242,7 @@ const CASES: [string, Situation][] = [
 const page = ({ what, next, waitsFor, todo }: Explained): string =>
   [
     what,
-    `  next   ${next === null ? "nothing by itself" : `${next.what}${next.atMs === null ? "" : ` (${instantText(next.atMs)})`}`}`,
+    `  next   ${next === null ? "none" : `${next.what}${next.atMs === null ? "" : ` (${instantText(next.atMs)})`}`}`,
     `  waits  ${waitsFor}`,
     ...(todo === null ? [] : [`  do     ${todo}`]),
   ].join("\n");

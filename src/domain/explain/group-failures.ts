@@ -15,7 +15,7 @@ export type FailureCount = {
   step: string | null;
   wave: number | null;
   count: number;
-  /** Of those: taken back by the host, and ill after they had succeeded. */
+  /** Of those: rolled back, and unhealthy after they had succeeded. */
   rolledBack: number;
   regressed: number;
   first: Date;

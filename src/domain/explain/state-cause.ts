@@ -2,7 +2,7 @@
 import { heldBy, isHeld, type HoldEntry, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type RolloutState } from "../rollout/phases.ts";
 
-/** `time`: a window or a bake, nobody has to act. */
+/** `time`: a window or a bake, which needs no action. */
 export const WAITS_FOR = ["person", "host", "server", "time", "nobody"] as const;
 export type WaitsFor = (typeof WAITS_FOR)[number];
 

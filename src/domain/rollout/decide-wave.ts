@@ -40,7 +40,7 @@ export function decideWave(facts: WaveFacts): WaveDecision {
 
 /** Undefined: the wave continues without its offline hosts. */
 function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFacts): WaveDecision | undefined {
-  // Catch-up waits for nobody: its workflow starts again when a host is back.
+  // Catch-up does not wait for offline hosts: its workflow starts again when one reconnects.
   if (isCatchUp) return undefined;
   if (policy.afterMs === null || holds.operator !== undefined) return { do: "offer", untilMs: null };
   const untilMs = startedMs + policy.afterMs;

@@ -1,4 +1,4 @@
-/** The phases of an attempt and the states of a rollout (docs/internals/architecture.md). */
+/** The phases of an attempt and the states of a rollout (docs/internals/rollout-engine.md). */
 import { STEPS } from "../brand.ts";
 
 export const PHASES = [

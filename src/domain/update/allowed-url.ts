@@ -5,7 +5,7 @@ import type { Verdict } from "./downgrade.ts";
 const ARTIFACT_PATH = "/api/v1/artifacts/";
 const PORT_OF: Record<string, string> = { "http:": "80", "ws:": "80", "https:": "443", "wss:": "443" };
 
-/** Judges a download URL against the allowed prefixes: scheme and host:port equal, path below on a segment boundary. */
+/** Checks a download URL against the allowed prefixes: same scheme, host and port, and a path prefix of whole segments. */
 export function judgeUrl(text: string, prefixes: readonly string[]): Verdict {
   const url = parse(text);
   if (url === undefined) return refuse("the download URL is not an http or https URL");
@@ -15,7 +15,7 @@ export function judgeUrl(text: string, prefixes: readonly string[]): Verdict {
   return refuse(`the download URL on ${url.origin} does not match any allowed URL prefix`);
 }
 
-/** Judges hop number `hop` (1-based) of a redirect. */
+/** Checks hop number `hop` (1-based) of a redirect. */
 export function judgeRedirect(from: string, to: string, hop: number, prefixes: readonly string[]): Verdict {
   if (hop > CONTRACT_DEFAULTS.maxRedirects) return refuse(`more than ${CONTRACT_DEFAULTS.maxRedirects} redirects`);
   if (parse(from)?.protocol === "https:" && parse(to)?.protocol === "http:")
@@ -49,7 +49,7 @@ export function serverEndpointAttribute(opampEndpoint: string): string {
 const refuse = (because: string): Verdict => ({ allowed: false, because });
 
 function parse(text: string): URL | undefined {
-  // white space and control characters are dropped by the URL parser: what was judged would not be what was sent
+  // The URL parser drops white space and control characters, so the checked URL would differ from the one sent.
   if (/[\s\p{Cc}]/u.test(text) || !URL.canParse(text)) return undefined;
   const url = new URL(text);
   return url.protocol === "http:" || url.protocol === "https:" ? url : undefined;

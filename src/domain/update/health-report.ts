@@ -109,7 +109,7 @@ export function closeInterrupted(report: UpdateAttempt, text: string, nowNanos: 
   return reportTransition(report, { kind: "ended", outcome: "failed", cause: text, healthy }, nowNanos, text);
 }
 
-/** What a report says when the swap of its attempt was taken back outside the attempt: by the repair of a later start. */
+/** The report for an attempt whose swap was reverted later, by the repair at startup. */
 export function closeRolledBack(report: UpdateAttempt, cause: string, text: string, nowNanos: bigint): UpdateAttempt {
   const before = { ...report, steps: report.steps.filter(({ step }) => step !== "rolling_back") };
   const rolling = reportTransition(

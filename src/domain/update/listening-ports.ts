@@ -4,7 +4,7 @@
  */
 import { isMap } from "../agents/config-compare.ts";
 
-/** Of a collector's own metrics, where nobody configured another. */
+/** The default port of a collector's own metrics. */
 export const METRICS_PORT = 8888;
 
 export type ListeningPort = {

@@ -26,9 +26,9 @@ export type PackageSituation = {
 export type OfferDecision =
   /** Same set again: only its token may be new. */
   | { do: "refresh_token" }
-  /** Another set before the stop: end the attempt, then judge the set again. */
+  /** Another set before the stop: end the attempt, then evaluate the set again. */
   | { do: "withdraw" }
-  /** Another set after the stop: judge it when the attempt has ended. */
+  /** Another set after the stop: evaluate it when the attempt has ended. */
   | { do: "queue" }
   | { do: "forget" }
   | { do: "refuse"; because: string }

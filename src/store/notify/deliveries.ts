@@ -5,7 +5,7 @@ import type { DeliveryRow } from "./notifications.ts";
 
 const COLUMNS = `target, type, state, attempts, last_at as "lastAt", next_at as "nextAt", delivered_at as "deliveredAt",
   error_code as "errorCode", error_message as "errorMessage"`;
-/** A workflow that Temporal has lost, or that somebody terminated, is missed for no longer. */
+/** How long a lost or terminated workflow can go unnoticed. */
 const START_AGAIN = "interval '10 min'";
 
 /** Notifications whose workflow has to be started, the oldest first: new ones, and those of which it did not come back. */
@@ -70,7 +70,7 @@ export async function readDeliveries(db: Db, ids: readonly bigint[]): Promise<Ma
 
 type Error = { code: string; message: string };
 
-/** It begins to be sent: also a try that nobody lives to tell of is counted. */
+/** Counts a try before sending, so that a try during which the worker dies counts too. */
 export async function tryBegun(db: Db, id: bigint, target: string, now: Date): Promise<void> {
   await db.query(
     `update notification_deliveries set attempts = attempts + 1, last_at = $3, next_at = null
@@ -88,7 +88,7 @@ export async function delivered(db: Db, id: bigint, target: string, note: Error 
   );
 }
 
-/** A try failed; `nextAt` null: it is not tried again by itself. */
+/** Records a failed try. `nextAt` null: there is no automatic retry. */
 export async function tryFailed(db: Db, id: bigint, target: string, error: Error, nextAt: Date | null): Promise<void> {
   await db.query(
     `update notification_deliveries set error_code = $3, error_message = $4, next_at = $5
@@ -107,7 +107,7 @@ export async function gaveUp(db: Db, id: bigint, target: string, error: Error): 
   );
 }
 
-/** Nothing goes on any more: `delivered_at` when every receiver has it, and there was one. */
+/** Closes a notification. `delivered_at` is set when it had receivers and all of them got it. */
 export async function settleNotification(db: Db, id: bigint, now: Date): Promise<void> {
   await db.query(
     `update notifications n set settled_at = coalesce(settled_at, $2),

@@ -129,7 +129,7 @@ export async function readFleetUses(db: Db): Promise<FleetUse[]> {
   });
 }
 
-/** Releases that nobody is offered. */
+/** Releases that must not be offered. */
 export async function revokedReleases(db: Db): Promise<NoticeFacts["revoked"]> {
   const { rows } = await db.query<NoticeFacts["revoked"][number]>(
     `select distribution, version, coalesce(revoked_by, '') as by, coalesce(revoked_reason, '') as reason
@@ -138,7 +138,7 @@ export async function revokedReleases(db: Db): Promise<NoticeFacts["revoked"]> {
   return rows;
 }
 
-/** Everything that notices are judged by, as it is now. */
+/** The current facts that notices are evaluated against. */
 export async function readNoticeFacts(db: Db, now: Date): Promise<NoticeFacts> {
   const [uses, runs, revoked, incomplete] = [
     await readFleetUses(db),

@@ -8,7 +8,7 @@ import type { HeldChange, RolloutRow, WaveRow } from "../rollout/rollouts.ts";
 type Name = Pick<RolloutRow, "fleet" | "n">;
 const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
 
-/** The wave waits for somebody: once each time it asks. */
+/** A wave waits for approval. Sent once per request. */
 export async function noteApprovalNeeded(
   tx: Db,
   row: Name & { policy: Pick<RolloutRow["policy"], "approvalTimeoutMs"> },
@@ -43,7 +43,7 @@ export async function noteThreshold(
   await noteNotification(tx, { key, kind: "threshold_reached", at, data });
 }
 
-/** The rollout waits for a person although nobody paused it and no threshold is exceeded. */
+/** The rollout needs an operator, although it was not paused manually or by a threshold. */
 export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at: Date): Promise<void> {
   const key = `rollout_paused:${nameOf({ fleet, n })}:${at.toISOString()}`;
   await noteNotification(tx, { key, kind: "rollout_paused", at, data: { fleet, n, reason } });
@@ -72,7 +72,7 @@ export async function noteRolloutEnd(
   await noteNotification(tx, { key: `rollout_end:${nameOf({ fleet, n })}:${run}`, kind: told, at, data });
 }
 
-/** The change is not planned again until somebody decides. */
+/** The change is blocked until an operator retries or replaces it. */
 export async function noteHeld(tx: Db, fleet: string, { n, because, at }: HeldChange): Promise<void> {
   const key = `change_held:${fleet}/${n ?? "none"}:${at}`;
   await noteNotification(tx, { key, kind: "change_held", at: new Date(at), data: { fleet, n, because } });

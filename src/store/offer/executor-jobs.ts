@@ -84,7 +84,7 @@ export async function withdrawFromJobs(
   );
 }
 
-/** A workflow that Temporal has lost, or that somebody terminated, is missed for no longer. */
+/** How long a lost or terminated workflow can go unnoticed. */
 const START_AGAIN = "interval '10 min'";
 
 /** Jobs whose workflow has to be started, the oldest first. */

@@ -112,7 +112,7 @@ export async function beginLaunch(pool: Pool, job: Job, hosts: readonly string[]
   });
 }
 
-/** Somebody else works on the same job, and was faster: read it again. */
+/** Another worker changed the same job first: read it again. */
 export class Overtaken extends Error {
   override readonly name = "Overtaken";
 }
@@ -179,7 +179,7 @@ export async function markCancelled(db: Db, job: Job, now: Date): Promise<void> 
 
 export type TargetFailure = Why & { host: string };
 
-/** These hosts do not get it this way. Their attempts are judged by it at once. */
+/** The executor failed for these hosts. Their attempts are evaluated at once. */
 export async function failTargets(db: Db, job: Job, failures: readonly TargetFailure[]): Promise<void> {
   if (failures.length === 0) return;
   await db.query(

@@ -56,13 +56,13 @@ export type HostHistory = {
   /** The fleet that it was in last. */
   formerFleet: string | null;
   openIn: "none" | "catch_up" | "rollout";
-  /** Towards what its catch-up waits that has not begun. */
+  /** The goal of its pending catch-up. */
   waiting: TriedChange | null;
   /** Fleets whose active rollout has it as a target. */
   targetIn: readonly string[];
   stepDown: string | null;
   last: (TriedChange & { phase: Phase; direction: string }) | null;
-  /** What its catch-up was refused a short while ago, for a reason that nobody has taken away. */
+  /** The goal that its catch-up recently could not offer, for a reason that still applies. */
   refused: TriedChange | null;
   /** What its last attempt failed at, if that was a catch-up. */
   failed: TriedChange | null;
@@ -82,7 +82,7 @@ export const NO_HISTORY: HostHistory = {
   aborted: null,
 };
 
-/** Refusals that only a change at the host ends; one that nobody sees is asked again after a while. */
+/** Refusals that only a change on the host ends. They are retried after a while, since not every change is visible. */
 const LASTING_REFUSALS = [
   "capability_off",
   "updater_missing",
@@ -198,7 +198,7 @@ export type Build = { distribution: string; version: string; os: string; arch: s
 export const buildText = ({ distribution, version, os, arch }: Build): string =>
   [distribution, version, os, arch].join(" ");
 
-/** Archives that a host can be given, as `buildText`: verified, kept and not revoked. A signed way back needs one. */
+/** Archives that can be offered, as `buildText`: verified, kept and not revoked. A rollback needs one. */
 export async function readOfferable(db: Db): Promise<Set<string>> {
   const { rows } = await db.query<Build>(
     `select f.distribution, f.version, f.os, f.arch from artifacts f left join releases r using (distribution, version)

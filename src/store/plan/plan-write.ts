@@ -34,7 +34,7 @@ export async function joinRollout(
   await changeRollout(tx, { fleet, n }, now, () => insertTargets(tx, all, { joined: true, wave, now }));
 }
 
-/** Hosts whose catch-up has not begun and must not any more. */
+/** Hosts whose pending catch-up must no longer start. */
 export async function dropWaiting(tx: Db, fleet: string, hosts: readonly string[], now: Date): Promise<void> {
   if (hosts.length === 0) return;
   await changeRollout(tx, { fleet, n: 0 }, now, () =>

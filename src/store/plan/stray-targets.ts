@@ -102,7 +102,7 @@ export async function markMoved(tx: Db, row: RolloutRow, leaving: readonly Leavi
  */
 export async function endTargetsOf(tx: Db, hosts: readonly string[], message: string, now: Date): Promise<void> {
   await cancelAsDeleted(tx, hosts, "true", message, now);
-  // Nobody else can answer a withdrawal to a deleted updater, and an open offer blocks every other offer to its host.
+  // A deleted updater cannot answer a withdrawal, and an open offer blocks every other offer to its host.
   await tx.query(
     `update offers set closed_at = $2, close_reason = $3
       where closed_at is null and (host = any($1::uuid[]) or recipient = any($1::uuid[]) and attempt is null)`,
@@ -110,7 +110,7 @@ export async function endTargetsOf(tx: Db, hosts: readonly string[], message: st
   );
 }
 
-/** Frees the slot of a host that stays known. Its targets that have not begun are left as they are. */
+/** Frees the slot of a host that stays known. Its pending targets are left as they are. */
 export const endAttemptInFlight = (tx: Db, host: string, message: string, now: Date): Promise<void> =>
   cancelAsDeleted(tx, [host], "phase <> 'pending'", message, now);
 

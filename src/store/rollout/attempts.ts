@@ -254,7 +254,7 @@ async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move
 
 const openingFields = ({ kind, direction, version, config }: Opening) => ({ kind, direction, version, config });
 
-/** The way back needs an artifact or an updater that is not there: the attempt ends as it stands, and says so. */
+/** Fails attempts whose rollback needs a missing artifact or updater, and records that cause. */
 async function failImpossible(
   tx: Db,
   { fleet, n, now }: { fleet: string; n: number; now: Date },

@@ -90,7 +90,7 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
 }
 
 const actionOf = ({ control }: ControlCall): string => `rollout.${control}`;
-/** A key is one person's and one action's: somebody else's key is another. */
+/** Idempotency keys are scoped to the user and the action. */
 const keyOf = (call: ControlCall): string => answerKey(call, requestIdOf(call));
 /** As keys were written before principals were part of them. */
 const oldKeyOf = (call: ControlCall): string => answerKey(call, call.key);

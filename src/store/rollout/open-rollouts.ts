@@ -8,7 +8,7 @@ export type OpenRollout = {
   kind: "change" | "catch_up";
   commit: string;
   version: string | null;
-  /** Aborted, superseded with nothing in flight, or with a rollback that has not begun: its workflow must read its rows. */
+  /** Aborted, superseded with nothing in progress, or about to roll back: its workflow must reload its rows. */
   isOver: boolean;
   /** It waits for a window that is open by now: it woke before the clock was put forward. */
   isDue: boolean;

@@ -90,7 +90,7 @@ async function sentence(tx: Db, row: RolloutRow, outcome: FinalState): Promise<s
   return outcome === "failed" ? `no host was updated successfully: ${list}` : `${whoEnded(row, outcome)}${list}`;
 }
 
-/** Hosts that run again what they ran before: their phase is `succeeded` too, and nobody may take it for the new version. */
+/** Hosts that rolled back. Their phase is `succeeded` too, but they must not be counted as updated. */
 async function countBack(tx: Db, { fleet, n }: RolloutRow): Promise<number> {
   const { rows } = await tx.query<{ back: number }>(
     `select count(*)::int as back from targets t join attempts a using (fleet, n, host, attempt)

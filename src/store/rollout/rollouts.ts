@@ -35,7 +35,7 @@ export type RolloutRow = {
   stateAt: Date;
   /** One sentence: why this state. */
   reason: string;
-  /** What happens by itself next, or whom it waits for. */
+  /** What happens next, or what it waits for. */
   next: { what: string; at: Date | null } | null;
   holds: Holds;
   ending: Ending | null;
@@ -133,7 +133,7 @@ export type TargetView = {
   lastSeenAt: Date | null;
   /** Version that its collector reports. */
   version: string;
-  /** Nobody who answers has the archive that its attempt needs. */
+  /** No reachable depot has the archive that its attempt needs. */
   isArtifactLost: boolean;
   healthy: boolean;
   /** The last one is the current one. */
@@ -263,7 +263,7 @@ export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'd
 export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succeeded'
   else t.was_changed or a.offered_at is not null and a.phase not in ('rolled_back', 'cancelled') end`;
 
-/** What controls are judged by. */
+/** The facts that controls are checked against. */
 export async function readControlView(db: Db, row: RolloutRow, waves?: readonly WaveRow[]): Promise<ControlView> {
   const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert">>>(
     `select
@@ -294,7 +294,7 @@ export type TargetFilter = {
   afterOrd?: number | undefined;
 };
 
-/** Targets in the order of the plan. `limit` at most 1,000; go on with the last `ord`. */
+/** Targets in plan order. `limit` is at most 1,000; the last `ord` is the cursor. */
 export async function listTargets(db: Db, fleet: string, n: number, filter: TargetFilter = {}): Promise<TargetView[]> {
   const { rows } = await db.query<FlatTarget>(
     `select t.host, t.host_name as "hostName", t.ord, cur.wave, t.from_version as "fromVersion",

@@ -15,16 +15,16 @@ export type WaveFacts = {
   offline: number;
   /** Targets that stand as failures now. */
   failures: number;
-  /** Of those that the threshold counts: since somebody resumed last. */
+  /** Those that the threshold counts: the failures since the last resume. */
   counted: number;
   regressed: number;
-  /** Their phase is `succeeded`, of the way back: they run what they ran before. */
+  /** Hosts whose rollback succeeded. Their phase is `succeeded`. */
   back: number;
   /** In play and in a wave; in none yet; in none yet and joined after the plan. */
   taken: number;
   free: number;
   freeJoined: number;
-  /** Updated targets without a way back. */
+  /** Updated targets that the server cannot roll back. */
   noWayBack: number;
   /** When the last one in flight ends at the latest; null: none is, or it has no deadline. */
   inFlightUntil: Date | null;

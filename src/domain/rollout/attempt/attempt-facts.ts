@@ -112,7 +112,7 @@ export type Opening = {
   version: string | null;
   config: string | null;
 };
-/** The next row of the attempt. What is not named stays. Written by compare-and-set on the phase that was judged. */
+/** The attempt's next row. Omitted fields stay. Written by compare-and-set on the evaluated phase. */
 export type Transition = {
   phase: Phase;
   part?: Part;

@@ -60,7 +60,7 @@ function judgeDeadline(at: Evidence): Transition | undefined {
   return isBeforeStop && next.open === undefined ? { ...next, withdraw: true } : next;
 }
 
-/** What was handed over has the time of its job, also when nobody has looked since it began. */
+/** An attempt with an executor job has the job's deadline, even if it was not evaluated since the job began. */
 function deadlineOf({ attempt, offer, timing }: Evidence): number | null {
   const handover = attempt.part === "package" && attempt.phase !== "health_wait" ? (offer?.handover ?? null) : null;
   return (handover === null ? null : handoverDeadlineMs(handover, timing)) ?? attempt.deadlineMs;

@@ -17,7 +17,7 @@ export function handoverDeadlineMs(it: HandoverFacts, { targetTimeoutMs }: Timin
   return fromMs === null ? null : fromMs + targetTimeoutMs;
 }
 
-/** Can it still be taken back? A request that was taken cannot, nor can a job that is over. */
+/** An accepted webhook request and a finished job cannot be withdrawn. */
 export const isWithdrawable = (it: HandoverFacts | null): boolean =>
   it === null || it.state === "waiting" || (it.type === "awx" && it.endedMs === null);
 

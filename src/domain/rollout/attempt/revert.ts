@@ -123,7 +123,7 @@ function isInstalled(at: Evidence): boolean {
   return answer?.status === "installed" || isRecovered(answer, at.target.fromVersion);
 }
 
-/** Undefined: it has not failed. Empty: it has, and nobody says why. */
+/** Undefined: the revert has not failed. Empty: it failed without a reported cause. */
 function whyRevertFailed(at: Evidence): string | undefined {
   const { attempt, collector, target, offer } = at;
   if (attempt.part === "config") {

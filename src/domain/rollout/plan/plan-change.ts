@@ -25,7 +25,7 @@ export type Change = {
   config: FleetGoal["config"];
 };
 
-/** Every stop that nobody has lifted, marked where the desired state carries it. */
+/** Every stop that has not been lifted, marked where the desired state includes its change. */
 export function markStops({ stops = [], hosts, version = null, settingsOf = () => new Map() }: PlanInput): Stop[] {
   return stops.map((stop) => ({ ...stop, isCarried: carries(stop, hosts, version, settingsOf) }));
 }

@@ -19,7 +19,7 @@ export type PlanHost = {
   hostName: string;
   /** What Git says now. */
   want: WantedState;
-  /** Set when the configuration does not render for this agent: it keeps what it has, others go on. */
+  /** Set when the configuration does not render for this agent. Only this agent is skipped. */
   renderError: string | null;
   /** Its collector lacks components of the wanted configuration; a newer version may bring them. */
   isIncompatible?: boolean;
@@ -32,7 +32,7 @@ export type PlanHost = {
   unhealthy: string[];
   /** `from` of its last attempt that succeeded: the one step down that is allowed without allowDowngrade. */
   stepDown: string | null;
-  /** Code of what speaks against a signed way back from the wanted version, or `yes`. */
+  /** `yes` when the server can roll the host back from the desired version, else the code of the obstacle. */
   wayBack: string;
   /** Its last attempt towards exactly this state failed: only `retry` or a change tries again. */
   hasFailed: boolean;
@@ -44,7 +44,7 @@ export type PlanHost = {
   aborted?: TriedChange | null;
   /** The agent that its host came back as. */
   supersededBy?: string | null;
-  /** Towards what its catch-up waits that has not begun; absent: none waits. */
+  /** The goal of its pending catch-up, if it has one. */
   waiting?: TriedChange | null;
   /** Where another attempt of this host is open. */
   openIn: "none" | "catch_up" | "rollout";
@@ -78,7 +78,7 @@ export type PlanTarget = {
   /** RFC 3339: it is not offered before. */
   bakeUntil?: string;
 };
-/** Why a host that is not as Git wants it is left as it is. */
+/** Why a host that differs from the desired state is skipped. */
 export type LeaveCode =
   | "downgrade_not_allowed"
   | "render_failed"

@@ -35,7 +35,7 @@ export type FleetState = {
 export type PlanInput = {
   fleet: string;
   commit: string;
-  /** The version choice in force (its id); null: Git's own version. */
+  /** The id of the active version choice. Null: the version comes from Git. */
   choice?: string | null;
   /** Git dropped the choice, and nothing was planned since: why. */
   dropped?: string | null;
@@ -51,7 +51,7 @@ export type PlanInput = {
   hasProvenRun?: boolean;
   /** The desired version. */
   version?: string | null;
-  /** Stops that nobody has lifted, oldest first. */
+  /** Stops that have not been lifted, oldest first. */
   stops?: readonly Stop[];
   /** Bakes that were interrupted. `of` null: one that the last rollout had taken over itself. */
   bakes?: readonly { until: string; of: RolloutChange | null }[];
@@ -87,7 +87,7 @@ export type FleetPlan = {
   followers: number;
   /** Hosts whose catch-up waits for what they are not to have any more. */
   obsolete: string[];
-  /** Every host that is not as Git wants it and that nothing moves by itself, with the reason. */
+  /** Hosts that differ from the desired state and are not updated automatically, with the reason. */
   leftOut: LeftOut[];
 };
 
@@ -177,7 +177,7 @@ function goodOf(
   };
 }
 
-/** Is this change blocked: its rollout ended without success, and nobody has changed their mind since? */
+/** A change is blocked when its rollout ended without success and has not been retried or replaced. */
 export const isHeldChange = (newest: PlanInput["newest"], changeKey: string | null): boolean =>
   newest !== null && newest.wantedKey === changeKey && (HELD_STATES as readonly string[]).includes(newest.state);
 

@@ -98,7 +98,7 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
     configs: targets.filter(({ toConfig }) => toConfig !== null).length,
     waves,
     maxConcurrent: cap,
-    // Nobody knows when a revoked release is allowed again: its waves have no times either.
+    // It is unknown when a revoked release will be allowed again, so its waves have no times either.
     startsMs: waves.find(({ size }) => size > 0)?.startsMs ?? null,
     endsMs: waves.findLast(({ size }) => size > 0)?.endsMs ?? null,
     window: showWindow(input.policy, NOTHING_MEASURED, input.nowMs),
