@@ -223,7 +223,7 @@ async function acceptMissingEvidence(tx: Db, row: RolloutRow, now: Date): Promis
 
 const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
   at: now.toISOString(),
-  by: call.claimed === undefined ? call.principal : `${call.principal} (claims to be ${call.claimed})`,
+  by: call.claimed === undefined ? call.principal : `${call.principal} (says ${call.claimed})`,
   reason: call.reason ?? "",
 });
 
