@@ -31,15 +31,15 @@ export const RELEASES = {
   },
   not_replicated: {
     cause: "Too few depots have the archive yet.",
-    advice: "Wait; if it lasts, see `myrctl depots status`.",
+    advice: "Wait. If it persists, run `myrctl depots status`.",
   },
   download_refused: {
     cause: "The token is invalid, expired, or its offer is closed.",
     advice: "If it recurs, check that all replicas have the same `secrets.keyFile`.",
   },
   downloads_busy: {
-    cause: "This replica serves its maximum of downloads.",
-    advice: "Hosts retry. Raise `artifacts.maxConcurrentDownloads` if it lasts.",
+    cause: "This replica has reached its limit of concurrent downloads.",
+    advice: "Hosts retry. If it persists, raise `artifacts.maxConcurrentDownloads`.",
   },
   artifact_revoked: {
     cause: "An admin revoked the release.",
@@ -51,18 +51,18 @@ export const RELEASES = {
   },
   artifact_changed: {
     cause: "This release was seen before with different bytes.",
-    advice: "Find out who changed it. Publish new bytes as a new version.",
+    advice: "Find out who changed it. Publish new content as a new version.",
   },
   artifact_unavailable: {
-    cause: "No depot that has the archive answers.",
-    advice: "Bring one back: `myrctl artifacts status` shows who has it.",
+    cause: "Every depot that has the archive is unreachable.",
+    advice: "Restore one of them: `myrctl artifacts status` shows which depots have it.",
   },
   no_source: {
     cause: "A copy was due before any depot had the archive.",
-    advice: "Nothing; the next replication repeats it.",
+    advice: "No action needed. The next replication run retries.",
   },
   no_staging_here: {
-    cause: "This API process has no worker beside it.",
+    cause: "No worker shares this API process's staging directory.",
     advice: "Upload to a replica whose worker shares `artifacts.stagingDir`.",
   },
   upload_no_room: {
@@ -78,14 +78,14 @@ export const RELEASES = {
     advice: "Repeat the upload; check the proxy's size and time limits.",
   },
   upload_refused: { cause: "A file failed verification.", advice: "Look up the code in parentheses on this page." },
-  upload_busy: { cause: "Two clients send the same file.", advice: "Let the other one finish." },
+  upload_busy: { cause: "Two clients are uploading the same file.", advice: "Wait for the other upload to finish." },
   upload_unfinished: {
     cause: "The upload was completed before all files had arrived.",
     advice: "Repeat the upload; only what is missing is sent.",
   },
   release_needed: {
     cause: "Something still uses the release.",
-    advice: "Move the named users off it, or unpin it, then delete it.",
+    advice: "Remove the listed uses or unpin the release, then delete it.",
   },
   staging_unwritable: {
     cause: "The staging disk is full or read-only, or belongs to another user.",
@@ -93,18 +93,18 @@ export const RELEASES = {
   },
   staging_gone: {
     cause: "The staged file was removed before it was sent to a depot.",
-    advice: "Keep staging on a durable disk. Repeat an upload that shows as lost.",
+    advice: "Keep staging on a durable disk. If an uploaded release shows as lost, upload it again.",
   },
 };
 
 export const DEPOTS = {
   depot_generation: {
-    cause: "The list of archives changed meanwhile, or the database was restored.",
-    advice: "If it lasts, run [after-restore](../operate/backup.md#restore-the-database).",
+    cause: "The desired artifact set changed during the run, or the database was restored.",
+    advice: "If it persists, run [after-restore](../operate/backup.md#restore-the-database).",
   },
   depot_set: {
-    cause: "The depot keeps another list than the server asked about.",
-    advice: "If it lasts, run [after-restore](../operate/backup.md#restore-the-database).",
+    cause: "The depot has a different artifact set than the server expected.",
+    advice: "If it persists, run [after-restore](../operate/backup.md#restore-the-database).",
   },
   depot_epoch: {
     cause: "The depot's disks belong to another installation.",
@@ -115,36 +115,36 @@ export const DEPOTS = {
     advice: "Register it; the next replication configures it.",
   },
   depot_config_unreadable: {
-    cause: "The depot has files but no list that it can trust.",
+    cause: "The depot has files but no readable artifact configuration.",
     advice: "Check the disks. If the files are yours: `myrctl depots adopt NODE`.",
   },
   depot_unwanted: {
-    cause: "An archive was sent that is not on the depot's list.",
-    advice: "Nothing; the next replication uses the current list.",
+    cause: "An archive was sent that is not in the depot's artifact set.",
+    advice: "No action needed. The next replication run uses the current set.",
   },
   depot_held: {
-    cause: "The database does not know archives in use, as after a restore.",
+    cause: "The database has no record of archives that are in use, for example after a restore.",
     advice: "Run [after-restore](../operate/backup.md#restore-the-database).",
   },
   depot_cancelled: {
-    cause: "The server cancelled a transfer.",
-    advice: "Nothing; it is resumed if it is still needed.",
+    cause: "The server canceled a transfer.",
+    advice: "No action needed. The transfer resumes if it is still required.",
   },
   depot_full: {
     cause: "Every disk of the depot is full.",
     advice: "Add space, or delete releases: `myrctl artifacts explain`.",
   },
   depot_no_disk: {
-    cause: "Every disk failed or hangs.",
+    cause: "Every disk has failed or is not responding.",
     advice: "Check mounts and permissions: `myrctl depots show NODE`.",
   },
   depot_busy: {
     cause: "The depot is at its limit of transfers or readers.",
-    advice: "It is retried. Raise `slots` or `readSlots` if it lasts.",
+    advice: "It is retried. Raise `slots` or `readSlots` if it persists.",
   },
   depot_removal_unsafe: {
     cause: "Removing the depot could leave too few copies.",
-    advice: "Use `myrctl depots drain NODE`; force it only if it is gone for good.",
+    advice: "Use `myrctl depots drain NODE`. Force the removal only if the depot is permanently gone.",
   },
   depot_source_refused: {
     cause: "The depot was told to copy from an unregistered address.",
@@ -158,14 +158,14 @@ export const DEPOTS = {
     cause: "The source copy or the transfer was damaged.",
     advice: "It is retried. If it recurs, run `myrctl depots scrub NODE` on the source.",
   },
-  depot_short_body: { cause: "A transfer was cut.", advice: "Nothing; it is resumed." },
+  depot_short_body: { cause: "A transfer was interrupted.", advice: "No action needed. The transfer resumes." },
   depot_offset: {
-    cause: "A transfer resumed at another position than the depot has.",
-    advice: "Nothing; it is retried.",
+    cause: "A transfer resumed at the wrong offset.",
+    advice: "No action needed. The transfer is retried.",
   },
   depot_config_needed: {
-    cause: "The depot has not seen this list yet.",
-    advice: "Nothing; the server sends it in full.",
+    cause: "The depot has not received this artifact set yet.",
+    advice: "No action needed. The server sends the full set.",
   },
   depot_io: {
     cause: "The operation failed on every disk.",
@@ -173,7 +173,7 @@ export const DEPOTS = {
   },
   depot_stopping: {
     cause: "The depot received a signal to stop.",
-    advice: "Nothing; replication continues when it is back.",
+    advice: "No action needed. Replication resumes when the depot is back.",
   },
   depot_unreachable: {
     cause: "The depot is down, or its address or certificate is wrong.",

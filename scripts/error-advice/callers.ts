@@ -14,11 +14,11 @@ export const REQUESTS = {
     advice: "List the objects and check the spelling.",
   },
   invalid_request: {
-    cause: "A parameter or the body does not fit the call.",
-    advice: "Correct what the message and its `issues` name.",
+    cause: "A parameter or the body is invalid.",
+    advice: "Correct the fields listed in the message and in `issues`.",
   },
   reason_required: {
-    cause: "This action is audited with a reason, and none was given.",
+    cause: "This action requires a reason for the audit log.",
     advice: "Add `--reason`, or `reason` in the body.",
   },
   already_exists: { cause: "The name is taken.", advice: "Choose another name." },
@@ -32,22 +32,22 @@ export const REQUESTS = {
   },
   sign_in_not_configured: {
     cause: "This replica has no `auth.oidc` section.",
-    advice: "Use an API token, or [set up OIDC](../operating.md#people).",
+    advice: "Use an API token, or [set up OIDC](../operate/authentication.md#sign-in-with-oidc).",
   },
   sign_in_unknown: {
     cause: "The sign-in expired, was used, or its cookie is missing.",
     advice: "Start again in one browser, at `server.publicUrl`.",
   },
   sign_in_refused: {
-    cause: "The provider refused, or its answer failed a check.",
+    cause: "The provider denied the request, or its response failed validation.",
     advice: "Try again; then check the client registration and both clocks.",
   },
   sign_in_no_role: {
-    cause: "None of the person's groups maps to a role.",
+    cause: "None of the user's groups maps to a role.",
     advice: "Check `auth.oidc.roles`, and that the scopes include groups.",
   },
   sign_in_name_refused: {
-    cause: "The name is missing, unverified, reserved or another account's.",
+    cause: "The user name is missing, unverified, reserved or used by another account.",
     advice: "Correct it at the provider, or change `auth.oidc.nameClaim`.",
   },
   identity_provider_unavailable: {
@@ -55,8 +55,8 @@ export const REQUESTS = {
     advice: "Check issuer, client secret and CA; the log has the cause.",
   },
   cross_origin: {
-    cause: "A change came with a session cookie from another origin.",
-    advice: "Open the pages at `server.publicUrl`; use tokens in scripts.",
+    cause: "A request from another origin tried to make a change with a session cookie.",
+    advice: "Open the web UI at `server.publicUrl`. Use API tokens in scripts.",
   },
   payload_too_large: {
     cause: "The request or agent message exceeds its limit.",
@@ -71,35 +71,35 @@ export const REQUESTS = {
     advice: "Shorten the filters, or clear this site's cookies.",
   },
   unsupported_media_type: {
-    cause: "The body has a type or encoding that this call does not take.",
-    advice: "Send what the message names.",
+    cause: "This endpoint does not accept the body's media type or encoding.",
+    advice: "Send the type given in the message.",
   },
   idempotency_key_reused: {
     cause: "One key was used for two different requests.",
     advice: "Generate a key for each distinct request.",
   },
   idempotency_in_progress: {
-    cause: "A retry overtook the original request.",
+    cause: "A retry arrived before the original request finished.",
     advice: "Repeat it with the same key after the stated time.",
   },
   rate_limited: {
     cause: "A principal or address exceeded its request limit.",
-    advice: "Wait as told. Behind a proxy, check `server.trustedProxies`.",
+    advice: "Wait for the stated time. Behind a proxy, check `server.trustedProxies`.",
   },
 };
 
 export const SERVER = {
   internal: {
-    cause: "An unexpected failure, probably a defect.",
-    advice: "Find the request id in the server's log and report that entry.",
+    cause: "An unexpected failure, probably a bug.",
+    advice: "Find the request ID in the server log and report that entry.",
   },
   database_unavailable: {
     cause: "PostgreSQL is down, unreachable or out of connections.",
-    advice: "Bring it back; the servers reconnect by themselves.",
+    advice: "Restore PostgreSQL. The servers reconnect automatically.",
   },
   temporal_unavailable: {
     cause: "Temporal is down or unreachable.",
-    advice: "Follow the [runbook](../operate/runbooks.md#temporal-is-down).",
+    advice: "Follow the [runbook](../operate/troubleshooting.md#temporal-is-down).",
   },
   config_invalid: {
     cause: "A setting is unknown, missing or wrong.",
@@ -110,11 +110,11 @@ export const SERVER = {
     advice: "Run that release or the one before it: see [upgrade](../operate/upgrade.md#going-back).",
   },
   restore_refused: {
-    cause: "A precondition of this step of the restore does not hold.",
+    cause: "A precondition of this restore step is not met.",
     advice: "Do what the message says and repeat [the step](../operate/backup.md#restore-the-database).",
   },
   sync_failed: {
-    cause: "Git could not fetch the branch. The last snapshot stays in force.",
+    cause: "The server could not fetch the branch. The last snapshot stays applied.",
     advice: "Check URL, branch and credentials; see `myrctl gitops status`.",
   },
   webhook_not_configured: {
@@ -125,7 +125,7 @@ export const SERVER = {
 
 export const NOTIFICATIONS = {
   notification_refused: {
-    cause: "The receiver rejected the message for good.",
+    cause: "The receiver rejected the message permanently.",
     advice: "Correct its address or credential, then `myrctl notifications resend ID`.",
   },
   notification_unreachable: {
@@ -141,7 +141,7 @@ export const NOTIFICATIONS = {
     advice: "Find them in its log and correct the recipients.",
   },
   notification_given_up: {
-    cause: "Delivery was abandoned; the message says why.",
+    cause: "Delivery was abandoned for the reason in the message.",
     advice: "Repair the target, then `myrctl notifications resend ID`.",
   },
 };

@@ -19,7 +19,7 @@ export const AGENTS = {
   },
   server_busy: {
     cause: "Many agents connect at once, or the replica is stopping.",
-    advice: "Agents retry. If it lasts, add replicas or raise `agents.acceptRate`.",
+    advice: "Agents retry. If it persists, add replicas or raise `agents.acceptRate`.",
   },
   not_supported: {
     cause: "The agent has not enabled this command.",
@@ -30,10 +30,13 @@ export const AGENTS = {
     advice: "Bring the host back, then repeat the command.",
   },
   attempt_in_flight: {
-    cause: "The host is in the middle of a change.",
-    advice: "Wait for its end: `myrctl explain agent HOST`.",
+    cause: "An update of the host is in progress.",
+    advice: "Wait for it to finish: `myrctl explain agent HOST`.",
   },
-  command_unanswered: { cause: "The replica that holds the agent did not respond.", advice: "Repeat the command." },
+  command_unanswered: {
+    cause: "The replica that the agent is connected to did not respond.",
+    advice: "Repeat the command.",
+  },
 };
 
 export const ROLLOUTS = {
@@ -42,11 +45,11 @@ export const ROLLOUTS = {
     advice: "`myrctl rollouts show FLEET/N` lists what is possible.",
   },
   control_unanswered: {
-    cause: "No worker runs, or Temporal is down.",
+    cause: "No worker is running, or Temporal is down.",
     advice: "Check both and repeat. `pause` and `abort` work without them.",
   },
   no_version_choice: {
-    cause: "Git does not open this fleet's version to a choice.",
+    cause: "The fleet's definition in Git does not allow a version choice.",
     advice: "Commit the version, or add `version.choice` to the fleet.",
   },
   version_not_allowed: {
@@ -60,7 +63,7 @@ export const ROLLOUTS = {
   },
   updater_mismatch: {
     cause: "Updater and collector differ in credential or host name.",
-    advice: "Give both the same; the catch-up then updates the host.",
+    advice: "Use the same credential and host name for both. The catch-up then updates the host.",
   },
   wrong_distribution: {
     cause: "The fleet selects a host with another collector distribution.",
@@ -75,7 +78,7 @@ export const ROLLOUTS = {
     advice: "Enable the capability on the host and restart the agent.",
   },
   downgrade_not_allowed: {
-    cause: "The host runs a newer version than the fleet wants.",
+    cause: "The host runs a newer version than the desired one.",
     advice: "Raise the version, or set `allowDowngrade` if it is intended.",
   },
   no_way_back: {
@@ -94,7 +97,7 @@ export const ROLLOUTS = {
 
 export const EXECUTORS = {
   executor_unusable: {
-    cause: "Its definition or secret cannot be used on this server.",
+    cause: "The executor's definition or secret cannot be used on this server.",
     advice: "Check the Executor in Git and `executors.secrets`.",
   },
   executor_refused: {
@@ -110,7 +113,7 @@ export const EXECUTORS = {
     advice: "Make its inventory match the reported host name, then retry.",
   },
   executor_job_failed: {
-    cause: "The external job did not end successfully.",
+    cause: "The external job did not succeed.",
     advice: "Read the job's output in the executor, then retry.",
   },
 };

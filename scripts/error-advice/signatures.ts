@@ -26,7 +26,7 @@ export const SIGNATURES = {
     advice: "Use the publisher's unmodified bundle.",
   },
   bundle_digest_mismatch: {
-    cause: "Archive and bundle do not belong together.",
+    cause: "The bundle does not match the archive.",
     advice: "Copy both again; treat a repeat as tampering.",
   },
   bundle_entry_mismatch: {
@@ -50,7 +50,7 @@ export const SIGNATURES = {
     advice: "Have it signed again with ECDSA P-256.",
   },
   bundle_untrusted: {
-    cause: "The trusted root is outdated or another one, or the bundle is forged.",
+    cause: "The trusted root is outdated or wrong, or the bundle is forged.",
     advice: "Update the trusted root. If it still fails, do not install the release.",
   },
   identity_mismatch: {
@@ -70,7 +70,7 @@ export const SIGNATURES = {
     advice: "Anchor it and spell out the repository, as the default does.",
   },
   issuer_mismatch: {
-    cause: "Another identity provider vouched for the signer.",
+    cause: "The signer authenticated with a different identity provider.",
     advice: "For your own builds set `artifacts.certificateOidcIssuer`; otherwise do not install it.",
   },
   trusted_root_unreadable: {

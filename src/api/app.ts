@@ -208,10 +208,10 @@ const openly =
 function logAuditHead(app: FastifyInstance, pool: Pool): void {
   app.addHook("onReady", async () => {
     const head = await auditHead(pool).catch((error: Error) => {
-      app.log.warn({ err: error }, "the head of the audit chain could not be read");
+      app.log.warn({ err: error }, "failed to read the audit log chain head");
       return null;
     });
-    if (head !== null) app.log.info({ seq: head.seq.toString(), hash: head.hash }, "head of the audit chain");
+    if (head !== null) app.log.info({ seq: head.seq.toString(), hash: head.hash }, "audit log chain head");
   });
 }
 

@@ -18,7 +18,8 @@ export const ERRORS = {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: (d: { need: string; have: string }) => `this needs the role ${d.need}; the credential has ${d.have}`,
+    says: (d: { need: string; have: string }) =>
+      `this action requires the ${d.need} role, but the credential has the ${d.have} role`,
   },
   not_found: {
     status: 404,
@@ -31,108 +32,109 @@ export const ERRORS = {
     status: 400,
     handling: "halt",
     tell: "caller",
-    says: (d: { action: string }) => `${d.action} needs a reason: send {"reason": "…"}`,
+    says: (d: { action: string }) => `${d.action} requires a reason: send {"reason": "…"}`,
   },
   already_exists: {
     status: 409,
     handling: "halt",
     tell: "caller",
-    says: (d: { what: string }) => `${d.what} exists already`,
+    says: (d: { what: string }) => `${d.what} already exists`,
   },
   login_link_invalid: {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: () => "the login link is unknown, used or older than 15 minutes; start the server again for a new one",
+    says: () => "the login link is unknown, already used or older than 15 minutes; restart the server to get a new one",
   },
   login_link_not_local: {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: () => "a login link works only on the machine that the server runs on; elsewhere sign in with an API token",
+    says: () => "a login link works only on the server's own machine; from other machines, sign in with an API token",
   },
   sign_in_not_configured: {
     status: 404,
     handling: "halt",
     tell: "caller",
-    says: () => "sign-in by OIDC is not configured (auth.oidc); sign in with an API token",
+    says: () => "OIDC sign-in is not configured (auth.oidc); sign in with an API token",
   },
   sign_in_unknown: {
     status: 400,
     handling: "halt",
     tell: "caller",
     says: () =>
-      "this sign-in was not begun in this browser, was finished already, or is older than 10 minutes; begin again",
+      "this sign-in was started in another browser, is already complete, or is older than 10 minutes; sign in again",
   },
   sign_in_refused: {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: (d: { because: string }) => `the sign-in is refused: ${d.because}; begin again, or ask an admin`,
+    says: (d: { because: string }) => `sign-in failed: ${d.because}; try again, or contact an admin`,
   },
   sign_in_no_role: {
     status: 403,
     handling: "halt",
     tell: "caller",
     says: (d: { name: string; claim: string }) =>
-      `the provider knows you as ${d.name}, but nothing in your ${d.claim} gives you a role here; ask an admin to put you into a group that auth.oidc.roles names`,
+      `you are authenticated as ${d.name}, but your ${d.claim} claim maps to no role; ask an admin to add you to a group listed in auth.oidc.roles`,
   },
   sign_in_name_refused: {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: (d: { because: string }) => `you cannot sign in under this name: ${d.because}; ask an admin`,
+    says: (d: { because: string }) => `you cannot sign in with this user name: ${d.because}; contact an admin`,
   },
   identity_provider_unavailable: {
     status: 503,
     handling: "retry",
     tell: "operator",
     says: (d: { because: string }) =>
-      `the identity provider cannot be used now (${d.because}); who is signed in stays so, API tokens work; try again`,
+      `the identity provider is unavailable (${d.because}); existing sessions and API tokens still work; try again later`,
   },
   cross_origin: {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: () => "a session acts only for pages of this server; automation uses an API token",
+    says: () =>
+      "cross-origin request rejected: a session works only from this server's web UI; use an API token for automation",
   },
   payload_too_large: {
     status: 413,
     handling: "halt",
     tell: "caller",
-    says: (d: { maxBytes: number }) => `the body is larger than ${d.maxBytes} bytes`,
+    says: (d: { maxBytes: number }) => `the request body is larger than ${d.maxBytes} bytes`,
   },
   malformed_request: {
     status: 400,
     handling: "halt",
     tell: "caller",
-    says: () => "this is no HTTP request",
+    says: () => "the request is not valid HTTP",
   },
   headers_too_large: {
     status: 431,
     handling: "halt",
     tell: "caller",
-    says: () => "the address and the headers of the request are larger than 16 KiB together; send shorter filters",
+    says: () => "the URL and headers together exceed 16 KiB; use shorter filters",
   },
   unsupported_media_type: {
     status: 415,
     handling: "halt",
     tell: "caller",
-    says: (d: { want: string }) => `send ${d.want}`,
+    says: (d: { want: string }) => `unsupported media type or encoding; send ${d.want}`,
   },
   idempotency_key_reused: {
     status: 422,
     handling: "halt",
     tell: "caller",
     says: () =>
-      "this Idempotency-Key was sent with another request in the last 24 hours; nothing was done; send a new key",
+      "this Idempotency-Key was used for a different request in the last 24 hours; nothing was changed; use a new key",
   },
   idempotency_in_progress: {
     status: 409,
     handling: "wait",
     tell: "caller",
     says: (d: { retryAfterS: number }) =>
-      `the first request with this Idempotency-Key is still being answered; ask again in ${d.retryAfterS} s with the same key`,
+      `the first request with this Idempotency-Key is still in progress; retry with the same key in ${d.retryAfterS} s`,
   },
   rate_limited: {
     status: 429,
@@ -144,50 +146,50 @@ export const ERRORS = {
     status: 500,
     handling: "retry",
     tell: "operator",
-    says: () => "an internal error occurred; the server's log has it under this request id",
+    says: () => "internal server error; search the server log for this request ID",
   },
   database_unavailable: {
     status: 503,
     handling: "retry",
     tell: "operator",
-    says: () => "the database does not answer; work resumes when it does",
+    says: () => "the database is unavailable; work resumes when it is back",
   },
   temporal_unavailable: {
     status: 503,
     handling: "retry",
     tell: "operator",
-    says: () => "the Temporal server does not answer; work resumes when it does",
+    says: () => "the Temporal server is unavailable; work resumes when it is back",
   },
   // --- agents
   malformed_message: {
     status: 400,
     handling: "halt",
     tell: "operator",
-    says: (d: { because: string }) => `this is no OpAMP message: ${d.because}`,
+    says: (d: { because: string }) => `invalid OpAMP message: ${d.because}`,
   },
   too_many_messages: {
     status: 429,
     handling: "wait",
     tell: "operator",
-    says: () => "the agent sends faster than its messages are handled; its connection was ended",
+    says: () => "connection closed: the agent sends messages faster than the server can process them",
   },
   reader_too_slow: {
     status: 408,
     handling: "wait",
     tell: "operator",
-    says: () => "the agent does not read what it is sent; its connection was ended",
+    says: () => "connection closed: the agent is not reading the server's messages",
   },
   message_too_slow: {
     status: 408,
     handling: "wait",
     tell: "operator",
-    says: () => "a message was begun and not finished in time; the connection was ended",
+    says: () => "connection closed: timed out waiting for the rest of a message",
   },
   server_busy: {
     status: 503,
     handling: "wait",
     tell: "nobody",
-    says: (d: { retryAfterS: number }) => `too many agents at once; come back in ${d.retryAfterS} s`,
+    says: (d: { retryAfterS: number }) => `too many agents are connecting; try again in ${d.retryAfterS} s`,
   },
   // --- configuration of our own programs
   config_invalid: {
@@ -208,7 +210,7 @@ export const ERRORS = {
     status: 409,
     handling: "halt",
     tell: "operator",
-    says: (d: { because: string }) => `after-restore is refused: ${d.because}`,
+    says: (d: { because: string }) => `after-restore cannot continue: ${d.because}`,
   },
   // --- Git
   sync_failed: {
@@ -234,7 +236,7 @@ export const ERRORS = {
     status: 503,
     handling: "retry",
     tell: "caller",
-    says: (d: { control: string }) => `no worker answered ${d.control} in time; repeating it is safe`,
+    says: (d: { control: string }) => `no worker responded to the ${d.control} request in time; it is safe to retry`,
   },
   // --- version choices
   no_version_choice: {
@@ -242,14 +244,14 @@ export const ERRORS = {
     handling: "halt",
     tell: "caller",
     says: (d: { fleet: string; says: string; place: string }) =>
-      `the version of ${d.fleet} is not chosen here: Git ${d.says} (${d.place}); commit a version, or version.choice with a range or a list`,
+      `fleet ${d.fleet} does not allow a version choice: Git ${d.says} (${d.place}); commit the version, or add version.choice with a range or a list`,
   },
   version_not_allowed: {
     status: 422,
     handling: "halt",
     tell: "caller",
     says: (d: { fleet: string; version: string; allowed: string }) =>
-      `${d.version} may not be chosen for ${d.fleet}: Git allows ${d.allowed}`,
+      `version ${d.version} is not allowed for fleet ${d.fleet}: Git allows ${d.allowed}`,
   },
   version_revoked: {
     status: 409,
@@ -269,13 +271,13 @@ export const ERRORS = {
     status: 409,
     handling: "wait",
     tell: "operator",
-    says: (d: { host: string; because: string }) => `the updater of ${d.host} may not be linked: ${d.because}`,
+    says: (d: { host: string; because: string }) => `the updater on ${d.host} cannot be linked: ${d.because}`,
   },
   wrong_distribution: {
     status: 409,
     handling: "wait",
     tell: "operator",
-    says: (d: { want: string; have: string }) => `the fleet wants ${d.want}, the host runs ${d.have}`,
+    says: (d: { want: string; have: string }) => `the fleet specifies ${d.want}, but the host runs ${d.have}`,
   },
   unsupported_platform: {
     status: 409,
@@ -293,19 +295,19 @@ export const ERRORS = {
     status: 409,
     handling: "wait",
     tell: "operator",
-    says: (d: { from: string; to: string }) => `from ${d.from} to ${d.to} is a downgrade that the fleet does not allow`,
+    says: (d: { from: string; to: string }) => `the fleet does not allow a downgrade from ${d.from} to ${d.to}`,
   },
   no_way_back: {
     status: 409,
     handling: "halt",
     tell: "operator",
-    says: (d: { version: string }) => `the server has no signed artifact of ${d.version}`,
+    says: (d: { version: string }) => `the server has no signed archive of ${d.version}`,
   },
   render_failed: {
     status: 409,
     handling: "wait",
     tell: "operator",
-    says: (d: { message: string }) => `the configuration does not render: ${d.message}`,
+    says: (d: { message: string }) => `the configuration failed to render: ${d.message}`,
   },
   incompatible: {
     status: 409,
@@ -318,26 +320,26 @@ export const ERRORS = {
     status: 409,
     handling: "wait",
     tell: "operator",
-    says: (d: { executor: string; because: string }) => `the executor ${d.executor} cannot be used: ${d.because}`,
+    says: (d: { executor: string; because: string }) => `executor ${d.executor} cannot be used: ${d.because}`,
   },
   executor_refused: {
     status: 502,
     handling: "halt",
     tell: "operator",
-    says: (d: { executor: string; because: string }) => `the executor ${d.executor} refused: ${d.because}`,
+    says: (d: { executor: string; because: string }) => `executor ${d.executor} rejected the request: ${d.because}`,
   },
   executor_unreachable: {
     status: 502,
     handling: "retry",
     tell: "operator",
-    says: (d: { executor: string; because: string }) => `the executor ${d.executor} did not answer: ${d.because}`,
+    says: (d: { executor: string; because: string }) => `executor ${d.executor} is unreachable: ${d.because}`,
   },
   executor_host_unknown: {
     status: 409,
     handling: "halt",
     tell: "operator",
     says: (d: { executor: string; host: string; because: string }) =>
-      `the executor ${d.executor} cannot reach ${d.host}: ${d.because}`,
+      `executor ${d.executor} cannot reach ${d.host}: ${d.because}`,
   },
   executor_job_failed: {
     status: 502,
@@ -356,19 +358,19 @@ export const ERRORS = {
     status: 409,
     handling: "wait",
     tell: "caller",
-    says: (d: { host: string }) => `${d.host} is not connected; it gets what it should have when it is back`,
+    says: (d: { host: string }) => `${d.host} is not connected; repeat the command after it reconnects`,
   },
   attempt_in_flight: {
     status: 409,
     handling: "wait",
     tell: "caller",
-    says: (d: { host: string; because: string }) => `${d.host} is being changed: ${d.because}`,
+    says: (d: { host: string; because: string }) => `an update of ${d.host} is in progress: ${d.because}`,
   },
   command_unanswered: {
     status: 503,
     handling: "retry",
     tell: "caller",
-    says: (d: { host: string }) => `nobody answered for ${d.host} in time; repeating it is safe`,
+    says: (d: { host: string }) => `the command for ${d.host} timed out; it is safe to retry`,
   },
   // --- artifacts
   artifact_incomplete: {
@@ -389,13 +391,13 @@ export const ERRORS = {
     handling: "halt",
     tell: "operator",
     says: (d: { url: string; status: number }) =>
-      `${d.url} answered ${d.status}: it does not list its releases; set artifacts.releasesFeedUrl to a feed or a listing, or artifacts.discoverEvery to 0`,
+      `${d.url} returned HTTP ${d.status} instead of a release list; set artifacts.releasesFeedUrl to a feed or a directory listing, or artifacts.discoverEvery to 0`,
   },
   release_index_malformed: {
     status: 502,
     handling: "halt",
     tell: "operator",
-    says: (d: { url: string; because: string }) => `${d.url} is no list of releases: ${d.because}`,
+    says: (d: { url: string; because: string }) => `${d.url} is not a release list: ${d.because}`,
   },
   artifact_too_large: {
     status: 422,
@@ -407,7 +409,8 @@ export const ERRORS = {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: (d: { want: string; got: string }) => `the archive is ${d.got}, expected ${d.want}`,
+    says: (d: { want: string; got: string }) =>
+      `checksum mismatch: the archive has SHA-256 ${d.got}, expected ${d.want}`,
   },
   checksum_malformed: {
     status: 422,
@@ -425,33 +428,35 @@ export const ERRORS = {
     status: 403,
     handling: "halt",
     tell: "operator",
-    says: (d: { because: string }) => `the download token is refused: ${d.because}`,
+    says: (d: { because: string }) => `download token rejected: ${d.because}`,
   },
   downloads_busy: {
     status: 503,
     handling: "wait",
     tell: "nobody",
-    says: (d: { retryAfterS: number }) => `too many downloads at once; try again in ${d.retryAfterS} s`,
+    says: (d: { retryAfterS: number }) => `too many concurrent downloads; try again in ${d.retryAfterS} s`,
   },
   // --- depots
   depot_generation: {
     status: 409,
     handling: "halt",
     tell: "nobody",
-    says: (d: { sent: number; current: number }) => `sent generation ${d.sent}, the depot is at ${d.current}`,
+    says: (d: { sent: number; current: number }) =>
+      `generation conflict: the request has generation ${d.sent}, but the depot is at ${d.current}`,
   },
   depot_set: {
     status: 409,
     handling: "halt",
     tell: "nobody",
     says: (d: { sent: string; current: string; generation: number }) =>
-      `asked about the set ${d.sent.slice(0, 12)}, the depot keeps ${d.current.slice(0, 12)} at generation ${d.generation}`,
+      `artifact set conflict: the request is for set ${d.sent.slice(0, 12)}, but the depot has ${d.current.slice(0, 12)} at generation ${d.generation}`,
   },
   depot_epoch: {
     status: 409,
     handling: "halt",
     tell: "operator",
-    says: (d: { sent: string; current: string }) => `sent epoch ${d.sent}, the depot belongs to ${d.current}`,
+    says: (d: { sent: string; current: string }) =>
+      `epoch mismatch: the request has epoch ${d.sent}, but the depot belongs to ${d.current}`,
   },
   depot_no_config: {
     status: 400,
@@ -463,49 +468,50 @@ export const ERRORS = {
     status: 503,
     handling: "halt",
     tell: "operator",
-    says: (d: { path: string }) => `the artifact configuration at ${d.path} is unreadable; adopt or repair the node`,
+    says: (d: { path: string }) => `the artifact configuration at ${d.path} is unreadable; adopt or repair the depot`,
   },
   depot_unwanted: {
     status: 400,
     handling: "halt",
     tell: "nobody",
-    says: (d: { digest: string }) => `${d.digest} is not in the current configuration`,
+    says: (d: { digest: string }) => `${d.digest} is not in the depot's artifact configuration`,
   },
   depot_held: {
     status: 400,
     handling: "halt",
     tell: "operator",
     says: (d: { digests: string; count: number }) =>
-      `the configuration drops ${d.count} held artifacts (${d.digests}): name them in "released" when that is meant`,
+      `the configuration would remove ${d.count} pinned artifacts (${d.digests}); list them in "released" to confirm`,
   },
-  depot_cancelled: { status: 409, handling: "halt", tell: "nobody", says: () => "the transfer was ended on request" },
-  depot_full: { status: 507, handling: "retry", tell: "operator", says: () => "no disk has room" },
+  depot_cancelled: { status: 409, handling: "halt", tell: "nobody", says: () => "the transfer was canceled" },
+  depot_full: { status: 507, handling: "retry", tell: "operator", says: () => "no disk has enough free space" },
   depot_no_disk: { status: 503, handling: "retry", tell: "operator", says: () => "no disk is usable" },
-  depot_busy: { status: 429, handling: "wait", tell: "nobody", says: () => "all transfer slots are taken" },
+  depot_busy: { status: 429, handling: "wait", tell: "nobody", says: () => "all transfer slots are in use" },
   depot_removal_unsafe: {
     status: 409,
     handling: "halt",
     tell: "caller",
     says: (d: { node: string; because: string }) =>
-      `${d.node} is not removed: ${d.because}; drain it and it leaves by itself, or say force with a reason`,
+      `cannot safely remove depot ${d.node}: ${d.because}; drain it instead, or force the removal with a reason`,
   },
   depot_source_refused: {
     status: 403,
     handling: "halt",
     tell: "operator",
-    says: (d: { origin: string }) => `${d.origin} is not a registered node`,
+    says: (d: { origin: string }) => `${d.origin} is not a registered depot`,
   },
   depot_source_failed: {
     status: 500,
     handling: "retry",
     tell: "nobody",
-    says: (d: { message: string }) => `the source did not answer: ${d.message}`,
+    says: (d: { message: string }) => `could not read from the source depot: ${d.message}`,
   },
   depot_digest_mismatch: {
     status: 400,
     handling: "retry",
     tell: "operator",
-    says: (d: { want: string; got: string }) => `the bytes received are ${d.got}, expected ${d.want}`,
+    says: (d: { want: string; got: string }) =>
+      `checksum mismatch: the received data has SHA-256 ${d.got}, expected ${d.want}`,
   },
   depot_short_body: {
     status: 400,
@@ -517,26 +523,27 @@ export const ERRORS = {
     status: 409,
     handling: "retry",
     tell: "nobody",
-    says: (d: { sent: number; have: number }) => `the body begins at ${d.sent}, the depot has ${d.have} bytes`,
+    says: (d: { sent: number; have: number }) =>
+      `the request body starts at byte ${d.sent}, but the depot has ${d.have} bytes`,
   },
   depot_config_needed: {
     status: 428,
     handling: "halt",
     tell: "nobody",
-    says: () => "the depot does not have this configuration yet: send the whole list",
+    says: () => "the depot does not have this configuration yet; send the full list",
   },
   depot_io: {
     status: 500,
     handling: "retry",
     tell: "operator",
-    says: (d: { message: string }) => `no disk could do it: ${d.message}`,
+    says: (d: { message: string }) => `the operation failed on every disk: ${d.message}`,
   },
   depot_stopping: { status: 503, handling: "retry", tell: "nobody", says: () => "the depot is stopping" },
   depot_unreachable: {
     status: 502,
     handling: "retry",
     tell: "nobody",
-    says: (d: { url: string; message: string }) => `the depot at ${d.url} does not answer: ${d.message}`,
+    says: (d: { url: string; message: string }) => `the depot at ${d.url} is unreachable: ${d.message}`,
   },
   artifact_revoked: {
     status: 409,
@@ -548,13 +555,13 @@ export const ERRORS = {
     status: 502,
     handling: "halt",
     tell: "operator",
-    says: (d: { url: string; because: string }) => `the source redirects to ${d.url}, which is refused: ${d.because}`,
+    says: (d: { url: string; because: string }) => `refused to follow a redirect to ${d.url}: ${d.because}`,
   },
   artifact_changed: {
     status: 409,
     handling: "halt",
     tell: "operator",
-    says: (d: { asset: string }) => `${d.asset} was verified with other bytes before; a release never changes`,
+    says: (d: { asset: string }) => `${d.asset} was already verified with a different checksum; releases are immutable`,
   },
   artifact_unavailable: {
     status: 503,
@@ -566,72 +573,72 @@ export const ERRORS = {
     status: 503,
     handling: "wait",
     tell: "nobody",
-    says: (d: { sha256: string }) => `no node has ${d.sha256} yet`,
+    says: (d: { sha256: string }) => `no depot has ${d.sha256} yet`,
   },
   no_staging_here: {
     status: 503,
     handling: "wait",
     tell: "operator",
     says: () =>
-      "this host takes no uploads: no worker that shares its artifacts.stagingDir is running here; ask a replica that has one, or start one",
+      "this replica cannot accept uploads: no running worker shares its artifacts.stagingDir; use a replica that has one, or start one",
   },
   upload_no_room: {
     status: 507,
     handling: "halt",
     tell: "caller",
-    says: (d: { because: string }) => `upload would not fit: ${d.because}`,
+    says: (d: { because: string }) => `not enough space for the upload: ${d.because}`,
   },
   upload_offset: {
     status: 409,
     handling: "retry",
     tell: "caller",
     says: (d: { asset: string; received: number }) =>
-      `${d.received} bytes of ${d.asset} are here; send what follows them`,
+      `wrong offset: the server has ${d.received} bytes of ${d.asset}; resume from there`,
   },
   upload_cut: {
     status: 400,
     handling: "retry",
     tell: "caller",
     says: (d: { because: string }) =>
-      `the piece was cut (${d.because}); what came is kept: open the upload again to go on`,
+      `the upload was interrupted (${d.because}); the received data is kept; open the upload again to resume`,
   },
   upload_refused: {
     status: 422,
     handling: "halt",
     tell: "caller",
-    says: (d: { asset: string; code: string; because: string }) => `${d.asset} is refused: ${d.because} (${d.code})`,
+    says: (d: { asset: string; code: string; because: string }) => `${d.asset} was rejected: ${d.because} (${d.code})`,
   },
   upload_busy: {
     status: 409,
     handling: "retry",
     tell: "caller",
-    says: (d: { asset: string }) => `${d.asset} is being sent by another request; try again when it has ended`,
+    says: (d: { asset: string }) => `another request is uploading ${d.asset}; try again when it finishes`,
   },
   upload_unfinished: {
     status: 409,
     handling: "halt",
     tell: "caller",
     says: (d: { missing: string }) =>
-      `not everything has arrived: ${d.missing} is missing; open the upload again to go on`,
+      `the upload is incomplete: ${d.missing} is missing; open the upload again to resume`,
   },
   release_needed: {
     status: 409,
     handling: "wait",
     tell: "caller",
-    says: (d: { release: string; users: string }) => `${d.release} is needed by ${d.users}`,
+    says: (d: { release: string; users: string }) => `${d.release} is still in use: ${d.users}`,
   },
   staging_unwritable: {
     status: 507,
     handling: "retry",
     tell: "operator",
     says: (d: { code: string }) =>
-      `artifacts.stagingDir of a worker cannot be written (${d.code}): make room there, or make it writable`,
+      `a worker cannot write to artifacts.stagingDir (${d.code}); free up space or fix the permissions`,
   },
   staging_gone: {
     status: 503,
     handling: "retry",
     tell: "nobody",
-    says: (d: { sha256: string }) => `the staged copy of ${d.sha256} is not on this host any more`,
+    says: (d: { sha256: string }) => `the staged copy of ${d.sha256} is no longer on this host`,
   },
   // --- signatures: one code per rule (design/sigstore section 1)
   signature_missing: { status: 422, handling: "halt", tell: "operator", says: () => "the artifact has no signature" },
@@ -651,13 +658,13 @@ export const ERRORS = {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: () => "only message signatures count; attestations are refused",
+    says: () => "the bundle is not a message signature; attestations are not accepted",
   },
   bundle_no_certificate: {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: () => "the bundle names no signing certificate",
+    says: () => "the bundle has no signing certificate",
   },
   bundle_oversized: {
     status: 422,
@@ -669,13 +676,13 @@ export const ERRORS = {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: () => "the bundle signs other bytes",
+    says: () => "the bundle signs a different file",
   },
   bundle_entry_mismatch: {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: () => "the log entry names another certificate",
+    says: () => "the transparency log entry is for a different certificate",
   },
   bundle_no_log_entry: {
     status: 422,
@@ -693,7 +700,7 @@ export const ERRORS = {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: () => "nothing in the bundle proves when it was signed: no signed log time and no timestamp",
+    says: () => "the bundle has no proof of signing time: no signed log time and no timestamp",
   },
   bundle_key_unsupported: {
     status: 422,
@@ -705,7 +712,7 @@ export const ERRORS = {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: (d: { message: string }) => `the signature does not verify: ${d.message}`,
+    says: (d: { message: string }) => `signature verification failed: ${d.message}`,
   },
   identity_mismatch: {
     status: 422,
@@ -718,25 +725,25 @@ export const ERRORS = {
     handling: "halt",
     tell: "operator",
     says: (d: { identity: string; version: string }) =>
-      `the signer ${d.identity} signed another release than v${d.version}`,
+      `the signer ${d.identity} signed a release other than v${d.version}`,
   },
   identity_repository_mismatch: {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: () => "the signing run belongs to another repository than its identity names",
+    says: () => "the signing workflow ran in a different repository than the one in its identity",
   },
   identity_pattern_refused: {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: (d: { because: string }) => `the identity pattern is refused: ${d.because}`,
+    says: (d: { because: string }) => `invalid identity pattern: ${d.because}`,
   },
   issuer_mismatch: {
     status: 422,
     handling: "halt",
     tell: "operator",
-    says: (d: { issuer: string }) => `the certificate was issued for ${d.issuer}`,
+    says: (d: { issuer: string }) => `the certificate's OIDC issuer is not accepted: ${d.issuer}`,
   },
   trusted_root_unreadable: {
     status: 422,
@@ -749,35 +756,35 @@ export const ERRORS = {
     status: 502,
     handling: "halt",
     tell: "operator",
-    says: (d: { target: string; because: string }) => `the notification target ${d.target} refused it: ${d.because}`,
+    says: (d: { target: string; because: string }) =>
+      `notification target ${d.target} rejected the message: ${d.because}`,
   },
   notification_unreachable: {
     status: 502,
     handling: "retry",
     tell: "operator",
     says: (d: { target: string; because: string }) =>
-      `the notification target ${d.target} did not take it: ${d.because}`,
+      `delivery to notification target ${d.target} failed: ${d.because}`,
   },
   notification_target_broken: {
     status: 500,
     handling: "retry",
     tell: "operator",
-    says: (d: { target: string; because: string }) =>
-      `nothing can be sent to the notification target ${d.target}: ${d.because}`,
+    says: (d: { target: string; because: string }) => `notification target ${d.target} cannot be used: ${d.because}`,
   },
   notification_recipients_refused: {
     status: 502,
     handling: "halt",
     tell: "operator",
     says: (d: { target: string; refused: number; of: number }) =>
-      `the mail server of ${d.target} refused ${d.refused} of ${d.of} recipients; the others have it`,
+      `the mail server of ${d.target} rejected ${d.refused} of ${d.of} recipients and accepted the others`,
   },
   notification_given_up: {
     status: 502,
     handling: "halt",
     tell: "operator",
     says: (d: { target: string; because: string }) =>
-      `the notification target ${d.target} does not have it: ${d.because}`,
+      `gave up on delivery to notification target ${d.target}: ${d.because}`,
   },
 } as const satisfies Record<string, Entry>;
 

@@ -65,7 +65,7 @@ describe("release_revoked", () => {
       settled: null,
     });
     expect(judgeNotice("release_revoked", NEW, { ...nothing, runs }).settled).toMatchInlineSnapshot(
-      `"it is allowed again"`,
+      `"the revocation was lifted"`,
     );
   });
 });
@@ -83,10 +83,10 @@ describe("release_too_old", () => {
   test("is over when it could be fetched, or nobody wants it any more; not while it is tried again", () => {
     const uses = [use("edge", "0.163.0")];
     expect(judgeNotice("release_too_old", NEW, { ...nothing, uses }).settled).toMatchInlineSnapshot(
-      `"it is complete now"`,
+      `"the release is now complete"`,
     );
     expect(judgeNotice("release_too_old", NEW, { ...nothing, incomplete }).settled).toMatchInlineSnapshot(
-      `"no fleet wants it any more"`,
+      `"no fleet needs the release any more"`,
     );
     const trying = [{ ...NEW, message: "" }];
     expect(judgeNotice("release_too_old", NEW, { ...nothing, uses, incomplete: trying })).toMatchObject({

@@ -5,6 +5,7 @@
  */
 import { fleetsBehind, type FleetUse } from "./artifact/discovery.ts";
 import { endsSoon } from "./expiry.ts";
+import { isoText } from "./explain/explain-time.ts";
 
 export const NOTICE_KINDS = [
   "release_available",
@@ -86,29 +87,33 @@ const JUDGES: Judges = {
     const bad = revoked.find(isOf(subject));
     const settled =
       bad !== undefined
-        ? `it was revoked: ${bad.reason}`
+        ? `the release was revoked: ${bad.reason}`
         : fleets.length === 0
-          ? `no fleet of ${subject.distribution} is older`
+          ? `no ${subject.distribution} fleet is on an older version`
           : null;
     const where = fleets.length === 0 ? "" : `; ${whereFleetsAre(fleets)}`;
-    return { text: `${nameOf(subject)} is out${where}`, settled, fleets, hosts: [] };
+    return { text: `${nameOf(subject)} is available${where}`, settled, fleets, hosts: [] };
   },
   release_revoked: (subject, { uses, runs, revoked }) => {
     const bad = revoked.find(isOf(subject));
     const hosts = runs.filter(isOf(subject)).map(({ fleet, hosts: count }) => ({ fleet, hosts: count }));
     const fleets = uses.filter(isOf(subject));
-    const settled = bad === undefined ? "it is allowed again" : null;
+    const settled = bad === undefined ? "the revocation was lifted" : null;
     const by = bad === undefined ? "" : ` by ${bad.by}: ${bad.reason}`;
-    const wanted = fleets.length === 0 ? "" : `; Git still wants it for ${fleetNames(fleets)}`;
+    const wanted = fleets.length === 0 ? "" : `; it is still the desired version of ${fleetNames(fleets)}`;
     return { text: `${nameOf(subject)} was revoked${by}; ${whoRunsIt(hosts)}${wanted}`, settled, fleets, hosts };
   },
   release_too_old: (subject, { uses, incomplete }) => {
     const missing = incomplete.find(isOf(subject));
     const fleets = uses.filter(isOf(subject));
     const settled =
-      missing === undefined ? "it is complete now" : fleets.length === 0 ? "no fleet wants it any more" : null;
+      missing === undefined
+        ? "the release is now complete"
+        : fleets.length === 0
+          ? "no fleet needs the release any more"
+          : null;
     const why = missing === undefined || missing.message === "" ? "" : `: ${missing.message}`;
-    const wanted = fleets.length === 0 ? "" : `; Git wants it for ${fleetNames(fleets)}`;
+    const wanted = fleets.length === 0 ? "" : `; it is the desired version of ${fleetNames(fleets)}`;
     return { text: `${nameOf(subject)} cannot be installed${why}${wanted}`, settled, fleets, hosts: [] };
   },
   certificate_expiring: ({ place, subject, fingerprint, expiresAt }, { certificates, nowMs }) => {
@@ -116,28 +121,33 @@ const JUDGES: Judges = {
     const isOther = now !== undefined && now.fingerprint !== fingerprint;
     const settled =
       now === undefined
-        ? "nothing of ours is there any more"
+        ? "the endpoint is no longer in use"
         : isOther
-          ? "it was renewed"
+          ? "the certificate was renewed"
           : endsSoon(now, nowMs)
             ? null
-            : "it does not end soon";
-    const verb = now !== undefined && now.toMs <= nowMs ? "ended" : "ends";
-    return { text: `the certificate of ${place} (${subject}) ${verb} ${expiresAt}`, settled, fleets: [], hosts: [] };
+            : "the certificate does not expire soon";
+    const verb = now !== undefined && now.toMs <= nowMs ? "expired" : "expires";
+    return {
+      text: `the certificate of ${place} (${subject}) ${verb} at ${isoText(expiresAt)}`,
+      settled,
+      fleets: [],
+      hosts: [],
+    };
   },
   token_expiring: ({ what, id, name, expiresAt }, { tokens, nowMs }) => {
     const now = tokens.find((it) => it.what === what && it.id === id);
     const settled =
       now === undefined
-        ? "it has no end any more"
+        ? "the token no longer expires"
         : now.revoked
-          ? "it was revoked"
+          ? "the token was revoked"
           : now.successor === null
             ? null
-            : `${now.successor} succeeds it`;
-    const verb = now !== undefined && now.toMs <= nowMs ? "ended" : "ends";
+            : `the token was replaced by ${now.successor}`;
+    const verb = now !== undefined && now.toMs <= nowMs ? "expired" : "expires";
     const kind = what === "api" ? "API" : "enrollment";
-    return { text: `the ${kind} token ${name} ${verb} ${expiresAt}`, settled, fleets: [], hosts: [] };
+    return { text: `the ${kind} token ${name} ${verb} at ${isoText(expiresAt)}`, settled, fleets: [], hosts: [] };
   },
 };
 

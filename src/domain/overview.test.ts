@@ -53,16 +53,16 @@ it("is named by kind, the worst first, the oldest of a kind first", () => {
     "depot_disk depot-1",
   ]);
   expect(needs.map(({ says }) => says)).toMatchInlineSnapshot(`
-  [
-    "no depot has it: no host can be given it",
-    "paused: threshold: 25 failed",
-    "paused: threshold: 25 failed",
-    "waits for an approval of wave 10% (two persons)",
-    "the revision 4be1c02 has 2 errors; 91d07aa stays in force",
-    "held: what Git wants is not planned, because ana aborted #7",
-    "does not answer: timeout",
-    "has fewer copies than it should",
-    "1 of its disks is not well",
-  ]
-`);
+    [
+      "lost: no depot has this artifact, so hosts cannot download it",
+      "paused: threshold: 25 failed",
+      "paused: threshold: 25 failed",
+      "waiting for approval of wave 10% (two operators)",
+      "the revision 4be1c02 has 2 errors; 91d07aa stays applied",
+      "blocked: the desired state is not being rolled out, because ana aborted #7",
+      "unreachable: timeout",
+      "has too few copies",
+      "1 disk is unhealthy",
+    ]
+  `);
 });

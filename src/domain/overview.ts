@@ -79,14 +79,14 @@ function needOfRollout({ fleet, n, state, reason, since, approval, wave }: NeedF
       },
     ];
   if (state !== "waiting_approval") return [];
-  const who = approval === "two_person" ? "two persons" : "one operator";
-  const says = `waits for an approval${wave === null ? "" : ` of wave ${wave}`} (${who})`;
+  const who = approval === "two_person" ? "two operators" : "one operator";
+  const says = `waiting for approval${wave === null ? "" : ` of wave ${wave}`} (${who})`;
   return [{ ...it, kind: "approval", says, todo: `approve the wave: myrctl rollouts approve ${fleet}/${n}` }];
 }
 
 /** Also of a repository that cannot be read: then no commit was refused, and none is named. */
 function needOfGit({ message, applied, since }: NeedFacts["git"]): Need {
-  const kept = applied === null ? "nothing is in force" : `${applied.slice(0, 7)} stays in force`;
+  const kept = applied === null ? "no commit is applied" : `${applied.slice(0, 7)} stays applied`;
   const says = `${withoutKept(message ?? "the newest revision is not applied")}; ${kept}`;
   return {
     kind: "git_error",
@@ -95,7 +95,7 @@ function needOfGit({ message, applied, since }: NeedFacts["git"]): Need {
     n: null,
     says,
     since,
-    todo: "see the page of Git: what it names is mended in Git or at the remote",
+    todo: "run myrctl gitops status, then fix the commit or the access to the repository",
   };
 }
 
@@ -104,9 +104,10 @@ const needOfHeld = ({ fleet, because, at, n }: NeedFacts["held"][number]): Need 
   subject: fleet,
   fleet,
   n,
-  says: `held: what Git wants is not planned, because ${because}`,
+  says: `blocked: the desired state is not being rolled out, because ${because}`,
   since: at,
-  todo: n === null ? "choose a version, or change it in Git" : `retry ${fleet}/${n}, or change it in Git`,
+  todo:
+    n === null ? "choose a version, or change the version in Git" : `retry ${fleet}/${n}, or commit a different change`,
 });
 
 function needsOfDepot({ nodeId, isAnswering, since, error, badDisks }: NeedFacts["depots"][number]): Need[] {
@@ -116,22 +117,32 @@ function needsOfDepot({ nodeId, isAnswering, since, error, badDisks }: NeedFacts
       {
         ...it,
         kind: "depot_silent",
-        says: `does not answer: ${error ?? "it never did"}`,
-        todo: "see that the depot runs and is reachable, or remove it",
+        says: `unreachable: ${error ?? "it has never responded"}`,
+        todo: "check that the depot is running and reachable, or remove it",
       },
     ];
   if (badDisks === 0) return [];
-  const says = `${badDisks} of its disks ${badDisks === 1 ? "is" : "are"} not well`;
-  return [{ ...it, since: null, kind: "depot_disk", says, todo: `replace it: myrctl depots show ${nodeId}` }];
+  const says = `${badDisks} ${badDisks === 1 ? "disk is" : "disks are"} unhealthy`;
+  return [
+    { ...it, since: null, kind: "depot_disk", says, todo: `check or replace the disk: myrctl depots show ${nodeId}` },
+  ];
 }
 
 const WORDS: Record<string, { kind: NeedKind; says: string; todo: string }> = {
-  lost: { kind: "artifact_lost", says: "no depot has it: no host can be given it", todo: "upload it again" },
-  unreachable: { kind: "artifact_lost", says: "only depots that do not answer have it", todo: "bring a depot back" },
+  lost: {
+    kind: "artifact_lost",
+    says: "lost: no depot has this artifact, so hosts cannot download it",
+    todo: "upload the release again",
+  },
+  unreachable: {
+    kind: "artifact_lost",
+    says: "stored only on unreachable depots",
+    todo: "restore one of those depots",
+  },
   degraded: {
     kind: "artifact_degraded",
-    says: "has fewer copies than it should",
-    todo: "bring depots back, or add one",
+    says: "has too few copies",
+    todo: "restore the unreachable depots, or add a depot",
   },
 };
 

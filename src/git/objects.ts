@@ -29,7 +29,7 @@ export async function readHead(folder: string, ref: string, limits: ReadLimits):
   const format = "--format=%H%x00%an%x00%s";
   const shown = await open(folder, limits).raw(["show", "--no-patch", "--encoding=UTF-8", format, ref]);
   const [commit = "", author = "", subject = ""] = shown.replace(/\n$/, "").split("\0");
-  if (!COMMIT.test(commit)) throw new GitFailed("git names no commit");
+  if (!COMMIT.test(commit)) throw new GitFailed("git returned no commit ID");
   return { commit, author: readable(author), subject: readable(subject) };
 }
 
@@ -38,7 +38,7 @@ const readable = (text: string): string => text.toWellFormed().slice(0, MAX_TEXT
 
 /** Whether the clone has the commit. */
 export async function hasCommit(folder: string, commit: string, limits: ReadLimits): Promise<boolean> {
-  if (!COMMIT.test(commit)) throw new GitFailed("not a commit id");
+  if (!COMMIT.test(commit)) throw new GitFailed("not a commit ID");
   const answer: unknown = await open(folder, limits, `${commit}\n`).binaryCatFile(["--batch-check"]);
   return String(answer).startsWith(`${commit} commit `);
 }
@@ -57,7 +57,7 @@ export async function readFiles(
   const selection = selectFiles(entries, limits);
   const wanted = new Set([...selection.objects, ...selection.samples]);
   if (selection.objects.length === 0 && selection.issues.length === 0) {
-    throw new GitFailed(`there is no YAML file below ${path === "" ? "the root" : path}`);
+    throw new GitFailed(`there are no YAML files under ${path === "" ? "the repository root" : path}`);
   }
   const oids = [...new Set(entries.filter((entry) => wanted.has(entry.path)).map(({ oid }) => oid))];
   const contents = await readBlobs(folder, oids, read);
@@ -68,13 +68,13 @@ export async function readFiles(
 }
 
 async function listTree(folder: string, commit: string, path: string, read: ReadLimits): Promise<TreeEntry[]> {
-  if (!COMMIT.test(commit)) throw new GitFailed("not a commit id");
+  if (!COMMIT.test(commit)) throw new GitFailed("not a commit ID");
   const tree = path === "" ? `${commit}^{tree}` : `${commit}:${path}`;
   const listed = await open(folder, read)
     .raw(["ls-tree", "-r", "-z", "-l", "--full-tree", tree])
     .catch((error: Error) => {
       const isMissing = /not a valid object name|not a tree object/i.test(error.message);
-      throw isMissing ? new GitFailed(`the path ${path} is no folder in this revision`, { cause: error }) : error;
+      throw isMissing ? new GitFailed(`the path ${path} is not a directory in this revision`, { cause: error }) : error;
     });
   return listed
     .split("\0")
@@ -90,7 +90,7 @@ const ENTRY = /^(\d+) \w+ ([0-9a-f]+) +(\d+|-)\t(.*)$/s;
 async function readBlobs(folder: string, oids: readonly string[], read: ReadLimits): Promise<Map<string, Uint8Array>> {
   if (oids.length === 0) return new Map();
   const output: unknown = await open(folder, read, `${oids.join("\n")}\n`).binaryCatFile(["--batch"]);
-  if (!Buffer.isBuffer(output)) throw new GitFailed("git cat-file answers no bytes");
+  if (!Buffer.isBuffer(output)) throw new GitFailed("git cat-file returned no data");
   const contents = new Map<string, Uint8Array>();
   let at = 0;
   for (const oid of oids) {
@@ -98,7 +98,7 @@ async function readBlobs(folder: string, oids: readonly string[], read: ReadLimi
     const [name, kind, size = ""] = output.toString("latin1", at, end).split(" ");
     if (end === -1 || name !== oid || kind !== "blob") throw new GitFailed(`the object ${oid} cannot be read`);
     at = end + 1 + Number(size);
-    if (at > output.length) throw new GitFailed(`the object ${oid} is cut`);
+    if (at > output.length) throw new GitFailed(`the object ${oid} is truncated`);
     contents.set(oid, output.subarray(end + 1, at));
     at += 1;
   }

@@ -46,7 +46,7 @@ export async function runGit(args: readonly string[], { cwd, env, timeoutMs, sig
     const code = await exitOf(child);
     if (ended !== undefined) throw new GitFailed(`git ${args.find(isCommand) ?? ""}: ${ended}`);
     if (code === NOT_FOUND) throw new GitFailed("git cannot be started: there is no git on the PATH");
-    if (code !== 0) throw new GitFailed(summary(text) || `git ended with ${code}`);
+    if (code !== 0) throw new GitFailed(summary(text) || `git exited with code ${code}`);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);

@@ -162,8 +162,8 @@ async function askCommit(folder: string, revision: string, place: Place, options
   const args = [...options, "rev-parse", "--verify", "--quiet", "--end-of-options", `${revision}^{commit}`];
   const commit = await askGit(args, { ...place, folder }).catch((error: unknown) => {
     if (!(error instanceof GitFailed) || place.signal?.aborted === true) throw error;
-    throw new GitFailed(`there is no revision ${revision} here`, { cause: error });
+    throw new GitFailed(`there is no revision ${revision} in this repository`, { cause: error });
   });
-  if (!COMMIT.test(commit)) throw new GitFailed(`${revision} names no commit`);
+  if (!COMMIT.test(commit)) throw new GitFailed(`${revision} is not a commit`);
   return commit;
 }

@@ -212,7 +212,7 @@ class Client implements CuttableClient {
     const chance = (this.options.chance ?? Math.random)();
     const ownMs = reconnectDelayMs(this.attempt++, chance, this.waitAtLeastMs);
     const delayMs = Math.max(ownMs, this.heldUntil - performance.now());
-    this.options.log.info({ code, delayMs }, "OpAMP connection ended; connecting again");
+    this.options.log.info({ code, delayMs }, "OpAMP connection closed; reconnecting");
     this.retry = setTimeout(() => this.connect(), delayMs);
   }
 
@@ -231,7 +231,7 @@ class Client implements CuttableClient {
     const frame = encodeAgentToServer(message);
     if (frame.length <= DEFAULT_MAX_MESSAGE_BYTES) this.socket?.send(frame);
     // The gap in the sequence makes the server ask again: by then the state may fit.
-    else this.options.log.warn({ bytes: frame.length }, "a message is too large and was dropped");
+    else this.options.log.warn({ bytes: frame.length }, "dropped a message that is too large");
     this.armHeartbeat();
   }
 
@@ -254,18 +254,18 @@ class Client implements CuttableClient {
       if (!isBinary || !(data instanceof Buffer)) throw new TypeError("not a binary message");
       message = decodeServerToAgent(data);
     } catch (error) {
-      this.options.log.warn({ error: String(error) }, "the server sent no OpAMP message");
+      this.options.log.warn({ error: String(error) }, "received an invalid OpAMP message from the server");
       socket.close(1007);
       return;
     }
     if (!["", this.uid, this.formerUid].includes(message.instanceUid)) {
-      this.options.log.warn({ uid: message.instanceUid }, "a message for another agent was ignored");
+      this.options.log.warn({ uid: message.instanceUid }, "ignored a message for another agent");
       return;
     }
     this.attempt = 0;
     this.follow(message);
     const deliver = async (): Promise<void> => this.options.onMessage(message);
-    deliver().catch((error: unknown) => this.options.log.warn({ error: String(error) }, "a message was not handled"));
+    deliver().catch((error: unknown) => this.options.log.warn({ error: String(error) }, "failed to handle a message"));
   }
 
   /** What every agent does with a message, whatever it is for. */
@@ -274,7 +274,7 @@ class Client implements CuttableClient {
     if (errorResponse !== undefined) {
       this.options.log.warn(
         { type: errorResponse.type, text: errorResponse.errorMessage },
-        "the server reports an error",
+        "the server reported an error",
       );
       if (errorResponse.type !== SERVER_ERROR.unavailable) return;
       this.waitAtLeastMs = Number((errorResponse.retryAfterNanoseconds ?? 0n) / 1_000_000n);

@@ -22,7 +22,7 @@ import {
 /** Throws Malformed when the UID is not 16 bytes or all zero, or something is nested too deeply. */
 export function toAgentToServer(m: pb.AgentToServer.$Properties): AgentToServer {
   const instanceUid = uidFromBytes(m.instanceUid ?? new Uint8Array());
-  if (instanceUid === undefined) throw malformed("instance_uid is not 16 bytes, or all of them are zero");
+  if (instanceUid === undefined) throw malformed("instance_uid must be 16 bytes and not all zero");
   return {
     instanceUid,
     sequenceNum: toBigInt(m.sequenceNum),

@@ -77,6 +77,6 @@ function guarded<T>(decode: () => T): T {
     return decode();
   } catch (error) {
     // The library's errors name offsets, field numbers or encodings; they may be told, content is not in them.
-    throw error instanceof Malformed ? error : malformed("not a protobuf message of this kind", error);
+    throw error instanceof Malformed ? error : malformed("not a protobuf message of the expected type", error);
   }
 }

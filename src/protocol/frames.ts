@@ -143,14 +143,14 @@ export class FrameReader {
   private check(first: number, second: number): void {
     const operation = first & 0x0f;
     const length = second & 0x7f;
-    if ((first & 0x70) !== 0) throw this.fault(1002, "no extension was agreed to");
-    if ((operation > 2 && operation < 8) || operation > 10) throw this.fault(1002, "no such operation");
-    if ((second & MASKED) === 0) throw this.fault(1002, "frames of a client are masked");
+    if ((first & 0x70) !== 0) throw this.fault(1002, "reserved bits are set, but no extension was negotiated");
+    if ((operation > 2 && operation < 8) || operation > 10) throw this.fault(1002, "unknown opcode");
+    if ((second & MASKED) === 0) throw this.fault(1002, "client frames must be masked");
     if (isControl(operation)) {
-      if ((first & FIN) === 0) throw this.fault(1002, "a control frame is never in fragments");
-      if (length > MAX_CONTROL_BYTES) throw this.fault(1002, "a control frame is small");
+      if ((first & FIN) === 0) throw this.fault(1002, "control frames must not be fragmented");
+      if (length > MAX_CONTROL_BYTES) throw this.fault(1002, "control frame is too large");
     } else if ((operation === OPERATION.continuation) !== (this.message !== undefined))
-      throw this.fault(1002, "fragments of a message follow each other");
+      throw this.fault(1002, "unexpected or missing continuation frame");
   }
 
   private readContent(head: Head, chunk: Buffer, at: number): number {
@@ -181,10 +181,10 @@ export class FrameReader {
 
   private closeCode(data: Buffer): number {
     if (data.length === 0) return NO_CODE;
-    if (data.length === 1) throw this.fault(1002, "a close code has two bytes");
+    if (data.length === 1) throw this.fault(1002, "close code must be two bytes");
     const code = data.readUInt16BE(0);
-    if (!mayBeSaid(code)) throw this.fault(1002, "no such close code");
-    if (!isUtf8(data.subarray(2))) throw this.fault(1007, "a close reason is UTF-8");
+    if (!mayBeSaid(code)) throw this.fault(1002, "invalid close code");
+    if (!isUtf8(data.subarray(2))) throw this.fault(1007, "close reason must be UTF-8");
     return code;
   }
 

@@ -30,7 +30,7 @@ export function toServerToAgent(m: pb.ServerToAgent.$Properties): ServerToAgent 
     };
   if (m.agentIdentification != null) {
     const newInstanceUid = uidFromBytes(m.agentIdentification.newInstanceUid ?? new Uint8Array());
-    if (newInstanceUid === undefined) throw malformed("new_instance_uid is not 16 bytes, or all of them are zero");
+    if (newInstanceUid === undefined) throw malformed("new_instance_uid must be 16 bytes and not all zero");
     result.agentIdentification = { newInstanceUid };
   }
   if (m.command != null) result.command = { type: m.command.type ?? 0 };

@@ -114,7 +114,7 @@ async function openClient(id: string, { url, channels, onError }: Options, { hea
   try {
     await client.connect();
     for (const channel of channels) await client.query(`listen ${escapeIdentifier(channel)}`);
-    if (hasEnded()) throw new Error("the connection ended before it listened");
+    if (hasEnded()) throw new Error("the database connection closed before LISTEN completed");
   } catch (error) {
     client.end().catch(onError);
     throw error;

@@ -119,13 +119,13 @@ export async function finishRestore(pool: Pool, now: Date): Promise<string[]> {
 
 async function whyUnfinished(tx: Db): Promise<string | undefined> {
   const { operator } = await readRestoreHolds(tx);
-  if (operator === undefined) return "no restore is under way, so there is none to finish";
+  if (operator === undefined) return "no restore is in progress, so there is nothing to finish";
   const read = await tx.query(
     "select from gitops_state where state = 'ok' and seen_commit = applied_commit and checked_at > $1",
     [operator.at],
   );
   if (read.rowCount === 0)
-    return "the head of the repository is not in force yet; start a worker, and see myrctl gitops status";
+    return "the head of the repository is not applied yet; start a worker and check myrctl gitops status";
   const { rows } = await tx.query<{ name: string }>(
     `select o->>'name' as name from gitops_state g join snapshots s on s.commit = g.applied_commit
          cross join jsonb_array_elements(s.objects) o left join fleets f on f.name = o->>'name'
@@ -135,5 +135,5 @@ async function whyUnfinished(tx: Db): Promise<string | undefined> {
   );
   if (rows.length === 0) return undefined;
   const names = rows.map(({ name }) => name).join(", ");
-  return `the newest change of ${names} is not planned yet; wait a moment, or abort the older rollout that it waits for`;
+  return `the newest change of ${names} is not planned yet; wait a moment, or abort the older rollout that blocks it`;
 }

@@ -21,7 +21,7 @@ const EXPORT_MS = 5_000;
 
 /** `record` neither waits nor fails: a span that cannot be sent is logged and dropped. `close` sends what is left. */
 export function exportSpans(options: Options): { record: RecordWork; close: () => Promise<void> } {
-  const warn = (err: unknown): void => options.log.warn({ err }, "spans not exported");
+  const warn = (err: unknown): void => options.log.warn({ err }, "failed to export spans");
   const { provider, write } = createWriter(options.service, createExporter(options.endpoint, warn));
   const pending = new Set<Promise<unknown>>();
   return {

@@ -12,13 +12,13 @@ const RUN_S = [0.05, 0.25, 1, 5, 30, 300, 3_600];
 const METRICS: Record<string, { name: string; help: string; labelNames: string[]; buckets?: number[] }> = {
   workflow_task_schedule_to_start_latency: {
     name: "myriarch_temporal_workflow_task_wait_seconds",
-    help: "How long workflow tasks waited in Temporal for a worker (schedule to start)",
+    help: "Time that workflow tasks waited in Temporal for a worker (schedule to start)",
     labelNames: ["task_queue"],
     buckets: WAIT_S,
   },
   workflow_task_execution_latency: {
     name: "myriarch_temporal_workflow_task_duration_seconds",
-    help: "How long workflow tasks ran",
+    help: "Duration of workflow tasks",
     labelNames: ["workflow_type"],
     buckets: WAIT_S,
   },
@@ -29,19 +29,19 @@ const METRICS: Record<string, { name: string; help: string; labelNames: string[]
   },
   activity_schedule_to_start_latency: {
     name: "myriarch_temporal_activity_wait_seconds",
-    help: "How long activities waited in Temporal for a worker (schedule to start)",
+    help: "Time that activities waited in Temporal for a worker (schedule to start)",
     labelNames: ["task_queue"],
     buckets: WAIT_S,
   },
   activity_execution_latency: {
     name: "myriarch_temporal_activity_duration_seconds",
-    help: "How long attempts of activities ran; those that watch or observe are long by design",
+    help: "Duration of activity attempts; watch and observe activities are long by design",
     labelNames: ["activity_type"],
     buckets: RUN_S,
   },
   activity_execution_failed: {
     name: "myriarch_temporal_activity_failures_total",
-    help: "Attempts of activities that failed; most are retried",
+    help: "Failed activity attempts; most are retried",
     labelNames: ["activity_type"],
   },
   worker_task_slots_used: {

@@ -443,7 +443,7 @@ describe("secrets", () => {
     const { rows } = await api.database.pool.query("select to_jsonb(s) from sessions s");
     const kept = [...(await audits()), ...rows, await api.database.pool.query("select * from sign_ins")];
     const everything = api.log.join("\n") + JSON.stringify(kept);
-    expect(api.log.join("")).toContain("sign-in refused");
+    expect(api.log.join("")).toContain("sign-in failed");
     for (const secret of planted) expect(everything).not.toContain(secret);
   });
 });

@@ -132,7 +132,7 @@ describe("a depot", () => {
     expect(drained.json()).toMatchObject({
       state: "draining",
       changed: true,
-      note: expect.stringContaining("begins now"),
+      note: expect.stringContaining("starts now"),
     });
     expect(woken).toEqual(["drain of d1"]);
     expect((await get<{ items: unknown[] }>("/depots")).items[0]).toMatchObject({
@@ -160,7 +160,7 @@ describe("a depot", () => {
     await depotSilent(api.database.pool, "d2", "depot_unreachable: gone");
     const dead = (await call("DELETE", "/depots/d2", { reason: "it burnt" })).json<{ detail: string }>();
     expect(dead.detail).toMatchInlineSnapshot(
-      `"d2 is not removed: it does not answer, and may come back; drain it and it leaves by itself, or say force with a reason"`,
+      `"cannot safely remove depot d2: it is unreachable and may come back; drain it instead, or force the removal with a reason"`,
     );
     const gone = await call("DELETE", "/depots/d2", { reason: "it burnt", force: true });
     expect(gone.json()).toEqual({ nodeId: "d2", lost: [], rare: [] });

@@ -420,9 +420,9 @@ describe("AWX", () => {
     const errors = await Promise.all(["stranger", "h1", "all"].map(async (name) => (await lastOf(name))?.error));
     expect(errors).toMatchInlineSnapshot(`
       [
-        "executor: the executor other cannot reach stranger: the job template's inventory has no host with this name (names are case-sensitive)",
-        "executor: the executor other cannot reach h1: the inventory has a group with the same name, so the job would run on the whole group",
-        "executor: the executor other cannot reach all: Ansible could read the host name as a pattern for several hosts",
+        "executor: executor other cannot reach stranger: the job template's inventory has no host with this name (names are case-sensitive)",
+        "executor: executor other cannot reach h1: the inventory has a group with the same name, so the job would run on the whole group",
+        "executor: executor other cannot reach all: Ansible could read the host name as a pattern for several hosts",
       ]
     `);
   });

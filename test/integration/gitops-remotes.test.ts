@@ -174,7 +174,7 @@ describe("repositories on this machine", () => {
     ],
     [
       "gitops.path vanishes",
-      /the path fleets is no folder in this revision/,
+      /the path fleets is not a directory in this revision/,
       async () => {
         restart({ path: "fleets" });
         await repository.git("rm", "-rq", "fleets");
@@ -184,7 +184,7 @@ describe("repositories on this machine", () => {
     ],
     [
       "the last YAML file is removed",
-      /no YAML file below the root/,
+      /no YAML files under the repository root/,
       async () => {
         await repository.git("rm", "-rq", ".");
         await repository.push("nothing left", { "README.md": "x" });

@@ -68,7 +68,7 @@ const get = async (path: string) =>
   (await api.app.inject({ url: `/api/v1${path}`, headers: api.as.viewer })).json<{ items: object[] }>();
 const AWAY = {
   code: "notification_unreachable",
-  message: "the notification target hook did not take it: ECONNREFUSED",
+  message: "delivery to notification target hook failed: ECONNREFUSED",
 };
 const newest = async (): Promise<bigint> => (await listNotifications(api.database.pool, { limit: 1 }))[0]?.id ?? 0n;
 /** What a worker does with the next notification. */

@@ -243,7 +243,7 @@ describe("drift", () => {
     const config = await configOf(agent);
     expect(config).toMatchObject({ state: "applied", hash: first.toString("hex"), sentHash: same.toString("hex") });
     expect(String(config["text"]).replaceAll(/\b[0-9a-f]{8,}\b/g, "HASH")).toMatchInlineSnapshot(
-      `"it never said so, but its effective configuration is the one that was sent"`,
+      `"no status was reported, but the effective configuration matches the one sent"`,
     );
   });
 });

@@ -330,7 +330,7 @@ describe("a notice", () => {
     await transaction(pool, (tx) => unrevokeRelease(tx, release, entry, api.clock.now));
     expect((await notices("?state=settled")).items.map(({ settled }) => settled)).toMatchInlineSnapshot(`
       [
-        "it is allowed again",
+        "the revocation was lifted",
       ]
     `);
     await transaction(pool, (tx) => revokeRelease(tx, release, { ...entry, reason: "still" }, api.clock.now));
@@ -369,7 +369,7 @@ describe("a notice", () => {
     await pool.query("update artifacts set state = 'verified'");
     expect((await notices("?state=settled")).items.map(({ settled }) => settled)).toMatchInlineSnapshot(`
       [
-        "it is complete now",
+        "the release is now complete",
       ]
     `);
     await pool.query("delete from artifacts");

@@ -267,7 +267,7 @@ describe("refused with its cause, before a byte of it is sent", () => {
     [
       "signed for another version",
       { tag: "v0.161.0" },
-      /signed another release than v0\.162\.0 \(identity_version_mismatch\)/,
+      /signed a release other than v0\.162\.0 \(identity_version_mismatch\)/,
     ],
     [
       "signed by somebody else",

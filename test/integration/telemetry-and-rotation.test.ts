@@ -108,7 +108,7 @@ test("log lines carry the ids of their spans", async () => {
   ];
   const lineOf = (msg: string) => until(msg, async () => it.logged(msg).find((line) => line["commit"] === commit));
   expect(await lineOf("request")).toMatchObject({ reqId: request.attributes["myriarch.request_id"] });
-  expect(await lineOf("revision judged")).toMatchObject({
+  expect(await lineOf("revision validated")).toMatchObject({
     workflowId: "git-sync",
     runId: activity.attributes["temporal.run_id"],
     activityType: "validateRevision",
@@ -161,7 +161,7 @@ async function rotateTo(text: (name: keyof Secrets) => string, download: (replic
 
 test("key, depot tokens and webhook secret are rotated and no request fails", { timeout: 600_000 }, async () => {
   const download = await openDownload();
-  const passes = () => it.logged("stored configurations use the current key").length;
+  const passes = () => it.logged("stored configurations are encrypted with the current key").length;
   await rotateTo(
     (name) => `${old[name]}\naccept: ${next[name]}`,
     (replica) => download(replica, old.key),

@@ -100,7 +100,7 @@ describe("choosing", () => {
     await at.world.control("abort", { reason: "not today" }, 2);
     const after = await held();
     expect(after.held?.sentence).toMatch(
-      /^held: operator-owner chose 0\.162\.0, hosts run 0\.161\.0 \(2\), because rollout 2 was aborted/,
+      /^blocked: operator-owner chose 0\.162\.0, but hosts run 0\.161\.0 \(2\), because rollout 2 was aborted/,
     );
     expect(await choose("v0.162.0", "now it may")).toMatchObject({ changed: true, version: "0.162.0" });
     await at.world.state(3, "waiting_approval");

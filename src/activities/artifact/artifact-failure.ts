@@ -6,7 +6,7 @@ import { isFailure } from "../../domain/errors.ts";
 export function asActivityFailure(error: unknown): Error {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;
   if (!isFailure(error))
-    return ApplicationFailure.create({ type: "internal", message: "an internal error occurred; the log has it" });
+    return ApplicationFailure.create({ type: "internal", message: "internal error; see the worker log" });
   return ApplicationFailure.create({
     type: error.code,
     message: error.message,
@@ -27,7 +27,7 @@ export function withActivityFailures<T extends Activities>(activities: T, log: L
       } catch (error) {
         // a cancellation is an answer, not a fault
         if (!isFailure(error) && !(error instanceof CancelledFailure))
-          log.error({ err: error, activity: name }, "an activity failed");
+          log.error({ err: error, activity: name }, "activity failed");
         throw asActivityFailure(error);
       }
     },

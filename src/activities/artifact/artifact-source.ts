@@ -109,7 +109,7 @@ async function openHttp(
   }
   if (answer.statusCode !== 200 && answer.statusCode !== 206) {
     discard();
-    throw unreachable(source, new Error(`it answered ${answer.statusCode}`));
+    throw unreachable(source, new Error(`HTTP ${answer.statusCode}`));
   }
   return describe(answer, asked?.offset ?? 0, source);
 }
@@ -123,7 +123,7 @@ function describe(answer: Dispatcher.ResponseData, asked: number, source: string
   const length = header("content-length");
   if (answer.statusCode === 206 && Number(range?.[1]) !== asked) {
     answer.body.destroy();
-    throw unreachable(source, new Error("it answered another range than was asked for"));
+    throw unreachable(source, new Error("the source returned the wrong byte range"));
   }
   const etag = header("etag");
   return {
@@ -163,11 +163,11 @@ export async function follow(
 function nextHop(from: URL, location: string, trusted: boolean, hop: number): URL {
   const to = URL.parse(location, from.href);
   const refused = (because: string) => failure("artifact_redirect_refused", { url: withoutQuery(location), because });
-  if (hop > CONTRACT_DEFAULTS.maxRedirects) throw refused(`it is redirect ${hop}`);
-  if (to === null) throw refused("it is no URL");
+  if (hop > CONTRACT_DEFAULTS.maxRedirects) throw refused(`too many redirects (${hop})`);
+  if (to === null) throw refused("it is not a valid URL");
   if (to.protocol !== "https:" && !(to.protocol === "http:" && from.protocol === "http:"))
-    throw refused("it does not lead to https");
-  if (to.username !== "" || to.password !== "") throw refused("it carries credentials");
+    throw refused("it does not use HTTPS");
+  if (to.username !== "" || to.password !== "") throw refused("it contains credentials");
   const host = to.hostname.replace(/^\[|\]$/g, "");
   if (!trusted && isIP(host) !== 0 && isPrivateAddress(host)) throw refused("its address is private");
   return to;

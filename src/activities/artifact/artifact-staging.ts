@@ -210,7 +210,7 @@ async function writeBody(
   } catch (error) {
     signal.throwIfAborted();
     if (isFailure(error) || isDiskFault(error)) throw error;
-    throw failure("artifact_unreachable", { url, message: `cut after ${position} bytes` }, error);
+    throw failure("artifact_unreachable", { url, message: `interrupted after ${position} bytes` }, error);
   }
   if (opened.size !== undefined && position < opened.size)
     throw failure("artifact_unreachable", { url, message: `ended after ${position} of ${opened.size} bytes` });

@@ -103,14 +103,16 @@ async function appendTo(path: string, { fileName, sizeBytes, offset, body }: Upl
   try {
     for await (const part of body) {
       if (position + part.length > sizeBytes)
-        throw failure("invalid_request", { message: `more is sent of ${fileName} than the ${sizeBytes} bytes it has` });
+        throw failure("invalid_request", {
+          message: `received more than the declared ${sizeBytes} bytes of ${fileName}`,
+        });
       await file.appendFile(part);
       position += part.length;
     }
     return position;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
-    throw failure("upload_no_room", { because: "the staging folder of this host is full" }, error);
+    throw failure("upload_no_room", { because: "the staging directory on this host is full" }, error);
   } finally {
     await file.sync();
     await file.close();

@@ -69,7 +69,7 @@ async function openArtifact(
   if (platform === undefined) throw failure("unsupported_platform", { platform: platformText(asked) });
   const ref = { ...asked, ...platform };
   if (!isArtifactRef(ref))
-    throw failure("invalid_request", { message: "distribution or version cannot name an archive" });
+    throw failure("invalid_request", { message: "the distribution or version is not valid in an archive name" });
   const sourceUrl = assetUrls(settings.sourceBaseUrl, ref).archive;
   const row = await rows.openArtifact(pool, ref, { fileName: assetName(ref), sourceUrl });
   if (row.state === "verified" && row.wanted && row.sha256 !== null && (await rows.existsSomewhere(pool, row.sha256)))
@@ -189,7 +189,7 @@ export async function pokeReplication(client: Client, cause: string): Promise<vo
     args: [{}],
     signal: poke,
     signalArgs: [{ cause }],
-    staticSummary: "keeps artifacts on all depots",
+    staticSummary: "replicate artifacts to all depots",
   });
 }
 

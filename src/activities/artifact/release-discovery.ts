@@ -66,7 +66,7 @@ async function discoverReleases(deps: DiscoveryDeps): Promise<Discovered> {
   } catch (error) {
     if (!isFailure(error)) throw error;
     const { code, message } = error;
-    log.warn({ code, source: address }, `releases could not be looked for: ${message}`);
+    log.warn({ code, source: address }, `release discovery failed: ${message}`);
     await discoveryFailed(pool, address, { code, message }, now());
     return { state: "failed", code, message, againMs: nextLookMs(everyMs, true) };
   }
@@ -79,7 +79,7 @@ async function readIndex({ pool, index, now }: DiscoveryDeps, address: string): 
   const known = await readDiscovery(pool, address);
   const answer = await index.read(address, known);
   const kept = answer === "unchanged" && known !== undefined ? known : answer;
-  if (kept === "unchanged") throw new Error("a source says unchanged to a first question");
+  if (kept === "unchanged") throw new Error("the source returned Not Modified for an unconditional request");
   const { etag, lastModified, versions } = kept;
   await discoveryAnswered(pool, { source: address, etag, lastModified, versions }, now());
   return versions;
@@ -98,7 +98,7 @@ async function tellNews(deps: DiscoveryDeps, versions: readonly string[]): Promi
     if (version === undefined) continue;
     const release = { distribution: candidates.distribution, version };
     if (!(await transaction(pool, (tx) => openReleaseNotice(tx, release, now())))) continue;
-    log.info(release, "a newer release is out");
+    log.info(release, "new release available");
     told.push(release);
   }
   return told;

@@ -74,11 +74,14 @@ async function readWeb(
     answer.body.destroy();
     if (answer.statusCode < 500 && answer.statusCode !== 429)
       throw failure("release_index_missing", { url: bare(url), status: answer.statusCode });
-    throw unreachable(url, new Error(`it answered ${answer.statusCode}`));
+    throw unreachable(url, new Error(`HTTP ${answer.statusCode}`));
   }
   const versions = readReleaseIndex(await readText(url, answer.body));
   if (versions === undefined)
-    throw failure("release_index_malformed", { url: bare(url), because: "it is neither a feed nor a listing" });
+    throw failure("release_index_malformed", {
+      url: bare(url),
+      because: "it is neither a feed nor a directory listing",
+    });
   return { versions, etag: header("etag"), lastModified: header("last-modified") };
 }
 

@@ -43,7 +43,7 @@ async function applyRetention({ pool, now, keepForMs, log }: RetentionDeps): Pro
     const release = { distribution, version };
     const removal = await transaction(pool, (tx) => removeExpired(tx, release, { generation, keepForMs, now: now() }));
     if (removal === "deleted") {
-      log.info({ ...release, generation }, "nothing needs this release any more: depots remove it");
+      log.info({ ...release, generation }, "release is no longer needed; removing it from depots");
       run.deleted.push(`${distribution} ${version}`);
       run.kept -= 1;
       generation += 1;

@@ -87,11 +87,11 @@ test("a launch that may have arrived is told apart from one that was refused", a
 
 test("a name that two templates have, or none", async () => {
   expect((await trouble(awxOf({ jobTemplate: "other" }).findTemplate())).failure.message).toMatchInlineSnapshot(
-    `"the executor awx refused: job template other does not exist, or the token's user cannot see it"`,
+    `"executor awx rejected the request: job template other does not exist, or the token's user cannot see it"`,
   );
   server.fault = () => ({ status: 200, body: { results: [{ id: 1 }, { id: 2 }], next: null } });
   expect((await trouble(awxOf().findTemplate())).failure.message).toMatchInlineSnapshot(
-    `"the executor awx refused: 2 job templates are named install-otelcol; use the id instead"`,
+    `"executor awx rejected the request: 2 job templates are named install-otelcol; use the id instead"`,
   );
 });
 

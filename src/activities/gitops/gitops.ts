@@ -105,7 +105,7 @@ async function validateRevision(deps: GitopsDeps, { commit, author, subject }: R
     await recordSync(tx, before, { kind: "rejected", commit, errors: errors.length }, now());
     await announceRejection(tx, commit, errors, now());
   });
-  log.info({ commit, errors: errors.length }, "revision judged");
+  log.info({ commit, errors: errors.length }, "revision validated");
   const warnings = verdict.issues.length - errors.length;
   return { valid: errors.length === 0, errors: errors.length, warnings, first: firstOf(errors) };
 }
@@ -131,9 +131,9 @@ function applyRevision({ pool, now }: GitopsDeps, { commit, generation }: Revisi
     const before = await readGitopsState(tx, true);
     // a second try after an answer that was lost
     if (before.appliedCommit === commit) return appliedOf(await readAppliedChange(tx));
-    if (before.generation !== generation) return refusedApply("another revision was applied meanwhile");
+    if (before.generation !== generation) return refusedApply("another revision was applied in the meantime");
     const judged = await readJudged(tx, commit);
-    if (judged === undefined || judged.objects === null) return refusedApply("the revision is not judged valid");
+    if (judged === undefined || judged.objects === null) return refusedApply("the revision has not passed validation");
     const { author, subject, objects } = judged;
     const present = (await readSnapshot(tx))?.objects ?? [];
     const change = compareObjects(present, objects);

@@ -140,7 +140,7 @@ describe("a webhook", () => {
     expect((await refusal(lost)).failure).toMatchObject({ code: "notification_target_broken" });
     const odd = { ...hook(), url: inline("ftp://marked.example.com") } as NotifyTarget;
     expect((await refusal(odd)).failure.message).toMatchInlineSnapshot(
-      `"nothing can be sent to the notification target hook: its url must be an absolute http or https URL"`,
+      `"notification target hook cannot be used: its url must be an absolute http or https URL"`,
     );
     expect(web.got).toEqual([]);
   });

@@ -184,7 +184,7 @@ async function planWork(deps: ReplicationDeps, { execution }: Execution): Promis
 
 /** A wanted artifact without any copy within reach is said to be lost, and fetched again from its source. */
 async function bringBack({ pool, client, log }: ReplicationDeps, sha256: string): Promise<void> {
-  log.error({ sha256 }, "no node that answers has this artifact, and it is not staged: it is fetched again");
+  log.error({ sha256 }, "artifact is not staged and no reachable depot has it; fetching it again");
   await appendEvent(pool, "depots", { kind: "lost", sha256 });
   for (const artifact of await artifactsWithDigest(pool, sha256)) await startFetch(client, artifact);
 }
@@ -216,7 +216,7 @@ async function closeExecution({ pool, minCopies, log }: ReplicationDeps, it: Clo
     if (!isAsPlanned) await noteWords(tx, minCopies, new Date());
     return gone;
   });
-  for (const node of left) log.info({ node }, "everything that this depot has is safe elsewhere: it left");
+  for (const node of left) log.info({ node }, "depot drained and removed; its artifacts are safe elsewhere");
   await appendEvent(pool, "depots", {
     kind: "execution",
     id: it.execution,

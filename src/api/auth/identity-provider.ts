@@ -57,7 +57,7 @@ export function createIdentityProvider(deps: Deps): IdentityProvider {
     async finish(secret, url) {
       // addresses are kept by browsers and proxies: what a token would open is not sent in one
       if (TOKENS.some((name) => url.searchParams.has(name)))
-        throw failure("sign_in_refused", { because: "the provider's answer has a token in its address" });
+        throw failure("sign_in_refused", { because: "the identity provider returned a token in the callback URL" });
       const provider = await describe();
       try {
         const answer = await oidc.authorizationCodeGrant(provider, url, {
@@ -67,7 +67,8 @@ export function createIdentityProvider(deps: Deps): IdentityProvider {
           idTokenExpected: true,
         });
         const said = answer.claims();
-        if (said === undefined) throw failure("sign_in_refused", { because: "the provider says nothing of you" });
+        if (said === undefined)
+          throw failure("sign_in_refused", { because: "the identity provider returned no user claims" });
         // many providers name groups and address only there
         if (provider.serverMetadata().userinfo_endpoint === undefined) return said;
         return { ...said, ...(await oidc.fetchUserInfo(provider, answer.access_token, said.sub)), iss: said.iss };
@@ -142,21 +143,26 @@ const CODE_REFUSED = "invalid_grant";
 /** The provider's errors by their codes only: texts and parameters of its answers may hold codes and tokens. */
 function explain(error: unknown): Failure {
   if (error instanceof oidc.AuthorizationResponseError)
-    return failure("sign_in_refused", { because: `the provider answered ${codeText(error.error)}` }, plain(error));
+    return failure(
+      "sign_in_refused",
+      { because: `the identity provider returned ${codeText(error.error)}` },
+      plain(error),
+    );
   if (error instanceof oidc.ResponseBodyError && error.error === CODE_REFUSED)
     return failure(
       "sign_in_refused",
-      { because: "the provider does not know this code, or it was used" },
+      { because: "the authorization code is invalid or was already used" },
       plain(error),
     );
   if (error instanceof oidc.ClientError && error.code === "OAUTH_JWT_TIMESTAMP_CHECK_FAILED") {
-    const because = "the provider's answer is too old, or its clock and the server's differ by more than a minute";
+    const because =
+      "the identity provider's response has expired, or its clock differs from the server's by more than a minute";
     return failure("sign_in_refused", { because }, plain(error));
   }
   if (error instanceof oidc.ClientError && UNFIT.test(error.code ?? ""))
     return failure(
       "sign_in_refused",
-      { because: "the provider's answer does not fit this sign-in, or is not its own" },
+      { because: "the identity provider's response does not match this sign-in or is not authentic" },
       plain(error),
     );
   return away(error);
@@ -167,10 +173,10 @@ const away = (error: unknown): Failure => {
   const code = error instanceof oidc.ClientError ? error.code : undefined;
   const because =
     said !== undefined
-      ? `it refuses this server: ${said}`
+      ? `it rejected this server: ${said}`
       : code === undefined || code === "OAUTH_TIMEOUT"
-        ? "it does not answer"
-        : `its answer cannot be used: ${code}`;
+        ? "it is not responding"
+        : `its response is invalid: ${code}`;
   return failure("identity_provider_unavailable", { because }, plain(error));
 };
 
@@ -179,7 +185,7 @@ function refusalOf(error: unknown): string | undefined {
   if (error instanceof oidc.ResponseBodyError) return codeText(error.error);
   if (!(error instanceof oidc.WWWAuthenticateChallengeError)) return undefined;
   const code = error.cause.find(({ parameters }) => parameters.error !== undefined)?.parameters.error;
-  return code === undefined ? "its credentials are not accepted" : codeText(code);
+  return code === undefined ? "invalid client credentials" : codeText(code);
 }
 
 const codeText = (code: string): string => (/^[\w.-]{1,60}$/.test(code) ? code : "an error");

@@ -21,7 +21,7 @@ export const signInProblemPage = (it: SignInProblem): string => `<!doctype html>
 <p class="product">Myriarch</p>
 <h1>${escape(it.title)}</h1>
 <p>${escape(it.detail.charAt(0).toUpperCase() + it.detail.slice(1))}.</p>
-<p>${it.again === undefined ? "" : `<a class="primary" href="${escape(it.again)}">Sign in again</a> `}<a href="/">To the start page</a></p>
+<p>${it.again === undefined ? "" : `<a class="primary" href="${escape(it.again)}">Sign in again</a> `}<a href="/">Go to the home page</a></p>
 <p class="faint">Error <code>${escape(it.code)}</code>, request <code>${escape(it.requestId)}</code></p>
 </main>
 </html>

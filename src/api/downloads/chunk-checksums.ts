@@ -21,14 +21,14 @@ export async function sumPieces(
   const sums = new Uint32Array(Math.ceil(sizeBytes / PIECE_BYTES));
   let offset = 0;
   for await (const chunk of body) {
-    if (offset + chunk.length > sizeBytes) return { wrong: `it is longer than ${sizeBytes} bytes` };
+    if (offset + chunk.length > sizeBytes) return { wrong: `the copy is larger than the expected ${sizeBytes} bytes` };
     hash.update(chunk);
     for (const { piece, part } of cut(chunk, offset)) sums[piece] = crc32(part, sums[piece]);
     offset += chunk.length;
   }
-  if (offset < sizeBytes) throw new Error("it ended early");
+  if (offset < sizeBytes) throw new Error("the transfer ended early");
   const got = hash.digest("hex");
-  return got === sha256 ? { sizeBytes, sums } : { wrong: `it is ${got}` };
+  return got === sha256 ? { sizeBytes, sums } : { wrong: `the copy has SHA-256 ${got}` };
 }
 
 /** A source gave other bytes than the artifact's. */
@@ -48,13 +48,13 @@ export async function* checkedPieces(
   let held: Uint8Array[] = [];
   let [offset, sent, sum] = [start, start, 0];
   for await (const chunk of body) {
-    if (offset + chunk.length > sizeBytes) throw new WrongBytes(`more than ${sizeBytes} bytes came`);
+    if (offset + chunk.length > sizeBytes) throw new WrongBytes(`received more than the expected ${sizeBytes} bytes`);
     for (const { piece, part } of cut(chunk, offset)) {
       held.push(part);
       sum = crc32(part, sum);
       offset += part.length;
       if (offset < Math.min(sizeBytes, (piece + 1) * PIECE_BYTES)) continue;
-      if (sum !== sums[piece]) throw new WrongBytes(`bytes ${sent} to ${offset - 1} are wrong`);
+      if (sum !== sums[piece]) throw new WrongBytes(`checksum mismatch in bytes ${sent} to ${offset - 1}`);
       for (const bytes of held) {
         yield { offset: sent, bytes };
         sent += bytes.length;

@@ -44,7 +44,7 @@ const sign = (key: Uint8Array, body: Uint8Array): Buffer =>
   createHmac("sha256", key).update(PURPOSE).update(body).digest();
 
 function uuidBytes(uuid: string): Buffer {
-  if (!UUID.test(uuid.toLowerCase())) throw new TypeError("a download token is bound to uuids");
+  if (!UUID.test(uuid.toLowerCase())) throw new TypeError("a download token requires UUIDs");
   return Buffer.from(uuid.replaceAll("-", ""), "hex");
 }
 

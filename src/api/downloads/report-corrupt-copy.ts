@@ -20,7 +20,7 @@ export const createWrongCopyReport =
   ({ pool, depotClient, wakeReplication, log }: Deps) =>
   async (fault: SourceFault): Promise<void> => {
     const { node, sha256 } = fault;
-    log.error(fault, "a source gave wrong bytes; no host got them, another source goes on");
+    log.error(fault, "checksum mismatch from download source; failing over (no host received the bad data)");
     try {
       const depot = await depotById(pool, node);
       if (depot === undefined) return; // the staging of this host
@@ -28,8 +28,8 @@ export const createWrongCopyReport =
       await client.suspect(sha256);
       const { findings } = await client.status();
       if (findings !== undefined) await transaction(pool, (tx) => noteFindings(tx, node, findings));
-      await wakeReplication(`${node} gave wrong bytes of ${sha256.slice(0, 12)}`);
+      await wakeReplication(`checksum mismatch for ${sha256.slice(0, 12)} on ${node}`);
     } catch (err) {
-      log.error({ err, node, sha256 }, "a depot could not be asked to compare its copies");
+      log.error({ err, node, sha256 }, "failed to ask the depot to verify its copies");
     }
   };

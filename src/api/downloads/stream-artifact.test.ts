@@ -131,7 +131,7 @@ describe("a stream", () => {
   test("never has bytes of a source of another length", async () => {
     sources = { a: { short: 1 }, b: {} };
     isRight(await take(create()));
-    expect(wrong).toMatchObject([{ node: "a", error: `it has ${SIZE - 1} of ${SIZE} bytes` }]);
+    expect(wrong).toMatchObject([{ node: "a", error: `the copy has ${SIZE - 1} of ${SIZE} bytes` }]);
   });
 
   test("asks a source of wrong bytes last for ten minutes, and then like the others", async () => {

@@ -97,7 +97,7 @@ function createSources(deps: StreamDeps) {
             if (found === undefined) continue;
             if (found.size === sizeBytes) return { node: next.node, body: found.body };
             found.body.destroy();
-            faults.wrong({ ...fault, error: `it has ${found.size} of ${sizeBytes} bytes` });
+            faults.wrong({ ...fault, error: `the copy has ${found.size} of ${sizeBytes} bytes` });
           } catch (error) {
             signal?.throwIfAborted();
             faults.failed({ ...fault, error: String(error) });
@@ -158,7 +158,7 @@ async function* stream(
 ): AsyncGenerator<Uint8Array> {
   let at = start; // always the beginning of a piece: pieces are right, and sent, as a whole
   for (let source: Opened | undefined = first; source !== undefined; source = await next(at)) {
-    let fault: Error = new Error("it ended early");
+    let fault: Error = new Error("the transfer ended early");
     sources.count(source.node, 1);
     try {
       for await (const { offset, bytes } of checkedPieces(source.body as AsyncIterable<Buffer>, at, sums)) {

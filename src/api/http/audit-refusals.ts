@@ -22,7 +22,7 @@ export function auditRefusals(api: FastifyInstance, deps: { pool: Pool; now: () 
     if (!isChange(request) || request.noted.refused > 0) return payload;
     // the refusal stands; what is missing in the log is in the server's
     await auditRefusal(request, deps, principal.name, code).catch((error: Error) =>
-      request.log.error({ err: error, code }, "a refusal could not be audited"),
+      request.log.error({ err: error, code }, "failed to write an audit entry for a denied request"),
     );
     return payload;
   });

@@ -9,6 +9,6 @@ export function readCursor<T>(text: string, shape: z.ZodType<T>): T {
   try {
     return shape.parse(JSON.parse(Buffer.from(text, "base64url").toString("utf8")));
   } catch (error) {
-    throw failure("invalid_request", { message: "the cursor is not one of this list" }, error);
+    throw failure("invalid_request", { message: "the cursor is not valid for this list" }, error);
   }
 }

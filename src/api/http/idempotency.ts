@@ -60,7 +60,9 @@ export function idempotent(api: FastifyInstance, deps: Deps): void {
     if (key === undefined || mode === "none" || !CHANGES.has(request.method) || request.principal === null)
       return undefined;
     if (typeof key !== "string" || !KEY.test(key))
-      throw failure("invalid_request", { message: "Idempotency-Key has 1 to 200 characters that print, and no space" });
+      throw failure("invalid_request", {
+        message: "Idempotency-Key must be 1 to 200 printable characters without spaces",
+      });
     const call: CallKey = { principal: request.principal.name, keyHash: sha256(key) };
     const claim = await claimCall(deps.pool, call, hashOf(request), deps.now(), mode === "kept");
     if (claim.do === "other_request") throw failure("idempotency_key_reused", undefined);
@@ -76,7 +78,7 @@ export function idempotent(api: FastifyInstance, deps: Deps): void {
     clearInterval(held.renew);
     await settle(request, reply, deps, held, payload).catch((error: Error) => {
       // the caller has the answer of what was done; only a repeat would not
-      request.log.error({ err: error }, "the answer to an Idempotency-Key could not be kept");
+      request.log.error({ err: error }, "failed to store the response for an Idempotency-Key");
     });
     return payload;
   });
@@ -94,7 +96,7 @@ async function settle(
   if (status >= 400) return void (await releaseCall(pool, call));
   const body = payload === null || payload === undefined ? "" : payload;
   if (typeof body !== "string" || Buffer.byteLength(body) > MAX_ANSWER_BYTES) {
-    request.log.warn({ route: request.routeOptions.url }, "this answer is not kept for its Idempotency-Key");
+    request.log.warn({ route: request.routeOptions.url }, "response not stored for its Idempotency-Key");
     return void (await releaseCall(pool, call));
   }
   const contentType = (reply.getHeader("content-type") as string | undefined) ?? null;
@@ -116,7 +118,7 @@ function repeat(reply: FastifyReply, { keys }: Deps, key: string, it: StoredAnsw
 function keepHolding(request: FastifyRequest, { pool, now }: Deps, call: CallKey): NodeJS.Timeout {
   const renew = setInterval(() => {
     holdCall(pool, call, now()).catch((error: Error) =>
-      request.log.warn({ err: error }, "an Idempotency-Key could not be held on to"),
+      request.log.warn({ err: error }, "failed to renew the lease on an Idempotency-Key"),
     );
   }, HELD_MS / 3);
   return renew.unref();

@@ -60,7 +60,7 @@ export function answerBrokenRequest(this: unknown, error: NodeJS.ErrnoException,
 /** An address that fits no route because it is none: no hook has seen it. */
 export function answerUnroutable(error: Error, request: FastifyRequest, reply: FastifyReply): void {
   void reply.header("x-request-id", request.id);
-  void sendProblem(reply, request, failure("invalid_request", { message: "the address is malformed" }, error));
+  void sendProblem(reply, request, failure("invalid_request", { message: "the URL is malformed" }, error));
 }
 
 declare module "fastify" {
@@ -99,8 +99,33 @@ export const problemOf = (error: Failure, request: FastifyRequest, issues?: Prob
   ...(issues !== undefined && { issues }),
 });
 
-/** `reason_required` → `Reason required`. */
-const titleOf = (code: ErrorCode): string => code.charAt(0).toUpperCase() + code.slice(1).replaceAll("_", " ");
+/** Titles for the codes that do not read well as words. */
+const TITLES: Partial<Record<ErrorCode, string>> = {
+  internal: "Internal server error",
+  cross_origin: "Cross-origin request rejected",
+  sign_in_not_configured: "Sign-in not configured",
+  sign_in_unknown: "Sign-in expired or invalid",
+  sign_in_refused: "Sign-in failed",
+  sign_in_no_role: "No role assigned",
+  sign_in_name_refused: "User name not accepted",
+  control_conflict: "Action not possible",
+  control_unanswered: "Control timed out",
+  command_unanswered: "Command timed out",
+  attempt_in_flight: "Update in progress",
+  release_needed: "Release in use",
+  download_refused: "Download token rejected",
+  downloads_busy: "Too many downloads",
+  no_staging_here: "Replica cannot accept uploads",
+  upload_no_room: "Not enough space",
+  upload_offset: "Wrong upload offset",
+  upload_cut: "Upload interrupted",
+  upload_refused: "Upload rejected",
+  upload_busy: "Upload already in progress",
+  upload_unfinished: "Upload incomplete",
+};
+/** By default, `reason_required` → `Reason required`. */
+const titleOf = (code: ErrorCode): string =>
+  TITLES[code] ?? code.charAt(0).toUpperCase() + code.slice(1).replaceAll("_", " ");
 /** Never the query: it may hold a link or a token. */
 const pathOf = (request: FastifyRequest): string => request.url.split("?")[0] ?? "/";
 
@@ -109,7 +134,7 @@ export function toFailure(error: FastifyError, maxBytes: number): Failure {
   if (isFailure(error)) return error;
   if (hasZodFastifySchemaValidationErrors(error))
     return failure("invalid_request", {
-      message: `the ${error.validationContext ?? "request"} does not fit the schema`,
+      message: `the ${error.validationContext ?? "request"} does not match the schema`,
     });
   if (isResponseSerializationError(error)) return failure("internal", undefined, error);
   if (

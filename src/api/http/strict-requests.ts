@@ -38,7 +38,7 @@ function judgeEncoding(url: string): void {
   try {
     decodeURIComponent(url.slice(url.indexOf("?") + 1));
   } catch (error) {
-    throw failure("invalid_request", { message: "the query is not UTF-8 in percent encoding" }, error);
+    throw failure("invalid_request", { message: "the query string is not valid percent-encoded UTF-8" }, error);
   }
 }
 
@@ -49,7 +49,7 @@ function judgeQuery(request: FastifyRequest, known: readonly string[] | undefine
     if (!known.includes(name)) throw failure("invalid_request", { message: unknownText(name, known) });
     if (Array.isArray(value))
       throw failure("invalid_request", {
-        message: `the query parameter ${name} stands ${value.length} times: send it once`,
+        message: `query parameter ${name} appears ${value.length} times; send it once`,
       });
   }
 }
@@ -57,10 +57,10 @@ function judgeQuery(request: FastifyRequest, known: readonly string[] | undefine
 const MAX_NAME = 60;
 function unknownText(name: string, known: readonly string[]): string {
   const shown = JSON.stringify(name.slice(0, MAX_NAME));
-  if (known.length === 0) return `the query parameter ${shown} is not known: this call takes none`;
+  if (known.length === 0) return `unknown query parameter ${shown}: this endpoint accepts none`;
   const near = closest(name, known);
   const hint = near === undefined ? "" : `did you mean ${near}? `;
-  return `the query parameter ${shown} is not known: ${hint}this call takes ${known.join(", ")}`;
+  return `unknown query parameter ${shown}: ${hint}this endpoint accepts ${known.join(", ")}`;
 }
 
 /** PostgreSQL holds no NUL, and no half of a character. Not recursive: a body may be nested deeper than a stack. */
@@ -74,9 +74,9 @@ function refuseText(all: unknown, where: string): void {
 }
 
 function refuseOne(text: string, where: string): void {
-  if (text.includes("\0")) throw failure("invalid_request", { message: `the ${where} holds a NUL character` });
+  if (text.includes("\0")) throw failure("invalid_request", { message: `the ${where} contains a NUL character` });
   if (!text.isWellFormed())
-    throw failure("invalid_request", { message: `the ${where} holds half of a character (a lone surrogate)` });
+    throw failure("invalid_request", { message: `the ${where} contains invalid Unicode (a lone surrogate)` });
 }
 
 /** Bodies that are streams or bytes are their route's. */

@@ -17,7 +17,7 @@ const BUCKETS_S = [0.01, 0.05, 0.25, 1, 5];
 export function countAnswers(registers: Registry[]): (answered: Answered) => void {
   const durations = new Histogram({
     name: "myriarch_http_request_duration_seconds",
-    help: "Answers of the API, the pages and downloads by method, pattern of the route (none: no such route) and class of status",
+    help: "Duration of API, web UI and download requests by method, route pattern (none: unknown route) and status class",
     labelNames: ["method", "route", "status"],
     buckets: BUCKETS_S,
     registers,

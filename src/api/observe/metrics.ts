@@ -43,7 +43,7 @@ export function databaseMetrics(rows: readonly MetricRow[] | undefined): Registr
   const registers = [registry];
   new Gauge({
     name: "myriarch_database_up",
-    help: "1: the database answers this process; 0: it does not, and what comes from it is absent",
+    help: "1 if this process can reach the database. If 0, the other database metrics are absent",
     registers,
   }).set(rows === undefined ? 0 : 1);
   for (const { name, help, labels, always = [] } of DATABASE_METRICS) {

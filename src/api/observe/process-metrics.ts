@@ -18,11 +18,11 @@ export function createProcessMetrics({ version, temporal, opamp }: ProcessFacts)
   collectDefaultMetrics({ register: registry, prefix: "myriarch_" });
   new Gauge({
     name: "myriarch_build_info",
-    help: "1, with the version of the server as label",
+    help: "Always 1, with the server version as a label",
     labelNames: ["version"],
     registers,
   }).set({ version }, 1);
-  gauge(registers, "myriarch_temporal_up", "1: Temporal answers this process within a second", async () =>
+  gauge(registers, "myriarch_temporal_up", "1 if Temporal responds to this process within one second", async () =>
     (await temporal.reachable()) ? 1 : 0,
   );
   defineOpamp(registers, opamp.stats);
@@ -41,12 +41,7 @@ const gauge = (registers: Registry[], name: string, help: string, read: () => nu
   });
 
 function defineOpamp(registers: Registry[], stats: () => OpampStats): void {
-  gauge(
-    registers,
-    "myriarch_opamp_connections",
-    "Agents' connections that this process holds",
-    () => stats().connections,
-  );
+  gauge(registers, "myriarch_opamp_connections", "Agent connections open on this process", () => stats().connections);
   const counter = (name: string, help: string, read: () => number): Counter =>
     new Counter({
       name,
@@ -57,19 +52,15 @@ function defineOpamp(registers: Registry[], stats: () => OpampStats): void {
         this.inc(read());
       },
     });
-  counter(
-    "myriarch_opamp_connected_total",
-    "WebSocket connections of agents that were let in",
-    () => stats().connected,
-  );
+  counter("myriarch_opamp_connected_total", "Agent WebSocket connections accepted", () => stats().connected);
   counter(
     "myriarch_opamp_refused_total",
-    "Agents' connections and messages that were refused; the log says which and why",
+    "Agent connections and messages rejected; the log has the details",
     () => stats().refused,
   );
   const messages = new Counter({
     name: "myriarch_opamp_messages_total",
-    help: "Messages of agents by kind: plain ones said nothing new, full ones were read whole",
+    help: "Agent messages by kind: plain (no changes, fast path) or full (fully decoded)",
     labelNames: ["kind"],
     registers,
     collect() {

@@ -73,8 +73,8 @@ export type OpampStats = {
 };
 
 const DEFAULT_HEARTBEAT_MS = 30_000;
-const LATE = { code: "malformed_message", because: "a message took too long to become whole" } as const;
-const HOLDS_MOST = { code: "server_busy", because: "too much waits to be whole" } as const;
+const LATE = { code: "malformed_message", because: "timed out waiting for the rest of a message" } as const;
+const HOLDS_MOST = { code: "server_busy", because: "too much memory is in use by incomplete messages" } as const;
 
 export function createOpampServer(deps: OpampDeps): OpampServer {
   const { pool, settings, log, now } = deps;

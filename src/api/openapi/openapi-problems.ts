@@ -10,23 +10,23 @@ export type Described = { paths?: Record<string, Record<string, Operation>> };
 const PROBLEM = { $ref: "#/components/schemas/Problem" };
 /** Words of each status; every call may answer these. */
 const ANY_CALL: Record<string, string> = {
-  400: "the request does not fit the schema; `issues` says where",
-  401: "no valid credential",
-  403: "the role of the credential does not allow it",
-  404: "it does not exist",
-  413: "the body is too large",
-  415: "the body is of another media type",
-  429: "too many requests; Retry-After says when to try again",
-  431: "address and headers are too large",
-  500: "an error of the server; its log has it under requestId",
-  503: "a part of the server is away; trying again is safe",
+  400: "The request is invalid. `issues` lists the fields.",
+  401: "The credential is missing or invalid.",
+  403: "The credential's role does not allow this request.",
+  404: "The object does not exist.",
+  413: "The request body is too large.",
+  415: "The request body has an unsupported media type.",
+  429: "Too many requests. Retry-After gives the time to wait.",
+  431: "The URL and headers are too large.",
+  500: "Internal server error. Search the server log for `requestId`.",
+  503: "A service that the server depends on is unavailable. It is safe to retry.",
 };
 const OTHERS: Record<string, string> = {
-  409: "it does not fit the present state; the detail says why",
-  422: "the same Idempotency-Key came with another request",
-  502: "another system that is needed answers with an error",
+  409: "The request conflicts with the current state. `detail` gives the reason.",
+  422: "The Idempotency-Key was already used for a different request.",
+  502: "An upstream system returned an error.",
 };
-const NOT_CHANGED: Answer = { description: "nothing changed since the ETag that If-None-Match names" };
+const NOT_CHANGED: Answer = { description: "Not modified since the ETag in If-None-Match." };
 
 /** Completes the description in place. `api`: beginning of the paths whose calls are all alike. */
 export function describeProblems<T extends Described>(document: T, api = "/api/v1/"): T {
@@ -53,6 +53,6 @@ const isProblem = ({ content = {} }: Answer): boolean =>
   Object.values(content).some(({ schema }) => schema?.$ref === PROBLEM.$ref);
 
 const problemOf = (status: string): Answer => ({
-  description: ANY_CALL[status] ?? OTHERS[status] ?? "a problem",
+  description: ANY_CALL[status] ?? OTHERS[status] ?? "An error.",
   content: { "application/problem+json": { schema: PROBLEM } },
 });

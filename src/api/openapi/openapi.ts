@@ -31,12 +31,13 @@ export const describeApi = (version: string, sessionCookie: string): FastifyPlug
           title: "Myriarch",
           version,
           description:
-            "Keeps fleets of OpenTelemetry Collectors at the configuration and version that a Git repository says. " +
-            "Errors are problem+json with a permanent `code`. Times are RFC 3339 UTC.",
+            "Myriarch keeps fleets of OpenTelemetry Collectors at the configuration and version that a Git " +
+            "repository specifies. Errors are `application/problem+json` with a stable `code`. Times are RFC 3339 " +
+            "in UTC.",
         },
         components: {
           securitySchemes: {
-            bearer: { type: "http", scheme: "bearer", description: "an API token" },
+            bearer: { type: "http", scheme: "bearer", description: "An API token." },
             session: { type: "apiKey", in: "cookie", name: sessionCookie },
           },
         },
@@ -78,8 +79,9 @@ const withKey = <S extends { headers?: unknown }>(schema: S): S => ({
         minLength: 1,
         maxLength: 200,
         description:
-          "The same key and request within 24 hours get the same answer (Idempotent-Replayed: true) without doing it again; " +
-          "another request 422, while the first is being answered 409.",
+          "Makes the request safe to retry. Repeating a request with the same key within 24 hours returns the " +
+          "original response (`Idempotent-Replayed: true`) without running it again. Reusing the key for a " +
+          "different request returns 422. A retry while the first request is in progress returns 409.",
       },
     },
   },

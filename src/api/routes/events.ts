@@ -34,10 +34,12 @@ export const eventRoutes =
       config: { endless: true },
       schema: {
         tags: ["events"],
-        summary: "Follow changes as server-sent events",
+        summary: "Stream changes as server-sent events",
         description:
-          "Events `change` (data: topic, at, rev of a rollout or of Git, …), `ping` every 15 s with the server's time, `reset` when the given id is too old: read everything again. " +
-          "Resume with the header Last-Event-ID or the query lastEventId. Kept for ten minutes.",
+          "A `change` event carries `topic`, `at` and, for a rollout or Git, `rev`. A `ping` event carries the " +
+          "server time every 15 s. A `reset` event means that the given ID is too old and the client must " +
+          "reload its data. Resume with the `Last-Event-ID` header or the `lastEventId` parameter. Events are " +
+          "retained for ten minutes.",
         querystring: z.object({ lastEventId: z.string().max(64).optional() }),
         headers: z.object({ "last-event-id": z.string().max(64).optional() }),
         produces: ["text/event-stream"],
@@ -47,7 +49,7 @@ export const eventRoutes =
         const id = request.headers["last-event-id"] ?? request.query.lastEventId;
         const since = id === undefined || id === "" ? undefined : parsePosition(id);
         if (id !== undefined && id !== "" && since === undefined)
-          throw failure("invalid_request", { message: "Last-Event-ID is not an id of this stream" });
+          throw failure("invalid_request", { message: "Last-Event-ID is not a valid event ID for this stream" });
         await startStream(deps, open, request, reply, since);
       },
     });
@@ -90,7 +92,7 @@ async function startStream(
     deps.stillLive(request).then(
       (live) => (live ? sendPing() : end()),
       (error: Error) => {
-        request.log.warn({ err: error }, "the credential of an event stream could not be checked");
+        request.log.warn({ err: error }, "failed to check the credential of an event stream");
         end();
       },
     );
@@ -103,7 +105,7 @@ async function startStream(
     if (ended) stop();
     else off = stop;
   } catch (error) {
-    request.log.error({ err: error }, "an event stream could not be started");
+    request.log.error({ err: error }, "failed to start an event stream");
     end();
   }
 }

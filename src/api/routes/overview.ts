@@ -32,7 +32,8 @@ export const overviewRoutes =
       url: "/overview",
       schema: {
         tags: ["system"],
-        summary: "What needs a person now, which rollouts are active, and counts over everything",
+        summary: "Get the overview",
+        description: "Returns the items that need attention, the active rollouts and overall counts.",
         response: { ...problems, 200: rest.overview },
       },
       handler: () => readOverview(deps),

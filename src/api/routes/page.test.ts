@@ -60,7 +60,7 @@ describe("without a build", () => {
     for (const url of ["/", "/rollouts/demo/1"]) {
       const answer = await app.inject({ url, headers: person });
       expect(answer.statusCode).toBe(503);
-      for (const said of ["were not built", "npm run build", "/api/docs"]) expect(answer.body).toContain(said);
+      for (const said of ["is not built", "npm run build", "/api/docs"]) expect(answer.body).toContain(said);
     }
     expect((await app.inject({ url: "/api/v1/agents", headers: person })).statusCode).toBe(404);
   });

@@ -42,10 +42,10 @@ const isPage = ({ url, headers }: FastifyRequest): boolean => {
 };
 
 const NOT_BUILT = `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><title>Myriarch: pages not built</title></head><body>
-<h1>The pages of this server were not built</h1>
-<p>Its API works and is described at <a href="/api/docs/">/api/docs</a>; rollouts go on without these pages.</p>
-<p>For the pages run <code>npm run build</code> where the server is installed, and start it again.</p>
+<html lang="en"><head><meta charset="utf-8"><title>Myriarch: web UI not built</title></head><body>
+<h1>The web UI is not built</h1>
+<p>Rollouts are not affected. The API works and is documented at <a href="/api/docs/">/api/docs</a>.</p>
+<p>To get the web UI, run <code>npm run build</code> where the server is installed, then restart the server.</p>
 </body></html>
 `;
 const sayNotBuilt = (_request: FastifyRequest, reply: FastifyReply): FastifyReply =>

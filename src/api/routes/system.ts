@@ -32,19 +32,23 @@ export const healthRoutes =
     app.route({
       method: "GET",
       url: "/healthz",
-      schema: { tags, summary: "The process answers", response: { 200: z.object({ ok: z.literal(true) }) } },
+      schema: {
+        tags,
+        summary: "Check that the process is alive",
+        response: { 200: z.object({ ok: z.literal(true) }) },
+      },
       handler: async () => ({ ok: true as const }),
     });
     app.route({
       method: "GET",
       url: "/readyz",
-      schema: { tags, summary: "Whether requests can be served", response: { 200: ready, 503: ready } },
+      schema: { tags, summary: "Check that the server is ready for requests", response: { 200: ready, 503: ready } },
       handler: async (request, reply) => {
         const [database, temporal] = await Promise.all([
           within(READY_MS, deps.pool.query("select 1")).then(
             () => true,
             (error: Error) => {
-              request.log.warn({ err: error }, "not ready: the database does not answer");
+              request.log.warn({ err: error }, "not ready: the database is unavailable");
               return false;
             },
           ),
@@ -70,7 +74,7 @@ export const systemRoutes =
     app.route({
       method: "GET",
       url: "/system",
-      schema: { tags, summary: "Versions, links and counts", response: { ...problems, 200: system } },
+      schema: { tags, summary: "Get system versions, links and counts", response: { ...problems, 200: system } },
       handler: async () => {
         const [reachable, counts, git, workers] = await Promise.all([
           deps.temporal.reachable(),
@@ -95,7 +99,7 @@ export const systemRoutes =
     app.route({
       method: "GET",
       url: "/me",
-      schema: { tags, summary: "Who asks, with which role, and what they may", response: { ...problems, 200: me } },
+      schema: { tags, summary: "Get the caller's identity, role and permissions", response: { ...problems, 200: me } },
       handler: async (request) => {
         const { name, role, via } = principalOf(request);
         return { principal: name, role, via, may: permissionsOf(role), now: deps.now().toISOString() };

@@ -20,6 +20,6 @@ export const createRefresh =
         });
     });
     const failed = (await Promise.allSettled(told)).filter((result) => result.status === "rejected");
-    for (const { reason } of failed) log.warn({ error: String(reason) }, "a rollout was not told of a change");
+    for (const { reason } of failed) log.warn({ error: String(reason) }, "failed to notify a rollout of a change");
     return failed.length === 0;
   };

@@ -19,7 +19,8 @@ export function repeatDeliveries({ pool, poke, now, onError, everyMs = 10_000 }:
   let running: Promise<void> | undefined;
   const look = async (): Promise<void> => {
     const { deliveryAt } = await readGitopsState(pool);
-    if (deliveryAt !== null && now().getTime() - deliveryAt.getTime() >= everyMs) await poke("a delivery that waits");
+    if (deliveryAt !== null && now().getTime() - deliveryAt.getTime() >= everyMs)
+      await poke("pending webhook delivery");
   };
   const timer = setInterval(() => {
     // Temporal may take seconds to refuse: looks never pile up

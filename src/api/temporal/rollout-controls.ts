@@ -153,7 +153,7 @@ async function wakeCatchUp({ client, deadlineMs = DEADLINE_MS }: ControlDeps, ca
         args: [{ fleet }],
         signal: refresh,
         signalArgs: [{ cause: control }],
-        staticSummary: `fleet ${fleet}: hosts that came late`,
+        staticSummary: `fleet ${fleet}: catch-up`,
       }),
     );
   } catch (error) {

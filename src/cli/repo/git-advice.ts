@@ -9,7 +9,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/no branch, tag or commit HEAD|find remote ref HEAD/, "Is the repository empty? Push a commit, or pass --ref."],
   [/no branch, tag or commit/, "--ref must be a branch, tag or commit of that repository."],
   [
-    /there is no revision|names no commit/,
+    /there is no revision|is not a commit|returned no commit/,
     "Use a branch, tag or commit. A shallow clone lacks older commits: run git fetch --unshallow.",
   ],
   [
@@ -39,7 +39,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   ],
   [/not a git repository/i, "Pass a folder inside a Git repository, or --git URL."],
   [/does not exist|not found|does not appear to be|no such file/i, "Check the URL and your read access."],
-  [/no YAML file|is no folder/, "--path must be the folder that contains the objects, like gitops.path."],
+  [/no YAML file|is not a directory/, "--path must be the folder that contains the objects, like gitops.path."],
 ];
 
 /** A sentence, or an empty text when nothing fits. */

@@ -12,18 +12,18 @@ const REPORTS_REMOTE_CONFIG = 0x1000n;
 export function classifyAgent(serviceName: string, capabilities: bigint): Classified {
   const has = (bit: bigint): boolean => (capabilities & bit) !== 0n;
   if (serviceName === BRAND.updaterServiceName) {
-    const lacks = has(ACCEPTS_PACKAGES) ? "" : "; it does not accept packages, so it gets no updates";
+    const lacks = has(ACCEPTS_PACKAGES) ? "" : ", but it does not accept packages, so it cannot be updated";
     return { kind: "updater", reason: `its service.name is ${BRAND.updaterServiceName}${lacks}` };
   }
   if (has(ACCEPTS_REMOTE_CONFIG)) {
     const lacks = has(REPORTS_REMOTE_CONFIG)
       ? ""
-      : "; but it does not report what became of it: set capabilities.reports_remote_config in its supervisor";
+      : ", but it does not report the result; set capabilities.reports_remote_config in its supervisor";
     return { kind: "collector", reason: `it accepts remote configuration${lacks}` };
   }
   return {
     kind: "unknown",
     reason:
-      "remote configuration is off: it does not report AcceptsRemoteConfig. That is a supervisor's default; set capabilities.accepts_remote_config",
+      "remote configuration is off (the supervisor's default): the agent does not report AcceptsRemoteConfig; set capabilities.accepts_remote_config",
   };
 }

@@ -39,22 +39,22 @@ export function configState(it: ConfigFacts, nowMs: number): ConfigState {
   if (!answered) return unansweredState(it, nowMs);
   if (it.missing !== null && it.missing.length > 0)
     return { state: "incompatible", missing: it.missing, text: incompatibleText(it.missing) };
-  if (it.receivedHash === null) return { state: "none", text: "no configuration of ours" };
+  if (it.receivedHash === null) return { state: "none", text: "no configuration from Myriarch" };
   if (it.status === STATUS.failed) return { state: "failed", text: it.error || NO_REASON };
-  if (it.status === STATUS.applying) return { state: "applying", text: "it restarts its collector" };
-  if (it.status !== STATUS.applied) return { state: "sent", text: "received; its status is not known" };
+  if (it.status === STATUS.applying) return { state: "applying", text: "the supervisor is restarting the collector" };
+  if (it.status !== STATUS.applied) return { state: "sent", text: "received; status unknown" };
   return returnedState(it) ?? { state: "applied", text: "applied" };
 }
 
 export const incompatibleText = (missing: readonly string[]): string =>
-  `its collector has no ${missing.slice(0, MAX_NAMED).join(", ")}${missing.length > MAX_NAMED ? " and more" : ""}`;
+  `the collector build lacks ${missing.slice(0, MAX_NAMED).join(", ")}${missing.length > MAX_NAMED ? " and more" : ""}`;
 const MAX_NAMED = 10;
 
 function unansweredState(it: ConfigFacts, nowMs: number): ConfigState {
-  if (nowMs - (it.sentAtMs ?? nowMs) < UNANSWERED_MS) return { state: "sent", text: "sent, not answered yet" };
+  if (nowMs - (it.sentAtMs ?? nowMs) < UNANSWERED_MS) return { state: "sent", text: "sent; waiting for a response" };
   if (it.effectiveOf === it.sentHash)
-    return { state: "applied", text: "it never said so, but its effective configuration is the one that was sent" };
-  return { state: "unanswered", text: "it was sent a configuration and reports no status of it" };
+    return { state: "applied", text: "no status was reported, but the effective configuration matches the one sent" };
+  return { state: "unanswered", text: "a configuration was sent, but the agent has reported no status for it" };
 }
 
 /** It refused one configuration and runs another one: who took it back? */
@@ -68,14 +68,14 @@ function returnedState({
   if (failedHash === null || failedHash === receivedHash) return undefined;
   const why = failedError || NO_REASON;
   if (sentHash === failedHash)
-    return { state: "returned", by: "agent", text: `it returned to the configuration before by itself: ${why}` };
+    return { state: "returned", by: "agent", text: `the supervisor reverted to the previous configuration: ${why}` };
   if (receivedHash === BASE_CONFIG.hash)
     return {
       state: "returned",
       by: "server",
-      text: `it runs its base configuration, because its first one failed: ${why}`,
+      text: `the collector runs its base configuration because its first configuration failed: ${why}`,
     };
   if (sentBy === "take_back")
-    return { state: "returned", by: "server", text: `the configuration after this one was taken back: ${why}` };
+    return { state: "returned", by: "server", text: `the server reverted a newer configuration: ${why}` };
   return undefined;
 }

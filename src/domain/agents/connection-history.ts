@@ -26,7 +26,10 @@ export function worthARow(
   const after = { recentMs, flapping };
   if (flapping && before.flapping) return { rows: [], after };
   if (flapping)
-    return { rows: [{ at: last.at, event: "flapping", detail: "comes and goes; single changes are left out" }], after };
+    return {
+      rows: [{ at: last.at, event: "flapping", detail: "the connection is flapping; individual events are omitted" }],
+      after,
+    };
   return { rows: netChanges(changes), after };
 }
 

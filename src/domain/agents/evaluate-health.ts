@@ -15,12 +15,13 @@ export type HealthFacts = {
 export type HealthVerdict = { ok: true } | { ok: false; because: string };
 
 export function judgeHealth({ healthy, pipelines, expected, version, wantedVersion }: HealthFacts): HealthVerdict {
-  if (!healthy) return no("it reports itself unhealthy");
-  if (wantedVersion !== null && version !== wantedVersion) return no(`it runs ${version || "an unknown version"}`);
+  if (!healthy) return no("the collector reports that it is unhealthy");
+  if (wantedVersion !== null && version !== wantedVersion)
+    return no(`the collector runs ${version || "an unknown version"}`);
   if (pipelines === null) return { ok: true };
-  if (pipelines.length === 0) return no("it says healthy, but no pipeline is in its report: no collector runs");
+  if (pipelines.length === 0) return no("the agent reports healthy but lists no pipelines, so no collector is running");
   const absent = (expected ?? []).filter((name) => !pipelines.includes(name));
-  if (absent.length > 0) return no(`not in its health report: pipeline ${absent.slice(0, MAX_NAMED).join(", ")}`);
+  if (absent.length > 0) return no(`missing from the health report: pipeline ${absent.slice(0, MAX_NAMED).join(", ")}`);
   return { ok: true };
 }
 

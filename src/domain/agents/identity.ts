@@ -101,9 +101,9 @@ function judgeTwoProcesses(
   const started = rivalry?.startTimeNanos ?? 0n;
   const known = started !== 0n && owner.startTimeNanos !== 0n;
   if (known && started === owner.startTimeNanos)
-    return { do: "park", because: "one supervisor with two connections: the newer one counts" };
+    return { do: "park", because: "one supervisor has two connections; the newer one is used" };
   if (!known && displaced.returns < TOLERATED_RETURNS)
     return { do: "take", moved, rivalry: { ...displaced, returns: displaced.returns + 1 }, anew: true };
-  const because = "two processes use the instance UID at once";
+  const because = "two processes are using the same instance UID";
   return { do: returned && owner.held === "here" ? "rename_holder" : "rename", because, moved };
 }

@@ -30,7 +30,7 @@ test.each<[string, Partial<ArtifactStand>, object]>([
     "not verified yet, with what went wrong last",
     { state: "fetching", have: [], error: "502 from the mirror" },
     {
-      says: "otelcol 0.162.0 linux_amd64 is fetched and verified first; the last try: 502 from the mirror",
+      says: "waiting for otelcol 0.162.0 linux_amd64 to be fetched and verified; last error: 502 from the mirror",
       next: "otelcol 0.162.0 linux_amd64 is verified",
       lost: false,
     },
@@ -39,7 +39,7 @@ test.each<[string, Partial<ArtifactStand>, object]>([
     "too few copies: how many of how many, where, and where next",
     { have: ["d1"], lack: ["d2", "d3"] },
     {
-      says: "otelcol 0.162.0 linux_amd64 is on 1 of the 3 depots that it needs (d1)",
+      says: "otelcol 0.162.0 linux_amd64 is on 1 of 3 required depots (d1)",
       next: "replication copies it to d2, d3",
       lost: false,
     },
@@ -48,7 +48,7 @@ test.each<[string, Partial<ArtifactStand>, object]>([
     "staged only",
     { have: [], lack: ["d1"], staged: true },
     {
-      says: "otelcol 0.162.0 linux_amd64 is on 0 of the 1 depot that it needs",
+      says: "otelcol 0.162.0 linux_amd64 is on 0 of 1 required depot",
       next: "replication copies it to d1",
       lost: false,
     },
@@ -57,8 +57,8 @@ test.each<[string, Partial<ArtifactStand>, object]>([
     "enough of those that answer, fewer than should be: degraded",
     { have: ["d1"], silent: ["d2", "d3"] },
     {
-      says: "degraded: otelcol 0.162.0 linux_amd64 is on 1 depot of 3 (d1); d2, d3 do not answer",
-      next: "more depots answer, or are added",
+      says: "degraded: otelcol 0.162.0 linux_amd64 is on 1 of 3 required depots (d1); d2, d3 are unreachable",
+      next: "more depots become reachable or are added",
       lost: false,
     },
   ],
@@ -66,8 +66,8 @@ test.each<[string, Partial<ArtifactStand>, object]>([
     "lost, and who lacks it",
     { have: [], lack: ["d1", "d2"], error: "404" },
     {
-      says: "no depot that answers has otelcol 0.162.0 linux_amd64: d1, d2 lack it; the last try: 404",
-      next: "it is fetched again; one that was uploaded is uploaded again by a person",
+      says: "no reachable depot has otelcol 0.162.0 linux_amd64: d1, d2 lack it; last error: 404",
+      next: "the archive is fetched again; an uploaded archive must be uploaded again",
       lost: true,
     },
   ],
@@ -75,8 +75,8 @@ test.each<[string, Partial<ArtifactStand>, object]>([
     "out of reach, and who has it",
     { have: [], silent: ["d2"] },
     {
-      says: "no depot that answers has otelcol 0.162.0 linux_amd64: no depot answers; d2 has it and does not answer",
-      next: "d2 answers, or it is fetched again",
+      says: "no reachable depot has otelcol 0.162.0 linux_amd64: no depot is reachable; d2 has it but is unreachable",
+      next: "d2 becomes reachable, or the archive is fetched again",
       lost: true,
     },
   ],
@@ -85,5 +85,5 @@ test.each<[string, Partial<ArtifactStand>, object]>([
 test("of several the worst one speaks", () => {
   const note = of({ have: ["d1"] }, { name: "b", have: [], lack: ["d1"] }, { have: ["d1"], lack: ["d2"] });
   expect(note?.lost).toBe(true);
-  expect(note?.says).toMatchInlineSnapshot(`"no depot that answers has b: d1 lacks it; and 2 more"`);
+  expect(note?.says).toMatchInlineSnapshot(`"no reachable depot has b: d1 lacks it; and 2 more"`);
 });

@@ -47,11 +47,11 @@ type Ranked = ArtifactsNote & { rank: number };
 
 function describeStand(stand: ArtifactStand, minCopies: number): Ranked | null {
   const { name, state, error, have, lack, staged } = stand;
-  const failed = error === "" ? "" : `; the last try: ${error}`;
+  const failed = error === "" ? "" : `; last error: ${error}`;
   if (state !== "verified")
     return {
       rank: 1,
-      says: `${name} is fetched and verified first${failed}`,
+      says: `waiting for ${name} to be fetched and verified${failed}`,
       next: `${name} is verified`,
       lost: false,
     };
@@ -60,35 +60,35 @@ function describeStand(stand: ArtifactStand, minCopies: number): Ranked | null {
   if (have.length < want)
     return {
       rank: 2,
-      says: `${name} is on ${have.length} of the ${plural(want, "depot")} that it needs${names(have)}`,
-      next: lack.length === 0 ? "a depot answers" : `replication copies it to ${lack.join(", ")}`,
+      says: `${name} is on ${have.length} of ${plural(want, "required depot")}${names(have)}`,
+      next: lack.length === 0 ? "a depot becomes reachable" : `replication copies it to ${lack.join(", ")}`,
       lost: false,
     };
   if (have.length >= minCopies) return null;
   return {
     rank: 3,
-    says: `degraded: ${name} is on ${plural(have.length, "depot")} of ${minCopies}${names(have)}${silence(stand)}`,
-    next: "more depots answer, or are added",
+    says: `degraded: ${name} is on ${have.length} of ${plural(minCopies, "required depot")}${names(have)}${silence(stand)}`,
+    next: "more depots become reachable or are added",
     lost: false,
   };
 }
 
 function lostStand({ name, lack, silent }: ArtifactStand, failed: string): Ranked {
   const asked =
-    lack.length === 0 ? "no depot answers" : `${lack.join(", ")} ${lack.length === 1 ? "lacks" : "lack"} it`;
+    lack.length === 0 ? "no depot is reachable" : `${lack.join(", ")} ${lack.length === 1 ? "lacks" : "lack"} it`;
   return {
     rank: 0,
-    says: `no depot that answers has ${name}: ${asked}${silent.length === 0 ? "" : `; ${verb(silent, "has", "have")} it and ${silent.length === 1 ? "does" : "do"} not answer`}${failed}`,
+    says: `no reachable depot has ${name}: ${asked}${silent.length === 0 ? "" : `; ${verb(silent, "has", "have")} it but ${silent.length === 1 ? "is" : "are"} unreachable`}${failed}`,
     next:
       silent.length === 0
-        ? "it is fetched again; one that was uploaded is uploaded again by a person"
-        : `${silent.join(" or ")} answers, or it is fetched again`,
+        ? "the archive is fetched again; an uploaded archive must be uploaded again"
+        : `${silent.join(" or ")} becomes reachable, or the archive is fetched again`,
     lost: true,
   };
 }
 
 const silence = ({ silent }: ArtifactStand): string =>
-  silent.length === 0 ? "" : `; ${verb(silent, "does", "do")} not answer`;
+  silent.length === 0 ? "" : `; ${verb(silent, "is", "are")} unreachable`;
 const verb = (of: readonly string[], one: string, many: string): string =>
   `${of.join(", ")} ${of.length === 1 ? one : many}`;
 const names = (of: readonly string[]): string => (of.length === 0 ? "" : ` (${of.join(", ")})`);

@@ -42,7 +42,7 @@ describe("a release", () => {
     expect(text({ users: [USER, { kind: "before", what: "core-1" }] })).toMatch(/edge-1.*core-1/);
     expect(text({ unneededSinceMs: 90 * DAY })).toMatch(/day 90.*day 120/);
     expect(text({ unneededSinceMs: 10 * DAY })).toMatchInlineSnapshot(
-      `"nobody needs it since day 10; the next run removes it"`,
+      `"unused since day 10; the next retention run removes it"`,
     );
   });
 });

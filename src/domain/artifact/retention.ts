@@ -55,24 +55,24 @@ const nameOf = ({ distribution, version }: ReleaseFacts): string => `${distribut
 export function retentionText(decision: Retention, day: (ms: number) => string): string {
   switch (decision.do) {
     case "keep":
-      return `stays: ${decision.because.map(needText).join("; ")}`;
+      return `kept: ${decision.because.map(needText).join("; ")}`;
     case "wait":
-      return `nobody needs it since ${day(decision.sinceMs)}; it stays until ${day(decision.untilMs)}`;
+      return `unused since ${day(decision.sinceMs)}; kept until ${day(decision.untilMs)}`;
     case "delete":
-      return `nobody needs it since ${day(decision.sinceMs)}; the next run removes it`;
+      return `unused since ${day(decision.sinceMs)}; the next retention run removes it`;
     default:
       return decision satisfies never;
   }
 }
 
 const NEED_TEXT: Readonly<Record<string, string>> = {
-  snapshot: "Git names it for",
-  fleet: "last proven version of",
+  snapshot: "specified in Git for",
+  fleet: "last known good version of",
   rollout: "needed by rollout",
-  offer: "on offer to",
-  wanted: "wanted by",
-  installed: "runs on",
-  before: "way back of",
+  offer: "offered to",
+  wanted: "desired by",
+  installed: "installed on",
+  before: "rollback target of",
   pin: "pinned by",
 };
 const needText = ({ kind, what }: Need): string => `${NEED_TEXT[kind] ?? kind} ${what}`;

@@ -77,7 +77,7 @@ describe("room", () => {
     const depots = [depot("a", 99), depot("b", 1, 100), depot("c", 200), depot("d", 100)];
     expect(ask({ depots })).toBeUndefined();
     expect(ask({ depots: depots.slice(0, 3) })).toMatchInlineSnapshot(
-      `"3 depots need 100.0 MiB each, and these have not: a (99.0 MiB free)"`,
+      `"3 depots need 100.0 MiB each, but these have less: a (99.0 MiB free)"`,
     );
     expect(ask({ depots: depots.slice(0, 3), minCopies: 2 })).toBeUndefined();
     expect(ask({ depots: depots.slice(0, 3), depotBytes: 0 })).toBeUndefined();

@@ -25,8 +25,8 @@ export function describeUpload(
     .map((file) => {
       const ref = readName(file.fileName);
       if (ref.distribution !== distribution || ref.version !== version)
-        throw wrong(`${file.fileName} is no archive of ${distribution} ${version}`);
-      if (names.size === names.add(file.fileName).size) throw wrong(`${file.fileName} is named twice`);
+        throw wrong(`${file.fileName} is not an archive of ${distribution} ${version}`);
+      if (names.size === names.add(file.fileName).size) throw wrong(`${file.fileName} is listed twice`);
       if (file.sizeBytes > CONTRACT_DEFAULTS.maxArchiveBytes)
         throw failure("artifact_too_large", { maxBytes: CONTRACT_DEFAULTS.maxArchiveBytes });
       const sha256 = parseChecksum(file.checksum);
@@ -66,13 +66,13 @@ export type RoomQuestion = {
  */
 export function judgeRoom(it: RoomQuestion): string | undefined {
   if (it.stagingBytes > 0 && it.stagingBytes + RESERVE_BYTES > it.stagingFreeBytes)
-    return `the staging folder of this host has ${mib(it.stagingFreeBytes)} free, the upload needs ${mib(it.stagingBytes)} and a reserve of ${mib(RESERVE_BYTES)}`;
+    return `the staging directory on this host has ${mib(it.stagingFreeBytes)} free, but the upload needs ${mib(it.stagingBytes)} plus a reserve of ${mib(RESERVE_BYTES)}`;
   const known = it.depots.filter(({ freeBytes }) => freeBytes.length > 0);
   const full = known.filter(({ freeBytes }) => Math.max(...freeBytes) < it.depotBytes);
   const want = Math.min(it.minCopies, it.depots.length);
   if (it.depotBytes === 0 || it.depots.length - full.length >= want) return undefined;
   const names = full.map(({ nodeId, freeBytes }) => `${nodeId} (${mib(Math.max(...freeBytes))} free)`).join(", ");
-  return `${want} depots need ${mib(it.depotBytes)} each, and these have not: ${names}`;
+  return `${want} depots need ${mib(it.depotBytes)} each, but these have less: ${names}`;
 }
 
 const mib = (bytes: number): string => `${(bytes / 1024 ** 2).toFixed(1)} MiB`;

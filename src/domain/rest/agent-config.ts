@@ -9,26 +9,36 @@ export const agentConfig = z.object({
     .object({
       hash: z.string(),
       at: timeOrNull,
-      yaml: z.string().nullable().describe("secrets are masked, `${env:X}` stays; null: not kept"),
+      yaml: z
+        .string()
+        .nullable()
+        .describe(
+          "The configuration with secrets masked; `${env:X}` references are kept. Null if it is no longer stored.",
+        ),
     })
     .nullable()
-    .describe("what it was sent last"),
+    .describe("The last configuration sent to the agent."),
   effective: z
     .object({
-      files: z.array(z.object({ name: z.string(), yaml: z.string().nullable().describe("null: cannot be read") })),
+      files: z.array(
+        z.object({
+          name: z.string(),
+          yaml: z.string().nullable().describe("Null if the stored configuration cannot be read."),
+        }),
+      ),
     })
     .nullable()
     .describe(
-      "what it runs by its own report; secrets are masked, and what came from its environment is shown as sent",
+      "The effective configuration that the agent reports. Secrets are masked, and values expanded from the environment are shown as they were sent.",
     ),
   drift: z
     .array(z.object({ path: z.string() }))
     .nullable()
-    .describe("where it differs from what was sent; null: nothing to compare"),
+    .describe("Where the effective configuration differs from the one sent. Null if there is nothing to compare."),
   diff: z
     .string()
     .nullable()
-    .describe("unified, over what was sent only; defaults and the supervisor's own parts left out"),
+    .describe("Unified diff, limited to the keys that were sent. Defaults and the supervisor's additions are omitted."),
 });
 
 export const commandBody = z.strictObject({ reason: reason.optional() }).nullish();
@@ -37,5 +47,8 @@ export const commandAnswer = z.object({
   hostName: z.string(),
   command: z.enum(["restart", "resync"]),
   at: time,
-  configHash: z.string().nullable().describe("what a resync sent; null: only full state was asked for"),
+  configHash: z
+    .string()
+    .nullable()
+    .describe("Hash of the configuration that a resync sent. Null if only a full status report was requested."),
 });

@@ -12,7 +12,7 @@ export const agent = z.object({
   kindReason: z.string(),
   hostName: z.string(),
   serviceName: z.string(),
-  version: z.string().describe("as the agent itself reports it"),
+  version: z.string().describe("The version that the agent reports."),
   os: z.string(),
   arch: z.string(),
   connected: z.boolean(),
@@ -28,34 +28,44 @@ export const agent = z.object({
     error: z.string(),
     state: z
       .enum(["none", "sent", "applying", "applied", "failed", "returned", "unanswered", "incompatible"])
-      .describe("returned: it refused one and runs the one before; unanswered: sent, and no status came"),
+      .describe(
+        "`returned`: a configuration failed and the agent runs the previous one. `unanswered`: a " +
+          "configuration was sent, but the agent has reported no status for it.",
+      ),
     text: z.string(),
-    missing: z.array(z.string()).describe("components of the wanted configuration that its build does not have"),
-    drift: z.array(z.string()).nullable().describe("where it runs something else than it was sent; null: not judged"),
+    missing: z
+      .array(z.string())
+      .describe("Components that the desired configuration needs and the collector build lacks."),
+    drift: z
+      .array(z.string())
+      .nullable()
+      .describe("Paths where the effective configuration differs from the one sent. Null if not evaluated."),
     sentHash: z.string().nullable(),
     sentAt: timeOrNull,
   }),
   health: z
     .object({ ok: z.boolean(), because: z.string() })
-    .describe("judged: a collector whose pipelines do not run is not well, whatever it says"),
+    .describe(
+      "Health as evaluated by the server. A collector whose pipelines are not running is unhealthy, even if it reports otherwise.",
+    ),
   collectorRestarts: z
     .object({ count: z.int(), lastAt: timeOrNull })
     .nullable()
-    .describe("unexpected restarts of the host's collector in the last hour; null: no updater reports them"),
+    .describe("Unexpected collector restarts on this host in the last hour. Null if no updater reports them."),
   updater: z
     .object({
       installMethod: z.string().nullable(),
       supervisorService: z.string().nullable(),
       serverEndpoint: z.string().nullable(),
       imageCollectorVersion: z.string().nullable(),
-      downloadBase: z.string().describe("where it is told to download from"),
+      downloadBase: z.string().describe("Base URL that the updater is given for downloads."),
       package: z
         .object({ status: z.string(), version: z.string(), offeredVersion: z.string(), error: z.string() })
         .nullable(),
     })
     .nullable()
-    .describe("what the updater itself, or the one of this collector, reports; null: there is none"),
-  fleet: z.string().nullable().describe("null: unassigned, keeps what it has"),
+    .describe("Status reported by this updater, or by this collector's updater. Null if there is none."),
+  fleet: z.string().nullable().describe("Null if the agent is unassigned. It then keeps its current state."),
   fleetReason: z.string(),
   wants: z.object({
     version: z.string().nullable(),
@@ -70,35 +80,41 @@ export const agent = z.object({
       sentAt: timeOrNull,
     })
     .nullable(),
-  phase: z.string().nullable().describe("of its open attempt"),
+  phase: z.string().nullable().describe("Phase of the agent's open attempt."),
   phaseSince: timeOrNull,
   link: z.object({ state: z.enum(["none", "linked", "mismatch"]), reason: z.string(), uid: uid.nullable() }),
   firstInstall: z
     .object({
       state: z.enum(FIRST_INSTALL_STATES),
-      message: z.string().describe("one sentence that names the cause of the state"),
-      version: z.string().nullable().describe("the collector version to install; null: none can be chosen"),
+      message: z.string().describe("One sentence that explains the state."),
+      version: z.string().nullable().describe("The collector version to install. Null if none can be determined."),
       since: time,
-      failures: z.int().describe("failed tries in a row"),
-      lastError: z.string().describe("of the last failed try"),
-      retryAt: timeOrNull.describe("when a failed install is offered again"),
+      failures: z.int().describe("Number of consecutive failed attempts."),
+      lastError: z.string().describe("Error of the last failed attempt."),
+      retryAt: timeOrNull.describe("When a failed install is offered again."),
     })
     .nullable()
-    .describe("set on the updater of a host that has no collector yet"),
-  why: z.string().describe("one sentence: what keeps it from being as wanted, or that all is well"),
+    .describe("Set on the updater of a host that has no collector yet."),
+  why: z
+    .string()
+    .describe("One sentence that explains why the agent is not in its desired state, or confirms that it is."),
 });
 const facet = z.array(z.object({ value: z.string().nullable(), count: z.int() }));
 export const agentPage = page(agent).extend({
-  matching: z.int().describe("that fit the filters, on all pages"),
+  matching: z.int().describe("Number of agents that match the filters, across all pages."),
   facets: z
     .object({ kind: facet, fleet: facet, version: facet, connected: facet, healthy: facet })
     .optional()
-    .describe("how many of those have which value, the 100 most frequent; only when they are asked for"),
+    .describe(
+      "Number of matching agents per value, for the 100 most frequent values. Present only with `facets=true`.",
+    ),
 });
 
 export const agentDetail = agent.extend({
-  attributes: z.record(z.string(), z.unknown()).describe("values of keys like token or password are masked"),
-  labels: z.record(z.string(), z.string()).describe("of its credential"),
+  attributes: z
+    .record(z.string(), z.unknown())
+    .describe("The agent's attributes. Values of keys such as `token` or `password` are masked."),
+  labels: z.record(z.string(), z.string()).describe("Labels of the agent's credential."),
   unhealthyComponents: z.array(z.string()),
   packageStatus: z.unknown(),
   updateAttempt: z.unknown(),
@@ -121,17 +137,21 @@ export const explanation = z.object({
   uid,
   hostName: z.string(),
   verdict: z.enum(VERDICTS),
-  says: z.string().describe("one sentence: why it is not updated, or that it is as Git wants"),
+  says: z
+    .string()
+    .describe("One sentence that explains why the agent is not updated, or confirms that it is in its desired state."),
   next: z
     .object({ what: z.string(), at: timeOrNull })
     .nullable()
-    .describe("what happens next by itself, and when if that is known; null: nothing does"),
+    .describe("The next automatic step and its time, if known. Null if none is pending."),
   waitsFor: z.enum(["host", "person", "server", "nobody"]),
-  todo: z.string().nullable().describe("what an operator can do about it; null: nothing is needed"),
-  version: z.array(walkLine).describe("from the binary that runs back to artifact, signer, rollout, commit and object"),
+  todo: z.string().nullable().describe("Suggested action for an operator. Null if none is needed."),
+  version: z
+    .array(walkLine)
+    .describe("Provenance of the running binary: artifact, signer, rollout, commit and Git object."),
   configuration: z
     .array(walkLine)
-    .describe("from the configuration that it has back to the objects it was rendered from"),
+    .describe("Provenance of the current configuration, back to the Git objects it was rendered from."),
   because: z.array(z.object({ what: z.string(), why: z.string() })),
 });
 
@@ -156,7 +176,7 @@ export const agentAttempts = z.object({
         changesConfig: z.boolean(),
       }),
     )
-    .describe("open ones first, then the newest; at most 200"),
+    .describe("Open attempts first, then newest first. At most 200."),
 });
 
 export const agentQuery = pageQuery.extend({
@@ -166,19 +186,21 @@ export const agentQuery = pageQuery.extend({
   connected: flag.optional(),
   healthy: flag.optional(),
   version: z.string().max(100).optional(),
-  host: z.string().max(255).optional().describe("part of the host name"),
+  host: z.string().max(255).optional().describe("Substring of the host name."),
   view: z
     .enum(AGENT_GROUPS)
     .optional()
     .describe(
-      "unmanageable: no updater is linked, or its kind is not known; held: not as wanted in a fleet that is held; no_collector: updaters of hosts that have no collector yet; hosts: those and all collectors",
+      "`unmanageable`: no linked updater, or an unknown agent kind. `held`: not in the desired state, in a " +
+        "blocked fleet. `no_collector`: updaters of hosts that have no collector yet. `hosts`: those updaters " +
+        "and all collectors.",
     ),
-  facets: flag.optional().describe("true: the answer counts values too"),
+  facets: flag.optional().describe("Set to true to include counts per value."),
 });
 export const deleteBody = z
   .strictObject({
     reason: reason.optional(),
-    force: z.boolean().optional().describe("also while its host is connected and being updated"),
+    force: z.boolean().optional().describe("Delete the agent even if its host is connected and being updated."),
   })
   .nullish();
 export const deleted = z.object({ uid, hostName: z.string() });

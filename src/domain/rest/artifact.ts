@@ -6,7 +6,7 @@ import { SCRUB_KINDS } from "../depot/scrub-plan.ts";
 import { reason, timeOrNull } from "./common.ts";
 
 export const verification = z.object({
-  identity: z.string().describe("workflow that signed, with its tag"),
+  identity: z.string().describe("The signing workflow, including its tag."),
   issuer: z.string(),
   repository: z.string(),
   logIndex: z.string(),
@@ -17,36 +17,40 @@ export const artifact = z.object({
   id: z.uuid(),
   distribution: z.string(),
   version: z.string(),
-  platform: z.string().describe("os_arch in Go's names"),
+  platform: z.string().describe("`os_arch` with Go's names, for example `linux_amd64`."),
   fileName: z.string(),
   sha256: z.string().nullable(),
   sizeBytes: z.number().nullable(),
   sourceUrl: z.string(),
   state: z
     .enum(["fetching", "verified", "failed", "removed"])
-    .describe("removed: it was verified once and depots keep it no longer; a fetch or an upload brings it back"),
+    .describe("`removed`: verified earlier, but no longer stored on depots. A fetch or an upload restores it."),
   error: z.object({ code: z.string(), message: z.string() }).nullable(),
   verification: verification.nullable(),
-  revoked: z.string().nullable().describe("the reason, when the release was revoked"),
+  revoked: z.string().nullable().describe("The reason for the revocation. Null if the release is not revoked."),
   copies: z.array(
     z.object({
       node: z.string(),
       disks: z.int(),
-      of: z.int().describe("disks of that node that are well"),
+      of: z.int().describe("Number of healthy disks on that depot."),
       answering: z.boolean(),
     }),
   ),
-  staged: z.array(z.string()).describe("hosts whose staging has it"),
+  staged: z.array(z.string()).describe("Hosts that have the artifact in their staging directory."),
   replication: z
     .enum(REPLICATION_WORDS)
     .describe(
-      "replicated: every answering node that takes copies has it on every well disk, and at least minCopies nodes have it; degraded: fewer nodes than minCopies; partial: enough, but one lacks it; healing: the same, and transfers run; unreachable: only nodes that do not answer have it",
+      "`replicated`: on every healthy disk of every reachable depot that accepts copies, and on at least " +
+        "`minCopies` depots. `degraded`: on fewer than `minCopies` depots. `partial`: enough copies, but a " +
+        "depot lacks one. `healing`: like `partial`, with transfers running. `unreachable`: only on " +
+        "unreachable depots.",
     ),
-  since: timeOrNull.describe("since when it is called so, as the last execution saw it"),
+  since: timeOrNull.describe("When the artifact entered this replication state, as of the last replication run."),
   counts: z
     .object({ have: z.int(), lacking: z.int(), silent: z.int(), staged: z.int(), pending: z.int() })
     .describe(
-      "nodes that answer and have it, or lack it; that do not answer and had it; hosts that staged it; transfers to do",
+      "`have`, `lacking`: reachable depots with and without the artifact. `silent`: unreachable depots that " +
+        "had it. `staged`: hosts that have it staged. `pending`: outstanding transfers.",
     ),
 });
 export const artifactList = z.object({ items: z.array(artifact) });

@@ -9,7 +9,10 @@ export const pageQuery = z.object({
   cursor: z.string().max(300).optional(),
 });
 export const page = <T extends z.ZodType>(item: T) =>
-  z.object({ items: z.array(item), next: z.string().nullable().describe("cursor of the next page; null at the end") });
+  z.object({
+    items: z.array(item),
+    next: z.string().nullable().describe("Cursor of the next page. Null on the last page."),
+  });
 export const reason = z.string().trim().max(500);
 export const uid = z.uuid();
 export const dnsName = z.string().regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);

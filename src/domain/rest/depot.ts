@@ -16,22 +16,24 @@ export const depot = z.object({
   error: z.string().nullable(),
   generation: z.number().nullable(),
   disks: z.array(disk),
-  copies: z.int().describe("as it listed them last"),
-  have: z.int().describe("wanted artifacts that it has on a disk"),
-  whole: z.int().describe("wanted artifacts that it has on every disk that is well"),
+  copies: z.int().describe("Number of copies in the depot's last listing."),
+  have: z.int().describe("Desired artifacts that the depot has on at least one disk."),
+  whole: z.int().describe("Desired artifacts that the depot has on every healthy disk."),
   want: z.int(),
   capacity: z
     .object({
-      freeBytes: z.number().describe("of the well disk that has least"),
-      missingBytes: z.number().describe("that each disk still gets of what is wanted now"),
-      freeAfterBytes: z.number().describe("what remains then; negative: it does not fit"),
+      freeBytes: z.number().describe("Free space on the fullest healthy disk."),
+      missingBytes: z.number().describe("Space that each disk still needs for the desired artifacts."),
+      freeAfterBytes: z.number().describe("Free space left after replication. Negative if the artifacts do not fit."),
       releasesLeft: z
         .int()
         .nullable()
-        .describe("releases of the present mean size that would still fit; null: no measure"),
+        .describe(
+          "How many more releases of the current average size would fit. Null if there is no basis for an estimate.",
+        ),
     })
     .nullable()
-    .describe("null: its disks are not known"),
+    .describe("Null if the depot's disks are unknown."),
 });
 export const execution = z.object({
   id: z.string(),
@@ -49,17 +51,17 @@ export const running = z.object({
   transfers: z.object({ pending: z.int(), done: z.int(), failed: z.int() }),
   retries: z.int(),
   bytes: z.object({ moved: z.number(), all: z.number() }),
-  etaSeconds: z.number().nullable().describe("at the mean pace so far; null: nothing to measure by"),
+  etaSeconds: z.number().nullable().describe("Estimate from the average rate so far. Null if there is no rate yet."),
   lastError: z.object({ node: z.string(), message: z.string() }).nullable(),
   nodes: z.array(z.object({ node: z.string(), pending: z.int(), failed: z.int(), leftBytes: z.number() })),
 });
 export const depotList = z.object({
-  generation: z.number().describe("of the wanted set"),
+  generation: z.number().describe("Generation of the desired artifact set."),
   wanted: z.int(),
   minCopies: z.int(),
   items: z.array(depot),
-  running: running.nullable().describe("transfers of the execution that runs now"),
-  executions: z.array(execution).describe("newest first"),
+  running: running.nullable().describe("Transfers of the current replication run."),
+  executions: z.array(execution).describe("Recent replication runs, newest first."),
 });
 
 const url = z.url({ protocol: /^https?$/ });
@@ -76,17 +78,20 @@ export const drainAnswer = z.object({
   nodeId: z.string(),
   state: z.enum(["active", "draining"]),
   changed: z.boolean(),
-  note: z.string().describe("what happens next"),
+  note: z.string().describe("What happens next."),
 });
 export const removeBody = z
   .strictObject({
     reason: reason.optional(),
-    force: z.boolean().optional().describe("also when it does not answer, or something would be lost or rare"),
+    force: z
+      .boolean()
+      .optional()
+      .describe("Remove the depot even if it is unreachable, or if artifacts would be lost or under-replicated."),
   })
   .nullish();
 const cost = {
-  lost: z.array(z.string()).describe("artifacts that nobody else is known to have"),
-  rare: z.array(z.string()).describe("artifacts that others have, but too few that answer"),
+  lost: z.array(z.string()).describe("Artifacts with no known copy elsewhere."),
+  rare: z.array(z.string()).describe("Artifacts with copies elsewhere, but on too few reachable depots."),
 };
 export const depotRemoved = z.object({ nodeId: z.string(), ...cost });
 export const depotExplanation = z.object({
@@ -95,20 +100,22 @@ export const depotExplanation = z.object({
   lacks: z.int(),
   copies: z
     .array(z.object({ sha256: z.string(), artifacts: z.array(z.string()), why: z.string(), next: z.string() }))
-    .describe("at most 100"),
-  removal: z.object({ safe: z.boolean(), ...cost }).describe("what removing it now would cost"),
+    .describe("The missing copies. At most 100."),
+  removal: z.object({ safe: z.boolean(), ...cost }).describe("The effect of removing the depot now."),
 });
 
 export const copyMatrix = z.object({
   nodes: z.array(z.string()),
-  total: z.int().describe("wanted artifacts; at most 2,000 are listed, the newest"),
+  total: z.int().describe("Number of desired artifacts. `rows` lists the newest 2,000."),
   rows: z.array(
     z.object({
       sha256: z.string(),
       artifacts: z.array(z.string()),
       cells: z
         .string()
-        .describe("one character per node: # every disk that is well, + some, - none, ? it does not answer"),
+        .describe(
+          "One character per depot: `#` on every healthy disk, `+` on some, `-` on none, `?` depot unreachable.",
+        ),
     }),
   ),
 });
@@ -123,7 +130,7 @@ export const historyQuery = z.object({
     .string()
     .regex(/^\d{1,18}$/)
     .optional()
-    .describe("id of an entry: those before it"),
+    .describe("Return only entries older than the one with this ID."),
   limit: z.coerce.number().int().min(1).max(500).default(100),
 });
 export const replicationHistory = z.object({
@@ -149,7 +156,9 @@ export const replicationHistory = z.object({
             "removed",
           ])
           .describe(
-            "of an artifact: degraded, partial, lost, unreachable, replicated, healed; of a copy on a node: corrupt, repaired; of a node: silent, answering, draining, undrained, removed",
+            "For an artifact: `degraded`, `partial`, `lost`, `unreachable`, `replicated`, `healed`. For a copy on " +
+              "a depot: `corrupt`, `repaired`. For a depot: `silent` (unreachable), `answering` (reachable again), " +
+              "`draining`, `undrained`, `removed`.",
           ),
         node: z.string().nullable(),
         sha256: z.string().nullable(),
@@ -157,5 +166,5 @@ export const replicationHistory = z.object({
         detail: z.record(z.string(), z.unknown()),
       }),
     )
-    .describe("newest first; the newest 20,000 are kept"),
+    .describe("Newest first. The last 20,000 entries are retained."),
 });

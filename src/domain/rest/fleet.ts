@@ -9,93 +9,105 @@ const perVersion = z.array(z.object({ version: z.string(), hosts: z.int() }));
 export const fleet = z.object({
   name: z.string(),
   description: z.string().nullable(),
-  source: z.object({ file: z.string(), line: z.int() }).nullable().describe("null: Git has no such fleet any more"),
+  source: z
+    .object({ file: z.string(), line: z.int() })
+    .nullable()
+    .describe("Where the fleet is defined. Null if it is no longer in Git."),
   commit: z.string().nullable(),
   wants: z
     .object({ distribution: z.string(), version: z.string() })
     .nullable()
-    .describe("by Git, or by a choice inside its frame; null: Git manages the configuration only"),
+    .describe("The desired version, from Git or from a version choice. Null if Git manages only the configuration."),
   choice: versionChoice,
   policy: z.string().nullable(),
   agents: z.int(),
   connected: z.int(),
   healthy: z.int(),
-  onWanted: z.int().describe("collectors that report the wanted version themselves"),
-  configPending: z.int().describe("collectors that have not reported the wanted configuration as applied"),
+  onWanted: z.int().describe("Collectors that report the desired version."),
+  configPending: z.int().describe("Collectors that have not reported the desired configuration as applied."),
   renderErrors: z.int(),
-  offline: z.int().describe("collectors that are not connected"),
-  drift: z.int().describe("collectors whose effective configuration is not what they were sent"),
+  offline: z.int().describe("Collectors that are not connected."),
+  drift: z.int().describe("Collectors whose effective configuration differs from the one sent."),
   configurations: z
     .array(
       z.object({
-        hash: z.string().nullable().describe("null: none of ours, or none reported as applied"),
+        hash: z.string().nullable().describe("Null if no configuration from Myriarch is reported as applied."),
         hosts: z.int(),
-        wanted: z.int().describe("of those: it is what they should have"),
-        commit: z.string().nullable().describe("that wants it; null: nobody is to have it any more"),
+        wanted: z.int().describe("How many of these hosts have this as their desired configuration."),
+        commit: z
+          .string()
+          .nullable()
+          .describe("The commit that specifies this configuration. Null if it is no longer desired for any host."),
       }),
     )
-    .describe("reported as applied, the most used first, at most 20"),
-  configurationKinds: z.int().describe("different ones that are in use"),
+    .describe("Configurations reported as applied, most used first. At most 20."),
+  configurationKinds: z.int().describe("Number of distinct configurations in use."),
   leftOut: z
     .array(
       z.object({
         code: z.string(),
         hosts: z.int(),
         says: z.string(),
-        todo: z.string().nullable().describe("null: nothing is needed"),
+        todo: z.string().nullable().describe("Suggested action for an operator. Null if none is needed."),
       }),
     )
     .describe(
-      "collectors that are not as Git wants them and that nothing moves, by the reason; `explain agent` names one",
+      "Collectors that are not in the desired state and that no rollout is updating, grouped by reason. " +
+        "`myrctl explain agent` gives the details for one host.",
     ),
-  runs: perVersion.describe("reported by the collectors"),
-  offered: perVersion.describe("open package offers"),
+  runs: perVersion.describe("Versions that the collectors report."),
+  offered: perVersion.describe("Open package offers per version."),
   configsOffered: z.int(),
   held: z
     .object({
-      n: z.int().nullable().describe("the rollout that ended badly; null: a version choice was dropped"),
+      n: z
+        .int()
+        .nullable()
+        .describe("The rollout that did not succeed. Null if the cause is a dropped version choice."),
       because: z.string(),
       at: z.string(),
       sentence: z.string(),
     })
     .nullable()
-    .describe("a change that is not planned again until someone changes their mind"),
+    .describe("Set if the fleet is blocked: the change is not planned again until an operator acts."),
   proven: z.object({ version: z.string().nullable(), commit: z.string().nullable() }),
   rollout: z
     .object({ n: z.int(), state: z.enum(ROLLOUT_STATES), reason: z.string(), createdAt: time, finishedAt: timeOrNull })
     .nullable()
-    .describe("the newest one"),
+    .describe("The fleet's most recent rollout."),
 });
 export const fleets = z.object({ items: z.array(fleet), unassigned: z.int() });
 
 const RENDER_AGAINST = ["runs", "proven", "none"] as const;
 export const renderQuery = z.object({
-  agent: z.string().min(1).max(255).describe("UID of the collector, or its host name"),
+  agent: z.string().min(1).max(255).describe("Collector UID or host name."),
   against: z
     .enum(RENDER_AGAINST)
     .default("runs")
-    .describe("`runs`: what it reports as applied; `proven`: of the last success"),
+    .describe(
+      "What to compare with. `runs`: the configuration reported as applied. `proven`: the last known good one, from the last successful rollout.",
+    ),
 });
 const side = z.object({
   commit: z.string().nullable(),
   version: z.string().nullable(),
   hash: z.string().nullable(),
-  yaml: z.string().nullable().describe("what looks like a secret is masked, line by line"),
-  note: z.string().nullable().describe("why there is none"),
+  yaml: z.string().nullable().describe("The configuration. Lines that look like secrets are masked."),
+  note: z.string().nullable().describe("Why no configuration is available."),
 });
 export const renderPreview = z.object({
   fleet: z.string(),
   agent: z.object({
     uid: z.string(),
     hostName: z.string(),
-    fleet: z.string().nullable().describe("where it belongs now"),
+    fleet: z.string().nullable().describe("The fleet that the agent currently belongs to."),
   }),
-  rendered: side.describe("by the snapshot in force"),
+  rendered: side.describe("The configuration rendered from the applied snapshot."),
   against: side.nullable(),
   diff: z
     .string()
     .nullable()
-    .describe("unified, from `against` to `rendered`; null: a side is missing, or they differ too much"),
+    .describe("Unified diff from `against` to `rendered`. Null if a side is missing or the difference is too large."),
   added: z.int(),
   removed: z.int(),
 });

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { ordCursor, time, timeOrNull } from "./common.ts";
 
 export const issue = z.object({
-  code: z.string().describe("permanent: CI and pages may key on it"),
+  code: z.string().describe("Stable code that programs can rely on."),
   severity: z.enum(["error", "warning"]),
   kind: z.string().optional(),
   name: z.string().optional(),
@@ -18,22 +18,22 @@ export const issue = z.object({
 export const gitopsStatus = z.object({
   state: z.enum(["never", "ok", "error"]),
   error: z.object({ code: z.string(), message: z.string() }).nullable(),
-  seenCommit: z.string().nullable().describe("head of the branch at the last fetch"),
-  appliedCommit: z.string().nullable().describe("the snapshot in force"),
+  seenCommit: z.string().nullable().describe("Head of the branch at the last fetch."),
+  appliedCommit: z.string().nullable().describe("Commit of the applied snapshot."),
   appliedAt: timeOrNull,
-  appliedAgeS: z.int().nullable().describe("how old the snapshot in force is"),
+  appliedAgeS: z.int().nullable().describe("Age of the applied snapshot in seconds."),
   checkedAt: timeOrNull,
   generation: z.int(),
-  rev: z.int().describe("grows with each change; events name it"),
-  deliveryWaiting: z.boolean().describe("a webhook's delivery that no fetch has answered yet"),
+  rev: z.int().describe("Increases with every change. Events carry the same number."),
+  deliveryWaiting: z.boolean().describe("True if a webhook delivery is waiting for the next fetch."),
   author: z.string().nullable(),
   subject: z.string().nullable(),
-  objects: z.record(z.string(), z.int()).describe("objects in force, by kind"),
+  objects: z.record(z.string(), z.int()).describe("Number of applied objects per kind."),
   head: z
     .object({ author: z.string(), subject: z.string(), judgedAt: timeOrNull })
     .nullable()
-    .describe("of seenCommit; null: it is not judged yet"),
-  issues: z.array(issue).describe("of the newest judged revision; the first 1,000"),
+    .describe("Details of `seenCommit`. Null if it has not been validated yet."),
+  issues: z.array(issue).describe("The first 1,000 issues of the most recently validated revision."),
   issuesCommit: z.string().nullable(),
 });
 export type GitopsStatus = z.output<typeof gitopsStatus>;
@@ -52,10 +52,10 @@ export const appliedCommits = z.object({
         change: z
           .object({ added: z.int(), changed: z.int(), removed: z.int() })
           .nullable()
-          .describe("null: not known of it"),
+          .describe("Null if unknown for this commit."),
       }),
     )
-    .describe("commits that were in force and are kept, the newest first"),
+    .describe("Applied commits that are still retained, newest first."),
   next: z.string().nullable(),
 });
 export const appliedCommitsQuery = z.object({
@@ -63,18 +63,21 @@ export const appliedCommitsQuery = z.object({
   limit: z.coerce.number().int().min(1).max(200).default(50),
 });
 const excerpt = z
-  .object({ first: z.int().describe("number of the first line, from 1"), lines: z.array(z.string()) })
+  .object({ first: z.int().describe("Number of the first line, starting at 1."), lines: z.array(z.string()) })
   .nullable()
-  .describe("the lines around it, from that commit; what looks like a secret is masked. null: none are kept");
+  .describe("The surrounding lines at that commit, with likely secrets masked. Null if none are stored.");
 const count = z.record(z.string(), z.int());
 export const gitopsIssues = z.object({
-  commit: z.string().nullable().describe("the refused revision, else the one in force; null: none was judged yet"),
-  items: z.array(issue.extend({ n: z.int().describe("place among all"), excerpt })),
+  commit: z
+    .string()
+    .nullable()
+    .describe("The rejected revision, or else the applied one. Null if none has been validated yet."),
+  items: z.array(issue.extend({ n: z.int().describe("Position in the unfiltered list."), excerpt })),
   next: z.string().nullable(),
-  matching: z.int().describe("that fit the filters"),
+  matching: z.int().describe("Number of issues that match the filters."),
   facets: z
-    .object({ severity: count, code: count, file: count.describe("the 200 with the most") })
-    .describe("over all"),
+    .object({ severity: count, code: count, file: count.describe("The 200 files with the most issues.") })
+    .describe("Counts across all issues."),
 });
 export const gitopsIssuesQuery = z.object({
   severity: z.enum(["error", "warning"]).optional(),
@@ -87,5 +90,5 @@ export const gitopsIssuesQuery = z.object({
 export const syncAsked = z.object({
   accepted: z.boolean(),
   at: time,
-  note: z.string().describe("when the sync starts"),
+  note: z.string().describe("When the sync starts."),
 });

@@ -8,33 +8,33 @@ export const noticeState = z.enum(NOTICE_STATES);
 export const notice = z.object({
   id: z.string(),
   kind: noticeKind,
-  state: noticeState.describe("superseded: a newer notice says more; settled: it is not so any more"),
+  state: noticeState.describe("`superseded`: replaced by a newer notice. `settled`: no longer applies."),
   at: time,
-  text: z.string().describe("what it says now, in one sentence"),
-  settled: z.string().nullable().describe("why it is not so any more"),
-  distribution: z.string().nullable().describe("of a release"),
+  text: z.string().describe("The current text of the notice, in one sentence."),
+  settled: z.string().nullable().describe("Why the notice no longer applies."),
+  distribution: z.string().nullable().describe("Set for notices about a release."),
   version: z.string().nullable(),
-  expiresAt: timeOrNull.describe("of a certificate or token"),
+  expiresAt: timeOrNull.describe("Set for notices about a certificate or token."),
   fleets: z
     .array(z.object({ fleet: z.string(), version: z.string() }))
-    .describe("that it concerns, with the version that Git gives them"),
+    .describe("Affected fleets, each with its desired version."),
   hosts: z
-    .array(z.object({ fleet: z.string().nullable().describe("null: unassigned"), hosts: z.int() }))
-    .describe("collectors that run a revoked release"),
+    .array(z.object({ fleet: z.string().nullable().describe("Null for unassigned collectors."), hosts: z.int() }))
+    .describe("Collectors that run a revoked release."),
   supersededBy: z.string().nullable(),
   acknowledged: z.object({ at: time, by: z.string(), comment: z.string().nullable() }).nullable(),
 });
 export const noticePage = page(notice).extend({
   discovery: z
     .object({
-      source: z.string().describe("what was asked for new releases"),
+      source: z.string().describe("The source that was checked for new releases."),
       checkedAt: time,
-      answeredAt: timeOrNull.describe("when it was last understood"),
-      newest: z.string().nullable().describe("newest version that it lists"),
-      error: z.object({ code: z.string(), message: z.string() }).nullable().describe("of the last look"),
+      answeredAt: timeOrNull.describe("When the source last returned a valid response."),
+      newest: z.string().nullable().describe("The newest version that the source lists."),
+      error: z.object({ code: z.string(), message: z.string() }).nullable().describe("Error of the last check."),
     })
     .nullable()
-    .describe("the last look for new releases; null: none yet"),
+    .describe("The last check for new releases. Null if none has run yet."),
 });
 export const noticeQuery = pageQuery.extend({
   cursor: z
@@ -44,6 +44,6 @@ export const noticeQuery = pageQuery.extend({
   kind: noticeKind.optional(),
   state: noticeState.or(z.literal("all")).default("open"),
 });
-export const noticeParams = z.object({ id: z.string().regex(/^\d{1,18}$/, "is no id of a notice") });
+export const noticeParams = z.object({ id: z.string().regex(/^\d{1,18}$/, "must be a notice ID") });
 export const acknowledgeBody = z.strictObject({ comment: z.string().trim().max(1_000).optional() }).nullish();
 export const noticeChange = z.object({ changed: z.boolean(), notice });

@@ -5,32 +5,36 @@ import { dnsName, page, pageQuery, time, timeOrNull } from "./common.ts";
 export const NOTIFICATION_STATES = ["waiting", "delivered", "failed", "nobody"] as const;
 
 const delivery = z.object({
-  target: z.string().describe("name in the server's configuration"),
+  target: z.string().describe("Name of the target in the server configuration."),
   type: z.string(),
   state: z.enum(["waiting", "delivered", "failed"]),
   attempts: z.int(),
-  lastAt: timeOrNull.describe("of the last try"),
-  nextAt: timeOrNull.describe("of the next one"),
+  lastAt: timeOrNull.describe("Time of the last attempt."),
+  nextAt: timeOrNull.describe("Time of the next attempt."),
   deliveredAt: timeOrNull,
   error: z
     .object({ code: z.string(), message: z.string() })
     .nullable()
-    .describe("of the last try; beside `delivered` what was not quite right"),
+    .describe("Error of the last attempt. With state `delivered`, a partial failure."),
 });
 export const notification = z.object({
   id: z.string(),
-  kind: z.string().describe("what happened, for example invalid_revision; permanent"),
+  kind: z.string().describe("Stable name of the event, for example `invalid_revision`."),
   at: time,
-  title: z.string().describe("what it says, in one sentence"),
-  todo: z.string().describe("what to do about it"),
+  title: z.string().describe("One-sentence summary."),
+  todo: z.string().describe("Suggested action."),
   link: z.string(),
-  data: z.record(z.string(), z.unknown()).describe("what it is about: of invalid_revision commit, errors, first"),
-  state: z.enum(NOTIFICATION_STATES).describe("failed: a receiver does not get it; nobody: none is configured for it"),
-  deliveredAt: timeOrNull.describe("null until every configured receiver has it"),
+  data: z
+    .record(z.string(), z.unknown())
+    .describe("Event details. For `invalid_revision`: `commit`, `errors` and `first`."),
+  state: z
+    .enum(NOTIFICATION_STATES)
+    .describe("`failed`: delivery to a target failed permanently. `nobody`: no target is configured for this event."),
+  deliveredAt: timeOrNull.describe("Null until every configured target has received the notification."),
   deliveries: z.array(delivery),
 });
 export const notificationPage = page(notification);
-const id = z.string().regex(/^\d{1,18}$/, "is no id of a notification");
+const id = z.string().regex(/^\d{1,18}$/, "must be a notification ID");
 export const notificationQuery = pageQuery.extend({ cursor: id.optional(), kind: z.string().max(100).optional() });
 export const notificationParams = z.object({ id });
 
@@ -39,15 +43,15 @@ export const notificationTargets = z.object({
     z.object({
       name: z.string(),
       type: z.enum(["webhook", "slack", "email"]),
-      events: z.array(z.string()).describe("kinds that it gets"),
+      events: z.array(z.string()).describe("Event kinds that the target receives."),
     }),
   ),
 });
 export const targetParams = z.object({ name: dnsName });
 export const testStarted = z.object({
-  id: z.string().describe("of the notification: read it to see what became of it"),
+  id: z.string().describe("ID of the test notification. Get it to see the delivery result."),
 });
 export const resendStarted = z.object({
   id: z.string(),
-  targets: z.array(z.string()).describe("receivers that had failed, and are asked again"),
+  targets: z.array(z.string()).describe("Targets whose failed delivery is being retried."),
 });

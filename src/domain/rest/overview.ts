@@ -7,24 +7,22 @@ import { system } from "./system.ts";
 
 const need = z.object({
   kind: z.enum(NEED_KINDS),
-  subject: z.string().describe("a fleet, `fleet/n`, a depot, a release, or git"),
+  subject: z.string().describe("A fleet, a rollout as `fleet/n`, a depot, a release, or `git`."),
   fleet: z.string().nullable(),
-  n: z.int().nullable().describe("the rollout, where it is one"),
+  n: z.int().nullable().describe("The rollout number, if the item concerns a rollout."),
   says: z.string(),
   since: timeOrNull,
   todo: z.string(),
 });
 
 export const overview = z.object({
-  at: time.describe("the server's clock: when this was so"),
-  needs: z.array(need).describe("what needs a person, the worst first; at most 200"),
+  at: time.describe("Server time at which the overview was computed."),
+  needs: z.array(need).describe("Items that need attention, most severe first. At most 200."),
   needsTotal: z.int(),
-  active: z
-    .array(rolloutSummary)
-    .describe("rollouts that have not ended, newest first, catch-ups left out; at most 200"),
+  active: z.array(rolloutSummary).describe("Unfinished rollouts, newest first, excluding catch-ups. At most 200."),
   activeTotal: z.int(),
   fleets: z.int(),
-  notices: z.int().describe("open ones"),
+  notices: z.int().describe("Number of open notices."),
   counts: system.shape.counts,
   git: system.shape.git,
 });
@@ -34,15 +32,19 @@ const found = z.object({
   kind: z.enum(FOUND_KINDS),
   id: z
     .string()
-    .describe("uid of an agent, `fleet/n` of a rollout, `distribution/version` of a release, else the name"),
+    .describe(
+      "The UID of an agent, `fleet/n` for a rollout, `distribution/version` for a release, otherwise the name.",
+    ),
   title: z.string(),
   detail: z.string(),
 });
 export const searchQuery = z.object({
   q: z.string().trim().min(1).max(200),
-  limit: z.coerce.number().int().min(1).max(50).default(8).describe("of each kind"),
+  limit: z.coerce.number().int().min(1).max(50).default(8).describe("Maximum results per kind."),
 });
 export const searchResult = z.object({
-  items: z.array(found).describe("by kind; within a kind the exact name first, then beginnings, then parts"),
-  more: z.array(z.enum(FOUND_KINDS)).describe("kinds of which there are more"),
+  items: z
+    .array(found)
+    .describe("Grouped by kind. Within a kind: exact matches, then prefix matches, then substring matches."),
+  more: z.array(z.enum(FOUND_KINDS)).describe("Kinds that have more results than the limit."),
 });

@@ -13,12 +13,14 @@ export const previewBody = z
       .min(1)
       .max(200)
       .optional()
-      .describe("branch, tag or commit of the repository; absent: the head of the branch that is followed"),
+      .describe("Branch, tag or commit. Defaults to the head of the tracked branch."),
     files: z
       .array(z.strictObject({ path: z.string().min(1).max(500), content: z.string() }))
       .max(MAX_FILES)
       .optional()
-      .describe("the files at and below gitops.path, named from there, in place of a revision: a working tree"),
+      .describe(
+        "A working tree to use instead of a revision: the files under `gitops.path`, with paths relative to it.",
+      ),
   })
   .nullish();
 
@@ -31,67 +33,80 @@ const wave = z.object({
   approval,
   bakeMs: z.int(),
   size: z.int(),
-  offline: z.int().describe("of those: not connected now"),
+  offline: z.int().describe("Hosts in this wave that are currently offline."),
   startsAt: timeOrNull,
   endsAt: timeOrNull,
-  hosts: z.array(z.object({ host: z.string(), hostName: z.string() })).describe("the first 1,000, in the plan's order"),
+  hosts: z
+    .array(z.object({ host: z.string(), hostName: z.string() }))
+    .describe("The first 1,000 hosts, in plan order."),
 });
 
 export const OUTCOMES = ["rollout", "supersedes", "waits", "held", "nothing"] as const;
 export const fleetPreview = z.object({
   fleet: z.string(),
-  version: z.string().nullable().describe("null: Git manages the configuration only"),
+  version: z.string().nullable().describe("Null if Git manages only the configuration."),
   policy: z.string(),
   outcome: z
     .enum(OUTCOMES)
     .describe(
-      "`rollout`: planned at once; `supersedes`, `waits`: after the active one; `held`: the change is not planned again; `nothing`",
+      "`rollout`: a rollout is planned immediately. `supersedes`: it replaces the active rollout. `waits`: " +
+        "it follows the active rollout. `held`: the fleet is blocked and the change is not planned again. " +
+        "`nothing`: no rollout.",
     ),
   because: z.string(),
   targets: z.int(),
-  up: z.int().describe("targets that get a newer version"),
-  down: z.int().describe("targets that get an older version"),
-  configs: z.int().describe("targets that get another configuration"),
+  up: z.int().describe("Targets that get a newer version."),
+  down: z.int().describe("Targets that get an older version."),
+  configs: z.int().describe("Targets whose configuration changes."),
   maxConcurrent: z.int(),
   waves: z.array(wave),
-  startsAt: timeOrNull.describe("under today's windows; null: nothing to do, or no window ever opens"),
-  endsAt: timeOrNull.describe("an estimate: approvals come at once, nobody is offline, nothing fails"),
+  startsAt: timeOrNull.describe(
+    "Start time under the current maintenance windows. Null if there is nothing to do or no window ever opens.",
+  ),
+  endsAt: timeOrNull.describe("Estimated end, assuming immediate approvals, no offline hosts and no failures."),
   window: windowShown,
-  withoutWayBack: z.int().describe("targets with no signed way back"),
-  withoutWayBackHosts: z.array(host.pick({ host: true, hostName: true })).describe("the first 1,000"),
+  withoutWayBack: z.int().describe("Targets that have no signed rollback target."),
+  withoutWayBackHosts: z.array(host.pick({ host: true, hostName: true })).describe("The first 1,000."),
   refused: z.int(),
-  refusedHosts: z.array(host).describe("targets that cannot be offered, with the code; the first 1,000"),
+  refusedHosts: z.array(host).describe("Targets that cannot receive an offer, with the error code. The first 1,000."),
   leftOut: z.int(),
-  leftOutHosts: z.array(host).describe("hosts that are not as Git wants them and stay so; the first 1,000"),
-  joiners: z.int().describe("hosts that join the last wave of the active rollout"),
-  catchUp: z.int().describe("hosts that catch up without a rollout"),
+  leftOutHosts: z
+    .array(host)
+    .describe("Hosts that are not in the desired state and are excluded from the plan. The first 1,000."),
+  joiners: z.int().describe("Hosts that join the last wave of the active rollout."),
+  catchUp: z.int().describe("Hosts that catch up without a rollout."),
   held: z
     .object({
-      n: z.int().nullable().describe("null: a version choice is dropped, and going down is not allowed"),
+      n: z
+        .int()
+        .nullable()
+        .describe("Null if the cause is a dropped version choice in a fleet that does not allow downgrades."),
       because: z.string(),
     })
     .nullable(),
   revoked: z
     .object({ at: z.string(), by: z.string(), reason: z.string() })
     .nullable()
-    .describe("the release was revoked: its rollout is held until somebody allows it again, so nothing has a time"),
+    .describe(
+      "Set if the release is revoked. The rollout then waits until the release is unrevoked, so no times are estimated.",
+    ),
 });
 
 export const planPreview = z.object({
-  revision: z.string().describe("what was asked for"),
-  commit: z.string().nullable().describe("null: files"),
-  valid: z.boolean().describe("false: it would not be applied, and nothing is planned"),
-  issues: z.array(issue).describe("the first 1,000"),
+  revision: z.string().describe("The requested revision."),
+  commit: z.string().nullable().describe("Null for a preview of files."),
+  valid: z.boolean().describe("If false, the revision would be rejected and nothing is planned."),
+  issues: z.array(issue).describe("The first 1,000."),
   agents: z.int(),
   unassigned: z.int(),
   fleets: z.array(fleetPreview),
   cancelled: z
     .array(z.object({ fleet: z.string(), n: z.int() }))
-    .describe("open rollouts of fleets that it does not have: they would be cancelled"),
+    .describe("Open rollouts that would be canceled because the revision removes their fleet."),
   dropped: z
     .array(
       z.object({ fleet: z.string(), version: z.string(), by: z.string(), reason: z.string(), because: z.string() }),
     )
-    .describe("version choices that it does not allow: they would end"),
+    .describe("Version choices that would be dropped because the revision does not allow them."),
 });
 export type PlanPreview = z.output<typeof planPreview>;

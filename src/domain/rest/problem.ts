@@ -2,11 +2,11 @@
 import { z } from "zod";
 
 export const problem = z.object({
-  type: z.string().describe("urn:myriarch:error:<code>"),
+  type: z.string().describe("`urn:myriarch:error:<code>`"),
   title: z.string(),
   status: z.int(),
-  code: z.string().describe("permanent; docs/reference/errors.md lists all"),
-  detail: z.string().describe("for people; may change"),
+  code: z.string().describe("Stable error code. docs/reference/errors.md lists all codes."),
+  detail: z.string().describe("Human-readable message. The wording may change."),
   instance: z.string(),
   requestId: z.string(),
   issues: z.array(z.object({ path: z.string(), message: z.string() })).optional(),

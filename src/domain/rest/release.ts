@@ -8,16 +8,16 @@ export const release = z.object({
   revoked: z
     .object({ at: z.string(), by: z.string(), reason: z.string() })
     .nullable()
-    .describe("it is offered to nobody, and is no way back"),
-  platforms: z.array(z.string()).describe("of its archives that were asked for"),
-  hosts: z.int().describe("collectors that report it"),
+    .describe("Set if the release is revoked. It is then offered to no host, not even for a rollback."),
+  platforms: z.array(z.string()).describe("Platforms for which an archive was requested."),
+  hosts: z.int().describe("Number of collectors that report this release."),
 });
 export const releaseList = z.object({ items: z.array(release) });
 export const releaseParams = z.object({
-  distribution: z.string().regex(/^[a-z0-9][a-z0-9._-]{0,63}$/, "is no distribution"),
+  distribution: z.string().regex(/^[a-z0-9][a-z0-9._-]{0,63}$/, "must be a distribution name, such as otelcol-contrib"),
   version: z
     .string()
-    .regex(/^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$/, "is no version")
+    .regex(/^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$/, "must be a version, such as 0.162.0")
     .transform((text) => text.replace(/^v/, "")),
 });
 export const revokeBody = z.strictObject({ reason: reason.optional() }).nullish();
@@ -25,7 +25,7 @@ export const releaseChange = z.object({
   distribution: z.string(),
   version: z.string(),
   changed: z.boolean(),
-  rollouts: z.array(z.string()).describe("that stopped, or go on: FLEET/N"),
+  rollouts: z.array(z.string()).describe("Rollouts that were paused or resumed, as `FLEET/N`."),
 });
 /** A DELETE often comes without a body; it then lacks the reason. */
 export const deleteBody = z.strictObject({ reason: reason.optional() }).nullish();
@@ -33,5 +33,5 @@ export const releaseDeleted = z.object({
   distribution: z.string(),
   version: z.string(),
   changed: z.boolean(),
-  archives: z.int().describe("that depots remove after their grace time"),
+  archives: z.int().describe("Number of archives that depots remove after their grace period."),
 });

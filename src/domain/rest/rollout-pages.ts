@@ -13,8 +13,9 @@ const index = z.int().nullable();
 const row = z
   .tuple([z.uuid(), z.string(), z.int().nullable(), z.int(), z.int(), index, index, z.int()])
   .describe(
-    "[id, host name, wave, phase, since, class, step, marks]: phase, class and step count into `phases`, `classes` and " +
-      "`steps`; since is in milliseconds since 1970; marks: 1 offline, 2 counts as a failure, 3 both",
+    "`[id, host name, wave, phase, since, class, step, marks]`. Phase, class and step are indexes into " +
+      "`phases`, `classes` and `steps`. Since is Unix time in milliseconds. Marks: 1 offline, 2 counts as a " +
+      "failure, 3 both.",
   );
 
 export const MARKS = { offline: 1, failure: 2 } as const;
@@ -23,20 +24,20 @@ export const shortRows = z.object({
   phases: z.array(z.enum(PHASES)),
   classes: z.array(z.enum(FAILURE_CLASSES)),
   steps: z.array(z.enum(STEPS)),
-  rows: z.array(row).describe("in the order of the plan"),
-  next: z.string().nullable().describe("cursor of the next page; null at the end"),
-  total: z.int().describe("targets of the rollout"),
-  matching: z.int().describe("of those that fit the filters"),
+  rows: z.array(row).describe("In plan order."),
+  next: z.string().nullable().describe("Cursor of the next page. Null on the last page."),
+  total: z.int().describe("Number of targets in the rollout."),
+  matching: z.int().describe("Number of targets that match the filters."),
   facets: z
     .object({
       phase: facet(z.enum(PHASES)),
-      wave: facet(z.int().nullable()).describe("null: in no wave yet"),
+      wave: facet(z.int().nullable()).describe("Null for targets not yet assigned to a wave."),
       class: facet(z.string()),
       step: facet(z.string()),
       offline: z.int(),
       failure: z.int(),
     })
-    .describe("how many rows each value has under the other filters"),
+    .describe("Number of rows per value, with the other filters applied."),
 });
 
 const waveFilter = z.union([
@@ -46,52 +47,54 @@ const waveFilter = z.union([
     .regex(/^\d{1,3}$/)
     .transform(Number),
 ]);
-const commas = "several with commas between them";
+const commas = "Comma-separated list.";
 export const shortQuery = z.object({
   phase: listOf(z.enum(PHASES), PHASES.length).optional().describe(commas),
-  wave: listOf(waveFilter, 100).optional().describe(`0-based, or none; ${commas}`),
+  wave: listOf(waveFilter, 100).optional().describe(`Zero-based wave numbers, or \`none\`. ${commas}`),
   class: listOf(z.enum(FAILURE_CLASSES), FAILURE_CLASSES.length).optional().describe(commas),
   step: listOf(z.enum(STEPS), STEPS.length).optional().describe(commas),
-  host: z.string().max(255).optional().describe("part of the host name"),
+  host: z.string().max(255).optional().describe("Substring of the host name."),
   offline: flag.optional(),
-  failure: flag.optional().describe("true: what `…/failures` counts"),
-  group: z.string().max(64).optional().describe("key of a group of `…/failures`, or rest"),
+  failure: flag.optional().describe("Set to true for only the targets that `…/failures` counts."),
+  group: z.string().max(64).optional().describe("The key of a group from `…/failures`, or `rest`."),
   cursor: ordCursor.optional(),
   limit: z.coerce.number().int().min(1).max(20_000).default(20_000),
 });
 
 const failureGroup = z.object({
-  key: z.string().describe("the filter `group` of `…/rows` finds its targets"),
+  key: z.string().describe("Pass this as the `group` filter of `…/rows` to list the group's targets."),
   class: z.enum(FAILURE_CLASSES).nullable(),
   code: z.string().nullable(),
-  message: z.string().describe("without what differs from host to host"),
-  example: z.string().describe("as one host said it"),
-  steps: z.array(z.string()).describe("where they failed"),
+  message: z.string().describe("The error message without host-specific details."),
+  example: z.string().describe("The full message from one host."),
+  steps: z.array(z.string()).describe("The steps at which the targets failed."),
   count: z.int(),
-  rolledBack: z.int().describe("of those: taken back by the host itself"),
-  regressed: z.int().describe("of those: ill after they had succeeded"),
+  rolledBack: z.int().describe("Targets in this group whose host rolled back automatically."),
+  regressed: z.int().describe("Targets in this group that became unhealthy after succeeding."),
   waves: z.array(z.int()),
   first: time,
   last: time,
-  sample: z.array(z.object({ id: z.uuid(), host: z.string() })).describe("the first, at most 20"),
-  todo: z.string().nullable().describe("what an operator can do about it"),
+  sample: z.array(z.object({ id: z.uuid(), host: z.string() })).describe("The first 20 hosts."),
+  todo: z.string().nullable().describe("Suggested action for an operator."),
 });
 export const failures = z.object({
-  count: z.int().describe("of all; groups and rest add up to it"),
-  groups: z.array(failureGroup).describe(`the largest first, at most ${MAX_GROUPS}`),
-  rest: z.object({ groups: z.int(), count: z.int() }).nullable().describe("what the groups do not name"),
+  count: z.int().describe("Total number of failures: the sum of `groups` and `rest`."),
+  groups: z.array(failureGroup).describe(`Largest first. At most ${MAX_GROUPS}.`),
+  rest: z.object({ groups: z.int(), count: z.int() }).nullable().describe("Failures that are not in `groups`."),
 });
 
 const logRow = z.object({
   at: time,
   kind: z.enum(LOG_KINDS),
-  says: z.string().describe("one sentence"),
+  says: z.string().describe("The entry as one sentence."),
   by: z.string().nullable(),
-  data: z.record(z.string(), z.unknown()).describe("the same in parts"),
+  data: z.record(z.string(), z.unknown()).describe("The entry as structured data."),
 });
 export const rolloutLog = z.object({ items: z.array(logRow), next: z.string().nullable() });
 export const logQuery = z.object({
-  kinds: listOf(z.enum(LOG_KINDS), LOG_KINDS.length).optional().describe(`without it all but host; ${commas}`),
+  kinds: listOf(z.enum(LOG_KINDS), LOG_KINDS.length)
+    .optional()
+    .describe(`Defaults to every kind except \`host\`. ${commas}`),
   cursor: opaqueCursor.optional(),
   limit: z.coerce.number().int().min(1).max(500).default(100),
 });

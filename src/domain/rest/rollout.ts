@@ -26,33 +26,38 @@ export type ControlName = (typeof CONTROL_NAMES)[number];
 const phase = z.enum(PHASES);
 /** An object with each phase by name, so that clients know that every one is there. */
 const perPhase = Object.fromEntries(PHASES.map((it) => [it, z.int()])) as Record<(typeof PHASES)[number], z.ZodInt>;
-const counts = z.object(perPhase).describe("targets per phase of their current attempt");
+const counts = z.object(perPhase).describe("Number of targets per phase of their current attempt.");
 const approval = z.enum(["none", "required", "two_person"]);
 const hold = z.object({ at: z.string(), by: z.string(), reason: z.string() });
 
 export const rolloutSummary = z.object({
   fleet: z.string(),
-  n: z.int().describe("0 is the fleet's standing catch-up"),
+  n: z.int().describe("Rollout number. 0 is the fleet's permanent catch-up."),
   kind: z.enum(["change", "catch_up"]),
   commit: z.string(),
   distribution: z.string().nullable(),
-  version: z.string().nullable().describe("null: only the configuration changes"),
-  rev: z.int().describe("grows with each change; events name it, and older ones say nothing new"),
+  version: z.string().nullable().describe("Null if only the configuration changes."),
+  rev: z.int().describe("Increases with every change. Events carry the same number, so clients can ignore older ones."),
   state: z.enum(ROLLOUT_STATES),
-  since: time.describe("when it came into this state"),
-  reason: z.string().describe("one sentence: why this state"),
-  by: z.string().nullable().describe("who or what paused or ended it; null: it went by itself"),
-  waitsFor: z.enum(WAITS_FOR).describe("`time`: a window or a bake, nobody needs to act"),
+  since: time.describe("When the rollout entered this state."),
+  reason: z.string().describe("One sentence that explains the state."),
+  by: z
+    .string()
+    .nullable()
+    .describe("Who or what paused or ended the rollout. Null if the state changed automatically."),
+  waitsFor: z
+    .enum(WAITS_FOR)
+    .describe("What the rollout is waiting for. `time`: a maintenance window or bake time; no action is needed."),
   next: z
     .object({ what: z.string(), at: timeOrNull })
     .nullable()
-    .describe("what happens by itself next, or whom it waits for"),
-  holds: z.partialRecord(z.enum(HOLDS), hold).describe("why no new offers are opened"),
+    .describe("The next automatic step, or the action that the rollout is waiting for."),
+  holds: z.partialRecord(z.enum(HOLDS), hold).describe("The reasons why no new offers are made."),
   ending: z.enum(["abort", "supersede", "rollback"]).nullable(),
-  endedBy: hold.nullable().describe("who asked for abort or rollback, or what ended it, and why"),
-  chosen: hold.nullable().describe("who chose its version by hand, and why; null: a commit caused it"),
-  run: z.int().describe("grows when retry or rollback reopens a finished rollout"),
-  wave: z.int().nullable().describe("the current wave, 0-based"),
+  endedBy: hold.nullable().describe("Who or what aborted, rolled back or ended the rollout, and why."),
+  chosen: hold.nullable().describe("Who chose the version, and why. Null if a commit caused the rollout."),
+  run: z.int().describe("Increases when a retry or rollback reopens a finished rollout."),
+  wave: z.int().nullable().describe("The current wave, zero-based."),
   waveName: z.string().nullable(),
   waveCount: z.int(),
   total: z.int(),
@@ -65,11 +70,13 @@ export const rolloutSummary = z.object({
 });
 
 const numbers = {
-  offline: z.int().describe("pending, and the host is not connected"),
-  failures: z.int().describe("targets that failed, were taken back or regressed, as `…/failures` groups them"),
-  counted: z.int().describe("of those that the threshold counts: since somebody resumed last"),
-  regressed: z.int().describe("of the failures: ill after they had succeeded; their phase stays"),
-  back: z.int().describe("of those that succeeded: on the way back, so at what they had before"),
+  offline: z.int().describe("Pending targets whose host is offline."),
+  failures: z.int().describe("Targets that failed, were reverted or regressed. `…/failures` groups them."),
+  counted: z.int().describe("Failures that count toward the threshold: those since the last resume."),
+  regressed: z
+    .int()
+    .describe("Failures in which a target became unhealthy after succeeding. Its phase does not change."),
+  back: z.int().describe("Succeeded targets whose attempt was a rollback, so they are in their previous state."),
 };
 
 const wave = z.object({
@@ -79,36 +86,38 @@ const wave = z.object({
   approvals: z.array(z.object({ principal: z.string(), at: z.string(), reason: z.string() })),
   bakeMs: z.int(),
   state: z.enum(["pending", "skipped", "waiting_approval", "running", "baking", "ended", "cancelled"]),
-  size: z.int().nullable().describe("counted when the wave starts; null before"),
-  expected: z.int().describe("targets that it has, or would take if it began now"),
-  askedAt: timeOrNull.describe("an approval is waited for since"),
-  approvalUntil: timeOrNull.describe("when it pauses if nobody approves; null: it waits on"),
+  size: z.int().nullable().describe("Number of targets, fixed when the wave starts. Null until then."),
+  expected: z.int().describe("Number of targets that the wave has, or would have if it started now."),
+  askedAt: timeOrNull.describe("When approval was requested."),
+  approvalUntil: timeOrNull.describe(
+    "When the rollout pauses if the wave is not approved. Null if there is no timeout.",
+  ),
   bakeUntil: timeOrNull,
   startedAt: timeOrNull,
   finishedAt: timeOrNull,
   counts,
   ...numbers,
-  allowed: z.int().nullable().describe("failures that its threshold allows; null: it has none"),
+  allowed: z.int().nullable().describe("Failures that the wave's threshold allows. Null if it has no threshold."),
 });
 
 const controlButton = z.object({
   name: z.enum(CONTROL_NAMES),
   allowed: z.boolean(),
   code: z.string().nullable(),
-  reason: z.string().nullable().describe("why it is not possible now"),
+  reason: z.string().nullable().describe("Why the control is not available now."),
   needsReason: z.boolean(),
-  effect: z.string().describe("what it would do now, in numbers, then the rule"),
+  effect: z.string().describe("What the control would do now: the affected hosts, then the general rule."),
   hosts: z
     .object({ notBegun: z.int(), inFlight: z.int(), done: z.int(), noWayBack: z.int() })
-    .describe("targets by how far they are; `noWayBack`: updated ones that a rollback could not bring back"),
+    .describe("Targets by progress. `noWayBack`: updated targets that cannot be rolled back."),
 });
 
 const group = z.object({
   kind: z.enum(GROUP_KINDS),
-  cause: z.string().describe("a class of failure or a code"),
+  cause: z.string().describe("A failure class or an error code."),
   says: z.string(),
   count: z.int(),
-  hosts: z.array(z.string()).describe("the first 20, in the order of the plan"),
+  hosts: z.array(z.string()).describe("The first 20 hosts, in plan order."),
   todo: z.string().nullable(),
 });
 
@@ -117,31 +126,33 @@ export const rolloutDetail = rolloutSummary.extend({
   healthWaitMs: z.int(),
   onThreshold: z.enum(["pause", "abort", "rollback"]),
   window: windowShown,
-  freezes: z.array(freeze).describe("the active freezes that stop its new offers"),
+  freezes: z.array(freeze).describe("Active freezes that stop this rollout's new offers."),
   ...numbers,
-  allowed: z.int().nullable().describe("failures that the threshold of the rollout allows; null: it has none"),
-  maxConcurrent: z.int().describe("targets of the fleet that may be in flight at once"),
+  allowed: z.int().nullable().describe("Failures that the rollout's threshold allows. Null if it has no threshold."),
+  maxConcurrent: z.int().describe("Maximum number of the fleet's targets that can be in progress at once."),
   from: z
     .array(z.object({ version: z.string().nullable(), hosts: z.int() }))
-    .describe("versions that its targets ran before, the most frequent first, at most 10"),
+    .describe("Versions that the targets ran before, most frequent first. At most 10."),
   origin: z
     .object({ author: z.string(), subject: z.string() })
     .nullable()
-    .describe("of its commit; null: the commit is not kept any more"),
-  inFlight: z.int().describe("from offered to the end of the health wait"),
-  inFlightUntil: timeOrNull.describe("when the last of those ends at the latest; null: none, or not known"),
+    .describe("Author and subject of the commit. Null if the commit is no longer retained."),
+  inFlight: z.int().describe("Targets in progress, from the offer to the end of the health wait."),
+  inFlightUntil: timeOrNull.describe(
+    "The latest deadline of the targets in progress. Null if there are none or it is unknown.",
+  ),
   waves: z.array(wave),
   controls: z.array(controlButton),
-  groups: z.array(group).describe("targets that did not arrive, by cause, the worst first"),
+  groups: z.array(group).describe("Targets that did not reach the desired state, grouped by cause, most severe first."),
   noWayBack: z
     .array(z.object({ code: z.string(), count: z.int(), hosts: z.array(z.string()) }))
-    .describe("targets that rollback could not bring back, by the code that says why"),
+    .describe("Targets that cannot be rolled back, grouped by error code."),
 });
 
 const step = z.object({
   step: z.enum(STEPS),
   status: z.enum(["running", "done", "failed", "skipped"]),
-  startNanos: z.string().describe("nanoseconds since 1970"),
+  startNanos: z.string().describe("Unix time in nanoseconds."),
   statusNanos: z.string(),
   error: z.string(),
 });
@@ -163,29 +174,29 @@ export const attempt = z.object({
 const next = z
   .object({ what: z.string(), at: timeOrNull })
   .nullable()
-  .describe("what happens next by itself, and when if that is known; null: nothing does");
+  .describe("The next automatic step and its time, if known. Null if none is pending.");
 export const target = z.object({
-  host: z.string().describe("UID of the collector"),
+  host: z.string().describe("Collector UID."),
   hostName: z.string(),
-  ord: z.int().describe("place in the plan's order"),
+  ord: z.int().describe("Position in the plan."),
   wave: z.int().nullable(),
   fromVersion: z.string().nullable(),
   toVersion: z.string().nullable(),
   fromConfig: z.string().nullable(),
   toConfig: z.string().nullable(),
-  wayBack: z.string().describe("`yes`, or the code that says why there is none"),
+  wayBack: z.string().describe("`yes` if the target can be rolled back, otherwise the code of the reason."),
   connected: z.boolean(),
-  runs: z.string().describe("version that the collector itself reports"),
+  runs: z.string().describe("The version that the collector reports."),
   phase,
   since: time,
-  why: z.string().describe("what this phase waits for, or why it ended so"),
+  why: z.string().describe("What this phase is waiting for, or why the attempt ended this way."),
   next,
   waitsFor: z.enum(["host", "person", "server", "nobody"]),
-  todo: z.string().nullable().describe("what an operator can do about it; null: nothing is needed"),
+  todo: z.string().nullable().describe("Suggested action for an operator. Null if none is needed."),
   attempts: z.array(attempt),
 });
 const offer = z.object({
-  attempt: z.int().nullable().describe("null: a withdrawal, which belongs to no attempt"),
+  attempt: z.int().nullable().describe("Null for a withdrawal, which belongs to no attempt."),
   kind: z.enum(["package", "config", "withdraw"]),
   direction: z.enum(["forward", "back", "take_back", "withdraw"]),
   version: z.string().nullable(),
@@ -196,18 +207,18 @@ const offer = z.object({
   closeReason: z.string().nullable(),
 });
 export const targetDetail = target.extend({
-  offers: z.array(offer).describe("all that were made to it, oldest first"),
+  offers: z.array(offer).describe("All offers made to the target, oldest first."),
 });
 
 export const rolloutPage = page(rolloutSummary);
 export const targetPage = page(target);
 export const rolloutParams = z.object({ fleet: dnsName, n: z.coerce.number().int().min(0).max(1_000_000_000) });
 export const targetParams = rolloutParams.extend({
-  host: z.string().min(1).max(255).describe("UID of the collector, or its host name"),
+  host: z.string().min(1).max(255).describe("Collector UID or host name."),
 });
 export const rolloutQuery = pageQuery.extend({
   fleet: dnsName.optional(),
-  state: listOf(z.enum(ROLLOUT_STATES), ROLLOUT_STATES.length).optional().describe("several with commas between them"),
+  state: listOf(z.enum(ROLLOUT_STATES), ROLLOUT_STATES.length).optional().describe("Comma-separated list."),
   kind: z.enum(["change", "catch_up"]).optional(),
   cursor: opaqueCursor.optional(),
   limit: z.coerce.number().int().min(1).max(200).default(50),
@@ -216,17 +227,22 @@ export const targetQuery = pageQuery.extend({
   phase: phase.optional(),
   wave: z.coerce.number().int().min(0).max(1_000).optional(),
   host: z.uuid().optional(),
-  hosts: uuidList.optional().describe("UIDs with commas between them, at most 200: the rows that a page shows"),
+  hosts: uuidList.optional().describe("Comma-separated collector UIDs. At most 200."),
   cursor: ordCursor.optional(),
   limit: z.coerce.number().int().min(1).max(1_000).default(200),
 });
 export const controlBody = z
   .strictObject({ reason: reason.optional(), wave: z.string().min(1).max(63).optional() })
   .nullish()
-  .describe("reason is required for abort, rollback, and resume after a threshold or a wave without a healthy host");
+  .describe(
+    "`reason` is required for abort and rollback, and for resume after a failure threshold or a wave without a healthy host.",
+  );
 export const controlAnswer = z.object({
   changed: z.boolean(),
   state: z.string(),
   message: z.string(),
-  pending: z.literal(true).optional().describe("the hold stands; the workflow follows when it can"),
+  pending: z
+    .literal(true)
+    .optional()
+    .describe("Set if new offers are already stopped but the workflow has not yet processed the control."),
 });

@@ -9,8 +9,10 @@ export const me = z.object({
   via: z.enum(["token", "session"]),
   may: z
     .record(z.string(), z.object({ allowed: z.boolean(), need: z.enum(ROLES), reason: z.string().nullable() }))
-    .describe("each call that changes something, as `POST /depots`: whether this role may, and else why not"),
-  now: time.describe("the server's clock"),
+    .describe(
+      "For each endpoint that makes changes, such as `POST /depots`: whether this role may call it, and if not, why.",
+    ),
+  now: time.describe("Current server time."),
 });
 
 export const system = z.object({
@@ -27,13 +29,13 @@ export const system = z.object({
         draining: z
           .object({
             since: time,
-            until: time.describe("when it ends at the latest"),
-            archives: z.int().describe("that depots lack"),
+            until: time.describe("Deadline of the drain."),
+            archives: z.int().describe("Staged archives that still need to be replicated to depots."),
           })
           .nullable(),
       }),
     )
-    .describe("worker processes that live"),
+    .describe("Running worker processes."),
   counts: z.object({
     collectors: z.int(),
     updaters: z.int(),
@@ -44,8 +46,8 @@ export const system = z.object({
   }),
   git: z.object({
     state: z.enum(["never", "ok", "error"]),
-    seenCommit: z.string().nullable().describe("head of the branch at the last fetch"),
-    appliedCommit: z.string().nullable().describe("the commit in force"),
+    seenCommit: z.string().nullable().describe("Head of the branch at the last fetch."),
+    appliedCommit: z.string().nullable().describe("The applied commit."),
     appliedAt: timeOrNull,
     checkedAt: timeOrNull,
     error: z.object({ code: z.string(), message: z.string() }).nullable(),
@@ -54,11 +56,15 @@ export const system = z.object({
 
 export const ready = z.object({
   ready: z.boolean(),
-  degraded: z.boolean().describe("Temporal is away: pause and abort still hold, other controls wait"),
+  degraded: z
+    .boolean()
+    .describe("True if Temporal is unavailable. Pause and abort still take effect; other controls do not."),
   database: z.boolean(),
   temporal: z.boolean(),
   draining: z
     .int()
     .nullable()
-    .describe("workers that were told to end and wait until what they have staged is replicated; null: not known"),
+    .describe(
+      "Workers that are shutting down and waiting for their staged archives to be replicated. Null if unknown.",
+    ),
 });

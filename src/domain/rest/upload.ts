@@ -14,8 +14,8 @@ export const uploadBody = z.strictObject({
       z.strictObject({
         fileName,
         sizeBytes: z.int().min(1),
-        checksum: z.string().max(4_096).describe("the text of the file with .sha256"),
-        bundle: z.string().max(MAX_BUNDLE_CHARS).describe("the text of the file with .sigstore.json"),
+        checksum: z.string().max(4_096).describe("Content of the `.sha256` file."),
+        bundle: z.string().max(MAX_BUNDLE_CHARS).describe("Content of the `.sigstore.json` file."),
       }),
     )
     .min(1)
@@ -24,8 +24,8 @@ export const uploadBody = z.strictObject({
 export const uploadFile = z.object({
   fileName: z.string(),
   sizeBytes: z.number(),
-  received: z.number().describe("bytes that are here: send what follows them"),
-  staged: z.boolean().describe("whole, its digest is right, and it is durable"),
+  received: z.number().describe("Bytes received so far. Resume from this offset."),
+  staged: z.boolean().describe("True once the file is complete, matches its checksum and is stored durably."),
 });
 export const upload = z.object({
   id: z.string(),
@@ -33,7 +33,7 @@ export const upload = z.object({
   version: z.string(),
   files: z.array(uploadFile),
 });
-export const uploadParams = z.object({ id: z.string().regex(/^[0-9a-f]{32}$/, "is no upload") });
+export const uploadParams = z.object({ id: z.string().regex(/^[0-9a-f]{32}$/, "must be an upload ID") });
 export const pieceParams = uploadParams.extend({ file: fileName });
 export const pieceQuery = z.object({ offset: z.coerce.number().int().min(0) });
 export const uploaded = z.object({
@@ -41,6 +41,6 @@ export const uploaded = z.object({
   version: z.string(),
   changed: z
     .boolean()
-    .describe("false: everything was known and wanted already; its bytes feed replication all the same"),
+    .describe("False if the release was already known and desired. The uploaded files are still used for replication."),
   artifacts: z.array(z.uuid()),
 });

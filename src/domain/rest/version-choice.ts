@@ -3,64 +3,75 @@ import { z } from "zod";
 import { dnsName, reason, time } from "./common.ts";
 
 export const frame = z.object({
-  range: z.string().nullable().describe("npm syntax, no pre-releases; null: `list` says it"),
+  range: z.string().nullable().describe("Allowed range in npm syntax, excluding pre-releases. Null if `list` is used."),
   list: z.array(z.string()).nullable(),
-  default: z.string().describe("what the fleet runs while nobody has chosen"),
+  default: z.string().describe("The desired version while no choice has been made."),
 });
 const chosen = z.object({
   version: z.string(),
   by: z.string(),
   at: time,
   reason: z.string(),
-  defaultThen: z.string().describe("Git's default when it was chosen; the choice outlives a change of it"),
+  defaultThen: z
+    .string()
+    .describe("The default in Git when the choice was made. The choice stays if that default changes."),
 });
 export const versionChoice = z.object({
-  frame: frame.nullable().describe("null: Git sets the version itself, or gives none"),
-  chosen: chosen.nullable().describe("set by a person, not by Git; null: Git's version counts"),
+  frame: frame.nullable().describe("The versions that Git allows. Null if Git sets a fixed version or none."),
+  chosen: chosen.nullable().describe("The version chosen by a user. Null if the version in Git applies."),
   dropped: z
     .object({
       version: z.string(),
       by: z.string(),
       at: time,
       reason: z.string(),
-      because: z.string().describe("what Git says instead"),
+      because: z.string().describe("Why Git no longer allows the choice."),
       commit: z.string(),
       droppedAt: time,
-      chosenFor: z.string().describe("the fleet that it was made for; another name after a rename"),
+      chosenFor: z
+        .string()
+        .describe("The fleet for which the choice was made. Differs from the current name after a rename."),
     })
     .nullable()
-    .describe("the last choice, if Git dropped it and nobody has chosen since"),
+    .describe("The last choice, if a commit dropped it and no new choice has been made."),
 });
 
 export const choiceParams = z.object({ name: dnsName });
 export const chooseBody = z.strictObject({
   version: z
     .string()
-    .regex(/^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$/, "is no version: write it like 0.162.0")
+    .regex(/^v?\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$/, "must be a version, such as 0.162.0")
     .transform((text) => text.replace(/^v/, "")),
-  reason: reason.optional().describe("required"),
+  reason: reason.optional().describe("Required."),
 });
 /** A DELETE often comes without a body; it then lacks the reason. */
-export const unchooseBody = z.strictObject({ reason: reason.optional() }).nullish().describe("reason is required");
+export const unchooseBody = z.strictObject({ reason: reason.optional() }).nullish().describe("`reason` is required.");
 export const choiceChange = z.object({
   fleet: z.string(),
   changed: z.boolean(),
-  version: z.string().describe("what the fleet should run now"),
-  gitVersion: z.string().describe("what it would run without a choice"),
+  version: z.string().describe("The fleet's desired version after this request."),
+  gitVersion: z.string().describe("The version that applies without a choice."),
   choice: chosen.nullable(),
-  woken: z.boolean().describe("false: the planner was not reached, and sees it when Temporal answers again"),
+  woken: z
+    .boolean()
+    .describe("False if the planner could not be notified. It picks up the change when Temporal is available again."),
 });
 
 export const choosable = z.object({
   version: z.string(),
   isDefault: z.boolean(),
   isChosen: z.boolean(),
-  platforms: z.array(z.string()).describe("whose archives are verified and kept; others are fetched when needed"),
-  hosts: z.int().describe("collectors of the fleet that report it"),
-  revoked: z.object({ at: z.string(), by: z.string(), reason: z.string() }).nullable().describe("cannot be chosen"),
+  platforms: z.array(z.string()).describe("Platforms with a verified, stored archive. Others are fetched on demand."),
+  hosts: z.int().describe("Number of the fleet's collectors that report this version."),
+  revoked: z
+    .object({ at: z.string(), by: z.string(), reason: z.string() })
+    .nullable()
+    .describe("Set if the version is revoked and cannot be chosen."),
 });
 export const choosableList = versionChoice.extend({
   fleet: z.string(),
-  says: z.string().describe("one sentence: what may be chosen"),
-  items: z.array(choosable).describe("newest first; a range also allows versions that the server has not heard of"),
+  says: z.string().describe("One sentence that describes the allowed versions."),
+  items: z
+    .array(choosable)
+    .describe("Known versions, newest first. A range also allows versions that the server has not seen yet."),
 });

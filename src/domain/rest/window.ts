@@ -4,18 +4,22 @@ import { timeOrNull } from "./common.ts";
 
 export const windowShown = z
   .object({
-    open: z.boolean().describe("the window lets a host begin now; a freeze can still stop it"),
-    opensAt: timeOrNull.describe("when the next host may begin; null: now, or no window is long enough"),
-    closesAt: timeOrNull.describe("when that window closes"),
-    says: z.string().describe("both by the clock of the policy's zone"),
+    open: z.boolean().describe("True if the window allows a host to start now. A freeze can still prevent it."),
+    opensAt: timeOrNull.describe(
+      "When the next host can start. Null if it can start now, or if no window is long enough.",
+    ),
+    closesAt: timeOrNull.describe("When that window closes."),
+    says: z.string().describe("The opening and closing times in the policy's time zone."),
     shift: z
       .string()
       .nullable()
-      .describe("what a change of the clock (daylight saving) makes of this window or of one before it; null: nothing"),
+      .describe("How a daylight saving change affects this window or an earlier one. Null if it has no effect."),
     hostTakesMs: z
       .int()
       .nullable()
-      .describe("with `finishInWindow`: how long a host is expected to take; it begins only if that fits"),
+      .describe(
+        "With `finishInWindow`: the expected duration per host. A host starts only if it can finish in the window.",
+      ),
   })
   .nullable()
-  .describe("null: hosts may begin at any time, or nothing is to begin");
+  .describe("The maintenance window. Null if hosts can start at any time or no host is left to start.");

@@ -37,12 +37,14 @@ export function judgeSignIn(claims: Claims, rules: SignInRules): SignInVerdict {
 }
 
 function refusedName(name: string, claims: Claims, { nameClaim }: SignInRules): string | undefined {
-  if (name === "") return `the provider names no ${nameClaim}; give the client its scope, or set auth.oidc.nameClaim`;
+  if (name === "")
+    return `the identity provider returned no ${nameClaim} claim; add its scope to the client, or set auth.oidc.nameClaim`;
   // oxlint-disable-next-line no-control-regex -- what is looked for
   if (name.length > MAX_NAME_CHARS || /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2066-\u2069]/.test(name))
-    return `the ${nameClaim} is longer than ${MAX_NAME_CHARS} characters or has some that do not print`;
+    return `the ${nameClaim} claim is longer than ${MAX_NAME_CHARS} characters or contains unprintable characters`;
   if (RESERVED.has(name.toLowerCase())) return `${name} is reserved`;
-  if (nameClaim === "email" && claims["email_verified"] === false) return "the provider has not verified the address";
+  if (nameClaim === "email" && claims["email_verified"] === false)
+    return "the identity provider has not verified the email address";
   return undefined;
 }
 

@@ -58,7 +58,7 @@ async function drain(
         const job = given.shift();
         resolve(job === undefined ? undefined : { job, reason });
       };
-      const over = (): void => giveUp(`the file takes longer than ${limits.fileMs / 1000} s`);
+      const over = (): void => giveUp(`parsing the file took longer than ${limits.fileMs / 1000} s`);
       worker.on("message", (message: ReadMessage) => {
         const job = message.kind === "reading" ? given.shift() : undefined;
         if (message.kind === "reading" && job !== undefined) readings.set(job.index, message.reading);
@@ -69,10 +69,10 @@ async function drain(
       });
       worker.on("error", (error: NodeJS.ErrnoException) => {
         if (error.code === "ERR_WORKER_OUT_OF_MEMORY" && given.length > 0)
-          giveUp(`the file needs more than ${limits.heapMb} MiB of memory`);
+          giveUp(`parsing the file needs more than ${limits.heapMb} MiB of memory`);
         else reject(error);
       });
-      worker.on("exit", (code) => reject(new Error(`a reading thread ended with ${code}`)));
+      worker.on("exit", (code) => reject(new Error(`a file reader thread exited with code ${code}`)));
     });
   } finally {
     endWatch();

@@ -112,7 +112,7 @@ function judgeIn(worker: Worker, task: JudgeTask, budget: Budget, signal: AbortS
       const issues = [fileIssue("time_budget_exceeded", file, message)];
       resolve({ verdict: { issues, objects: [], samples: [] }, survived: false });
     };
-    const over = (what: string, ms: number) => () => giveUp(`the ${what} takes longer than ${ms / 1000} s`);
+    const over = (what: string, ms: number) => () => giveUp(`validating the ${what} took longer than ${ms / 1000} s`);
     revisionTimer = setTimeout(over("revision", budget.revisionMs), budget.revisionMs);
     const onMessage = (message: JudgeMessage): void => {
       endWatch();
@@ -122,10 +122,10 @@ function judgeIn(worker: Worker, task: JudgeTask, budget: Budget, signal: AbortS
       return undefined;
     };
     const onError = (error: NodeJS.ErrnoException): void => {
-      if (error.code === "ERR_WORKER_OUT_OF_MEMORY") giveUp("the revision needs too much memory");
+      if (error.code === "ERR_WORKER_OUT_OF_MEMORY") giveUp("validating the revision needs too much memory");
       else reject(error);
     };
-    const onExit = (code: number): void => reject(new Error(`the validation thread ended with ${code}`));
+    const onExit = (code: number): void => reject(new Error(`the validation thread exited with code ${code}`));
     worker.on("message", onMessage).on("error", onError).on("exit", onExit);
     done.signal.addEventListener("abort", () => {
       worker.off("message", onMessage).off("error", onError).off("exit", onExit);

@@ -118,7 +118,7 @@ const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "host
     'sentAt', o.sent_at) end as offer,
   p.phase, p.since as "phaseSince",
   case when a.kind = 'collector' then coalesce(u.link, 'none') else a.link end as link,
-  case when a.kind = 'collector' then coalesce(u.link_reason, 'no updater names this collector') else a.link_reason end
+  case when a.kind = 'collector' then coalesce(u.link_reason, 'no updater has reported for this collector') else a.link_reason end
     as "linkReason",
   case when a.kind = 'collector' then u.uid else a.collector_uid end as "linkUid"`;
 const FROM = `${PLANNED}

@@ -23,7 +23,7 @@ export async function deleteAgent(
   if (flight?.isAlive === true && !force) return { hostName: found.hostName, outcome: "in_flight" };
   // A collector that is still there goes on with an attempt that does not depend on this updater.
   if (flight !== undefined && host !== uid && (flight.isRecipient || !flight.isAlive))
-    await endAttemptInFlight(tx, host, "its updater was deleted", now);
+    await endAttemptInFlight(tx, host, "the host's updater was deleted", now);
   await endTargetsOf(tx, [uid], "the agent was deleted", now);
   const row = await readName(tx, uid, "for update");
   if (row === undefined) return undefined;
@@ -75,7 +75,7 @@ export async function forgetAway(db: Db, before: Date, limit: number, now: Date 
   );
   if (rows.length === 0) return 0;
   const uids = rows.map(({ uid }) => uid);
-  await endTargetsOf(db, uids, "the agent was not heard for agents.forgetAfter and is forgotten", now);
+  await endTargetsOf(db, uids, "the agent was deleted after being offline for longer than agents.forgetAfter", now);
   const { rowCount } = await db.query(
     `delete from agents where uid in (
        select a.uid from agents a where a.uid = any($2::uuid[]) and ${AWAY} for update skip locked)`,

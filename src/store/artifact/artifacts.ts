@@ -87,7 +87,7 @@ export async function openArtifact(
     [ref.distribution, ref.version, ref.os, ref.arch, file.fileName, file.sourceUrl],
   );
   const row = await artifactById(db, opened.rows[0]?.id ?? "");
-  if (row === undefined) throw new Error("an artifact row vanished while it was opened");
+  if (row === undefined) throw new Error("the artifact row was deleted while it was being opened");
   return row;
 }
 
@@ -216,7 +216,7 @@ function finalCause(row: ArtifactRow | undefined): Readiness["failed"] {
   if (row === undefined) return undefined;
   if (row.revokedReason !== null) return { code: "artifact_revoked", message: `revoked: ${row.revokedReason}` };
   if (row.state !== "failed") return undefined;
-  return { code: row.errorCode ?? "internal", message: row.errorMessage ?? "the artifact cannot be had" };
+  return { code: row.errorCode ?? "internal", message: row.errorMessage ?? "the artifact is unavailable" };
 }
 
 /** Whether a node that answers, or a staging, has the bytes. */

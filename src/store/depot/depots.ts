@@ -72,7 +72,7 @@ export async function readGeneration(db: Db): Promise<{ epoch: string; generatio
   const { rows } = await db.query<{ epoch: string; generation: number }>(
     "select i.epoch, c.generation::float8 as generation from installation i cross join artifact_config c",
   );
-  if (rows[0] === undefined) throw new Error("the installation has no row");
+  if (rows[0] === undefined) throw new Error("the installation row is missing");
   return rows[0];
 }
 
@@ -87,7 +87,7 @@ export async function readWantedSet(db: Db): Promise<WantedSet> {
      group by i.epoch, c.generation`,
   );
   const row = rows[0];
-  if (row === undefined) throw new Error("the installation has no row");
+  if (row === undefined) throw new Error("the installation row is missing");
   return row;
 }
 
@@ -321,7 +321,7 @@ export async function closeExecution(
      from replication_work where execution = $1`,
     [id],
   );
-  if (rows[0] === undefined) throw new Error("an aggregate has one row");
+  if (rows[0] === undefined) throw new Error("an aggregate query returned no row");
   const result = { ...rows[0], ...extra };
   await db.query(
     "update replication_executions set state = $2, finished_at = now(), result = $3 where id = $1 and state = 'running'",
@@ -366,7 +366,7 @@ export async function plannedNodes(
 /** Ends what one host was still to put as failed. */
 export async function failPuts(db: Db, execution: string, holder: string): Promise<void> {
   const ended = await db.query<{ sha256: string }>(
-    `update replication_work set state = 'failed', error_code = 'internal', error_message = 'its activity did not come back'
+    `update replication_work set state = 'failed', error_code = 'internal', error_message = 'the transfer activity ended without a result'
      where execution = $1 and source = $2 and kind = 'put' and state = 'pending' returning encode(sha256, 'hex') as sha256`,
     [execution, holder],
   );
@@ -376,7 +376,7 @@ export async function failPuts(db: Db, execution: string, holder: string): Promi
 /** Ends pending work of a node as failed. */
 export async function failPending(db: Db, execution: string, nodeId: string, kind: WorkRow["kind"]): Promise<void> {
   const ended = await db.query<{ sha256: string }>(
-    `update replication_work set state = 'failed', error_code = 'internal', error_message = 'its activity did not come back'
+    `update replication_work set state = 'failed', error_code = 'internal', error_message = 'the transfer activity ended without a result'
      where execution = $1 and node_id = $2 and kind = $3 and state = 'pending' returning encode(sha256, 'hex') as sha256`,
     [execution, nodeId, kind],
   );

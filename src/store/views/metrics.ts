@@ -30,7 +30,7 @@ const quoted = (values: readonly string[]): string => values.map((value) => `'${
 const AGENTS: readonly DatabaseMetric[] = [
   {
     name: "myriarch_agents",
-    help: "Agents by what they are; one counts under each word that fits",
+    help: "Agents by category; an agent counts in every category that applies",
     labels: ["what"],
     always: ["collectors", "updaters", "unknown", "connected", "healthyCollectors", "unassigned"],
     rows: `select array[v.what], sum(agents) from hosts cross join lateral (values ('collectors', kind = 'collector'),
@@ -48,7 +48,7 @@ const AGENTS: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_collector_problems",
-    help: "Collectors that are not as Git wants them, by fleet and problem: drift, render_error, left_out",
+    help: "Collectors that are not in the desired state, by fleet and problem: drift, render_error, left_out",
     labels: ["fleet", "problem"],
     rows: `select array[fleet, v.problem], sum(v.agents) from hosts cross join lateral
         (values ('drift', drift), ('render_error', unrendered), ('left_out', left_out)) as v (problem, agents)
@@ -67,14 +67,14 @@ const AGENTS: readonly DatabaseMetric[] = [
 const ROLLOUTS: readonly DatabaseMetric[] = [
   {
     name: "myriarch_rollouts",
-    help: "Rollouts of changes by state, ended ones too",
+    help: "Rollouts by state, including finished ones and excluding catch-ups",
     labels: ["state"],
     always: ROLLOUT_STATES,
     rows: "select array[state], count(*) from rollouts where kind = 'change' group by state",
   },
   {
     name: "myriarch_rollout_targets",
-    help: "Hosts of running rollouts of changes by fleet and phase of their attempt",
+    help: "Targets of unfinished rollouts by fleet and phase, excluding catch-ups",
     labels: ["fleet", "phase"],
     rows: `select array[r.fleet, a.phase], count(*) from rollouts r join targets t using (fleet, n)
         join attempts a using (fleet, n, host, attempt)
@@ -83,8 +83,9 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
   {
     name: "myriarch_rollout_waiting_since_timestamp_seconds",
     help:
-      "Since when a rollout of a fleet waits for a person, by reason: approval, operator (paused), threshold, " +
-      "approval_timeout, revoked, no_evidence, earlier_stop, window (none is long enough), other; absent when none does",
+      "When a fleet's rollout started waiting for an operator, by reason: approval, operator (paused), " +
+      "threshold, approval_timeout, revoked, no_evidence, earlier_stop, window (none is long enough), " +
+      "other; absent if no rollout is waiting",
     labels: ["fleet", "reason"],
     rows: `select array[fleet, reason], extract(epoch from min(since)) from (
         select fleet, 'approval' as reason, coalesce((select min(w.asked_at) from waves w
@@ -96,7 +97,7 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_rollout_last_duration_seconds",
-    help: "How long the newest rollout of a change of each fleet that succeeded took, with its waits",
+    help: "Duration of each fleet's last successful rollout, including waits",
     labels: ["fleet"],
     rows: `select array[f.name], extract(epoch from l.took) from fleets f cross join lateral (
         select r.finished_at - r.started_at as took from rollouts r where r.fleet = f.name and r.kind = 'change'
@@ -104,7 +105,7 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_freeze_since_timestamp_seconds",
-    help: "Since when a fleet (empty: all fleets) is frozen, by source: person, policy; absent when it is not",
+    help: "When a fleet (empty: all fleets) was frozen, by source: person, policy; absent if it is not frozen",
     labels: ["fleet", "source"],
     rows: `select array[coalesce(fleet, ''), case when policy is null then 'person' else 'policy' end],
         extract(epoch from min(starts_at)) from freezes
@@ -112,7 +113,7 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_offers_open",
-    help: "Offers that are open, by kind (package, config, withdraw) and state: waiting to be sent, sent",
+    help: "Open offers by kind (package, config, withdraw) and state: waiting (not sent yet), sent",
     labels: ["kind", "state"],
     rows: `select array[kind, case when sent_at is null then 'waiting' else 'sent' end], count(*) from offers
       where closed_at is null group by 1`,
@@ -122,20 +123,20 @@ const ROLLOUTS: readonly DatabaseMetric[] = [
 const GIT: readonly DatabaseMetric[] = [
   {
     name: "myriarch_git_state",
-    help: "1 for the state that the sync with Git is in; error: the newest revision is refused, or cannot be read",
+    help: "1 for the current Git sync state; error means that the newest revision was rejected or cannot be read",
     labels: ["state"],
     always: ["never", "ok", "error"],
     rows: "select array[state], 1 from gitops_state",
   },
   {
     name: "myriarch_git_fetched_timestamp_seconds",
-    help: "When Git was fetched last with success; absent before the first time",
+    help: "Time of the last successful Git fetch; absent until the first one",
     labels: [],
     rows: "select array[]::text[], extract(epoch from fetched_at) from gitops_state where fetched_at is not null",
   },
   {
     name: "myriarch_git_applied_timestamp_seconds",
-    help: "When the commit that is in force was applied; absent before the first one",
+    help: "When the current commit was applied; absent until the first one",
     labels: [],
     rows: "select array[]::text[], extract(epoch from applied_at) from gitops_state where applied_at is not null",
   },
@@ -145,8 +146,9 @@ const REST: readonly DatabaseMetric[] = [
   {
     name: "myriarch_artifacts",
     help:
-      "Wanted artifacts: on every depot that answers (replicated), not on all (partial), on too few (degraded), only on silent " +
-      "ones (unreachable), nowhere (lost), not there yet (none)",
+      "Desired artifacts by state: replicated (on every reachable depot), partial (missing from some), " +
+      "degraded (too few copies), unreachable (only on unreachable depots), lost (no copy), none (not " +
+      "stored yet)",
     labels: ["state"],
     // what heals now is a matter of pages: the word that is kept does not say it
     always: REPLICATION_WORDS.filter((word) => word !== "healing"),
@@ -155,13 +157,13 @@ const REST: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_depot_up",
-    help: "1: the depot answered the server when it was asked last; 0: it did not, or never did",
+    help: "1 if the depot responded to the server's last request; 0 if it did not or has never responded",
     labels: ["depot"],
     rows: `select array[node_id], (answered_at is not null and error is null)::int from depots where state <> 'removed'`,
   },
   {
     name: "myriarch_notifications_undelivered",
-    help: "Deliveries of notifications that wait for their next try, and those that were given up in the last 24 hours",
+    help: "Notification deliveries that are waiting for a retry, or that failed permanently in the last 24 hours",
     labels: ["state"],
     always: ["waiting", "failed"],
     rows: `select array[state], count(*) from notification_deliveries
@@ -169,7 +171,7 @@ const REST: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_workers",
-    help: "Worker processes that live; draining ones take nothing new",
+    help: "Running worker processes; draining workers accept no new work",
     labels: ["state"],
     always: ["running", "draining"],
     rows: `select array[case when draining_since is null then 'running' else 'draining' end], count(*) from workers w
@@ -177,7 +179,7 @@ const REST: readonly DatabaseMetric[] = [
   },
   {
     name: "myriarch_audit_head",
-    help: "Number of the newest audit row, 0 without any; its hash as label, so that a cut tail is found",
+    help: "Sequence number of the newest audit entry (0 if none), with its hash as a label to detect truncation",
     labels: ["hash"],
     rows: `select array[coalesce(encode(hash, 'hex'), '')], coalesce(seq, 0) from (select) as one
       left join (select hash, seq from audit order by seq desc limit 1) as head on true`,

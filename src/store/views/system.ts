@@ -21,7 +21,7 @@ export async function countAgents(db: Db): Promise<SystemCounts> {
        from agents a left join wanted w on w.host = a.uid`,
   );
   const row = rows[0];
-  if (row === undefined) throw new Error("an aggregate without a row");
+  if (row === undefined) throw new Error("an aggregate query returned no row");
   return row;
 }
 
@@ -41,6 +41,6 @@ export async function gitSummary(db: Db): Promise<GitSummary> {
        checked_at as "checkedAt", error_code as "errorCode", error_message as "errorMessage" from gitops_state`,
   );
   const row = rows[0];
-  if (row === undefined) throw new Error("the row of gitops_state is gone");
+  if (row === undefined) throw new Error("gitops_state has no row");
   return row;
 }

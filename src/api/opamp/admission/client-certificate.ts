@@ -22,9 +22,10 @@ export function shownCertificate(socket: Socket, nowMs: number): ShownCertificat
   const validToMs = Date.parse(certificate.valid_to);
   // A resumed TLS session does not look at the dates again.
   if (!(nowMs < validToMs) || nowMs < Date.parse(certificate.valid_from))
-    return { shown: "refused", because: "the certificate is not valid at this time" };
+    return { shown: "refused", because: "the certificate has expired or is not yet valid" };
   const subject = subjectOf(certificate);
-  if (subject === undefined) return { shown: "refused", because: "the certificate names nobody" };
+  if (subject === undefined)
+    return { shown: "refused", because: "the certificate has no common name or subject alternative name" };
   return { shown: "valid", subject, validToMs };
 }
 

@@ -68,7 +68,7 @@ export function createWhoSpeaks(deps: Deps): WhoSpeaks {
       const uid = message.instanceUid;
       const known = connection.agent;
       if (hasBit(message.flags, AGENT_FLAG.requestInstanceUid) || connection.refusedUid === uid) {
-        return rename(connection, message, "the agent asked for one", state);
+        return rename(connection, message, "the agent requested a new instance UID", state);
       }
       if (known?.uid === uid && known.connection === connection) return speak({ agent: known, attached: false });
       const agent = deps.registry.get(uid) ?? (await loadSettled(uid, state));
@@ -204,7 +204,7 @@ function renameHolder(holder: Connection, agent: Agent, because: string, deps: S
 function attach(connection: Connection, agent: Agent, deps: State): boolean {
   if (connection.agent === agent && agent.connection === connection) return false;
   if (connection.agent !== undefined && connection.agent !== agent)
-    detach(connection, connection.agent, "the connection goes on under another UID", deps);
+    detach(connection, connection.agent, "the connection switched to another instance UID", deps);
   const older = agent.connection;
   if (older !== undefined && older !== connection) {
     older.agent = undefined;

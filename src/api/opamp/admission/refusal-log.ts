@@ -30,7 +30,7 @@ export function createRefusalLog(log: Pick<Logger, "warn">): (refused: Refused) 
     }
     if (said.size >= MAX_KEYS) said.clear();
     said.set(key, { atMs: nowMs, unsaid: 0 });
-    log.warn({ ...refused, unsaid: before?.unsaid ?? 0 }, "OpAMP: refused");
+    log.warn({ ...refused, unsaid: before?.unsaid ?? 0 }, "OpAMP request rejected");
   };
 }
 

@@ -19,7 +19,7 @@ export function throttledErrors(log: Pick<Logger, "error">): (error: unknown) =>
       return;
     }
     quietUntilMs = performance.now() + LOG_EVERY_MS;
-    log.error({ err: error, unsaid }, "OpAMP: something failed and is tried again");
+    log.error({ err: error, unsaid }, "OpAMP operation failed; retrying");
     unsaid = 0;
   };
 }
@@ -37,7 +37,7 @@ export function createReports({ pool, log, now, onError }: Deps): Reports {
     return true;
   };
   const refuse = (action: string, object: string, code: string | undefined, detail: Record<string, unknown>): void => {
-    log.warn({ action, object, ...detail }, "an agent's claim was refused");
+    log.warn({ action, object, ...detail }, "agent identity or link rejected");
     const entry = { principal: "system", action, object, outcome: "refused" as const, code, detail };
     audit(pool, entry, now()).catch(onError);
   };

@@ -16,13 +16,13 @@ export function keepResealing(pool: Pool, keys: Keys, log: Pick<Logger, "info" |
     const resealed = await reseal(pool, present, () => !isStopped && currentOf(keys) === present);
     if (resealed === undefined) return;
     done = present;
-    log.info({ resealed }, "stored configurations use the current key");
+    log.info({ resealed }, "stored configurations are encrypted with the current key");
   };
   const timer = setInterval(() => {
     const present = currentOf(keys);
     if (present.length < 2 || present === done) return;
     running ??= pass(present)
-      .catch((err: unknown) => log.warn({ err }, "stored configurations not re-encrypted yet"))
+      .catch((err: unknown) => log.warn({ err }, "failed to re-encrypt stored configurations"))
       .finally(() => void (running = undefined));
   }, REREAD_MS);
   return async () => {

@@ -37,7 +37,7 @@ export const blankRecord = (
 ): AgentRecord => ({
   uid,
   kind: "unknown",
-  kindReason: "it has not described itself yet",
+  kindReason: "the agent has not sent its description yet",
   credential: credential.name,
   credentialLabels: credential.labels,
   hostName: "",

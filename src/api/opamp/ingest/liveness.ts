@@ -131,7 +131,7 @@ async function endConnections({ connections, credentials, now }: Deps): Promise<
   for (const connection of connections) {
     const { name, endsAtMs } = connection.credential;
     if (ended.has(name) || (endsAtMs !== undefined && endsAtMs <= nowMs))
-      connection.close(CLOSE.policy, "the credential has ended");
+      connection.close(CLOSE.policy, "the credential is no longer valid");
   }
 }
 

@@ -49,10 +49,10 @@ export function createReceive(deps: Deps): Receive {
   return {
     frame(connection, data, isBinary) {
       connection.messageAtMs = connection.aliveAtMs = performance.now();
-      if (!isBinary) return reject(connection, "messages are binary", deps);
+      if (!isBinary) return reject(connection, "only binary messages are accepted", deps);
       if (!connection.working && connection.waiting.length === 0 && isDonePlainly(connection, data, deps)) return;
       if (isFull(connection, data)) {
-        deps.onRefused(connection, "too_many_messages", "more messages at once than are kept");
+        deps.onRefused(connection, "too_many_messages", "the message queue of the connection is full");
         return connection.close(CLOSE.policy, "too many messages at once");
       }
       connection.waiting.push(data);
@@ -114,7 +114,7 @@ async function handle(connection: Connection, message: AgentToServer, data: Buff
     const ask = fold(agent, message, data, connection, attached, deps);
     answer(connection, message.instanceUid, ask ? SERVER_FLAG.reportFullState : 0n, deps);
     if (attached) deps.onAttached(agent);
-    if (message.agentDisconnect) deps.who.detach(connection, agent, "the agent said goodbye");
+    if (message.agentDisconnect) deps.who.detach(connection, agent, "the agent disconnected");
   });
 }
 

@@ -136,7 +136,7 @@ async function takeBack(agents: readonly Agent[], { pool, registry, now }: Deps)
           action: "agents.take_back",
           object: `agent/${uid}`,
           outcome: "accepted",
-          detail: { config: config.toString("hex"), because: "what a resync brought was refused" },
+          detail: { config: config.toString("hex"), because: "the agent rejected the configuration sent by a resync" },
         },
         now(),
       );

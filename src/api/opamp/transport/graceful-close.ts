@@ -5,7 +5,7 @@ import { CLOSE, type Connection } from "./connection.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 
 const CLOSE_MS = 5_000;
-const sayGoodbye = (connection: Connection): void => connection.close(CLOSE.goingAway, "the server is going away");
+const sayGoodbye = (connection: Connection): void => connection.close(CLOSE.goingAway, "the server is shutting down");
 
 /**
  * Closes the WebSockets one after the other; resolves when the last one is told, so that no goodbye comes after the last

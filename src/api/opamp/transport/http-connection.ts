@@ -57,7 +57,7 @@ export class HttpConnection extends Connection {
   }
 
   cut(): void {
-    this.close(0, "it was not heard any more");
+    this.close(0, "the agent stopped polling");
   }
 
   /** Until `take`, what is sent leaves with the answer to this request. */

@@ -75,7 +75,7 @@ async function answer(
     return connection.take(uid);
   } finally {
     // It said goodbye, or goes on under another UID.
-    if (connection.agent?.uid !== uid) connection.close(0, "the conversation ended");
+    if (connection.agent?.uid !== uid) connection.close(0, "the polling session ended");
   }
 }
 

@@ -98,7 +98,7 @@ function refusalOf(is: Exclude<Body["is"], "whole" | "gone">, deps: Deps): Failu
     too_slow: () => failure("message_too_slow", undefined),
     busy: () => failure("server_busy", { retryAfterS: later(deps) }),
     unknown_encoding: () => failure("unsupported_media_type", { want: "gzip or no content encoding" }),
-    broken: () => failure("malformed_message", { because: "the body is not gzip" }),
+    broken: () => failure("malformed_message", { because: "the body is not valid gzip" }),
   } satisfies Record<typeof is, () => Failure>;
   return refusals[is]();
 }
@@ -119,7 +119,7 @@ async function refuse(
   if (status === 405) response.setHeader("allow", "POST");
   const retry = retryAfterS === undefined ? {} : { retryAfterNanoseconds: BigInt(retryAfterS) * 1_000_000_000n };
   const type = retryAfterS === undefined ? SERVER_ERROR.badRequest : SERVER_ERROR.unavailable;
-  const errorResponse = { type, errorMessage: `refused with ${status}`, ...retry };
+  const errorResponse = { type, errorMessage: `rejected with HTTP ${status}`, ...retry };
   const cut = setTimeout(() => request.socket.destroy(), LINGER_MS);
   request.once("close", () => clearTimeout(cut));
   request.resume();

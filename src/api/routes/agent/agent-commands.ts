@@ -30,9 +30,15 @@ type Deps = {
   now: () => Date;
 };
 
-const SUMMARY: Readonly<Record<CommandKind, string>> = {
-  restart: "Restart its collector. Needs the capability; refused while an update of its host runs",
-  resync: "Send it again what it should have, also if it refused it, and ask it for everything it knows",
+const DOCS: Readonly<Record<CommandKind, { summary: string; description: string }>> = {
+  restart: {
+    summary: "Restart an agent's collector",
+    description: "Requires the AcceptsRestartCommand capability. Fails while the host is being updated.",
+  },
+  resync: {
+    summary: "Resync an agent",
+    description: "Resends the agent's configuration, even if the agent rejected it, and requests a full status report.",
+  },
 };
 
 export const agentCommandRoutes =
@@ -44,7 +50,7 @@ export const agentCommandRoutes =
         url: `/agents/:uid/${kind}`,
         schema: {
           tags: ["agents"],
-          summary: SUMMARY[kind],
+          ...DOCS[kind],
           params: z.object({ uid }),
           body: rest.commandBody,
           response: { ...problems, 200: rest.commandAnswer },
@@ -90,7 +96,8 @@ function refuse({ hostName, connected, capabilities, phase, offer, missing }: Co
   if (kind === "restart" && (capabilities & ACCEPTS_RESTART) === 0n)
     throw failure("not_supported", { host: hostName, capability: "AcceptsRestartCommand" });
   if (!connected) throw failure("agent_not_connected", { host: hostName });
-  if (phase !== null) throw failure("attempt_in_flight", { host: hostName, because: `its attempt is in ${phase}` });
+  if (phase !== null)
+    throw failure("attempt_in_flight", { host: hostName, because: `the attempt is in phase ${phase}` });
   if (offer !== null) throw failure("attempt_in_flight", { host: hostName, because: `a ${offer} offer is open` });
   if (kind === "resync" && missing !== null && missing.length > 0)
     throw failure("incompatible", { host: hostName, missing: missing.slice(0, 10).join(", ") });

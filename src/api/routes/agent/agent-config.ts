@@ -26,7 +26,9 @@ export const agentConfigRoutes =
       url: "/agents/:uid/config",
       schema: {
         tags: ["agents"],
-        summary: "What it was sent, what it runs (secrets masked in both), and the difference",
+        summary: "Get an agent's configuration",
+        description:
+          "Returns the configuration that was sent, the effective configuration and their difference. Secrets are masked.",
         params: z.object({ uid }),
         response: { ...problems, 200: rest.agentConfig },
       },

@@ -53,7 +53,7 @@ export const agentRoutes =
     app.route({
       method: "GET",
       url: "/agents/:uid",
-      schema: { tags, summary: "Read one agent", params, response: { ...problems, 200: rest.agentDetail } },
+      schema: { tags, summary: "Get an agent", params, response: { ...problems, 200: rest.agentDetail } },
       handler: async (request) => showDetail(await must(deps.pool, request.params.uid), deps),
     });
     app.route({
@@ -61,8 +61,9 @@ export const agentRoutes =
       url: "/agents/:uid/explain",
       schema: {
         tags,
-        summary:
-          "Why it is not updated, or what it waits for, in one sentence; then from what runs back to artifact, commit and object",
+        summary: "Explain an agent's state",
+        description:
+          "Explains why the agent is not updated or what it is waiting for, and traces what it runs back to the artifact, commit and Git object.",
         params,
         response: { ...problems, 200: rest.explanation },
       },
@@ -78,8 +79,10 @@ export const agentRoutes =
       config: { access: "admin" },
       schema: {
         tags,
-        summary:
-          "Delete an agent and free its rollout slot. Needs a reason, and force if its host is connected and being updated. If it returns, it is a new agent",
+        summary: "Delete an agent",
+        description:
+          "Frees the agent's rollout slot. Requires a reason, and `force` if the host is connected and being " +
+          "updated. An agent that reconnects is registered as new.",
         params,
         body: rest.deleteBody,
         response: { ...problems, 200: rest.deleted },
@@ -94,7 +97,8 @@ const attemptsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): u
     url: "/agents/:uid/attempts",
     schema: {
       tags,
-      summary: "Every attempt to change it, in all rollouts and catch-ups: open ones, then the newest",
+      summary: "List an agent's update attempts",
+      description: "Covers all rollouts and catch-ups. Open attempts come first, then the newest.",
       params,
       response: { ...problems, 200: rest.agentAttempts },
     },
@@ -144,7 +148,7 @@ async function remove(
     if (row.outcome === "in_flight")
       throw failure("control_conflict", {
         control: "delete",
-        because: `an update of ${row.hostName} is in flight and the host may still finish it; wait, or delete with force`,
+        because: `an update of ${row.hostName} is in progress and the host may still complete it; wait, or force the deletion`,
       });
     const detail = { reason, hostName: row.hostName, ...(force && { force }) };
     await appendAudit(

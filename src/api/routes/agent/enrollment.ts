@@ -15,7 +15,9 @@ export const enrolmentRoutes =
       config: { access: "viewer" },
       schema: {
         tags: ["tokens"],
-        summary: "Configuration files of a host's supervisor and updater, with a placeholder where the token belongs",
+        summary: "Get the enrollment files for a host",
+        description:
+          "Returns the supervisor and updater configuration files, with a placeholder for the enrollment token.",
         querystring: rest.snippetQuery,
         response: { ...problems, 200: rest.enrolmentSnippet },
       },

@@ -43,7 +43,12 @@ export const artifactContentRoutes =
     app.route({
       method: ["GET", "HEAD"],
       url: "/artifacts/:id/content/:file",
-      schema: { tags: ["artifacts"], summary: "An archive, with a download token; ranges and ETag", params },
+      schema: {
+        tags: ["artifacts"],
+        summary: "Download an archive",
+        description: "Requires the download token of an offer. Supports `Range` and `ETag`.",
+        params,
+      },
       handler: async (request, reply) => {
         const artifact = await admit(deps, request, request.params, refused);
         const part = partOf(request, artifact);
@@ -60,7 +65,7 @@ export const artifactContentRoutes =
         const gone = new AbortController();
         reply.raw.once("close", () => {
           downloads--;
-          gone.abort(new Error("the connection of the host ended"));
+          gone.abort(new Error("the host closed the connection"));
         });
         const body = await deps.streams({ ...artifact, ...part }, gone.signal);
         return answer(reply, part, artifact).send(Readable.from(body, { objectMode: false }));
@@ -107,15 +112,15 @@ async function admit(
   const [, token] = /^Bearer (\S+)$/i.exec(request.headers.authorization ?? "") ?? [];
   if (token === undefined) throw failure("unauthenticated", undefined);
   const claims = readDownloadToken(currentOf(deps.keys), token);
-  if (claims === undefined) return refuse(undefined, id, "it is not one of this server");
+  if (claims === undefined) return refuse(undefined, id, "it was not issued by this server");
   const { agent } = claims;
   if (claims.artifact !== id) return refuse(agent, id, "it is for another artifact");
   const ageMs = deps.now().getTime() - claims.issuedAtMs;
-  if (deps.downloadTokenTtlMs > 0 && ageMs > deps.downloadTokenTtlMs) return refuse(agent, id, "it is too old");
+  if (deps.downloadTokenTtlMs > 0 && ageMs > deps.downloadTokenTtlMs) return refuse(agent, id, "it has expired");
   const artifact = await readDownloadable(deps.pool, id, agent);
   if (artifact === undefined || artifact.fileName !== file) throw failure("not_found", { what: file });
   if (artifact.revoked) return refuse(agent, id, "the release was revoked");
-  if (!artifact.offered) return refuse(agent, id, "the agent has no open offer of this artifact");
+  if (!artifact.offered) return refuse(agent, id, "the agent has no open offer for this artifact");
   return artifact;
 }
 

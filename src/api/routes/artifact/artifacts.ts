@@ -45,7 +45,7 @@ export const artifactRoutes =
       url: "/artifacts/:id",
       schema: {
         tags,
-        summary: "Read one artifact: verification record and copies",
+        summary: "Get an artifact with its verification record and copies",
         params: z.object({ id: z.uuid() }),
         response: { ...problems, 200: rest.artifact },
       },
@@ -68,7 +68,7 @@ function replicationRoutes({ pool }: ArtifactRouteDeps, app: Parameters<FastifyP
     url: "/replication/matrix",
     schema: {
       tags,
-      summary: "Who has what: wanted artifacts by nodes, one character each",
+      summary: "Show which depots have which artifacts",
       response: { ...problems, 200: depotRest.copyMatrix },
     },
     handler: async () => {
@@ -81,7 +81,8 @@ function replicationRoutes({ pool }: ArtifactRouteDeps, app: Parameters<FastifyP
     url: "/replication/history",
     schema: {
       tags,
-      summary: "What became of copies and nodes, newest first: of an artifact, of a node, or all",
+      summary: "List replication events",
+      description: "Newest first. Filter by artifact or by depot.",
       querystring: depotRest.historyQuery,
       response: { ...problems, 200: depotRest.replicationHistory },
     },

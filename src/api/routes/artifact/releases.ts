@@ -33,7 +33,7 @@ export const releaseRoutes =
       url: "/releases",
       schema: {
         tags,
-        summary: "List releases that were ever asked for",
+        summary: "List known releases",
         response: { ...problems, 200: rest.releaseList },
       },
       handler: async () => ({ items: await listReleases(deps.pool) }),
@@ -44,7 +44,8 @@ export const releaseRoutes =
       config: { access: "admin" },
       schema: {
         tags,
-        summary: "Remove a release from the depots. Needs a reason; refused while anything needs it",
+        summary: "Delete a release from the depots",
+        description: "Requires a reason. Fails while the release is in use.",
         params: rest.releaseParams,
         body: rest.deleteBody,
         response: { ...problems, 200: rest.releaseDeleted },
@@ -52,8 +53,8 @@ export const releaseRoutes =
       handler: async (request) => remove(deps, request.params, request.body?.reason ?? "", principalOf(request)),
     });
     for (const [action, summary] of [
-      ["revoke", "Offer this release to nobody any more and hold its rollouts. Needs a reason"],
-      ["unrevoke", "Allow a revoked release again: what it alone held goes on. Needs a reason"],
+      ["revoke", "Revoke a release: stop offering it and pause its rollouts (requires a reason)"],
+      ["unrevoke", "Unrevoke a release and resume rollouts paused only by the revocation (requires a reason)"],
     ] as const)
       app.route({
         method: "POST",
@@ -111,11 +112,11 @@ async function remove({ pool, now }: ReleaseRouteDeps, release: ReleaseName, rea
 const USER_WORDS: Readonly<Record<UserKind, string>> = {
   snapshot: "Git:",
   choice: "chosen for",
-  fleet: "last proven of",
+  fleet: "last known good version of",
   rollout: "rollout",
-  offer: "an open offer to",
-  wanted: "wanted by",
+  offer: "offered to",
+  wanted: "desired by",
   installed: "installed on",
-  before: "the way back of",
+  before: "rollback target of",
   pin: "pinned by",
 };

@@ -5,6 +5,7 @@ import { retain, retentionText } from "../../../domain/artifact/retention.ts";
 import { failure } from "../../../domain/errors.ts";
 import { problems } from "../../../domain/rest/problem.ts";
 import { releaseParams } from "../../../domain/rest/release.ts";
+import { instantText } from "../../../domain/explain/explain-time.ts";
 import * as rest from "../../../domain/rest/retention.ts";
 import { transaction } from "../../../store/database.ts";
 import { readGeneration } from "../../../store/depot/depots.ts";
@@ -23,7 +24,8 @@ export function retentionRoutes(deps: ArtifactRouteDeps, app: App): void {
     url: "/releases/retention",
     schema: {
       tags,
-      summary: "What retention would do now, and why: a dry run that changes nothing",
+      summary: "Preview artifact retention",
+      description: "Shows what retention would do now, and why. Changes nothing.",
       response: { ...problems, 200: rest.retentionList },
     },
     handler: () => explainRetention(deps),
@@ -34,7 +36,8 @@ export function retentionRoutes(deps: ArtifactRouteDeps, app: App): void {
     config: { access: "operator" },
     schema: {
       tags,
-      summary: "Keep a release although nothing needs it, until a moment or until it is unpinned",
+      summary: "Pin a release",
+      description: "Keeps the release even if it is unused, until the given time or until it is unpinned.",
       params: releaseParams,
       body: rest.pinBody,
       response: { ...problems, 200: rest.pinAnswer },
@@ -47,7 +50,8 @@ export function retentionRoutes(deps: ArtifactRouteDeps, app: App): void {
     config: { access: "operator" },
     schema: {
       tags,
-      summary: "Keep a release only as long as something needs it, and artifacts.keepFor after",
+      summary: "Unpin a release",
+      description: "The release is then kept while it is in use, and for `artifacts.keepFor` afterward.",
       params: releaseParams,
       body: rest.unpinBody,
       response: { ...problems, 200: rest.pinAnswer },
@@ -70,7 +74,7 @@ function show(it: KeptRelease, at: Date, keepForMs: number): z.output<typeof res
     archives: it.archives,
     bytes: it.bytes,
     decision: decision.do,
-    says: retentionText(decision, iso),
+    says: retentionText(decision, instantText),
     needs: [...it.users],
     unneededSince: decision.do === "keep" ? null : iso(decision.sinceMs),
     until: decision.do === "wait" ? iso(decision.untilMs) : null,
@@ -92,7 +96,7 @@ async function pin(
   const at = now();
   const until = body.until === undefined ? null : new Date(body.until);
   if (until !== null && until <= at)
-    throw failure("invalid_request", { message: `until ${body.until} is in the past: such a pin would keep nothing` });
+    throw failure("invalid_request", { message: `until ${body.until} is in the past, so nothing was pinned` });
   const entry = { at: at.toISOString(), by: principal.name, reason: body.reason ?? "" };
   const done = await transaction(pool, (tx) => pinRelease(tx, release, entry, until, at));
   if (done === undefined) throw unknown(release);

@@ -179,7 +179,7 @@ export async function finish(deps: UploadDeps, id: string, by: string): Promise<
   await deps.poke(`upload of ${distribution} ${version}`).catch((error: unknown) => {
     deps.log.warn(
       { err: error, distribution, version },
-      "an upload is staged; replication starts when Temporal answers",
+      "upload staged; replication starts when Temporal is available again",
     );
   });
   return { distribution, version, ...finished };

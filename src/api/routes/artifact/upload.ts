@@ -32,7 +32,8 @@ export const uploadRoutes =
       bodyLimit: OPEN_LIMIT_BYTES,
       schema: {
         tags,
-        summary: "Open the upload of a release, or go on with it: every archive with its checksum and Sigstore bundle",
+        summary: "Start or resume the upload of a release",
+        description: "Declares every archive with its checksum and Sigstore bundle.",
         body: rest.uploadBody,
         response: { ...refusals, 200: rest.upload },
       },
@@ -45,7 +46,8 @@ export const uploadRoutes =
       config: { ...admin, idempotency: "none" },
       schema: {
         tags,
-        summary: "Send a piece of an archive (application/octet-stream) that follows the bytes which are here",
+        summary: "Upload a chunk of an archive",
+        description: "Send `application/octet-stream`, starting at the number of bytes already received.",
         params: rest.pieceParams,
         querystring: rest.pieceQuery,
         response: { ...refusals, 200: rest.uploadFile },
@@ -68,7 +70,8 @@ export const uploadRoutes =
       config: admin,
       schema: {
         tags,
-        summary: "Make what was uploaded a release: all of it, at once",
+        summary: "Complete an upload",
+        description: "Publishes all uploaded archives atomically as one release.",
         params: rest.uploadParams,
         response: { ...refusals, 200: rest.uploaded },
       },
@@ -79,7 +82,7 @@ export const uploadRoutes =
 /** What comes, as long as something comes; a sender that stops or goes away is `upload_cut`. */
 async function* steadily(body: Readable | undefined, idleMs: number): AsyncGenerator<Uint8Array> {
   if (body === undefined || typeof body[Symbol.asyncIterator] !== "function") return;
-  const timer = setTimeout(() => body.destroy(new Error(`nothing came for ${idleMs} ms`)), idleMs);
+  const timer = setTimeout(() => body.destroy(new Error(`no data received for ${idleMs} ms`)), idleMs);
   try {
     // not destroyed by whoever stops reading: the answer still has to go out on this connection
     for await (const piece of body.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
@@ -89,7 +92,7 @@ async function* steadily(body: Readable | undefined, idleMs: number): AsyncGener
   } catch (error) {
     throw isFailure(error)
       ? error
-      : failure("upload_cut", { because: error instanceof Error ? error.message : "it ended" }, error);
+      : failure("upload_cut", { because: error instanceof Error ? error.message : "the connection closed" }, error);
   } finally {
     clearTimeout(timer);
   }

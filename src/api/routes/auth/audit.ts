@@ -19,8 +19,8 @@ const filters = pageQuery.extend({
   object: z.string().max(300).optional(),
   principal: z.string().max(200).optional(),
   outcome: z.enum(["accepted", "refused"]).optional(),
-  from: moment.optional().describe("from then on"),
-  to: moment.optional().describe("before then"),
+  from: moment.optional().describe("Include entries at or after this time."),
+  to: moment.optional().describe("Include entries before this time."),
 });
 
 export const auditRoutes =
@@ -32,7 +32,8 @@ export const auditRoutes =
       url: "/audit",
       schema: {
         tags,
-        summary: "List what was changed or refused, newest first",
+        summary: "List audit log entries",
+        description: "Changes and denied requests, newest first.",
         querystring: filters,
         response: { ...problems, 200: auditPage },
       },
@@ -53,7 +54,8 @@ export const auditRoutes =
       url: "/audit/verify",
       schema: {
         tags,
-        summary: "Recompute the hash chain: finds changed and removed rows, with a known head a cut tail too",
+        summary: "Verify the audit log's hash chain",
+        description: "Detects modified and deleted entries. Given a known head hash, it also detects truncation.",
         querystring: z.object({
           head: z
             .string()
@@ -72,7 +74,8 @@ const exportRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): unk
     url: "/audit/export",
     schema: {
       tags: ["audit"],
-      summary: "Everything as JSON lines, oldest first, with the hashes of the chain",
+      summary: "Export the audit log",
+      description: "JSON Lines, oldest first, including the chain hashes.",
       querystring: filters.pick({ from: true, to: true }),
       produces: ["application/x-ndjson"],
       response: { ...problems, 200: { content: { "application/x-ndjson": { schema: z.string() } } } },

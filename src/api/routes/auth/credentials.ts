@@ -32,8 +32,8 @@ const rotationRoute = (app: App, deps: Deps): unknown =>
     config,
     schema: {
       tags,
-      summary:
-        "Create the successor of an enrollment token: agents of the old one may come with it and keep their UIDs",
+      summary: "Rotate an enrollment token",
+      description: "Creates a successor token. Agents of the old token can connect with it and keep their UIDs.",
       params: z.object({ id: uid }),
       body: rest.rotation,
       response: { ...problems, 201: rest.createdEnrollmentToken },
@@ -79,7 +79,8 @@ function certificateRoutes(app: App, deps: Deps): void {
     config,
     schema: {
       tags,
-      summary: "Deny client certificates of a subject: its agents lose their connections. Needs a reason",
+      summary: "Deny client certificates by subject",
+      description: "Disconnects the agents that use them. Requires a reason.",
       body: rest.certificateDenial,
       response: { ...problems, 200: rest.certificateChanged },
     },
@@ -96,7 +97,7 @@ function certificateRoutes(app: App, deps: Deps): void {
     config,
     schema: {
       tags,
-      summary: "Let client certificates of a subject count again",
+      summary: "Allow a denied certificate subject again",
       params: z.object({ subject: z.string().min(1).max(200) }),
       response: { ...problems, 200: rest.certificateChanged },
     },

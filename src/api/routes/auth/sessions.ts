@@ -46,13 +46,15 @@ const openRoute = (app: App, deps: SessionDeps): unknown =>
     config,
     schema: {
       tags,
-      summary: "Open a browser session with an API token; it ends with the token, after 12 hours at the latest",
+      summary: "Create a browser session from an API token",
+      description: "The session ends when the token does, or after 12 hours at most.",
       response: { ...problems, 201: rest.openedSession },
     },
     handler: async (request, reply) => {
       const by = principalOf(request);
       const { token } = by;
-      if (token === undefined) throw failure("invalid_request", { message: "a session is opened with an API token" });
+      if (token === undefined)
+        throw failure("invalid_request", { message: "an API token is required to create a session" });
       const now = deps.now();
       const session = await transaction(deps.pool, async (tx) => {
         const opened = await insertSession(tx, {
@@ -82,8 +84,8 @@ const endRoute = (app: App, deps: SessionDeps): unknown =>
     config,
     schema: {
       tags,
-      summary: "End the session",
-      description: "200 with an address after a sign-in by OIDC whose provider has a page for signing out there too.",
+      summary: "Sign out",
+      description: "Returns 200 with a URL if the session came from an OIDC provider that has a sign-out endpoint.",
       response: { ...problems, 200: rest.signedOut, 204: z.null() },
     },
     handler: async (request, reply) => {
@@ -104,7 +106,7 @@ const endRoute = (app: App, deps: SessionDeps): unknown =>
       if (by.session?.via !== "oidc" || deps.identity === undefined) return reply.code(204).send(null);
       // ended here whether or not the provider answers
       const url = await deps.identity.provider.signOutUrl().catch((error: Error) => {
-        request.log.warn({ err: error }, "the provider's page for signing out is not known");
+        request.log.warn({ err: error }, "failed to look up the identity provider's sign-out endpoint");
         return undefined;
       });
       if (url === undefined) return reply.code(204).send(null);
@@ -117,7 +119,7 @@ function adminRoutes(app: App, deps: SessionDeps): void {
     method: "GET",
     url: "/sessions",
     config: { access: "admin" },
-    schema: { tags, summary: "List the sessions that are live", response: { ...problems, 200: rest.sessions } },
+    schema: { tags, summary: "List active sessions", response: { ...problems, 200: rest.sessions } },
     handler: async (request) => {
       const mine = principalOf(request).session?.id;
       return { items: (await listSessions(deps.pool, deps.now())).map((it) => show(it, mine)) };
@@ -129,7 +131,8 @@ function adminRoutes(app: App, deps: SessionDeps): void {
     config: { access: "admin" },
     schema: {
       tags,
-      summary: "End somebody's session: it is refused from the next request on",
+      summary: "Revoke a session",
+      description: "Takes effect on the session's next request.",
       params: z.object({ id: uid }),
       response: { ...problems, 200: rest.endedSession },
     },

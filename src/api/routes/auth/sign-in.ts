@@ -47,7 +47,7 @@ export const signInRoutes =
   async (app) => {
     app.setErrorHandler((error, request, reply) => {
       const known = toFailure(error as Parameters<typeof toFailure>[0], 0);
-      request.log[known.status >= 500 ? "error" : "warn"]({ err: known, code: known.code }, "sign-in refused");
+      request.log[known.status >= 500 ? "error" : "warn"]({ err: known, code: known.code }, "sign-in failed");
       if (!(request.headers.accept ?? "").includes("text/html")) throw known;
       const { title, detail, code, requestId } = problemOf(known, request);
       const again = deps.identity === undefined ? undefined : againAt(request);
@@ -79,7 +79,7 @@ export const signInWaysRoutes =
       url: "/sign-in",
       schema: {
         tags: ["system"],
-        summary: "How people may sign in here",
+        summary: "List the available sign-in methods",
         response: { 200: signInWays },
       },
       handler: async () => ({
@@ -99,7 +99,7 @@ const linkRoute = (app: App, deps: SignInDeps): unknown =>
     schema: { querystring: z.object({ link: z.string().min(1).max(200) }) },
     handler: async (request, reply) => {
       const object = "login link";
-      if (deps.settings.mode !== "development") throw failure("not_found", { what: "sign-in by a link" });
+      if (deps.settings.mode !== "development") throw failure("not_found", { what: "sign-in by login link" });
       if (!isLocal(request)) throw await refuse(deps, request, object, failure("login_link_not_local", undefined));
       const session = await openSession(deps.pool, request.query.link, browserOf(request, deps), deps.now());
       if (session === undefined) throw await refuse(deps, request, object, failure("login_link_invalid", undefined));
@@ -120,7 +120,7 @@ const beginRoute = (app: App, deps: SignInDeps): unknown =>
       if (deps.identity === undefined) throw failure("sign_in_not_configured", undefined);
       const returnTo = request.query.return;
       if (!isOwnPath(returnTo)) {
-        const message = "return must be the path of a page of this server, for example /rollouts";
+        const message = "return must be a path on this server, for example /rollouts";
         throw await refuse(deps, request, "oidc", failure("invalid_request", { message }));
       }
       const secret = newSecret("myr_signin_");
@@ -200,7 +200,7 @@ async function openFor(
     return opened;
   });
   if (session !== undefined) return session;
-  const because = `somebody else of the provider is ${name} here`;
+  const because = `the name ${name} belongs to another account at the identity provider`;
   throw await refuse(deps, request, "oidc", failure("sign_in_name_refused", { because }), { claimed: name, subject });
 }
 

@@ -94,7 +94,8 @@ const revokeRoute = (app: App, deps: TokenDeps): unknown =>
     config,
     schema: {
       tags,
-      summary: "Revoke a token: it is refused from the next request on",
+      summary: "Revoke a token",
+      description: "Takes effect on the token's next request.",
       params: z.object({ kind: z.enum(["api", "enrollment"]), id: uid }),
       response: { ...problems, 200: rest.revoked },
     },

@@ -22,7 +22,8 @@ export function depotCalls(deps: ArtifactRouteDeps, app: Parameters<FastifyPlugi
     url: "/depots/:nodeId/status",
     schema: {
       tags,
-      summary: "Ask a depot how it stands: its configuration, disks, transfers and scrub",
+      summary: "Get a depot's live status",
+      description: "Queries the depot for its configuration, disks, transfers and scrub progress.",
       params,
       response: { ...problems, ...badGateway, 200: rest.depotStatus },
     },
@@ -34,7 +35,8 @@ export function depotCalls(deps: ArtifactRouteDeps, app: Parameters<FastifyPlugi
     config: { access: "operator" },
     schema: {
       tags,
-      summary: "Have a depot read its copies again now: deep (all bytes, the default) or light (sizes)",
+      summary: "Start a scrub of a depot",
+      description: "A `deep` scrub (the default) verifies every byte of every copy. A `light` scrub checks sizes only.",
       params,
       body: rest.scrubBody,
       response: { ...problems, ...badGateway, 202: rest.depotStatus },
@@ -55,7 +57,9 @@ export function depotCalls(deps: ArtifactRouteDeps, app: Parameters<FastifyPlugi
     config: { access: "admin" },
     schema: {
       tags,
-      summary: "The files on this depot belong to this installation: it may delete what is not wanted. Needs a reason",
+      summary: "Adopt the files on a depot",
+      description:
+        "Confirms that the files belong to this installation, which lets the depot delete those that are not desired. Requires a reason.",
       params,
       body: rest.adoptBody,
       response: { ...problems, ...badGateway, 200: rest.adopted },

@@ -34,7 +34,8 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
     url: "/depots",
     schema: {
       tags,
-      summary: "List depots: who answers and has what, transfers that run, the newest executions of replication",
+      summary: "List depots",
+      description: "Includes reachability, stored artifacts, running transfers and recent replication runs.",
       response: { ...problems, 200: rest.depotList },
     },
     handler: () => list(deps),
@@ -45,7 +46,8 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
     config: { access: "admin" },
     schema: {
       tags,
-      summary: "Add a depot, or move one to new addresses; one that was removed begins anew",
+      summary: "Register a depot or update its addresses",
+      description: "A depot that was removed is registered as new.",
       body: rest.depotBody,
       response: { ...problems, 200: rest.depotAdded },
     },
@@ -56,7 +58,8 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
     url: "/depots/:nodeId/explain",
     schema: {
       tags,
-      summary: "Why copies are missing on a depot, what happens next and when, and what removing it would cost",
+      summary: "Explain a depot's missing copies",
+      description: "Explains why copies are missing, what happens next and when, and the effect of removing the depot.",
       params,
       response: { ...problems, 200: rest.depotExplanation },
     },
@@ -67,8 +70,8 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
 
 function drainRoutes(deps: ArtifactRouteDeps, app: App): void {
   for (const [action, summary] of [
-    ["drain", "A depot serves on and gets nothing new; it leaves when everything that it has is safe elsewhere"],
-    ["undrain", "A depot that drains takes copies again"],
+    ["drain", "Drain a depot: stop new copies and remove it once its artifacts are safe elsewhere"],
+    ["undrain", "Stop draining a depot"],
   ] as const)
     app.route({
       method: "POST",
@@ -84,8 +87,9 @@ function drainRoutes(deps: ArtifactRouteDeps, app: App): void {
     config: { access: "admin" },
     schema: {
       tags,
-      summary:
-        "Remove a depot now. Needs a reason; when it does not answer, or something would be lost or rare, also force",
+      summary: "Remove a depot immediately",
+      description:
+        "Requires a reason. Also requires `force` if the depot is unreachable, or if artifacts would be lost or under-replicated.",
       params,
       body: rest.removeBody,
       response: { ...problems, 200: rest.depotRemoved },
@@ -141,17 +145,17 @@ async function drain(
   if (done === "last")
     throw failure("control_conflict", {
       control: "drain",
-      because: "no other depot that takes copies answers; add one first",
+      because: "no other active depot is reachable; add one first",
     });
   const awake = await wakeReplication(`${action} of ${nodeId}`).then(
     () => true,
     () => false, // the watchdog of the workflow starts an execution in any case
   );
-  const when = awake ? "the execution that begins now" : "an execution within minutes of Temporal answering";
+  const when = awake ? "replication starts now" : "replication starts within minutes after Temporal is available again";
   const note =
     action === "drain"
-      ? `it serves on and leaves when everything that it has is safe elsewhere: ${when} looks`
-      : `it takes copies again: ${when} sends what it lacks`;
+      ? `the depot keeps serving downloads and is removed once its artifacts are safe elsewhere; ${when}`
+      : `the depot accepts copies again; ${when}`;
   return { nodeId, state: action === "drain" ? "draining" : "active", changed: done === "changed", note };
 }
 
@@ -186,9 +190,9 @@ const namesOf = ({ lost, rare, names }: Cost) => ({
 function objection({ answers, safe }: Cost, lost: readonly string[], rare: readonly string[]): string | undefined {
   if (answers && safe) return undefined;
   const parts = [
-    ...(answers ? [] : ["it does not answer, and may come back"]),
-    ...(lost.length > 0 ? [`nobody else is known to have ${shortList(lost)}`] : []),
-    ...(rare.length > 0 ? [`too few others have ${shortList(rare)}`] : []),
+    ...(answers ? [] : ["it is unreachable and may come back"]),
+    ...(lost.length > 0 ? [`it has the only known copy of ${shortList(lost)}`] : []),
+    ...(rare.length > 0 ? [`too few other depots have ${shortList(rare)}`] : []),
   ];
   return parts.join("; ");
 }

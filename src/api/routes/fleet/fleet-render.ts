@@ -31,7 +31,9 @@ export const fleetRenderRoutes =
       url: "/fleets/:name/render",
       schema: {
         tags: ["fleets"],
-        summary: "Render for one agent by the snapshot in force, with the difference to what runs or was proven",
+        summary: "Render a fleet's configuration for one agent",
+        description:
+          "Renders from the applied snapshot and compares the result with the running or the last known good configuration.",
         params: z.object({ name: dnsName }),
         querystring: rest.renderQuery,
         response: { ...problems, 200: rest.renderPreview },
@@ -43,7 +45,7 @@ export const fleetRenderRoutes =
 async function preview(pool: Pool, name: string, { agent, against }: Query): Promise<Preview> {
   const snapshot = await readSnapshot(pool);
   if (snapshot === undefined || findObject(snapshot, "Fleet", name) === undefined)
-    throw failure("not_found", { what: `fleet ${name} of the snapshot in force` });
+    throw failure("not_found", { what: `fleet ${name} in the applied snapshot` });
   const chosen = await choose(pool, agent);
   const choice = (await readChoices(pool)).get(name);
   const version = (fleet: Parameters<typeof desiredVersion>[0]) => desiredVersion(fleet, choice)?.version ?? null;
@@ -58,7 +60,7 @@ async function choose(pool: Pool, agent: string): Promise<Chosen> {
   if (found === undefined) throw failure("not_found", { what: `collector ${agent}` });
   if (other !== undefined)
     throw failure("invalid_request", {
-      message: `${agent} names two collectors: ask for ${found.uid} or ${other.uid}`,
+      message: `${agent} matches more than one collector; use a UID, such as ${found.uid} or ${other.uid}`,
     });
   return found;
 }
@@ -78,7 +80,7 @@ async function render(
   // who else claims the host name decides whether the inventory's entry counts
   const namesakes = await readPlanAgents(pool, hostName);
   const agent = namesakes.find((it) => it.uid === uid);
-  if (agent === undefined) return { ...none, note: `${hostName} is gone` };
+  if (agent === undefined) return { ...none, note: `${hostName} no longer exists` };
   const version = versionOf(fleet);
   const identity = identifier(snapshot, namesakes)(agent);
   const made = renderConfig(snapshot, fleet, agent, version ?? agent.version, sha256, identity);
@@ -99,14 +101,14 @@ async function otherSide(pool: Pool, name: string, chosen: Chosen, against: Quer
   const none = { commit: null, version: null, hash: null, yaml: null };
   if (against === "runs") {
     const running = await readRunningConfig(pool, chosen.uid);
-    if (running === undefined) return { ...none, note: `${chosen.hostName} reports no configuration of ours` };
+    if (running === undefined) return { ...none, note: `${chosen.hostName} reports no configuration from Myriarch` };
     const yaml = maskedText(running.body.toString("utf8"));
     return { commit: null, version: running.version, hash: running.hash, yaml, note: null };
   }
   const { provenCommit, provenVersion } = await readFleet(pool, name);
   if (provenCommit === null) return { ...none, note: "no rollout of this fleet has succeeded yet" };
   const proven = await readSnapshotOf(pool, provenCommit);
-  if (proven === undefined) return { ...none, commit: provenCommit, note: "the commit is not kept any more" };
+  if (proven === undefined) return { ...none, commit: provenCommit, note: "the commit is no longer retained" };
   return render(pool, proven, name, chosen, () => provenVersion);
 }
 

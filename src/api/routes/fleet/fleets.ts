@@ -37,7 +37,11 @@ export const fleetRoutes =
     app.route({
       method: "GET",
       url: "/fleets",
-      schema: { tags, summary: "List fleets: wanted, offered, running", response: { ...problems, 200: rest.fleets } },
+      schema: {
+        tags,
+        summary: "List fleets with their desired, offered and running versions",
+        response: { ...problems, 200: rest.fleets },
+      },
       handler: async () => readOverview(pool),
     });
     app.route({
@@ -45,7 +49,7 @@ export const fleetRoutes =
       url: "/fleets/:name",
       schema: {
         tags,
-        summary: "Read one fleet",
+        summary: "Get a fleet",
         params: z.object({ name: dnsName }),
         response: { ...problems, 200: rest.fleet },
       },
@@ -168,8 +172,9 @@ function heldView(
   if (row?.held === undefined || row.held === null) return null;
   const { n, because, at } = row.held;
   const running = runs.map(({ version, hosts }) => `${version} (${hosts})`).join(", ") || "nothing";
-  const says = chosen === null ? `Git says ${wanted ?? "another configuration"}` : `${chosen.by} chose ${wanted ?? ""}`;
-  const sentence = `held: ${says}, hosts run ${running}, because ${because}`;
+  const says =
+    chosen === null ? `Git specifies ${wanted ?? "a different configuration"}` : `${chosen.by} chose ${wanted ?? ""}`;
+  const sentence = `blocked: ${says}, but hosts run ${running}, because ${because}`;
   return { n, because, at, sentence };
 }
 

@@ -36,7 +36,7 @@ export const freezeRoutes =
         tags,
         summary: "Freeze one fleet or all fleets",
         description:
-          "No new update starts after the response. Hosts finish what they have begun. Rollbacks, reverts and first configurations still pass.",
+          "No new update starts after the response. Updates in progress finish. Rollbacks, reverts and first configurations are still sent.",
         body: rest.freezeBody,
         response: { ...problems, 200: rest.freezeSet },
       },
@@ -52,7 +52,8 @@ export const freezeRoutes =
       schema: {
         tags,
         summary: "Lift the freezes of one fleet, or the freezes of all fleets",
-        description: "Freezes of another scope and periods of policies stay. The response lists them.",
+        description:
+          "Freezes with a different scope and freezes scheduled by a policy stay active. The response lists them.",
         body: rest.liftBody,
         response: { ...problems, 200: rest.freezesLifted },
       },
@@ -115,6 +116,6 @@ async function refreshRollouts({ pool, now }: Deps, fleet: string | null, log: F
     for (const rollout of await openRolloutsOf(pool, [fleet])) await refreshRollout(pool, rollout, now());
   };
   await within(REFRESH_MS, refreshAll()).catch((error: unknown) =>
-    log.warn({ err: error }, "not every rollout shows the change of a freeze yet"),
+    log.warn({ err: error }, "failed to refresh some rollouts after a freeze change"),
   );
 }

@@ -31,7 +31,8 @@ export const versionChoiceRoutes =
       url: "/fleets/:name/versions",
       schema: {
         tags,
-        summary: "What may be chosen for a fleet, what is there of it, and what is revoked",
+        summary: "List the versions that can be chosen for a fleet",
+        description: "Includes the stored archives and the revocation status of each version.",
         params: rest.choiceParams,
         response: { ...problems, 200: rest.choosableList },
       },
@@ -42,8 +43,10 @@ export const versionChoiceRoutes =
       url: "/fleets/:name/version",
       schema: {
         tags,
-        summary: "Choose the version of a fleet, inside the frame that Git gives. Needs a reason",
-        description: "The same version with another reason lifts a hold. The same again changes nothing.",
+        summary: "Choose a fleet's version",
+        description:
+          "The version must be one that Git allows. Requires a reason. Choosing the same version with a " +
+          "different reason unblocks a blocked fleet. An identical request has no effect.",
         params: rest.choiceParams,
         body: rest.chooseBody,
         response: { ...problems, 200: rest.choiceChange },
@@ -59,7 +62,8 @@ export const versionChoiceRoutes =
       url: "/fleets/:name/version",
       schema: {
         tags,
-        summary: "Take a version choice back: the fleet should run what Git says. Needs a reason",
+        summary: "Clear a fleet's version choice",
+        description: "The fleet returns to the default version in Git. Requires a reason.",
         params: rest.choiceParams,
         body: rest.unchooseBody,
         response: { ...problems, 200: rest.choiceChange },
@@ -93,7 +97,7 @@ async function change(
   const woken = await wake(`version of ${fleet}`).then(
     () => true,
     (err: unknown) => {
-      log.warn({ err, fleet }, "the planner was not woken; it finds the choice by itself");
+      log.warn({ err, fleet }, "failed to notify the planner; it picks up the version choice on its next run");
       return false;
     },
   );
@@ -114,14 +118,14 @@ async function listVersions(pool: Pool, name: string): Promise<z.output<typeof r
   const shown = showChoice(name, fleet, { choices: await readChoices(pool), dropped: await readDropped(pool) });
   const { version } = fleet.spec;
   if (version?.choice === undefined) {
-    const says = version === undefined ? "manages its configuration only" : `sets its version to ${version.target}`;
-    return { fleet: name, says: `nothing: Git ${says} (${fleet.source.file})`, ...shown, items: [] };
+    const says = version === undefined ? "manages only its configuration" : `sets its version to ${version.target}`;
+    return { fleet: name, says: `no version can be chosen: Git ${says} (${fleet.source.file})`, ...shown, items: [] };
   }
   const { choice: frame, distribution } = version;
   const known = await choosableVersions(pool, { fleet: name, distribution, frame });
   return {
     fleet: name,
-    says: `Git allows ${frameText(frame)} of ${distribution}, and ${frame.default} without a choice`,
+    says: `Git allows ${distribution} ${frameText(frame)}; the default is ${frame.default}`,
     ...shown,
     items: known.map((it) => ({
       ...it,

@@ -23,7 +23,8 @@ export const gitopsObjectRoutes =
       url: "/gitops/objects",
       schema: {
         tags,
-        summary: "List the objects in force by kind and name, each with commit, file and line",
+        summary: "List the applied Git objects",
+        description: "Sorted by kind and name, each with its commit, file and line.",
         querystring: rest.gitObjectsQuery,
         response: { ...problems, 200: rest.gitObjects },
       },
@@ -34,7 +35,7 @@ export const gitopsObjectRoutes =
       url: "/gitops/objects/:kind/:name",
       schema: {
         tags,
-        summary: "Read one object: its specification, what it uses and what uses it",
+        summary: "Get a Git object with its spec and references",
         params: rest.gitObjectParams,
         response: { ...problems, 200: rest.gitObjectDetail },
       },

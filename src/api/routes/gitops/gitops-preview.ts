@@ -48,7 +48,9 @@ export const gitopsPreviewRoutes =
       config: { access: "viewer", idempotency: "none" },
       schema: {
         tags: ["gitops"],
-        summary: "The plan that a revision, or files, would make now: which hosts, in which waves. Changes nothing",
+        summary: "Preview the rollout plan for a revision",
+        description:
+          "Shows which hosts a revision, or a set of files, would update and in which waves. Changes nothing.",
         body: rest.previewBody,
         response: { ...problems, ...badGateway, 200: rest.planPreview },
       },

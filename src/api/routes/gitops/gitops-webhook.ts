@@ -63,7 +63,8 @@ export const gitopsWebhookRoutes =
       bodyLimit: MAX_BYTES,
       schema: {
         tags: ["gitops"],
-        summary: "A push: GitLab's X-Gitlab-Token or GitHub's X-Hub-Signature-256",
+        summary: "Receive a Git push webhook",
+        description: "Authenticated by GitLab's `X-Gitlab-Token` or GitHub's `X-Hub-Signature-256` header.",
         security: [],
       },
       // Before the body is read: without a secret there is no webhook, and a stranger's megabyte is not awaited.

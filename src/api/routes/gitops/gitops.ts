@@ -44,7 +44,7 @@ export const gitopsRoutes =
       url: "/gitops/status",
       schema: {
         tags,
-        summary: "State of the sync and the commit in force",
+        summary: "Get the Git sync status and the applied commit",
         response: { ...problems, 200: gitopsStatus },
       },
       handler: () => readStatus(deps),
@@ -55,7 +55,8 @@ export const gitopsRoutes =
       url: "/gitops/issues",
       schema: {
         tags,
-        summary: "What validation found in the newest revision, with file, line and the lines around",
+        summary: "List the validation issues of the newest revision",
+        description: "Each issue has its file, line and surrounding lines.",
         querystring: gitopsIssuesQuery,
         response: { ...problems, 200: gitopsIssues },
       },
@@ -66,7 +67,8 @@ export const gitopsRoutes =
       url: "/gitops/sync",
       schema: {
         tags,
-        summary: "Fetch, validate and apply the head now; a refused head is judged once more",
+        summary: "Sync with Git now",
+        description: "Fetches, validates and applies the head of the branch. A rejected head is validated again.",
         response: { ...problems, 202: syncAsked },
       },
       handler: async (request, reply) => {
@@ -76,7 +78,7 @@ export const gitopsRoutes =
           await noteDelivery(tx, at);
           await appendAudit(tx, { principal, action: "gitops.sync", object: "gitops", outcome: "accepted" }, at);
         });
-        return reply.code(202).send(await askForSync(deps, at, `asked by ${principal}`));
+        return reply.code(202).send(await askForSync(deps, at, `requested by ${principal}`));
       },
     });
   };
@@ -87,7 +89,8 @@ const commitsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], deps: GitopsRou
     url: "/gitops/commits",
     schema: {
       tags,
-      summary: "List the commits that were in force, newest first, with what each changed",
+      summary: "List applied commits",
+      description: "Newest first, with the changes of each.",
       querystring: appliedCommitsQuery,
       response: { ...problems, 200: appliedCommits },
     },
@@ -119,7 +122,7 @@ export async function askForSync(deps: GitopsRouteDeps, at: Date, cause: string)
     () => true,
     () => false,
   );
-  const note = isAwake ? "starts now" : "starts when Temporal answers";
+  const note = isAwake ? "starts now" : "starts when Temporal is available again";
   return { accepted: true, at: at.toISOString(), note };
 }
 

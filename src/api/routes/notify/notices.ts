@@ -29,9 +29,11 @@ export const noticeRoutes =
       url: "/notices",
       schema: {
         tags,
-        summary:
-          "What people should know, newest first: releases that are new, revoked or unusable, and what ends soon",
-        description: "Judged when it is asked: what is not so any more is `settled`. Without `state` only open ones.",
+        summary: "List notices",
+        description:
+          "Notices cover new, revoked and unusable releases, and expiring certificates and tokens, newest " +
+          "first. They are evaluated on request: one that no longer applies is `settled`. Without `state`, only " +
+          "open notices are returned.",
         querystring: rest.noticeQuery,
         response: { ...problems, 200: rest.noticePage },
       },
@@ -42,7 +44,8 @@ export const noticeRoutes =
       url: "/notices/:id/acknowledge",
       schema: {
         tags,
-        summary: "Say that somebody has seen it. Again changes nothing",
+        summary: "Acknowledge a notice",
+        description: "Repeating the request has no effect.",
         params: rest.noticeParams,
         body: rest.acknowledgeBody,
         response: { ...problems, 200: rest.noticeChange },

@@ -35,7 +35,8 @@ export const notificationRoutes =
       url: "/notifications",
       schema: {
         tags,
-        summary: "What people have to be told, newest first, and what became of it at each receiver",
+        summary: "List notifications",
+        description: "Newest first, with the delivery status for each target.",
         querystring: rest.notificationQuery,
         response: { ...problems, ...badGateway, 200: rest.notificationPage },
       },
@@ -46,7 +47,7 @@ export const notificationRoutes =
       url: "/notifications/:id",
       schema: {
         tags,
-        summary: "One of them",
+        summary: "Get a notification",
         params: rest.notificationParams,
         response: { ...problems, ...badGateway, 200: rest.notification },
       },
@@ -58,7 +59,8 @@ export const notificationRoutes =
       config: { access: "admin" },
       schema: {
         tags,
-        summary: "Send it again to the receivers for which it failed; who has it gets it no second time",
+        summary: "Resend a notification",
+        description: "Retries only the targets for which delivery failed.",
         params: rest.notificationParams,
         response: { ...problems, ...badGateway, 202: rest.resendStarted },
       },
@@ -74,7 +76,7 @@ function targetRoutes(app: Parameters<FastifyPluginAsyncZod>[0], deps: Notificat
     url: "/notifications/targets",
     schema: {
       tags,
-      summary: "The receivers of the server's configuration, by name",
+      summary: "List the configured notification targets",
       response: { ...problems, ...badGateway, 200: rest.notificationTargets },
     },
     handler: async () => ({
@@ -87,7 +89,7 @@ function targetRoutes(app: Parameters<FastifyPluginAsyncZod>[0], deps: Notificat
     config: { access: "admin" },
     schema: {
       tags,
-      summary: "Send this receiver a message that says that it arrives",
+      summary: "Send a test notification to a target",
       params: rest.targetParams,
       response: { ...problems, ...badGateway, 202: rest.testStarted },
     },
@@ -152,7 +154,7 @@ async function resend(
   const code = row === undefined ? "not_found" : "control_conflict";
   await audit(pool, { ...entry, outcome: "refused", code }, now());
   if (row === undefined) throw failure("not_found", { what: `notification ${id}` });
-  throw failure("control_conflict", { control: "resend", because: "it has failed for no receiver" });
+  throw failure("control_conflict", { control: "resend", because: "the notification has no failed deliveries" });
 }
 
 function show({ settings }: NotificationDeps, row: NotificationRow, deliveries: readonly DeliveryRow[]): Shown {

@@ -36,7 +36,7 @@ export const rolloutPageRoutes =
       url: "/rollouts/:fleet/:n/failures",
       schema: {
         tags,
-        summary: "Group failed targets by class and message, the largest group first",
+        summary: "List a rollout's failures, grouped by class and message",
         params: rolloutParams,
         response: { ...problems, 200: rest.failures },
       },
@@ -56,10 +56,11 @@ const rowsRoute = (app: App, pool: Pool): unknown =>
     url: "/rollouts/:fleet/:n/rows",
     schema: {
       tags,
-      summary: "List targets as short rows, with facets: the compact form of `…/targets`",
+      summary: "List a rollout's targets as compact rows with facets",
       description:
-        "Rows are tuples, and words stand in the lists beside them: ten thousand targets are below one megabyte. " +
-        "Each facet counts the rows that its values have under the other filters, so that without a filter they are the counts of the rollout.",
+        "The compact form of `…/targets`. Rows are tuples that index into shared string lists, so 10,000 " +
+        "targets take less than 1 MB. Each facet counts rows per value with the other filters applied. " +
+        "Without filters, the facets equal the rollout's counts.",
       params: rolloutParams,
       querystring: rest.shortQuery,
       response: { ...problems, 200: rest.shortRows },
@@ -150,7 +151,8 @@ const logRoute = (app: App, pool: Pool): unknown =>
     url: "/rollouts/:fleet/:n/log",
     schema: {
       tags,
-      summary: "What happened, newest first: states, holds, waves and controls; hosts when they are asked for",
+      summary: "List a rollout's history",
+      description: "State changes, holds, waves and controls, newest first. Host events are included on request.",
       params: rolloutParams,
       querystring: rest.logQuery,
       response: { ...problems, 200: rest.rolloutLog },

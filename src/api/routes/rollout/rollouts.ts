@@ -62,7 +62,7 @@ export const rolloutRoutes =
       url: "/rollouts/:fleet/:n",
       schema: {
         tags,
-        summary: "Read one rollout with its waves and controls",
+        summary: "Get a rollout with its waves and controls",
         params: rest.rolloutParams,
         response: { ...problems, 200: rest.rolloutDetail },
       },
@@ -85,7 +85,7 @@ const targetsRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     url: "/rollouts/:fleet/:n/targets",
     schema: {
       tags,
-      summary: "List targets in the order of the plan, with phase, since and why",
+      summary: "List a rollout's targets in plan order",
       params: rest.rolloutParams,
       querystring: rest.targetQuery,
       response: { ...problems, 200: rest.targetPage },
@@ -108,7 +108,8 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     url: "/rollouts/:fleet/:n/targets/:host",
     schema: {
       tags,
-      summary: "Read one target: why it is where it is, what happens next, every attempt and every offer",
+      summary: "Get a rollout target",
+      description: "Explains the target's phase and next step, and lists all of its attempts and offers.",
       params: rest.targetParams,
       response: { ...problems, 200: rest.targetDetail },
     },
@@ -120,7 +121,7 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       if (found === undefined) throw failure("not_found", { what: `target ${host} of rollout ${fleet}/${n}` });
       if (other !== undefined)
         throw failure("invalid_request", {
-          message: `${host} names two targets: ask for ${found.host} or ${other.host}`,
+          message: `${host} matches more than one target; use a UID, such as ${found.host} or ${other.host}`,
         });
       const offers = await readTargetOffers(deps.pool, fleet, n, found.host);
       return showTargetDetail(found, offers, rollout, deps.now());
@@ -134,10 +135,11 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     config: { idempotency: "own" },
     schema: {
       tags,
-      summary: "Send a control: approve, pause, resume, retry, rollback, abort",
+      summary: "Approve, pause, resume, retry, roll back or abort a rollout",
       description:
-        "Answered after the workflow accepted or refused it (409 with the reason). Without a worker pause and abort " +
-        "answer 202: the hold stands already; the others 503 control_unanswered. Repeating with the same Idempotency-Key is safe.",
+        "Responds after the workflow accepts the control, or rejects it (409 with the reason). If no worker " +
+        "is available, pause and abort return 202 and new offers are already stopped; other controls return " +
+        "503 `control_unanswered`. It is safe to retry with the same Idempotency-Key.",
       params: rest.rolloutParams.extend({ control: z.enum(rest.CONTROL_NAMES) }),
       headers: z.object({ "idempotency-key": KEY.optional() }),
       body: rest.controlBody,

@@ -119,7 +119,9 @@ export function permissionsOf(role: Role): Partial<Record<ApiCall, Permission>> 
     const need: Need = ACCESS[call];
     if (need === "nobody" || need === "own" || call.startsWith("GET ")) return [];
     const allowed = mayAct(role, need);
-    const reason = allowed ? null : `your role is ${role}; this needs ${need}, which an admin can give you`;
+    const reason = allowed
+      ? null
+      : `your role is ${role}, but this action requires the ${need} role; ask an admin for access`;
     return [[call, { allowed, need, reason }]];
   };
   return Object.fromEntries(CALLS.flatMap(of));

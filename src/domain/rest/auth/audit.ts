@@ -6,7 +6,7 @@ const auditRow = z.object({
   seq: z.string(),
   at: time,
   principal: z.string(),
-  claimed: z.string().nullable().describe("what a raw signal says of its sender; not proven"),
+  claimed: z.string().nullable().describe("The sender named in a raw Temporal signal. Not authenticated."),
   action: z.string(),
   object: z.string(),
   outcome: z.enum(["accepted", "refused"]),
@@ -17,7 +17,7 @@ export const auditPage = page(auditRow);
 
 export const auditVerdict = z.object({
   ok: z.boolean(),
-  rows: z.int().describe("rows whose hash was recomputed and fits"),
+  rows: z.int().describe("Number of entries whose hash was verified."),
   head: z.object({ seq: z.string(), hash: z.string() }).nullable(),
   firstBad: z
     .object({ seq: z.string().nullable(), because: z.enum(["changed", "missing_before", "head_not_found"]) })

@@ -6,11 +6,13 @@ import { ROLES } from "./roles.ts";
 export const openedSession = z.object({ principal: z.string(), role: z.enum(ROLES), expiresAt: time });
 
 export const signedOut = z.object({
-  signOutUrl: z.string().nullable().describe("where to go to end the session of the identity provider too"),
+  signOutUrl: z.string().nullable().describe("URL that also ends the session at the identity provider."),
 });
 
 export const signInWays = z.object({
-  oidc: z.object({ url: z.string().describe("go there, with ?return= and the path to come back to") }).nullable(),
+  oidc: z
+    .object({ url: z.string().describe("URL that starts the sign-in. Append `?return=` and the path to return to.") })
+    .nullable(),
   apiTokens: z.boolean(),
 });
 
@@ -20,14 +22,17 @@ export const sessions = z.object({
       id: uid,
       principal: z.string(),
       role: z.enum(ROLES),
-      via: z.enum(["link", "token", "oidc"]).nullable().describe("null: opened by the release before"),
-      token: z.string().nullable().describe("name of the API token that it ends with"),
+      via: z
+        .enum(["link", "token", "oidc"])
+        .nullable()
+        .describe("How the session was opened. Null if an earlier release opened it."),
+      token: z.string().nullable().describe("Name of the API token used to sign in. The session ends with that token."),
       address: z.string().nullable(),
-      agent: z.string().nullable().describe("what the browser calls itself"),
+      agent: z.string().nullable().describe("The browser's User-Agent."),
       createdAt: time,
-      lastSeenAt: time.describe("at most a minute behind"),
+      lastSeenAt: time.describe("Updated at most once a minute."),
       expiresAt: time,
-      mine: z.boolean().describe("the one that asks"),
+      mine: z.boolean().describe("True for the caller's own session."),
     }),
   ),
 });

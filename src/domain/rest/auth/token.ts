@@ -5,13 +5,16 @@ import { ROLES } from "./roles.ts";
 
 const name = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, "1 to 63 letters, digits, dots, dashes, underscores");
-const expiresAt = z.iso.datetime({ offset: true }).optional().describe("absent: does not expire");
+  .regex(
+    /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
+    "must be 1 to 63 letters, digits, dots, dashes or underscores, starting with a letter or digit",
+  );
+const expiresAt = z.iso.datetime({ offset: true }).optional().describe("Omit for a token that does not expire.");
 
 export const newApiToken = z.strictObject({
   name,
   role: z.enum(ROLES),
-  owner: z.string().min(1).max(100).optional().describe("who is accountable; default: the caller"),
+  owner: z.string().min(1).max(100).optional().describe("Who is responsible for the token. Defaults to the caller."),
   expiresAt,
 });
 export const newEnrollmentToken = z.strictObject({
@@ -32,9 +35,12 @@ const apiToken = z.object({ ...common, owner: z.string(), role: z.enum(ROLES) })
 const enrollmentToken = z.object({
   ...common,
   labels: z.record(z.string(), z.string()),
-  successorOf: z.string().nullable().describe("name of the token whose agents may come with this one"),
+  successorOf: z
+    .string()
+    .nullable()
+    .describe("Name of the token that this one replaces. Its agents can connect with this one."),
 });
-const secret = z.string().describe("shown this once");
+const secret = z.string().describe("The token itself. It cannot be shown again.");
 export const createdApiToken = apiToken.extend({ token: secret });
 export const createdEnrollmentToken = enrollmentToken.extend({ token: secret });
 export const apiTokens = z.object({ items: z.array(apiToken) });
@@ -43,16 +49,22 @@ export const revoked = z.object({ id: uid, name: z.string(), changed: z.boolean(
 
 export const rotation = z
   .strictObject({
-    name: name.optional().describe("of the successor; default: the name with the next number"),
+    name: name.optional().describe("Name of the new token. Defaults to the old name with the next number."),
     endsAt: z.iso
       .datetime({ offset: true })
       .optional()
-      .describe("when the old token is refused; absent: when it is revoked, or as before"),
+      .describe(
+        "When the old token expires. If omitted, it stays valid until it is revoked or reaches its existing expiry.",
+      ),
   })
   .nullish();
 
 export const certificateDenial = z.strictObject({
-  subject: z.string().min(1).max(200).describe("common name, or without one the first alternative name"),
+  subject: z
+    .string()
+    .min(1)
+    .max(200)
+    .describe("The certificate's common name or, if it has none, its first subject alternative name."),
   reason: z.string().min(1).max(500),
 });
 export const deniedCertificates = z.object({
@@ -61,16 +73,19 @@ export const deniedCertificates = z.object({
 export const certificateChanged = z.object({ subject: z.string(), changed: z.boolean() });
 
 export const snippetQuery = z.strictObject({
-  transport: z.enum(["websocket", "http"]).default("websocket").describe("of the supervisor; an updater has a socket"),
+  transport: z
+    .enum(["websocket", "http"])
+    .default("websocket")
+    .describe("The supervisor's transport. The updater always uses WebSocket."),
 });
 export const enrolmentSnippet = z.object({
   files: z.array(
     z.object({
       name: z.enum(["supervisor", "base", "environment", "drop-in", "updater", "token"]),
-      path: z.string().describe("where it belongs on a host with systemd"),
-      mode: z.string().describe("octal"),
+      path: z.string().describe("Where to put the file on a host with systemd."),
+      mode: z.string().describe("File mode in octal."),
       content: z.string(),
     }),
   ),
-  next: z.array(z.string()).describe("commands, in their order"),
+  next: z.array(z.string()).describe("Commands to run afterward, in order."),
 });
