@@ -1,6 +1,6 @@
 /**
- * Binding names of the protocol and of the repository (contract/updater-protocol "Constants", contract/git-source-of-truth).
- * They are wire format: changing one breaks hosts in the field. A table test holds each of them.
+ * Fixed names of the updater protocol and the GitOps repository. They are wire format: changing one breaks deployed
+ * hosts. A table test pins each of them.
  */
 export const BRAND = {
   apiVersion: "myriarch.dev/v1alpha1",
@@ -37,7 +37,7 @@ export const BRAND = {
   legacySignature: "legacy signature format not supported (needs online Rekor)",
 } as const;
 
-/** Capabilities of the updater: status, packages, package statuses, health, heartbeat (contract, "Identity"). */
+/** Capabilities of the updater: status, packages, package statuses, health, heartbeat. */
 export const UPDATER_CAPABILITIES = 0x2819;
 
 /** Defaults that the contract states; configuration may change them, code may not. */
@@ -65,11 +65,11 @@ export const CONTRACT_DEFAULTS = {
     "^https://github\\.com/open-telemetry/opentelemetry-collector-releases/\\.github/workflows/base-release\\.yaml@refs/tags/v\\d+\\.\\d+\\.\\d+$",
 } as const;
 
-/** Steps of an attempt as the updater reports them, in their order (contract, "Update health component"). */
+/** The steps of an attempt as the updater reports them, in order. */
 export const STEPS = ["downloading", "verifying", "installing", "restarting", "health_check", "rolling_back"] as const;
 export type Step = (typeof STEPS)[number];
 
-/** Classes of failure (decisions, "Waves and targets"). An updater's step error begins with its class and a colon. */
+/** Failure classes. An updater's step error starts with its class and a colon. */
 export const FAILURE_CLASSES = [
   "download",
   "verification",

@@ -640,7 +640,7 @@ export const ERRORS = {
     tell: "nobody",
     says: (d: { sha256: string }) => `the staged copy of ${d.sha256} is no longer on this host`,
   },
-  // --- signatures: one code per rule (design/sigstore section 1)
+  // --- signatures: one code per verification rule
   signature_missing: { status: 422, handling: "halt", tell: "operator", says: () => "the artifact has no signature" },
   signature_legacy: {
     status: 422,

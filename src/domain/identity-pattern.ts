@@ -1,9 +1,7 @@
 /**
- * Which signer identities a pattern accepts (contract, "Signature verification"; decisions, "Host").
- *
- * The Sigstore library looks for identity patterns anywhere in the identity, so that a bare prefix accepts every workflow
- * and `v0.15` accepts the certificate of `v0.158.0`. Patterns are therefore checked here when configuration is read, and
- * matched here in linear time (the identity is chosen by the signer). The dialect is RE2, as in the peers of the field.
+ * Validates and matches signer identity patterns. The Sigstore library matches a pattern anywhere in the identity, so
+ * a bare prefix would accept every workflow and `v0.15` would accept `v0.158.0`. Patterns are therefore validated when
+ * the configuration is read. They use RE2 and match in linear time, because the signer controls the identity.
  */
 import { RE2JS } from "re2js";
 import { failure, isFailure } from "./errors.ts";

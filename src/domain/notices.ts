@@ -1,7 +1,6 @@
 /**
- * Notices: what a person should know and need not act on at once, until somebody acknowledges it. Nothing happens because
- * of a notice: Git decides (contract, "Git sets the frame, the UI operates within it"). A row keeps only what it is about;
- * what it says is judged from the facts of the moment, so that an old notice never says what is not so any more.
+ * Notices: non-urgent information that is shown until a user acknowledges it. A notice never triggers a change. Its
+ * row stores only the subject, and the text is computed from current facts, so an old notice is never out of date.
  */
 import { fleetsBehind, type FleetUse } from "./artifact/discovery.ts";
 import { endsSoon } from "./expiry.ts";

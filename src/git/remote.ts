@@ -1,7 +1,6 @@
 /**
- * The repository as this worker sees it: one branch of one remote, the newest commit only, read from a bare clone. The
- * remote's head at fetch time is the truth; a force-push is simply the new head (decisions, Git). Whatever cannot be read
- * is a `sync_failed`, never an empty revision.
+ * Reads the newest commit of one remote branch through a bare clone. The remote's head at fetch time is authoritative,
+ * so a force-push is just a new head. Any read error is `sync_failed`, never an empty revision.
  */
 import { failure, isFailure, type Failure } from "../domain/errors.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";

@@ -1,7 +1,7 @@
 /**
- * Fetching one artifact (design/artifacts, "Fetch and verify"): resolve, download to staging, check the checksum file and
- * the Sigstore bundle, record, and make it wanted by the depots. Each step can be repeated; what went wrong is kept with
- * the artifact and shown by whoever waits for it.
+ * Fetches one artifact: resolve it, download it to staging, verify the checksum file and the Sigstore bundle, record
+ * it, and add it to the depots' desired set. Every step is idempotent. Errors are stored with the artifact, so that
+ * waiting rollouts can show them.
  */
 import { heartbeat, cancellationSignal } from "@temporalio/activity";
 import type { Client } from "@temporalio/client";

@@ -1,4 +1,4 @@
-/** Which addresses a download may not be led to (design/artifacts, "Fetch and verify"): loopback, private, link-local. */
+/** Addresses that a download must not be redirected to: loopback, private and link-local. */
 import { BlockList, isIP } from "node:net";
 import { lookup, type LookupAddress, type LookupOptions } from "node:dns";
 import { failure } from "../../domain/errors.ts";

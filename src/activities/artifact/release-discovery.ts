@@ -1,7 +1,7 @@
 /**
- * Release discovery: which releases of the distributions that fleets use are newer than what fleets are at. What is found
- * becomes a notice, once; nothing is fetched or installed by it (contract, "Git sets the frame"). A release counts when
- * its checksum file and its bundle exist for the platform of most hosts: the source may list it hours before that.
+ * Release discovery: finds releases that are newer than the versions that fleets run. Each one produces a single
+ * notice; nothing is fetched or installed. A release counts only once its checksum file and bundle exist for the most
+ * common platform, because a source may list it hours earlier.
  */
 import type { Logger } from "pino";
 import { assetUrls, isArtifactRef, platformOf, type ArtifactRef } from "../../domain/artifact/asset.ts";

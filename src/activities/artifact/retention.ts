@@ -1,4 +1,4 @@
-/** Retention: what nothing needs any more leaves the depots, a few releases at a time (design/artifacts, "Replication"). */
+/** Retention: removes unused releases from the depots, a few at a time. */
 import type { Logger } from "pino";
 import { chooseExpired } from "../../domain/artifact/retention.ts";
 import { transaction, type Pool } from "../../store/database.ts";

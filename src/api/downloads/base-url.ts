@@ -1,4 +1,4 @@
-/** Which address an agent downloads from (contract, "Download base URLs"). */
+/** Chooses the base URL that an agent downloads from. */
 
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "ws:": "80", "https:": "443", "wss:": "443" };
 
@@ -17,7 +17,7 @@ export function chooseBaseUrl(
   return (match ?? publicUrl).replace(/\/+$/, "");
 }
 
-/** `<base>/api/v1/artifacts/<id>/content/<file>` (contract, "Package offers"). */
+/** `<base>/api/v1/artifacts/<id>/content/<file>` */
 export const downloadUrl = (base: string, artifact: string, fileName: string): string =>
   `${base}/api/v1/artifacts/${artifact}/content/${encodeURIComponent(fileName)}`;
 

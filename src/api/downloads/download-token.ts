@@ -1,6 +1,6 @@
 /**
- * Download tokens (contract, "Download tokens"): a signed value bound to one artifact and one updater agent. That it
- * still counts (open offer, age) is decided where it is used; here is only that we issued it, and for what.
+ * Download tokens: signed values bound to one artifact and one updater. This module only checks the signature and the
+ * binding. The download route checks the token's age and that its offer is still open.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 

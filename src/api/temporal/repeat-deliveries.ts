@@ -1,6 +1,6 @@
 /**
- * A delivery whose poke did not reach Temporal waits in its row. It is told again until a fetch has answered it, so that a
- * long `gitops.pollInterval` never decides when a push is seen (decisions, Webhook: "noted in a row and synced later").
+ * If a webhook's wake signal does not reach Temporal, the delivery stays in its row and the signal is repeated until a
+ * fetch covers it. A long `gitops.pollInterval` therefore never delays a push.
  */
 import type { Pool } from "../../store/database.ts";
 import { readGitopsState } from "../../store/gitops/gitops.ts";

@@ -1,4 +1,4 @@
-/** What kind of agent somebody is (decisions, "Server"): updater by name first, then collector by capability, else unknown. */
+/** Classifies an agent: as an updater by its name, else as a collector by its capabilities, else as unknown. */
 import { BRAND } from "../brand.ts";
 
 export type AgentKind = "collector" | "updater" | "unknown";

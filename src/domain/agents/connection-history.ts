@@ -1,6 +1,6 @@
 /**
- * Which connection events are worth a row. The history shows changes: an agent that goes and comes within one batch did not
- * change, and one that flaps gets a single line until it has been quiet for a while (decisions, "Server").
+ * Decides which connection events to store. A disconnect and reconnect within one batch is not a change, and a
+ * flapping agent gets a single entry until it has been stable for a while.
  */
 export type ConnectionChange = { at: Date; event: "connected" | "disconnected"; detail: string };
 export type HistoryRow = { at: Date; event: "connected" | "disconnected" | "flapping"; detail: string };

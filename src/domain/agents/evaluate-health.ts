@@ -1,6 +1,6 @@
 /**
- * When a collector is healthy (design/opamp, trap 7.3). `healthy: true` alone says little: a supervisor says it also with no
- * collector running. The pipelines of the configuration that it should run must be in its report, and the version right.
+ * Decides whether a collector is healthy. `healthy: true` is not enough, because a supervisor reports it even when no
+ * collector runs. The report must also list the expected pipelines and version.
  */
 export type HealthFacts = {
   healthy: boolean;

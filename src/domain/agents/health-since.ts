@@ -1,6 +1,6 @@
 /**
- * Since when an agent is healthy without a break. A rollout's health wait counts from there, so: it is set when health
- * begins; a new start time or an unhealthy report ends it; silence does neither (design/rollouts, "Targets and attempts").
+ * Tracks since when an agent has been continuously healthy, which is where a rollout's health wait starts. A new start
+ * time or an unhealthy report resets it. Silence does not.
  */
 export type HealthReport = { healthy: boolean; startTimeUnixNano: bigint };
 /** `Moment`: whatever the caller keeps time in. */

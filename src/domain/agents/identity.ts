@@ -1,6 +1,6 @@
 /**
- * Conversation rules of one agent: when the server must ask for everything, and who owns an instance UID
- * (OpAMP: sequence numbers and duplicates; decisions, "Server": a UID belongs to the credential that registered it).
+ * Per-agent OpAMP rules: when a sequence number requires a full status report, and who owns an instance UID. A UID
+ * belongs to the credential that registered it.
  */
 import { isOtherHost } from "../update/link.ts";
 

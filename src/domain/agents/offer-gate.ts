@@ -1,6 +1,6 @@
 /**
- * Whether an open offer may leave now. A hold stops what moves a fleet (forward, and going back as a rollout's rollback);
- * what mends one host (a taken-back configuration, a withdrawal) passes every hold (design/rollouts, "Wanted and offered").
+ * Decides whether an open offer can be sent now. A hold stops offers that move a fleet, including those of a rollback.
+ * Offers that repair one host (a configuration revert, a withdrawal) pass every hold.
  */
 import { heldBy, type Holds } from "../rollout/holds.ts";
 

@@ -1,7 +1,7 @@
 /**
- * An effective configuration as it may be shown (decisions, "Server"). The collector expands `${env:X}` before it reports, so
- * secrets of the host stand in it: a leaf whose sent value held an expression is shown as sent, values that its expression
- * came to are masked wherever else they stand, and so is whatever a key or its own form tells to be a secret.
+ * Masks secrets in an effective configuration. The collector expands `${env:X}` before it reports, so the report
+ * contains the host's secrets. A value that was sent as an expression is shown as sent, its expansion is masked
+ * wherever else it appears, and so is any value whose key or form suggests a secret.
  */
 import { hasExpression, isAbsent, isMap, memberOf, namedValues } from "./config-compare.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Names of what a release consists of (contract, "Package offers"; design/artifacts, "Fetch and verify"):
- * `<base>/<tag>/<distribution>_<version>_<os>_<arch>.tar.gz`, with `.sha256` and `.sigstore.json` beside it.
+ * File names of a release: `<base>/<tag>/<distribution>_<version>_<os>_<arch>.tar.gz`, with `.sha256` and
+ * `.sigstore.json` files next to it.
  */
 export type Platform = { os: string; arch: string };
 export type ArtifactRef = { distribution: string; version: string; os: string; arch: string };

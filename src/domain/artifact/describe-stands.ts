@@ -1,6 +1,6 @@
 /**
- * How the artifacts stand that a rollout needs, as one sentence: which one keeps it, on how many depots it is of how many, and
- * what happens next (design/artifacts, "Replication": the gate of a wave).
+ * Summarizes the artifacts that a rollout needs in one sentence: which one blocks it, how many of the required copies
+ * exist, and what happens next.
  */
 export type ArtifactStand = {
   /** `otelcol-contrib 0.162.0 linux_amd64`. */

@@ -1,9 +1,8 @@
 /**
- * Which releases exist: read from what a source says of itself, and compared with what fleets are at. Three kinds of
- * source are understood: the feed of a hosting service (Atom, or the JSON of its releases), and the listing of a mirror's
- * folder as nginx, Apache, Caddy and others write it (HTML or JSON). Nothing of it is believed but names of versions; what
- * is fetched later is verified (design/artifacts, "Fetch and verify"). Only finished versions count: no drafts, no
- * candidates.
+ * Parses a source's list of releases and compares it with the fleets' versions. Supported sources: a hosting service's
+ * Atom feed or release JSON, and a mirror's directory listing in HTML or JSON (nginx, Apache, Caddy and others). Only
+ * version names are taken from the list; archives are verified when they are fetched. Drafts and pre-releases are
+ * ignored.
  */
 import { compareVersions, normalizeVersion } from "../update/version.ts";
 

@@ -1,6 +1,6 @@
 /**
- * One word for how an artifact stands on the depots (depot-anchors, invariant 31): `replicated` is never said while a node
- * that answers and is to have it lacks it, on any disk that is well; a node that does not answer counts for nothing.
+ * An artifact's replication state. It is never `replicated` while a reachable depot that should have it lacks it on
+ * any healthy disk. Unreachable depots do not count.
  */
 export const REPLICATION_WORDS = [
   "none",

@@ -1,6 +1,6 @@
 /**
- * How long a release stays (design/artifacts, "Replication": retention). While anybody needs it, and `keepFor` after the
- * last need; then it may go, the longest unneeded first, a few at a time. Pure: facts and the clock in, decisions out.
+ * Retention rules, as pure functions. A release is kept while it is in use and for `keepFor` afterward. Expired
+ * releases are removed a few at a time, longest unused first.
  */
 
 /** Who needs it, as `store/artifact/release-users` names them. */
@@ -34,7 +34,7 @@ export function retain(
   return nowMs >= untilMs ? { do: "delete", sinceMs } : { do: "wait", sinceMs, untilMs };
 }
 
-/** Those that go now: the longest unneeded first, at most `atOnce` (depot-anchors 1.4: never a landslide). */
+/** The releases to remove now, longest unused first. `atOnce` limits the damage that a mistake can do. */
 export function chooseExpired<F extends ReleaseFacts>(
   facts: readonly F[],
   nowMs: number,

@@ -1,4 +1,4 @@
-/** What an upload consists of: archives of one release, each with its checksum file and its bundle (design/artifacts). */
+/** Validates the contents of an upload: archives of one release, each with its checksum file and bundle. */
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import { failure } from "../errors.ts";
 import { parseAssetName, parseChecksum, type ArtifactRef } from "./asset.ts";

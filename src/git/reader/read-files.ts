@@ -1,6 +1,6 @@
 /**
- * Reads many files in threads, one per core (decisions, YAML). A thread that takes longer than its time for one file, or
- * more memory than it may, is killed: that is an issue of the file that it was reading, the others are read by a new one.
+ * Parses files in worker threads, one per core. A thread that exceeds its time or memory limit is killed and the file
+ * it was reading gets an issue. A new thread reads the remaining files.
  */
 import { Worker } from "node:worker_threads";
 import { unreadable, type FileReading, type ReadTask } from "../../domain/gitops/parse/file-reading.ts";

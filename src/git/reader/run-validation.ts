@@ -1,7 +1,7 @@
 /**
- * Judges revisions in worker threads within their time budget: 10 s to read a file, `gitops.validationTimeout` for the
- * whole (decisions, YAML). A thread that takes longer is killed; that is an issue of the revision, not of the server, and
- * whoever waits for the verdict is never kept from other work.
+ * Validates revisions in worker threads, with a budget of 10 s per file and `gitops.validationTimeout` in total. A
+ * thread that exceeds it is killed, which is reported as an issue of the revision. The caller's event loop is never
+ * blocked.
  */
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";

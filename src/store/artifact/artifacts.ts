@@ -177,9 +177,9 @@ export type Readiness = {
 type ReadinessQuestion = { distribution: string; version: string; platforms: readonly Platform[]; minCopies?: number };
 
 /**
- * Whether a wave that needs these platforms of a release may start (design/artifacts, "Replication"): each artifact
- * verified, not revoked, and held by `min(minCopies, answering nodes)` nodes, at least one. A node that does not answer
- * neither counts nor blocks; one that drains counts for what it has and is not waited for.
+ * Whether a wave that needs these platforms of a release can start. Each artifact must be verified, not revoked, and
+ * on `min(minCopies, reachable depots)` depots, at least one. An unreachable depot neither counts nor blocks. A
+ * draining depot's copies count, but the wave does not wait for it.
  */
 export async function artifactReadiness(db: Db, question: ReadinessQuestion): Promise<Readiness> {
   const minCopies = question.minCopies ?? CONTRACT_DEFAULTS.minCopies;

@@ -1,6 +1,6 @@
 /**
- * What depots must not drop by a mistake: artifacts that are pinned, installed, or on their way to a host (depot-anchors,
- * invariant 15). Decided once per execution and kept with it, so that every node is told the same.
+ * Artifacts that depots must not drop by mistake: those that are pinned, installed or being delivered to a host.
+ * Computed once per replication run and stored with it, so that every depot gets the same list.
  */
 import type { Db } from "../database.ts";
 import { usersOfAll, type UserKind } from "./release-users.ts";

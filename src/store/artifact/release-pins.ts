@@ -1,4 +1,4 @@
-/** Pins: a person keeps a release although nothing runs or wants it (design/artifacts, "Replication": retention). */
+/** Release pins: a user keeps a release that nothing else needs. */
 import type { HoldEntry } from "../../domain/rollout/holds.ts";
 import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";

@@ -1,6 +1,6 @@
 /**
- * Who needs a release (design/artifacts, "Replication", retention): as long as anybody does it is neither deleted nor
- * removed by age. One query for both, so that they cannot differ.
+ * Finds what uses a release. A release in use can be neither deleted nor removed by retention. Both use this query, so
+ * they cannot disagree.
  */
 import type { Db } from "../database.ts";
 import type { ReleaseName } from "./releases.ts";

@@ -1,6 +1,6 @@
 /**
- * Releases: what a distribution published as a version, with all its archives. A revoked one is offered to nobody, is no
- * way back, and holds its rollouts (design/artifacts, "Fetch and verify"); its archives stay, since hosts may run it.
+ * Releases: one version of a distribution with all its archives. A revoked release is not offered, is not a rollback
+ * target, and pauses its rollouts. Its archives are kept, because hosts may still run it.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import { withoutHold, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";

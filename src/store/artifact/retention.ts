@@ -1,6 +1,6 @@
 /**
- * Rows behind retention: the facts of every release that depots keep, and the removal of one. A removal reads everything
- * again in its own transaction and is refused when anything moved meanwhile (depot-anchors 1.4).
+ * Queries for retention: the facts about each stored release, and its removal. A removal rereads the facts in its own
+ * transaction and is rejected if they changed.
  */
 import { retain, type ReleaseFacts } from "../../domain/artifact/retention.ts";
 import { appendAudit } from "../auth/audit.ts";

@@ -98,9 +98,9 @@ export async function stagingHolders(db: Db): Promise<string[]> {
 }
 
 /**
- * Digests staged at `holder` that may be released (contract, step 4): every wanted artifact of each release that has
- * them is listed by `minCopies` nodes that answered this execution at this generation. What no artifact wants any more
- * goes as well, unless a fetch or an upload that is not finished has staged it.
+ * Digests staged at `holder` that can be released: every desired artifact of each release that contains them is on
+ * `minCopies` depots that responded to this run at this generation. Digests that no artifact needs are released too,
+ * unless an unfinished fetch or upload staged them.
  */
 export async function releasable(
   db: Db,

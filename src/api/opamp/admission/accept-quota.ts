@@ -1,8 +1,8 @@
 /**
- * How many connections are accepted per second. After a restart every agent of the fleet knocks in the same second: those
- * over the rate are told when to come back, one after the other (design/opamp, 2.6). Each refused one is promised a place in
- * the seconds to come, so that the places are used: told a moment by chance alone, most would come back to a full second,
- * and be refused again with a longer wait (2,000 agents at 200 per second: 81 s until all are back, with promises 12 s).
+ * Limits accepted connections per second. After a restart the whole fleet reconnects at once, and agents over the
+ * limit are told when to retry. Each gets a reserved slot in a later second. With random delays alone, most would hit
+ * a full second again and back off further (2,000 agents at 200 per second took 81 s to reconnect, and 12 s with
+ * reserved slots).
  */
 /** `tokens`: places that are free now. `promised`: refused ones that are still expected. */
 type Quota = { tokens: number; promised: number; atMs: number };

@@ -17,7 +17,7 @@ export type Effective = {
 export function readEffective(seal: Seal, sealed: Buffer): Effective | undefined {
   const plain = seal.open(sealed);
   if (plain === undefined) return undefined;
-  // The empty name is the last one to count (design/opamp, 3.5).
+  // The entry with the empty name is merged last.
   const sorted = files
     .parse(JSON.parse(plain.toString("utf8")))
     .toSorted((a, b) => (a.name === "" ? 1 : b.name === "" ? -1 : a.name < b.name ? -1 : 1))

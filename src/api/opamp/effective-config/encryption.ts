@@ -1,4 +1,4 @@
-/** Encryption at rest of effective configurations: they hold expanded secrets of hosts (design/opamp, 3.5). */
+/** Encrypts effective configurations at rest, because they contain the hosts' expanded secrets. */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { currentOf, keyInUse, type Keys } from "../../../domain/config/rotation.ts";
 

@@ -1,4 +1,4 @@
-/** An open offer as the agent gets it (contract, "Package offers"). Pure: the token and the base URL come as arguments. */
+/** Builds the OpAMP message for an open offer. Pure: the token and the base URL are arguments. */
 import { BRAND } from "../../../domain/brand.ts";
 import { withV } from "../../../domain/update/version.ts";
 import { handoverMessage } from "../../../protocol/config-handover.ts";

@@ -1,8 +1,8 @@
 /**
- * `agents.heartbeatInterval` for agents that send heartbeats. Pushed as a connection offer with nothing in it but the
- * interval, and only when it is not the default. Of all connection offers this one is safe for upstream supervisors: their
- * client takes the interval first, then the supervisor finds the empty endpoint invalid and returns before it touches the
- * connection or the health (read in its source; design/opamp, 2.5 and 3.7). No other connection setting is ever offered.
+ * Sends `agents.heartbeatInterval`, if it is not the default, as a connection settings offer that contains only the
+ * interval. This is safe for upstream supervisors: their client applies the interval first, then the supervisor
+ * rejects the empty endpoint and returns without touching the connection or its health. No other connection setting is
+ * ever offered.
  */
 import { createHash } from "node:crypto";
 import {

@@ -1,7 +1,7 @@
 /**
- * Commands of people to agents that are connected here (decisions, "Server": restart, resync). A restart excludes all else
- * in its message; a resync sends the bytes again, whatever the agent thinks of them, and asks for everything it knows. A
- * configuration that a resync brought and the agent refuses is taken back at once, as in a rollout.
+ * Runs operator commands on agents connected to this replica. A restart is sent in a message of its own. A resync
+ * resends the configuration, even one that the agent rejected, and requests a full status report. If the agent rejects
+ * the configuration, it is reverted immediately, as in a rollout.
  */
 import { CHANNELS } from "../../../domain/channels.ts";
 import { AGENT_CAPABILITY, COMMAND, hasBit, REMOTE_CONFIG_STATUS, SERVER_FLAG } from "../../../protocol/messages.ts";

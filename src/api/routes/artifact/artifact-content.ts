@@ -1,6 +1,6 @@
 /**
- * Downloads by hosts (contract, "Download tokens"; design/artifacts, "Downloads"): the token is bound to artifact and
- * agent, counts only while that agent has an open offer of the artifact, and only while it is young enough.
+ * Serves archives to hosts. A download token is bound to an artifact and an agent, and is valid only until it expires
+ * and while that agent has an open offer for the artifact.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
@@ -124,7 +124,7 @@ async function admit(
   return artifact;
 }
 
-/** Refuses, and writes it down at most once a minute per agent and cause (decisions, "Server"). */
+/** Rejects the download, and records that at most once a minute per agent and cause. */
 function createRefusals({ pool, now }: ContentDeps): Refuse {
   const last = new Map<string, number>();
   return async (agent, artifact, because) => {

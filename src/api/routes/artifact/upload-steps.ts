@@ -1,6 +1,6 @@
 /**
- * The three steps of an upload (design/artifacts): what it consists of is judged before a byte is taken; bytes are
- * staged durably; then everything becomes a release at once. Each may be repeated.
+ * The three idempotent steps of an upload: validate the file list before accepting any data, stage the data durably,
+ * then publish everything atomically as one release.
  */
 import type { z } from "zod";
 import { describeUpload, judgeRoom } from "../../../domain/artifact/upload.ts";
@@ -154,8 +154,8 @@ export async function receive(
 }
 
 /**
- * Everything of the upload is verified and wanted afterwards, or nothing is: `upload_unfinished` names what is missing.
- * Replication is fed again, also when every byte was known (depot-anchors I2) or deleted before (I4).
+ * All or nothing: either every archive ends up verified and desired, or `upload_unfinished` lists what is missing.
+ * Replication is triggered even if the release was already known or had been deleted.
  */
 export async function finish(deps: UploadDeps, id: string, by: string): Promise<z.output<typeof rest.uploaded>> {
   const upload = await rows.touchUpload(deps.pool, id, deps.now());

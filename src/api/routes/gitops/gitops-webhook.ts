@@ -1,6 +1,6 @@
 /**
- * `POST /gitops/webhook`: a push wakes the sync. It has a credential of its own, GitLab's token or GitHub's HMAC over the
- * raw body; what the body says only labels log and trace, the remote's head at fetch time counts (decisions, Git and Webhook).
+ * `POST /gitops/webhook`: a push wakes the sync. Authenticated by GitLab's token or GitHub's HMAC over the raw body.
+ * The payload only labels logs and traces; the sync uses the remote's head at fetch time.
  */
 import "@fastify/rate-limit";
 import { createHmac, timingSafeEqual } from "node:crypto";
