@@ -105,13 +105,13 @@ const ANSWER: z.output<typeof explanation> = {
   uid: AGENT.uid,
   hostName: "edge-7",
   verdict: "in_sync",
-  says: "edge-7 runs 0.162.0, as Git wants",
+  says: "edge-7 runs 0.162.0, as desired",
   next: null,
   waitsFor: "nobody",
   todo: null,
   version: walkVersion(FACTS),
   configuration: walkConfig(FACTS),
-  because: [{ what: "it is a collector", why: "it accepts remote configuration" }],
+  because: [{ what: "Kind: collector", why: "it accepts remote configuration" }],
 };
 
 test("explain agent: from what runs back to artifact, signer, rollout, commit and object", () =>
@@ -122,8 +122,8 @@ test("explain agent: a host that nothing here brought to where it is", () => {
   const answer: typeof ANSWER = {
     ...ANSWER,
     verdict: "waiting",
-    says: "edge-7 runs 0.161.0, Git wants 0.162.0: in edge/7, its wave has not begun: wave canary waits for an approval",
-    next: { what: "a person approves wave canary, or it pauses", at: "2026-11-29T03:30:00.000Z" },
+    says: "edge-7 runs 0.161.0 but should run 0.162.0. Rollout edge/7: wave canary is waiting for approval",
+    next: { what: "an operator approves wave canary; otherwise the rollout pauses", at: "2026-11-29T03:30:00.000Z" },
     waitsFor: "person",
     todo: "approve the wave: myrctl rollouts approve edge/7",
     version: walkVersion({ ...facts, version: "0.161.0" }),

@@ -30,12 +30,12 @@ const CHANGE = { kind: "change", ending: null } as const;
 describe("effects of controls", () => {
   it.each<[ControlName, string]>([
     ["pause", "2169 pending hosts wait. 37 hosts in progress finish."],
-    ["resume", "Clears: failure threshold exceeded. Failure counts restart at zero. 2169 hosts are pending."],
-    ["retry", "25 hosts are retried. The last host backoff ends at 2026-11-29 02:19:00 UTC."],
-    ["rollback", "186 hosts have the change. The server cannot roll back 1 of them."],
+    ["resume", "Clears: failure threshold exceeded. Failure counts reset to zero. 2169 hosts are pending."],
+    ["retry", "25 hosts are retried. The last backoff ends at 2026-11-29 02:19:00 UTC."],
+    ["rollback", "186 hosts have the change. 1 cannot be rolled back."],
     [
       "abort",
-      "Cancels 2169 pending hosts. Of 37 hosts in progress, up to 16 can be stopped before installing; the rest finish. 179 updated hosts keep the change.",
+      "Cancels 2169 pending hosts. Of 37 hosts in progress, up to 16 stop before installing; the rest finish. 179 updated hosts keep the change.",
     ],
   ])("of %s are the rule, then the numbers", (control, numbers) => {
     expect(describeEffect(control, facts, CHANGE)).toBe(`${CONTROL_EFFECTS[control]} ${numbers}`);

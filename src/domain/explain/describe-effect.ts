@@ -52,7 +52,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
     return [
       ending === "rollback" ? "Continues the rollback." : CONTROL_EFFECTS.resume,
       cleared.length === 0 ? "" : `Clears: ${cleared.join(", ")}.`,
-      holds.threshold === undefined ? "" : "Failure counts restart at zero.",
+      holds.threshold === undefined ? "" : "Failure counts reset to zero.",
       holds.revoked === undefined || ending === "rollback"
         ? ""
         : "No new offers are made while the release is revoked.",
@@ -62,12 +62,12 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
   retry: ({ unsuccessful, retryFrom }) => [
     CONTROL_EFFECTS.retry,
     counted(unsuccessful, "host is retried.", "hosts are retried."),
-    retryFrom === null ? "" : `The last host backoff ends at ${isoText(retryFrom)}.`,
+    retryFrom === null ? "" : `The last backoff ends at ${isoText(retryFrom)}.`,
   ],
   rollback: ({ updated, noWayBack }) => [
     CONTROL_EFFECTS.rollback,
     counted(updated, "host has the change.", "hosts have the change."),
-    noWayBack === 0 ? "" : `The server cannot roll back ${noWayBack} of them.`,
+    noWayBack === 0 ? "" : `${noWayBack} cannot be rolled back.`,
   ],
   abort: (facts, { kind, ending }) => (ending === "rollback" ? abortRollback(facts) : abortForward(facts, kind)),
 };
@@ -81,7 +81,7 @@ function abortForward({ counts }: EffectFacts, kind: Rollout["kind"]): string[] 
     counts.pending === 0 ? "" : `Cancels ${plural(counts.pending, "pending host")}.`,
     early === 0
       ? finishing(inFlight)
-      : `Of ${plural(inFlight, "host")} in progress, up to ${early} can be stopped before installing; the rest finish.`,
+      : `Of ${plural(inFlight, "host")} in progress, up to ${early} stop before installing; the rest finish.`,
     counted(counts.succeeded, "updated host keeps the change.", "updated hosts keep the change."),
   ];
 }

@@ -171,8 +171,8 @@ export const needsReason = (control: ControlName, holds: Holds): boolean =>
 export const CONTROL_EFFECTS: Record<ControlName, string> = {
   pause: "Stops new offers.",
   resume: "Continues the rollout.",
-  abort: "Ends the rollout and blocks its change until you retry it or commit another.",
+  abort: "Ends the rollout and blocks its change until a retry or a new commit.",
   approve: "Lets the waiting wave start.",
-  retry: "Tries again on hosts that did not succeed, with a new health wait.",
-  rollback: "Returns updated hosts to the last known good state, newest wave first.",
+  retry: "Retries hosts that did not succeed, with a new health wait.",
+  rollback: "Returns hosts to the last known good state, newest wave first.",
 };
