@@ -1,6 +1,6 @@
 /**
- * The server's HTTP side as one fastify instance: who may ask, what errors look like, the routes of every part, the page.
- * It opens no port: `listen` and the OpAMP endpoint on `app.server` are the composition root's.
+ * Builds the server's Fastify instance: authentication, error handling, routes and the web UI. It opens no port. The
+ * composition root calls `listen` and attaches the OpAMP endpoint to `app.server`.
  */
 import helmet from "@fastify/helmet";
 import rateLimit from "@fastify/rate-limit";

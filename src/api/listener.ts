@@ -1,6 +1,6 @@
 /**
- * The one listener of the API: plain, or with TLS when the server ends it itself. With an authority for clients TLS asks
- * for a certificate and lets everybody in without one: browsers share the port, and agents are judged at the OpAMP door.
+ * The API's listener, with or without TLS. With a client CA, TLS requests a certificate but does not require one,
+ * because browsers share the port. Agent certificates are checked at OpAMP admission.
  */
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";

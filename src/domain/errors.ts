@@ -1,8 +1,7 @@
 /**
- * The one catalogue of errors. A code is permanent; it decides what everybody does:
- * `status` answers HTTP, `handling` decides retries ("halt": a retry cannot mend it, "retry": trying again may,
- * "wait": it mends itself at a known moment or when a person acts), `tell` whom to notify.
- * docs/reference/errors.md has one entry per code; a test compares both ways.
+ * The error catalog. Codes are stable. `status` is the HTTP status. `handling` controls retries ("halt": retrying does
+ * not help, "retry": it may, "wait": the error clears at a known time or after a user acts). `tell` is who needs to
+ * act. A test checks that docs/reference/errors.md lists exactly these codes.
  */
 type Entry = {
   status: number;

@@ -1,4 +1,4 @@
-/** When people are told that something ends: two weeks before, or at its last quarter when its whole life is short. */
+/** Expiry warnings start two weeks ahead, or in the last quarter of a shorter lifetime. */
 const EARLIEST_MS = 14 * 86_400_000;
 const LAST_PART = 4;
 

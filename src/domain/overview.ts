@@ -1,4 +1,6 @@
-/** What needs a person now, over everything: one list, the worst first, each with since when and where it is mended. */
+/**
+ * Everything that needs an operator's attention, most severe first, each with its start time and a suggested action.
+ */
 import { withoutKept } from "./gitops/sync-state.ts";
 
 export const NEED_KINDS = [

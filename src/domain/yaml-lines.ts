@@ -1,4 +1,4 @@
-/** Where the lines of a YAML text begin, for places in messages. */
+/** Line offsets of a YAML text, for positions in messages. */
 import { LineCounter } from "yaml";
 
 /**

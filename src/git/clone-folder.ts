@@ -1,7 +1,6 @@
 /**
- * Where a worker process has its clone: a folder of its own below `gitops.cloneDir`, so that two workers of one host, or of
- * several that share a volume, never meet in one. The name says whose it is; what a process left that is dead now is removed
- * when the next one clones.
+ * Each worker process has its own clone directory under `gitops.cloneDir`, so workers that share a host or volume
+ * never collide. The name identifies the owner. Directories of dead processes are removed at the next clone.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { readdir, rm, stat } from "node:fs/promises";

@@ -1,6 +1,6 @@
 /**
- * The clone: bare, of this process alone, made under another name and renamed when it is complete. Locks that a killed git
- * left are removed; a clone that cannot be read any more is thrown away and made anew at the next poll.
+ * A process's private bare clone. It is created under a temporary name and renamed when complete. Stale locks are
+ * removed, and a corrupt clone is deleted and recreated at the next poll.
  */
 import { mkdir, readdir, rename, rm, stat, utimes } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The environment of our git processes: nothing of the account's own configuration, no prompts, few transports. */
+/** The environment for git processes: no user configuration, no prompts, and a short list of allowed transports. */
 import type { GitRemoteSettings } from "./remote.ts";
 
 export type GitCredentials = {

@@ -1,4 +1,4 @@
-/** The one way in which anything is fetched: the server's clone and what `myrctl` reads once. */
+/** The fetch command, shared by the server's clone and `myrctl`. */
 import { redactGitText } from "../domain/gitops/remote-names.ts";
 import { gitAccess, type GitPeer } from "./environment.ts";
 import { GitFailed, runGit } from "./process.ts";

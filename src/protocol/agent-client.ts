@@ -1,7 +1,7 @@
 /**
- * The agent's end of an OpAMP WebSocket: what updater, stand-in supervisor and simulator speak through.
- * The first message of a process has sequence number 0 and the full state; later ones carry what changed; a reconnect
- * goes on counting and says only what changed meanwhile. Full state again when the server asks for it.
+ * The OpAMP WebSocket client of the updater, the demo supervisor and the simulator. A process's first message has
+ * sequence number 0 and the full state. Later messages, also after a reconnect, continue the sequence and carry only
+ * changes. The full state is resent when the server requests it.
  */
 import { WebSocket, type RawData } from "ws";
 import { reconnectDelayMs, retryAfterMs } from "./backoff.ts";

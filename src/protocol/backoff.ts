@@ -1,4 +1,4 @@
-/** When a client that lost its server tries again: at once but spread, then ever later, never before the server said. */
+/** Reconnect delays: a short jittered first retry, then increasing delays, and never earlier than the server asked. */
 import { backoffDelayMs } from "../domain/backoff.ts";
 
 const FIRST_SPREAD_MS = 500;

@@ -1,7 +1,7 @@
 /**
- * Frames of an OpAMP WebSocket: a header (varint, always 0, one byte) and a protobuf message. Encoding is canonical
- * (fields in order of their numbers, map entries in a fixed order), so that equal data are equal bytes. Whatever cannot be decoded is
- * Malformed; nothing else is thrown for bytes from outside.
+ * Encodes and decodes OpAMP WebSocket messages: a one-byte header (varint 0) and a protobuf message. Encoding is
+ * canonical (fields by number, map entries in a fixed order), so equal data gives equal bytes. Undecodable input
+ * throws Malformed and nothing else.
  */
 import protobuf from "protobufjs/minimal.js";
 import { fromAgentToServer, toAgentToServer } from "./agent-to-server.ts";

@@ -1,6 +1,6 @@
 /**
- * Frames of RFC 6455 as a server reads and writes them, without extensions. What is read is bounded before anything is kept
- * of it; a message that came as one whole frame, which is nearly every one, is handed on where it lies.
+ * Server-side RFC 6455 framing, without extensions. Sizes are checked before anything is buffered. A message that
+ * arrives as a single frame, as nearly all do, is passed on without copying.
  */
 import { isUtf8 } from "node:buffer";
 

@@ -1,6 +1,6 @@
 /**
- * Two health reports as they lie in frames, compared without decoding them. Collectors send the same report again and again
- * with new status times: decoding one of 24 components costs ten times what this look at it does.
+ * Compares two encoded health reports without decoding them. Collectors resend the same report with new timestamps,
+ * and decoding one with 24 components costs ten times as much as this comparison.
  */
 import { MAX_NESTING } from "./wire.ts";
 

@@ -1,4 +1,4 @@
-/** What a peer sent is no OpAMP message. The text names the rule, never the content. */
+/** A peer sent an invalid OpAMP message. The error names the violated rule and never includes the content. */
 export class Malformed extends Error {
   override readonly name = "Malformed";
 }

@@ -1,4 +1,7 @@
-/** An offer of packages as the rules of a host judge it; hashes in hexadecimal. Shared by the updater and the simulator. */
+/**
+ * A package offer in the form that the host's rules check, with hashes in hexadecimal. Shared by the updater and the
+ * simulator.
+ */
 import type { OfferedSet } from "../domain/update/offer.ts";
 import { PACKAGE_TYPE, type PackagesAvailable } from "./messages.ts";
 

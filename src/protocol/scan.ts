@@ -1,6 +1,6 @@
 /**
- * A look at an AgentToServer frame without decoding it: enough to recognise a heartbeat, or a health report equal to the
- * last one, which is nearly everything that agents send. Whatever is unusual is left to the full decoder.
+ * Scans an AgentToServer frame without decoding it, to recognize heartbeats and unchanged health reports, which are
+ * nearly all traffic. Anything unusual goes to the full decoder.
  */
 export type Scan = {
   /** Offset of the 16 bytes of the instance UID; -1: absent or of another length. */

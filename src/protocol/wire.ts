@@ -1,4 +1,4 @@
-/** Between protobuf's decoded objects and our plain data: the pieces that both directions of the conversation share. */
+/** Conversions between decoded protobuf objects and plain data that both directions share. */
 import type { opamp as pb } from "./generated/opamp.js";
 import type { Attributes, AnyValue, ComponentDetails, ComponentHealth, ConfigMap, Header } from "./messages.ts";
 import { malformed } from "./malformed.ts";

@@ -1,6 +1,6 @@
 /**
- * The connection to PostgreSQL and the two things that everyone does with it: one transaction, and listening.
- * Rows are read and written by one repository file per aggregate; each takes a `Db` so that it works inside a transaction.
+ * The PostgreSQL pool and transactions. Each aggregate has one store module, whose functions take a `Db` so that they
+ * can run inside a transaction.
  */
 import pg from "pg";
 

@@ -1,6 +1,6 @@
 /**
- * Events for pages and scripts, kept ten minutes. A position is (transaction, id): rows become readable in that order
- * once no older transaction is open, so that whoever resumes from a position misses nothing.
+ * Events for the web UI and scripts, kept for ten minutes. A position is (transaction, id). Rows become readable in
+ * that order once no older transaction is open, so a client that resumes from a position misses nothing.
  */
 import { CHANNELS } from "../domain/channels.ts";
 import { notify, type Db } from "./database.ts";

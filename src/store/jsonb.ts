@@ -1,4 +1,4 @@
-/** Values on their way into jsonb columns. */
+/** Prepares values for jsonb columns. */
 
 /** Any escape of JSON text, so that an escaped backslash before a `u` is taken for what it is. */
 const ESCAPE = /\\(?:u(?:0000|d[89a-f][0-9a-f]{2})|.)/g;

@@ -1,6 +1,6 @@
 /**
- * Waiting for a row to change without polling: one connection LISTENs, waiters are woken by channel. A lost connection
- * is opened again; whoever waits is woken then too, because a notification may have been missed meanwhile.
+ * Waits for row changes without polling: one connection LISTENs and wakes waiters by channel. A lost connection is
+ * reopened, and all waiters are woken then because a notification may have been missed.
  */
 import { randomUUID } from "node:crypto";
 import pg, { escapeIdentifier } from "pg";

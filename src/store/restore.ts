@@ -1,6 +1,6 @@
 /**
- * Rows that came from a backup are older than what hosts run, and than what people decided since. Nothing is offered from
- * them until a person has looked: what is open is paused, and so is whatever is planned until the restore is finished
+ * A restored database is older than the hosts' state and recent operator decisions. Nothing is offered from it until
+ * an operator has reviewed it: open rollouts are paused, and so are new ones until the restore is finished
  * (docs/adr/0019).
  */
 import { platformOf, type ArtifactRef } from "../domain/artifact/asset.ts";

@@ -1,9 +1,9 @@
 /**
- * What the database believes of a rollout's rows. It counts its tables up to a minute after they have grown by a tenth, and
- * where it expects one row it joins by comparing each with all: for ten thousand hosts one statement then takes minutes.
- * Of open offers and attempts it always expects one, because it mostly counts between rollouts. Statements leave it no choice
- * there: a subquery with `offset 0` is looked up by its key for each row, one after `not in` is read once into a hash table.
- * `test/integration/rollout-growth.test.ts` holds the statements of a rollout against that.
+ * Keeps planner statistics current for rollout tables. PostgreSQL analyzes a table up to a minute after it grows by a
+ * tenth, and uses a nested loop where it expects one row, so with 10,000 hosts one statement can take minutes. It
+ * always expects one open offer or attempt, because it mostly analyzes between rollouts. Statements therefore force
+ * the plan: a subquery with `offset 0` is looked up by key for each row, and one after `not in` is hashed once.
+ * `test/integration/rollout-growth.test.ts` checks this.
  */
 import type { Db } from "./database.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Worker processes and their staging folders. A row counts only while its process listens (store/listen), so a killed
- * worker is gone at once; `draining` ones take nothing new.
+ * Worker processes and their staging directories. A row counts only while its process is listening (store/listen), so
+ * a killed worker disappears immediately. Draining workers accept no new work.
  */
 import type { Db } from "./database.ts";
 import { isListening } from "./listen.ts";

@@ -1,4 +1,4 @@
-/** What a worker says about its workflows and activities: ids on log lines, and spans when tracing is on. */
+/** Worker observability: workflow and activity IDs on log lines, and spans if tracing is on. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Info } from "@temporalio/activity";
 import { ApplicationFailure } from "@temporalio/common";

@@ -1,4 +1,7 @@
-/** What leaves an activity of artifacts: one failure with the catalogue's code as type; the catalogue decides on retries. */
+/**
+ * Converts errors of artifact activities into failures typed by catalog code. The catalog decides whether they are
+ * retried.
+ */
 import { ApplicationFailure, CancelledFailure } from "@temporalio/common";
 import { isFailure } from "../../domain/errors.ts";
 

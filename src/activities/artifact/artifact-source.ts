@@ -1,7 +1,7 @@
 /**
- * Reading a release mirror over https, http or from a folder (`file:`). Redirects: at most five, to https (or from http
- * to http), never with credentials, never to a private address unless the source itself is one. No answer is trusted:
- * what is read is verified afterwards.
+ * Reads a release mirror over HTTPS, HTTP or `file:`. It follows at most five redirects: to HTTPS (or from HTTP to
+ * HTTP), never with credentials, and never to a private address unless the source itself is private. Responses are
+ * untrusted and are verified afterward.
  */
 import { createReadStream } from "node:fs";
 import { open } from "node:fs/promises";

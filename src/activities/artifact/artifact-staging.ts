@@ -1,7 +1,7 @@
 /**
- * The staging folder of one worker host: archives that are not replicated enough yet, named by their digest, durable
- * before a row says so; and `partial/`, downloads that go on where they were. A download is this process's own: it takes
- * an earlier one's file over by renaming it.
+ * A worker host's staging directory. It holds archives that are not yet sufficiently replicated, named by digest and
+ * synced to disk before their row is written. `partial/` holds resumable downloads; a process takes one over by
+ * renaming its file.
  */
 import { createHash, randomUUID, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";

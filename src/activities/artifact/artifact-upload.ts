@@ -1,7 +1,7 @@
 /**
- * Archives that an operator sends, piece by piece: `partial/upload-<digest>` until the digest is right, then staged as
- * a fetched one is. The API of the same host writes them; several processes may share the folder, so each file has one
- * writer at a time (an advisory lock of its own).
+ * Receives uploaded archives in chunks. Each is written to `partial/upload-<digest>` until its digest matches, then
+ * staged like a fetched one. Several API processes can share the directory, so an advisory lock allows one writer per
+ * file.
  */
 import { randomUUID } from "node:crypto";
 import { mkdir, open, readdir, readFile, rm, stat, statfs, writeFile } from "node:fs/promises";

@@ -1,6 +1,6 @@
 /**
- * Asking a source which releases it has: a folder by reading it, a web address by one conditional request. Bounded in size
- * and time. Nothing is sent but the request; redirects are judged as those of archives are.
+ * Lists a source's releases by reading a directory or sending one conditional request, with size and time limits.
+ * Redirects follow the same rules as archive downloads.
  */
 import { opendir } from "node:fs/promises";
 import { fileURLToPath } from "node:url";

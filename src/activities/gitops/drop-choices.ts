@@ -1,4 +1,4 @@
-/** What an apply does with the versions that people chose: those that the revision does not allow end with it. */
+/** Drops the version choices that a newly applied revision does not allow. */
 import { markDrops, planDrops, type Drop, type DropMark } from "../../domain/choice/plan-drops.ts";
 import { assignAgents } from "../../domain/fleet/assign.ts";
 import type { Objects } from "../../domain/gitops/snapshot.ts";

@@ -1,6 +1,6 @@
 /**
- * What the sync changes outside of its workflow: the clone, the verdict on a revision, the snapshot in force. Results are
- * references and counts; files and objects stay in the clone and in rows.
+ * Activities of the Git sync: fetch, validate and apply. They return references and counts; files and objects stay in
+ * the clone and the database.
  */
 import { activityInfo, Context } from "@temporalio/activity";
 import { ApplicationFailure } from "@temporalio/common";

@@ -1,7 +1,7 @@
 /**
- * The transfers of one execution, one activity per node. Work and outcome are rows: a repeated activity goes on with what
- * is pending, and who waits for a source is woken when its row ends. A node that is unreachable or says that we are out
- * of date ends its own work only.
+ * The transfers of one replication run, one activity per depot. Work and results are rows, so a retried activity
+ * resumes what is pending, and a transfer that waits for a source is woken when that row finishes. An unreachable
+ * depot or a generation conflict ends only that depot's work.
  */
 import { cancellationSignal, heartbeat } from "@temporalio/activity";
 import type { DepotClient } from "../../depot/client.ts";

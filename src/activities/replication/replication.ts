@@ -1,6 +1,6 @@
 /**
- * What replication does outside its workflows: asking nodes, planning, releasing staging, watching for a reason to run
- * again. Inputs and outputs are references and counts; lists are rows.
+ * Replication activities: query depots, plan transfers, release staged files, and wait for a reason to run again.
+ * Inputs and outputs are references and counts; lists are stored as rows.
  */
 import { cancellationSignal, heartbeat } from "@temporalio/activity";
 import type { Client } from "@temporalio/client";

@@ -1,7 +1,7 @@
 /**
- * Who asks, and may they. Nothing is answered without a credential except routes that say `access: "open"`; reading needs
- * `viewer`, changing needs `operator`, unless a route asks for more. Presented credentials that are refused are audited
- * and rate limited; a request without any is only refused.
+ * Authentication and authorization. Every route requires a credential unless it sets `access: "open"`. Reads require
+ * `viewer` and changes require `operator`, unless the route asks for more. Invalid credentials are audited and rate
+ * limited. Requests without a credential are only rejected.
  */
 import "@fastify/rate-limit";
 import type { FastifyInstance, FastifyRequest } from "fastify";

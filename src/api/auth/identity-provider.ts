@@ -1,7 +1,7 @@
 /**
- * The identity provider, asked by the authorization code flow with PKCE, state and nonce (OpenID Connect). Nothing of it is
- * kept but its description: no token outlives the call that got it. What it says is believed only when its signature, issuer,
- * audience, nonce and time fit; times may be a minute off.
+ * OpenID Connect client: the authorization code flow with PKCE, state and nonce. Only the provider's metadata is
+ * cached; no token outlives the call that received it. Signature, issuer, audience, nonce and time are verified, with
+ * one minute of clock tolerance.
  */
 import { createHmac } from "node:crypto";
 import * as oidc from "openid-client";

@@ -1,6 +1,6 @@
 /**
- * The cookies of people. Out of reach of scripts, never sent along from another site; where browsers come by https they are
- * bound to this host alone (`__Host-`), so that no neighbour below the same domain can plant one.
+ * Session cookies. They are HttpOnly and SameSite. Over HTTPS they use the `__Host-` prefix, so that another host in
+ * the same domain cannot set them.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
 

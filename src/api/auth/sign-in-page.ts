@@ -1,4 +1,4 @@
-/** What a browser shows when a sign-in fails: says what to do, needs no script, and holds nothing that was not escaped. */
+/** The page that a browser gets when sign-in fails. It needs no script, and every value in it is escaped. */
 
 export type SignInProblem = {
   title: string;

@@ -1,7 +1,7 @@
 /**
- * How wrong bytes of a source are seen before a host gets them. An artifact is read once to its end; when its SHA-256 is
- * right, the CRC-32 of each of its pieces is known, and every later stream, ranges too, is compared piece by piece. The
- * sums find rot and confusion, cheaply; that nobody forged anything the host proves by itself, with digest and signature.
+ * Detects corrupt data before a host receives it. An artifact is read once in full. If its SHA-256 is correct, the
+ * CRC-32 of each chunk is kept, and later streams and ranges are checked chunk by chunk. This cheaply catches
+ * corruption and mix-ups, not forgery: the host verifies the digest and signature itself.
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";

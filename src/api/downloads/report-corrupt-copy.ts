@@ -1,6 +1,6 @@
 /**
- * A depot gave wrong bytes to a download: it compares its copies now, puts wrong ones aside, and replication mends them,
- * instead of at the next scrub. What it found is in the history then.
+ * When a depot serves corrupt data, asks it to verify its copies now instead of at the next scrub. It quarantines the
+ * bad ones, replication repairs them, and the findings go into the history.
  */
 import type { DepotClient } from "../../depot/client.ts";
 import { transaction, type Pool } from "../../store/database.ts";

@@ -1,7 +1,7 @@
 /**
- * The bytes of an artifact from whoever has them: the staging of this host, else depots, the one with the fewest streams
- * of ours first. When a source dies in the middle, or gives wrong bytes, the next one goes on at the same byte, and the
- * host gets none of the wrong ones; when none is left the stream breaks off, and is never padded.
+ * Streams an artifact from this host's staging directory, or else from the depot with the fewest open streams. If a
+ * source fails or returns corrupt data, the next source resumes at the same byte and the host receives none of the bad
+ * data. If no source is left, the stream is aborted, never padded.
  */
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";

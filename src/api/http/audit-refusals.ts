@@ -1,6 +1,6 @@
 /**
- * Every refused change is in the audit log, once: routes that know more than the request note it themselves, and what none
- * noted (a body that does not fit, a name that is taken or not there) is noted here before it is answered.
+ * Audits every rejected change exactly once. Routes with more context write their own entry. Everything else (an
+ * invalid body, a duplicate or unknown name) is audited here before the response is sent.
  */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { ErrorCode } from "../../domain/errors.ts";

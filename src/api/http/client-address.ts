@@ -1,4 +1,4 @@
-/** Whose request it is, by address: that of the connection, or what proxies of `server.trustedProxies` say is before them. */
+/** The client's address: the socket's peer, or the address forwarded by a proxy in `server.trustedProxies`. */
 import proxyAddr from "@fastify/proxy-addr";
 import type { IncomingMessage } from "node:http";
 

@@ -1,4 +1,4 @@
-/** Cursors that only their own list can read. */
+/** Opaque cursors that are valid only for the list that issued them. */
 import type { z } from "zod";
 import { failure } from "../../domain/errors.ts";
 

@@ -1,4 +1,4 @@
-/** Every JSON answer that can change carries an ETag; who has it already gets 304. */
+/** Adds an ETag to JSON responses and answers a matching If-None-Match with 304. */
 import { createHash } from "node:crypto";
 import type { FastifyInstance } from "fastify";
 

@@ -1,4 +1,4 @@
-/** The log: one JSON line per entry, without secrets and without query strings (they may hold a login link). */
+/** The logger: one JSON line per entry, without secrets or query strings (which can contain a login link). */
 import { pino, type DestinationStream, type Logger } from "pino";
 
 const REDACTED = [

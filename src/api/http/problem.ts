@@ -1,4 +1,4 @@
-/** Every error of the API as RFC 9457 `application/problem+json`, with the stable code of the one catalogue. */
+/** Turns every API error into RFC 9457 `application/problem+json` with its stable code. */
 import { randomUUID } from "node:crypto";
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";

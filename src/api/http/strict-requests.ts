@@ -1,6 +1,6 @@
 /**
- * What every call refuses before its handler sees it: query parameters that it does not have, ones that stand twice, and
- * text that no database can hold. A misspelt filter that is ignored would show rows that nobody asked for.
+ * Rejects unknown or repeated query parameters, and text that PostgreSQL cannot store, before any handler runs.
+ * Ignoring a misspelled filter would return the wrong rows.
  */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { z } from "zod";

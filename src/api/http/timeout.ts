@@ -1,4 +1,4 @@
-/** What `work` gives, or a failure when it has not ended by then. It goes on all the same: nobody waits for it any more. */
+/** Returns the result of `work`, or fails after the timeout. The work itself is not canceled. */
 export async function within<T>(ms: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

@@ -1,6 +1,6 @@
 /**
- * One reader of events per process for all streams: woken by PostgreSQL, it reads each new row once and hands it to every
- * subscriber. Between two rows nothing is read; only while an older transaction holds rows back is it looked again.
+ * One event reader per process, shared by all streams. PostgreSQL notifications wake it, and it passes each new row to
+ * every subscriber. It polls only while an older transaction is holding rows back.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Pool } from "../../store/database.ts";

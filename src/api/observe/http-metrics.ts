@@ -1,4 +1,4 @@
-/** How long answers of the HTTP side took, by the pattern of their route: an address would be a series for each host. */
+/** HTTP request durations, labeled by route pattern. Labeling by URL would create a series per host. */
 import type { FastifyInstance } from "fastify";
 import { Histogram, type Registry } from "prom-client";
 

@@ -1,4 +1,6 @@
-/** Metrics for Prometheus, on a listener of their own: no credential, so they never leave the inner network by the API. */
+/**
+ * Prometheus metrics. They need no credential, so they have their own listener and are never exposed through the API.
+ */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Gauge, Registry } from "prom-client";

@@ -1,4 +1,4 @@
-/** Spans of the requests that act on a commit: its webhook delivery, and the controls of its rollouts. */
+/** Spans for the requests that act on a commit: its webhook delivery and the controls of its rollouts. */
 import type { FastifyInstance } from "fastify";
 import type { RecordWork, Subject } from "../../domain/trace.ts";
 

@@ -1,4 +1,4 @@
-/** The OpAMP side of the API process, put together: door, registry, receive, fold, delivery, liveness. */
+/** Assembles the OpAMP server: admission, registry, message handling, write buffer, delivery and liveness. */
 import { randomBytes } from "node:crypto";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Logger } from "pino";

@@ -1,7 +1,4 @@
-/**
- * Which schemas have a name of their own in the description, so that clients can name them too and nothing is written
- * out twice. Whatever is missing here is described in place, which is right as well.
- */
+/** The schemas that get a name in the OpenAPI document, so that clients can refer to them. All others are inlined. */
 import { z } from "zod";
 import * as agentConfig from "../../domain/rest/agent-config.ts";
 import * as agent from "../../domain/rest/agent.ts";

@@ -1,7 +1,4 @@
-/**
- * What the description says of every call beyond its own schemas: the problems that any call may answer, as
- * `application/problem+json` with one schema, and 304 for who has the answer already.
- */
+/** Adds the responses that all endpoints share to the OpenAPI document: `application/problem+json` errors and 304. */
 type Content = Record<string, { schema?: { $ref?: string } }>;
 type Answer = { description?: string; content?: Content; headers?: Record<string, unknown> };
 type Operation = { responses?: Record<string, Answer> };

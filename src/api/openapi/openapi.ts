@@ -1,4 +1,4 @@
-/** The description of the API, OpenAPI 3.1, from the schemas that check requests and answers. */
+/** Generates the OpenAPI 3.1 document from the request and response schemas. */
 import swagger from "@fastify/swagger";
 import swaggerUi from "@fastify/swagger-ui";
 import type { FastifyPluginAsync } from "fastify";

@@ -1,4 +1,4 @@
-/** Server-sent events: what pages and scripts follow. A stream resumes after `Last-Event-ID`, or is told to start anew. */
+/** Server-sent events for the web UI and scripts. A stream resumes after `Last-Event-ID`, or sends `reset`. */
 import type { OutgoingHttpHeaders } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";

@@ -1,4 +1,4 @@
-/** The overview: what needs a person, what runs, and how many there are of everything. */
+/** The overview: items that need attention, active rollouts and counts. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { fleets } from "../../domain/gitops/snapshot.ts";

@@ -1,4 +1,4 @@
-/** The pages: files of the build of `web/`, one HTML file for every address. Data comes from the API, and needs a session. */
+/** Serves the built web UI from `web/`, with the same HTML file for every route. Its data comes from the API. */
 import fastifyStatic from "@fastify/static";
 import { existsSync } from "node:fs";
 import { join } from "node:path";

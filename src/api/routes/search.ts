@@ -1,4 +1,4 @@
-/** One search field for everything that has a page. */
+/** Search across everything that has a page in the web UI. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { fleets } from "../../domain/gitops/snapshot.ts";

@@ -1,4 +1,4 @@
-/** Health for balancers, and what the server says of itself. */
+/** Health checks for load balancers, system information and the caller's identity. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { ServerSettings } from "../../domain/config/server-config.ts";

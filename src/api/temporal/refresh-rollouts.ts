@@ -1,4 +1,4 @@
-/** Tells the workflows of rollouts that their rows have changed, in bounded time. */
+/** Notifies rollout workflows that their rows have changed, with a timeout. */
 import { WorkflowNotFoundError, type Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { refresh, WORKFLOW_IDS } from "../../temporal/messages.ts";

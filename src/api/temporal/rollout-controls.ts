@@ -1,6 +1,7 @@
 /**
- * Controls of rollouts for the API: judged, committed, audited, and answered after the workflow took them. `pause` and
- * `abort` are committed here first, so they hold whether or not a worker lives; the others take effect in the workflow.
+ * Rollout controls for the API: validated, committed, audited, and answered after the workflow accepts them. `pause`
+ * and `abort` are committed here first, so they take effect even without a worker. The others take effect in the
+ * workflow.
  */
 import {
   isGrpcServiceError,

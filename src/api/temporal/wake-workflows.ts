@@ -1,4 +1,4 @@
-/** Wakes singletons by their signal, in bounded time. */
+/** Signals singleton workflows, with a timeout. */
 import type { Client } from "@temporalio/client";
 import { poke, WORKFLOW_IDS } from "../../temporal/messages.ts";
 

@@ -1,6 +1,6 @@
 /**
- * What a configuration asks of a collector: the components that its build must have, and the pipelines that then run. A
- * collector refuses a configuration with an unknown component even where no pipeline uses it, so every defined one counts.
+ * Extracts the components and pipelines of a configuration. Every defined component counts, because a collector
+ * rejects an unknown component even if no pipeline uses it.
  */
 import { isMap } from "./config-compare.ts";
 

@@ -1,7 +1,7 @@
 /**
- * Where an agent is with the configuration that it was sent. The last received hash counts, whatever its status (OpAMP
- * 2.9); FAILED(B) and then APPLIED(A) without an offer of A is the agent's own return (newer supervisors); a supervisor that
- * says nothing at all, as older ones do for equal content under a new hash, is judged by its effective configuration.
+ * Derives an agent's configuration state. The last received hash counts, whatever its status. FAILED(B) followed by
+ * APPLIED(A) without an offer of A means that the supervisor reverted. If a supervisor reports nothing, as older ones
+ * do for identical content under a new hash, its effective configuration decides.
  */
 import { BASE_CONFIG } from "./base-config.ts";
 

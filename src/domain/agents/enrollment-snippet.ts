@@ -1,7 +1,7 @@
 /**
- * The files that make a host of the fleet: the upstream supervisor's configuration, its service's drop-in, the updater's
- * configuration beside it. What upstream leaves off or does badly by itself is set here, with the reason in the file, because
- * the file is what people keep. The enrollment token stands in files of its own and nowhere else.
+ * The files that enroll a host: the supervisor's configuration, its systemd drop-in and the updater's configuration.
+ * Each override of an upstream default is explained in the file itself, because users keep the file. The enrollment
+ * token is only in separate files.
  */
 import { BRAND } from "../brand.ts";
 

@@ -1,6 +1,6 @@
 /**
- * When each agent is sent away by a server that ends. The upstream supervisor reconnects at once and ignores a time that it
- * is told, so the jitter has to be in the moment of the close.
+ * Schedules agent disconnects during shutdown. The upstream supervisor reconnects immediately and ignores a retry
+ * time, so the jitter has to be in the time of the close.
  */
 
 /** With the wait for their answers still within the time that service managers give a process. */

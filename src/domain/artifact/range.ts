@@ -1,6 +1,6 @@
 /**
- * One byte range of a file of `size` bytes: `bytes=a-b`, `bytes=a-`, `bytes=-n`. Undefined: send the whole (no range, or
- * one we do not speak); "unsatisfiable": 416.
+ * Parses one byte range (`bytes=a-b`, `bytes=a-`, `bytes=-n`) of a file of `size` bytes. Undefined means send the
+ * whole file (no range, or an unsupported one). "unsatisfiable" means 416.
  */
 export function rangeOf(
   header: string | undefined,

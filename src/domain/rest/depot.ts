@@ -1,4 +1,4 @@
-/** Depots as the API shows them: how they stand, what runs, why something is missing, and what a person does with them. */
+/** API schemas for depots: status, replication runs, explanations and operator actions. */
 import { z } from "zod";
 import { reason, time, timeOrNull } from "./common.ts";
 

@@ -1,4 +1,4 @@
-/** Fleets as the API shows them: what Git wants, what is offered, what runs, as three values. */
+/** API schemas for fleets: desired, offered and running state. */
 import { z } from "zod";
 import { time, timeOrNull } from "./common.ts";
 import { ROLLOUT_STATES } from "../rollout/phases.ts";

@@ -1,4 +1,4 @@
-/** Objects of the snapshot in force, read only: what a page shows beside a link into the repository. */
+/** API schemas for the objects of the applied snapshot. */
 import { z } from "zod";
 import { KINDS } from "../gitops/kinds.ts";
 import { opaqueCursor } from "./common.ts";

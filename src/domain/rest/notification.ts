@@ -1,4 +1,4 @@
-/** What people have to be told, and what became of it, as the API shows it. */
+/** API schemas for notifications and their deliveries. */
 import { z } from "zod";
 import { dnsName, page, pageQuery, time, timeOrNull } from "./common.ts";
 

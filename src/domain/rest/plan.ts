@@ -1,4 +1,4 @@
-/** A plan that is only shown: what a revision would change, without doing it. */
+/** API schemas for plan previews. */
 import { z } from "zod";
 import { timeOrNull } from "./common.ts";
 import { issue } from "./gitops.ts";

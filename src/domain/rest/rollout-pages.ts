@@ -1,4 +1,4 @@
-/** Targets as short rows, failures in groups, and the log of a rollout: what its page shows beside the rollout itself. */
+/** API schemas for the rollout page: compact target rows, grouped failures and the history. */
 import { z } from "zod";
 import { FAILURE_CLASSES, STEPS } from "../brand.ts";
 import { LOG_KINDS } from "../explain/describe-log.ts";

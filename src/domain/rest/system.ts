@@ -1,4 +1,4 @@
-/** The server itself, and the one who asks, as the API shows them. */
+/** API schemas for system information and the caller's identity. */
 import { z } from "zod";
 import { time, timeOrNull } from "./common.ts";
 import { ROLES } from "./auth/roles.ts";

@@ -1,4 +1,4 @@
-/** Upload of a release over REST: open, send each archive in pieces, finish. */
+/** API schemas for release uploads: open, send each archive in chunks, finish. */
 import { z } from "zod";
 import { MAX_UPLOAD_FILES } from "../artifact/upload.ts";
 import { releaseParams } from "./release.ts";

@@ -1,4 +1,4 @@
-/** Version choices over REST: what Git allows, what was chosen by whom and why, what Git dropped. */
+/** API schemas for version choices: allowed, chosen and dropped versions. */
 import { z } from "zod";
 import { dnsName, reason, time } from "./common.ts";
 

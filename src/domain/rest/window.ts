@@ -1,4 +1,4 @@
-/** A maintenance window as plan and rollout show it: when the next host may begin, until when, and what the clock makes of it. */
+/** API schema for the maintenance window of a plan or rollout. */
 import { z } from "zod";
 import { timeOrNull } from "./common.ts";
 

@@ -1,4 +1,4 @@
-/** Who somebody is here, and what they may, from what the identity provider says of them. */
+/** Derives a user's name and role from the identity provider's claims. */
 import { ROLES, type Role } from "../rest/auth/roles.ts";
 
 export type SignInRules = {

@@ -1,4 +1,4 @@
-/** Where a browser goes after sign-in: back to where it was, and nowhere else. */
+/** Validates the return path after sign-in, to prevent open redirects. */
 
 const MAX_CHARS = 2_000;
 /** Any host will do: what is asked is whether the path leaves it. */

@@ -1,4 +1,4 @@
-/** A folder on disk as a revision: for `myrctl validate`, which judges what is not committed yet. */
+/** Reads a directory as a revision, so that `myrctl validate` can check uncommitted files. */
 import { lstat, readdir, readFile } from "node:fs/promises";
 import { join, relative, sep } from "node:path";
 import {

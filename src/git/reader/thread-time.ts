@@ -1,6 +1,6 @@
 /**
- * How long a thread has computed for one file: its own time on a core, not the clock on the wall. A machine that is busy
- * with other work refuses nothing that an idle one accepts; the clock bounds the whole revision.
+ * Measures a thread's CPU time per file instead of wall time, so that a busy machine accepts the same files as an idle
+ * one. Wall time limits only the whole revision.
  */
 import type { Worker } from "node:worker_threads";
 

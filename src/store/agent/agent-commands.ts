@@ -1,6 +1,6 @@
 /**
- * Commands of people to one agent. A row and a notification: the process that holds the agent's connection takes it, whichever
- * it is. A command is waited for, never kept: what nobody took in time is not done later.
+ * Operator commands to one agent, as a row plus a notification. Whichever replica has the agent's connection runs the
+ * command. Commands are not queued: one that times out is never run later.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";

@@ -1,4 +1,4 @@
-/** Which components the builds of collectors have: one row for each build and credential, whoever of its agents told first. */
+/** The components of each collector build: one row per build and credential, from the first agent that reports them. */
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 

@@ -1,6 +1,6 @@
 /**
- * What agents were sent and what became of it: noted before a byte leaves, compared with what they run, read for pages. The
- * effective configuration is sealed here and stays so: only a process with `secrets.keyFile` opens it.
+ * The configurations sent to agents and their results. Each is recorded before it is sent. Effective configurations
+ * are stored encrypted, and only a process with `secrets.keyFile` can read them.
  */
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";

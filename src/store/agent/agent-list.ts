@@ -1,4 +1,4 @@
-/** Agents as pages and myrctl read them: what they report, what they should have, what is offered to them, and why. */
+/** Agent queries for the web UI and myrctl: reported, desired and offered state, with reasons. */
 import type { FirstInstall } from "../../domain/first-install/explain.ts";
 import type { AgentGroup } from "../../domain/rest/agent.ts";
 import type { Db } from "../database.ts";

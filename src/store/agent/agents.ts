@@ -1,6 +1,6 @@
 /**
- * Rows of agents: what each one reports of itself. Written in batches by the process that holds the connections, one
- * statement per table. The caller bounds texts; here only what PostgreSQL cannot hold (NUL) is replaced.
+ * The state that agents report. The replica with the connections writes it in batches, one statement per table. The
+ * caller limits string lengths; this module only replaces NUL, which PostgreSQL cannot store.
  */
 import type { BuildIdentity } from "../../domain/agents/build-identity.ts";
 import type { AgentKind } from "../../domain/agents/classify.ts";

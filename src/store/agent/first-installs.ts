@@ -1,4 +1,4 @@
-/** Hosts that have an updater and no collector yet: what their first install is decided from, and what is written of it. */
+/** Reads and writes the first-install state of hosts that have an updater but no collector yet. */
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { FleetFacts } from "../../domain/first-install/choose-release.ts";

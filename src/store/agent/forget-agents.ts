@@ -1,4 +1,4 @@
-/** Agents that are gone: deleted by a person, or away for longer than anybody waits. */
+/** Deletes agents, on request or after they have been offline too long. */
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
 import { endAttemptInFlight, endTargetsOf } from "../plan/stray-targets.ts";

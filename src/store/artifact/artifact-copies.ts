@@ -1,4 +1,4 @@
-/** Where the bytes of artifacts are. */
+/** Where the copies of artifacts are stored. */
 import type { Db } from "../database.ts";
 
 export type CopyRow = {

@@ -1,6 +1,6 @@
 /**
- * Rows of artifacts: what was fetched, how it was verified, and how far its copies are. The wanted set is the set of
- * digests of rows with `wanted`; the database moves its generation with it (migration 0013), whoever changes it.
+ * Artifact rows: fetch state, verification record and replication progress. The desired set is the digests of the rows
+ * with `wanted`. The database increments its generation on every change (migration 0013).
  */
 import { platformOf, type ArtifactRef, type Platform } from "../../domain/artifact/asset.ts";
 import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";

@@ -1,6 +1,6 @@
 /**
- * Leaving the wanted set. The database moves the generation and writes the outbox row with it (migration 0013), whoever
- * changes it; the set is a union over all releases, so that bytes which another release has too stay wanted.
+ * Removes artifacts from the desired set. The database increments the generation and writes the outbox row (migration
+ * 0013). The set is a union over all releases, so a digest that another release shares stays in it.
  */
 import type { Db } from "../database.ts";
 import type { ReleaseName } from "./releases.ts";

@@ -1,4 +1,4 @@
-/** What a download is checked against, and where its bytes are. */
+/** The facts needed to authorize a download and locate its data. */
 import type { Db } from "../database.ts";
 
 export type Downloadable = {

@@ -1,7 +1,7 @@
 /**
- * Rows of staged artifacts: which worker's disk has bytes that are not replicated enough yet. A row is written after the
- * file is durable and removed before the file is; both under one lock per digest (an advisory lock of the session, so
- * that it outlives the transaction and dies with the process).
+ * Records which worker has staged an artifact that is not yet sufficiently replicated. A row is written after the file
+ * is durable and removed before the file is. Both happen under a session-level advisory lock per digest, which
+ * outlives the transaction and ends with the process.
  */
 import type pg from "pg";
 import { failure } from "../../domain/errors.ts";

@@ -1,6 +1,6 @@
 /**
- * Uploads that are not finished. Until an upload is finished nothing of it is an artifact; then everything is, in one
- * transaction. While its row lives, what it has staged is not released.
+ * Unfinished uploads. Their files become artifacts only when the upload completes, in one transaction. Staged files
+ * are kept while the upload's row exists.
  */
 import { createHash } from "node:crypto";
 import type { DescribedFile } from "../../domain/artifact/upload.ts";

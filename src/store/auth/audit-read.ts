@@ -1,4 +1,4 @@
-/** Reading the audit log, and checking that its chain is whole. */
+/** Reads the audit log and verifies its hash chain. */
 import { createHash } from "node:crypto";
 import { canonicalRow, type AuditEntry } from "./audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";

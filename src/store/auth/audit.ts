@@ -1,4 +1,4 @@
-/** The audit log: every change by a person, a token or the system, accepted or refused, as a hash chain. */
+/** The audit log: a hash chain of every change by a user, a token or the system, whether accepted or rejected. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import type { Db, Pool } from "../database.ts";

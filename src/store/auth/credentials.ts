@@ -1,4 +1,4 @@
-/** What agents show at the door: enrollment tokens by their hash, client certificates by their subject. */
+/** Agent credentials: enrollment tokens by hash and client certificates by subject. */
 import type { Db } from "../database.ts";
 
 export type Enrollment = {

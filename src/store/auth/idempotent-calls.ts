@@ -1,4 +1,4 @@
-/** Calls with an Idempotency-Key: who holds one, and what it was answered. Kept for 24 hours, at most 10,000 per principal. */
+/** Idempotency keys with their leases and stored responses. Kept for 24 hours, at most 10,000 per principal. */
 import type { Db } from "../database.ts";
 
 export const KEPT_MS = 24 * 3_600_000;

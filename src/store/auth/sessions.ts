@@ -1,7 +1,7 @@
 /**
- * Sessions of browsers, and the one-time links that open the first one in development mode. A session ends with sign-out,
- * 12 hours after it was opened, after two hours in which no page of it was open, with the API token that opened it, or when
- * an admin ends it: it is gone from the next request on.
+ * Browser sessions, and the one-time login links of development mode. A session ends on sign-out, after 12 hours,
+ * after two idle hours, with the API token that opened it, or when an admin revokes it. This takes effect on the next
+ * request.
  */
 import type { Role } from "../../domain/rest/auth/roles.ts";
 import { transaction, type Db, type Pool } from "../database.ts";

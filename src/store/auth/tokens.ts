@@ -1,4 +1,4 @@
-/** API tokens of people and automation, and enrollment tokens of agents. Only their hashes are kept. */
+/** API tokens and enrollment tokens. Only their hashes are stored. */
 import { createHash, randomBytes } from "node:crypto";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Role } from "../../domain/rest/auth/roles.ts";

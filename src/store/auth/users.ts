@@ -1,4 +1,4 @@
-/** Sign-ins that have begun, and who came by them: which subject of the provider has which name here. */
+/** Pending sign-ins, and the mapping from identity provider subjects to user names. */
 import type { Db } from "../database.ts";
 import { hashSecret } from "./tokens.ts";
 

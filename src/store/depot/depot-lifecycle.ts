@@ -1,4 +1,4 @@
-/** A depot that is to go: it drains, leaves when everything it has is safe elsewhere, or is removed by a person. */
+/** Depot removal: by draining until its artifacts are safe elsewhere, or directly by an operator. */
 import { judgeLeaving, type Held, type Leaving } from "../../domain/depot/leave.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { appendAudit } from "../auth/audit.ts";

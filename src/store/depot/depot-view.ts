@@ -1,4 +1,4 @@
-/** What pages and myrctl show of depots: how much each has, what runs now, who lacks what. Each a bounded query. */
+/** Bounded depot queries for the web UI and myrctl: stored artifacts, running transfers and missing copies. */
 import type { MissingCopy } from "../../domain/depot/explain-node.ts";
 import type { Db } from "../database.ts";
 import { releasesOf } from "./replication-history.ts";

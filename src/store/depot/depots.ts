@@ -1,6 +1,6 @@
 /**
- * Rows of depots: which nodes there are, what they answered, what an execution of replication has to do and did. Lists
- * stay here; workflows carry ids and counts (temporal: payloads are references).
+ * Depot rows: the registered depots, their last responses, and the work and results of replication runs. Lists stay in
+ * the database; workflow payloads carry only IDs and counts.
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { FindingsMark } from "../../domain/depot/node-status.ts";

@@ -1,6 +1,6 @@
 /**
- * What became of copies and nodes: a bounded history for people, events for pages, and a notification when somebody has
- * to know. The word of each artifact is kept, so that a change is told once, whoever sees it first.
+ * Records changes of copies and depots as a bounded history, as events for the web UI, and as notifications. Each
+ * artifact's replication state is stored, so a change is reported once, whichever process sees it first.
  */
 import {
   replicationWord,

@@ -1,4 +1,4 @@
-/** Choosing a version for a fleet, and taking that back. Git's frame decides in the same transaction that writes the row. */
+/** Sets and clears a fleet's version choice. The allowed range is checked in the transaction that writes the row. */
 import { refuseChoice, type Choice } from "../../domain/choice/choice.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";

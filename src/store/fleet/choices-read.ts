@@ -1,4 +1,4 @@
-/** What may be chosen for a fleet: versions that the server has heard of inside the frame, what is there of each, what is revoked. */
+/** The known versions that a fleet allows, with their stored archives and revocations. */
 import type { Frame } from "../../domain/choice/choice.ts";
 import { isAllowedChoice } from "../../domain/gitops/kinds/fleet.ts";
 import { compareVersions, normalizeVersion } from "../../domain/update/version.ts";

@@ -1,4 +1,4 @@
-/** Versions that people chose, as rows inside the frames that Git gives (docs/adr/0013); and those that Git has dropped. */
+/** Version choices (docs/adr/0013), including those that a commit has dropped. */
 import type { Choice, Choices } from "../../domain/choice/choice.ts";
 import { dropText, type DropMark } from "../../domain/choice/plan-drops.ts";
 import type { AuditEntry } from "../auth/audit.ts";

@@ -1,4 +1,7 @@
-/** What each collector should have, and why; and what the planner reads of collectors. Never what is being offered. */
+/**
+ * Each collector's desired state with its reason, and the collector facts that the planner reads. Offers are stored
+ * elsewhere.
+ */
 import { parse } from "yaml";
 import { needsOf } from "../../domain/agents/config-needs.ts";
 import type { FleetAgent } from "../../domain/fleet/agent.ts";

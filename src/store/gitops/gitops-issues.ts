@@ -1,4 +1,4 @@
-/** Issues of a judged revision by page, with the lines around each, and counted for filters. */
+/** The issues of a validated revision: paginated, with surrounding lines and facet counts. */
 import type { Excerpt } from "../../domain/gitops/excerpt.ts";
 import type { Issue } from "../../domain/gitops/issue-codes.ts";
 import type { Db } from "../database.ts";

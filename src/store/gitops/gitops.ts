@@ -1,4 +1,4 @@
-/** What Git says, as rows: the state of the sync, judged revisions with their issues, the applied snapshots. */
+/** Git state as rows: the sync status, validated revisions with their issues, and applied snapshots. */
 import type { Change } from "../../domain/gitops/change.ts";
 import type { Excerpt } from "../../domain/gitops/excerpt.ts";
 import type { Issue } from "../../domain/gitops/issue-codes.ts";

@@ -1,4 +1,4 @@
-/** Every attempt of one host, in all rollouts and catch-ups: how it came to what it runs. */
+/** All attempts of one host, across rollouts and catch-ups. */
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { HostAttempt } from "../../domain/explain/explain-walk.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";

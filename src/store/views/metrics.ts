@@ -1,7 +1,6 @@
 /**
- * Facts of the database as metrics, the same on every replica. Each is a select of its own, and all of them are read as one
- * statement: they are of one moment, and a scrape takes one connection. None of them may read what grows with history
- * without an index that has the answer.
+ * Database metrics, identical on every replica. All selects run as one statement, so they are consistent and a scrape
+ * uses one connection. A select may read a table that grows with history only through an index.
  */
 import { REPLICATION_WORDS } from "../../domain/artifact/replication-word.ts";
 import { FINAL_STATES, ROLLOUT_STATES } from "../../domain/rollout/phases.ts";

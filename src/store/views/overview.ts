@@ -1,4 +1,4 @@
-/** What the overview says needs a person, read as it is now. Each list is bounded. */
+/** Bounded queries for the items that need attention in the overview. */
 import type { NeedFacts } from "../../domain/overview.ts";
 import { FINAL_STATES } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";

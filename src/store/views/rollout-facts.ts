@@ -1,4 +1,4 @@
-/** Numbers of a rollout that pages show beside its phase counts, by the wave of the current attempt: one statement. */
+/** Counts per wave for the rollout page, beyond the phase counts, in one statement. */
 import type { Db } from "../database.ts";
 import { MAY_RETRY } from "../rollout/rollouts.ts";
 

@@ -1,4 +1,7 @@
-/** What happened to a rollout in order: states, holds and waves as triggers noted them, controls from the audit log, hosts on demand. */
+/**
+ * A rollout's history: states, holds and waves as recorded by triggers, controls from the audit log, and optionally
+ * host events.
+ */
 import type { LogKind } from "../../domain/explain/describe-log.ts";
 import type { Db } from "../database.ts";
 

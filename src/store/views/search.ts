@@ -1,4 +1,4 @@
-/** Search over names. Beginnings are found by index; a name that only holds the text is looked for when those are too few. */
+/** Search by name. Prefix matches use an index. Substring matches are tried only if there are too few. */
 import type { Db } from "../database.ts";
 
 export type Found = { id: string; title: string; detail: string };

@@ -1,4 +1,4 @@
-/** Counts over everything, for the overview and the page of the system. */
+/** Overall counts for the overview and the system page. */
 import type { Db } from "../database.ts";
 
 export type SystemCounts = {

@@ -1,4 +1,4 @@
-/** Every offer that was made to one target: the part of its history that attempts do not tell. */
+/** All offers made to one target, which its attempts alone do not show. */
 import type { Db } from "../database.ts";
 
 export type TargetOffer = {

@@ -1,7 +1,7 @@
 /**
- * Who is let in, whatever the transport: first the credential, then the rate of new connections. Refused credentials of
- * one address are counted, and above a limit they are told to wait; a good credential from the same address is never
- * locked out, because agents share the address of a proxy. That costs little: answers are cached and asked together.
+ * Admits agents on either transport: first the credential, then the connection rate. An address that sends too many
+ * invalid credentials is rate limited. Valid credentials from that address still pass, because agents can share a
+ * proxy's address. Lookups are cached and batched, so this is cheap.
  */
 import type { IncomingMessage } from "node:http";
 import type { ClientAddress } from "../../http/client-address.ts";

@@ -1,6 +1,6 @@
 /**
- * Questions to the database that many ask at once: those that come while one query runs are one query together, and an
- * answer counts for a moment. So a storm of connections, or of forged tokens, is a handful of queries.
+ * Batches concurrent database lookups: those that arrive during one query share the next, and results are cached
+ * briefly. A storm of connections or forged tokens therefore costs only a few queries.
  */
 export type AskedTogether<V> = {
   /** The answer for this key, undefined when there is none. Rejects when the database does not answer. */

@@ -1,6 +1,7 @@
 /**
- * The client certificate of a connection, when TLS ends here. TLS lets everybody in, with or without one: browsers and API
- * clients share the port. Whether it counts is judged here, so that a refused agent gets an answer and not a broken socket.
+ * Checks a connection's client certificate when the server terminates TLS. The handshake accepts every client, because
+ * browsers and API clients share the port. Checking here gives a rejected agent an HTTP response instead of a broken
+ * socket.
  */
 import type { Socket } from "node:net";
 import { TLSSocket, type PeerCertificate } from "node:tls";

@@ -1,7 +1,7 @@
 /**
- * For whom a connection speaks. A message may name another UID at any time; the rules of identity say whether the
- * connection gets that agent, another UID, or no answer. At most one connection of the fleet is an agent's: the older one
- * ends here, and other processes are told to let go.
+ * Maps a connection to an agent. Any message can carry a different UID, and the identity rules decide whether the
+ * connection gets that agent, a new UID or no response. An agent has at most one connection: the older one is closed,
+ * and other replicas are notified.
  */
 import { judgeOwnership, type Owner, type Ownership, type Rivalry } from "../../../domain/agents/identity.ts";
 import { AGENT_FLAG, hasBit, textAttribute } from "../../../protocol/messages.ts";

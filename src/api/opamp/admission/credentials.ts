@@ -1,7 +1,6 @@
 /**
- * Who may connect: the enrollment token of the Authorization header, known by its SHA-256, or without one the client
- * certificate. Answers count for two seconds, and a notification ends them at once, so whoever loses its credential
- * cannot come back with it for longer than that.
+ * Authenticates agents by the SHA-256 of their enrollment token, or else by client certificate. Results are cached for
+ * two seconds and a notification clears the cache, so a revoked credential works for two seconds at most.
  */
 import { createHash } from "node:crypto";
 import { deniedSubjects, endedEnrollments, findEnrollments, type Enrollment } from "../../../store/auth/credentials.ts";

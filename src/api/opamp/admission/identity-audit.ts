@@ -1,6 +1,6 @@
 /**
- * The audit of agents that came with the successor of their credential: one entry per agent, written together, because
- * during a rotation the whole fleet comes within a minute and every entry of the chain waits for the one before.
+ * Audits agents that connect with a successor credential. Entries are written in batches, because during a rotation
+ * the whole fleet reconnects within a minute and each entry of the hash chain waits for the previous one.
  */
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";

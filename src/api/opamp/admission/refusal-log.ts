@@ -1,6 +1,6 @@
 /**
- * One line in the program's log for what is refused at the wire: code, agent, credential, address. The same again within a
- * minute is counted and said with the next line, so that nobody fills the disk by sending rubbish.
+ * Logs rejected OpAMP requests with code, agent, credential and address. Repeats within a minute are only counted and
+ * reported with the next line, so that a client cannot fill the disk.
  */
 import type { Logger } from "pino";
 import type { ErrorCode } from "../../../domain/errors.ts";

@@ -1,4 +1,4 @@
-/** What the OpAMP side tells people: refusals into the audit log, errors into the program's log; neither without bound. */
+/** Rate-limited reporting for OpAMP: rejections go to the audit log and errors to the process log. */
 import type { Logger } from "pino";
 import type { LinkChange } from "../../../store/agent/agents.ts";
 import { audit } from "../../../store/auth/audit.ts";

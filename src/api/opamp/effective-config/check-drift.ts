@@ -1,7 +1,7 @@
 /**
- * Does each collector still run what it was sent? Judged behind the reports, a few at a time and never more than a part of
- * the processor: reading YAML of ten thousand hosts that come back at once must not keep their messages waiting. What is to
- * be judged stands in the rows, so a process that dies leaves it to another.
+ * Detects drift between the sent and the effective configuration. It runs in the background, in small batches and with
+ * a CPU budget, so that parsing YAML for 10,000 reconnecting hosts does not delay their messages. Pending work is
+ * stored in rows, so another process can take it over.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { parse } from "yaml";

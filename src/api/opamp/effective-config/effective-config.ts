@@ -1,4 +1,6 @@
-/** A sealed effective configuration as data. Nothing of it is logged or kept: it holds secrets of hosts in clear. */
+/**
+ * Decrypts and parses an effective configuration. The result contains host secrets and must not be logged or stored.
+ */
 import { parseDocument } from "yaml";
 import { z } from "zod";
 import { isMap } from "../../../domain/agents/config-compare.ts";

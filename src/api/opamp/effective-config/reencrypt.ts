@@ -1,4 +1,4 @@
-/** Moves stored effective configurations to the key in use: agents report theirs only when it changes. */
+/** Re-encrypts stored effective configurations with the current key, because agents resend them only on change. */
 import type { Logger } from "pino";
 import { currentOf, REREAD_MS, type Keys } from "../../../domain/config/rotation.ts";
 import { readSealedConfigs, replaceSealedConfig } from "../../../store/agent/agent-config.ts";

@@ -1,4 +1,6 @@
-/** What a message changes in our picture of an agent. Texts are bounded here: a hostile agent says what it likes. */
+/**
+ * Applies a message to the server's record of an agent. String lengths are limited here, because agents are untrusted.
+ */
 import { agentErrorText } from "../../../domain/agents/agent-error.ts";
 import { identityOf } from "../../../domain/agents/build-identity.ts";
 import { classifyAgent } from "../../../domain/agents/classify.ts";

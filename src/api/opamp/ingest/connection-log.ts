@@ -1,4 +1,4 @@
-/** Connection events between two batches: what of them becomes rows, and who flaps. */
+/** Buffers connection events between batches, selects those to store, and detects flapping. */
 import { QUIET, worthARow, type ConnectionChange, type Flapping } from "../../../domain/agents/connection-history.ts";
 import type { ConnectionEvent } from "../../../store/agent/agents.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The short way of a message that says nothing new: a heartbeat, or the very health report that the agent sent last, or
- * one that differs from it in the times of its statuses only. The answer is the shortest there is.
+ * The fast path for messages without changes: a heartbeat, or a health report that differs from the previous one in
+ * timestamps at most. It sends the smallest possible response.
  */
 import { isSameButTimes } from "../../../protocol/health-bytes.ts";
 import { scanAgentToServer } from "../../../protocol/scan.ts";

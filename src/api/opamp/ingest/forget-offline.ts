@@ -1,4 +1,4 @@
-/** Forgets agents that were not heard for `agents.forgetAfter`. Every process looks once a minute; a row goes once. */
+/** Deletes agents that have been offline for `agents.forgetAfter`. Every process checks once a minute. */
 import { CHANNELS } from "../../../domain/channels.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { notify, transaction, type Pool } from "../../../store/database.ts";

@@ -1,7 +1,7 @@
 /**
- * Who is still there, and may be. Pings find sockets whose other end is gone although TCP believes otherwise; an agent that
- * promised heartbeats and is silent is cut; rows of agents that nobody heard become offline, whichever process held them;
- * whose credential ends loses its connection; whoever is away for very long is forgotten.
+ * Liveness checks. Pings detect half-open sockets. An agent that stops sending its promised heartbeats is
+ * disconnected, and so is one whose credential is no longer valid. Silent agents are marked offline, whichever replica
+ * they were connected to, and are eventually deleted.
  */
 import { CHANNELS } from "../../../domain/channels.ts";
 import { AGENT_CAPABILITY, hasBit } from "../../../protocol/messages.ts";

@@ -1,7 +1,7 @@
 /**
- * What processes of one database tell each other about connections: who speaks here now, whom somebody deleted, and that
- * a credential changed. A lost notification costs little: a dead connection is cut by its silence, an ended credential by
- * the next look at it, and a deleted row is missed when it is written.
+ * Notifications between replicas: an agent connected elsewhere, an agent was deleted, or a credential changed. A lost
+ * notification is harmless: a dead connection times out, credentials are rechecked periodically, and a deleted row is
+ * noticed on the next write.
  */
 import { CHANNELS } from "../../../domain/channels.ts";
 import { notify, type Pool } from "../../../store/database.ts";

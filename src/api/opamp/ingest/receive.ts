@@ -1,6 +1,6 @@
 /**
- * What the server does with each message: who says it, may it, is anything missing, fold it, answer once. Most messages
- * say nothing new and take the short way at the top.
+ * Handles each agent message: identify the agent, authorize it, check for gaps, buffer the changes and respond once.
+ * Most messages contain no changes and take the fast path at the top.
  */
 import { needsFullState } from "../../../domain/agents/identity.ts";
 import { decodeAgentToServer, Malformed } from "../../../protocol/codec.ts";

@@ -1,7 +1,7 @@
 /**
- * The agents that this process knows at the moment: those with a connection here, and those whose last words are not
- * written yet. Whoever connects is read from the database first, several at a time, so that an agent that goes on where
- * it was (after a restart of ours, or on another replica) need not report everything again.
+ * The agents that this process has in memory: those connected here and those with unwritten changes. A connecting
+ * agent is first loaded from the database, in batches, so that it need not resend its full state after a server
+ * restart or a move to another replica.
  */
 import { uidToBytes } from "../../../protocol/uid.ts";
 import { loadAgents, type AgentRecord } from "../../../store/agent/agents.ts";

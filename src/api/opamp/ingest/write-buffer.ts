@@ -1,7 +1,7 @@
 /**
- * What agents report is folded into memory and written in batches: ten thousand heartbeats are not ten thousand
- * transactions. Changes go every 250 ms, mere signs of life every two seconds, new times within health every sixteen. A batch that cannot be written (database
- * away) stays in memory and is tried again; agents notice nothing.
+ * Write-behind buffer for agent reports, so that 10,000 heartbeats are not 10,000 transactions. Changes are written
+ * every 250 ms, last-seen times every 2 s, and health timestamps every 16 s. A batch that fails stays in memory and is
+ * retried; agents are not affected.
  */
 import type { ConnectionChange } from "../../../domain/agents/connection-history.ts";
 import { CHANNELS } from "../../../domain/channels.ts";

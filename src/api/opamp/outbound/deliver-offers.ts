@@ -1,8 +1,8 @@
 /**
- * Sends what is open for an agent that is connected here: when its row says so (NOTIFY), when it connects, and from a
- * sweep that costs at most ten seconds when a notification was lost. Level, not edge: each time the row is read again,
- * with its rollout's hold, and `sent_at` is committed before a byte leaves. A crash in between sends it again at the next
- * connect; the hashes are the same, so an agent that has begun takes it as the same offer.
+ * Sends open offers to agents connected to this replica: on a NOTIFY, on connect, and from a sweep that covers a lost
+ * notification within ten seconds. Delivery is level-triggered: the row and its rollout's holds are reread each time,
+ * and `sent_at` is committed before anything is sent. After a crash in between, the offer is sent on the next connect
+ * with the same hashes, so an agent that has already started treats it as the same offer.
  */
 import { UNANSWERED_MS } from "../../../domain/agents/config-state.ts";
 import { isLost, mayLeave, tokenIsHalfSpent } from "../../../domain/agents/offer-gate.ts";

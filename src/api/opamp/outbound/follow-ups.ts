@@ -1,4 +1,4 @@
-/** What follows from reports and from what people ask, beside offers: components, heartbeat, commands, drift. */
+/** Outbound work other than offers: component requests, heartbeat settings, commands and drift checks. */
 import type { AgentToServer } from "../../../protocol/messages.ts";
 import type { Pool } from "../../../store/database.ts";
 import type { Listener } from "../../../store/listen.ts";

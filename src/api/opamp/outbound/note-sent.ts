@@ -1,4 +1,4 @@
-/** What memory forgets when a configuration leaves: the row forgets the same (`noteConfigsSent`). */
+/** Clears in memory what `noteConfigsSent` clears in the row when a configuration is sent. */
 import { REMOTE_CONFIG_STATUS } from "../../../protocol/messages.ts";
 import type { AgentRecord } from "../../../store/agent/agents.ts";
 import { forgetFailure } from "../ingest/apply-report.ts";

@@ -1,6 +1,6 @@
 /**
- * Available components: agents report a hash, and the map behind it only when they are asked (OpAMP, 2.3). The server asks
- * one agent per build and keeps the map; ten thousand equal collectors send it once.
+ * Requests available components. Agents report only a hash unless asked for the full map. The server asks one agent
+ * per build and stores the map, so 10,000 identical collectors send it once.
  */
 import { availableNames } from "../../../domain/agents/config-needs.ts";
 import { AGENT_CAPABILITY, hasBit, SERVER_FLAG } from "../../../protocol/messages.ts";

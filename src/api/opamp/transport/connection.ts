@@ -1,6 +1,6 @@
 /**
- * One agent's way to this server, whatever carries it. Delivery, commands and liveness see this port only. Over a WebSocket
- * what is sent leaves at once; over plain HTTP it waits for the agent's next request, so offers are read again then.
+ * An agent's connection, independent of transport. Delivery, commands and liveness use only this port. Over WebSocket,
+ * messages are sent immediately. Over HTTP they wait for the agent's next poll, so offers are reread then.
  */
 import { encodeServerToAgent } from "../../../protocol/codec.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";

@@ -1,6 +1,6 @@
 /**
- * What is written at the end of a turn of the event loop, after everything that had come was read. One write after the other
- * costs less than each between two reads (about a sixth of all processor time), and who waits at the other end is woken once
+ * Defers socket writes to the end of the event loop turn, after all reads. Consecutive writes cost less than writes
+ * interleaved with reads (about a sixth of total CPU time), and the peer is woken only once
  * (docs/adr/0011-agent-frames.md).
  */
 type Writer = {

@@ -1,4 +1,4 @@
-/** How connections end when the server does. */
+/** Closes agent connections when the server shuts down. */
 import { setTimeout as delay } from "node:timers/promises";
 import { planGoodbyes } from "../../../domain/agents/plan-disconnects.ts";
 import { CLOSE, type Connection } from "./connection.ts";

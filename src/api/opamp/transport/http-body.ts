@@ -1,4 +1,6 @@
-/** The body of an agent's request: bounded in size before and after inflation, in time, and in what all of them hold. */
+/**
+ * Reads an agent's request body, with limits on its size before and after decompression, on time, and on total memory.
+ */
 import type { IncomingMessage } from "node:http";
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";

@@ -1,6 +1,6 @@
 /**
- * An agent that polls: what connects its requests. What is sent to it waits for the answer to its next request; at most
- * one answer is being made at a time.
+ * The connection of an agent that polls over HTTP. Outgoing messages wait for the next response. At most one response
+ * is built at a time.
  */
 import { decodeServerToAgent } from "../../../protocol/codec.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";

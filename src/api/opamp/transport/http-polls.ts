@@ -1,7 +1,7 @@
 /**
- * Requests of agents that poll, as conversations: those of one agent one after the other, each with the connection that
- * its earlier ones had. A request that cannot be the next one of that conversation (a new process, a clone) gets a
- * connection of its own, and the rules of identity judge it like a second socket.
+ * Groups polling requests into connections and handles each agent's requests in order. A request that cannot continue
+ * its agent's connection (a new process, a clone) gets a new one, and the identity rules treat it like a second
+ * socket.
  */
 import type { AgentToServer, ServerToAgent } from "../../../protocol/messages.ts";
 import type { Admission, Refusal } from "../admission/admission.ts";

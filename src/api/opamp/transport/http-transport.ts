@@ -1,7 +1,6 @@
 /**
- * OpAMP over plain HTTP: an agent posts a message and gets one back, on the same path as the WebSocket. Reference clients
- * repeat a message only after 429, 503 and network errors; anything else loses it for good, so what may be mended by
- * trying again is answered with these.
+ * OpAMP over plain HTTP, on the same path as the WebSocket. Reference clients retry a message only after 429, 503 and
+ * network errors, so every retryable failure must use one of these.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { promisify } from "node:util";

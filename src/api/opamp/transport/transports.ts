@@ -1,4 +1,4 @@
-/** The two transports, tied to the one conversation: what they report becomes messages, signs of life, log lines. */
+/** Connects both transports to the shared message handling, liveness tracking and logging. */
 import type { Logger } from "pino";
 import { isFailure } from "../../../domain/errors.ts";
 import { CLOSE, type Connection } from "./connection.ts";

@@ -1,6 +1,6 @@
 /**
- * The door of the WebSocket transport: an upgrade at the OpAMP path. In this order: path, credential, handshake, rate of
- * new connections; only then is the socket upgraded. Refusals are plain HTTP answers.
+ * Handles WebSocket upgrades at the OpAMP path. It checks the path, credential, handshake and connection rate, in that
+ * order, before upgrading. Rejections are plain HTTP responses.
  */
 import type { IncomingMessage, Server } from "node:http";
 import { STATUS_CODES } from "node:http";

@@ -1,6 +1,6 @@
 /**
- * An agent's WebSocket, seen from the server, on the socket that Node hands over after the upgrade: a bounded way in, a
- * bounded way out. Why its frames are read here and not by a library: docs/adr/0011-agent-frames.md.
+ * The server side of an agent's WebSocket, on the upgraded socket, with bounded input and output. For why it does not
+ * use a library, see docs/adr/0011-agent-frames.md.
  */
 import type { Socket } from "node:net";
 import { binaryFrame, closeFrame, FrameFault, FrameReader, pingFrame, pongFrame } from "../../../protocol/frames.ts";

@@ -1,6 +1,6 @@
 /**
- * Commands to one agent: restart its collector, send it again what it has. Both at once, outside windows; refused while
- * something is being done to its host, so that nobody disturbs an update that runs.
+ * Restart and resync commands for one agent. Both run immediately, regardless of maintenance windows, and are rejected
+ * while the host is being updated.
  */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";

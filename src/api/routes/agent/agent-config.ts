@@ -1,4 +1,4 @@
-/** What one agent was sent, what it runs, and where both differ. Secrets are masked on each side before anything leaves. */
+/** An agent's sent and effective configurations and their difference. Secrets are masked on both sides. */
 import { createTwoFilesPatch } from "diff";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { parse, stringify } from "yaml";

@@ -1,4 +1,6 @@
-/** What a host needs to enrol. No secret is in it: the token is shown once, by the answer to its creation. */
+/**
+ * The files that a host needs to enroll. They contain a placeholder, because a token is shown only when it is created.
+ */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { enrolmentSnippet } from "../../../domain/agents/enrollment-snippet.ts";
 import { problems } from "../../../domain/rest/problem.ts";

@@ -1,4 +1,4 @@
-/** Artifacts: what their signatures proved, where their copies are and what became of them. Depots and retention beside it. */
+/** Artifacts: verification records, copies and replication history. Also mounts the depot and retention routes. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { platformText } from "../../../domain/artifact/asset.ts";

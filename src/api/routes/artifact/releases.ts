@@ -1,4 +1,4 @@
-/** Releases: list, revoke, unrevoke. A revoked one is offered to nobody; its rollouts stop. */
+/** Releases: list, delete, revoke and unrevoke. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { failure } from "../../../domain/errors.ts";
 import { problems } from "../../../domain/rest/problem.ts";

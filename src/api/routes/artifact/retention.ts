@@ -1,4 +1,4 @@
-/** Pins, and what retention would do now: each release with everybody who needs it. */
+/** Release pins and the retention preview. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { retain, retentionText } from "../../../domain/artifact/retention.ts";

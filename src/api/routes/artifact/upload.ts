@@ -1,6 +1,6 @@
 /**
- * Upload of a release by an operator. Raw pieces per archive instead of one multipart form: a cut costs one piece and not
- * gigabytes, signatures are judged before a byte is sent, and no proxy has to pass a body of the size of a release.
+ * Release uploads. Each archive is sent in raw chunks instead of one multipart form, so an interruption costs one
+ * chunk, signatures are verified before any data is sent, and proxies need not accept very large bodies.
  */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { Readable } from "node:stream";

@@ -1,4 +1,4 @@
-/** The audit log: read by page, checked as a whole. */
+/** The audit log: list, verify and export. */
 import { Readable } from "node:stream";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";

@@ -1,4 +1,4 @@
-/** What agents connect with, over its life: successors of enrollment tokens, denied client certificates. Admins only. */
+/** Agent credentials: enrollment token rotation and denied client certificates. Admins only. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { CHANNELS } from "../../../domain/channels.ts";

@@ -1,4 +1,4 @@
-/** Sessions of browsers: opened by an API token, ended by their person, listed and ended by admins. */
+/** Browser sessions: create from an API token, sign out, and for admins, list and revoke. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";

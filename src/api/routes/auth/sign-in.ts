@@ -1,6 +1,6 @@
 /**
- * Sign-in of people in a browser: by the identity provider (OIDC), or in development mode by a one-time link. Everything that
- * happens is audited, refusals too. A browser gets a page that says what to do, everybody else a problem.
+ * Browser sign-in through OIDC or, in development mode, a one-time link. Successes and failures are audited. On
+ * failure, browsers get an HTML page and other clients get problem details.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";

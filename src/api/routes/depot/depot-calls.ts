@@ -1,4 +1,4 @@
-/** What a person asks of one depot: how it stands, a scrub now, and that its files belong to this installation. */
+/** Calls that are forwarded to one depot: status, scrub and adopt. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";

@@ -1,4 +1,4 @@
-/** Depots: list with what they have and what runs, add, drain, remove, and why something is missing. */
+/** Depots: list, add, drain, remove and explain. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { explainNode } from "../../../domain/depot/explain-node.ts";

@@ -1,4 +1,7 @@
-/** What a fleet would give to one agent by the snapshot in force, beside what runs there or what was proven. Writes nothing. */
+/**
+ * Renders a fleet for one agent from the applied snapshot, and compares that with the running or last known good
+ * state.
+ */
 import { createHash } from "node:crypto";
 import { createTwoFilesPatch } from "diff";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";

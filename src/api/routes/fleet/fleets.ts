@@ -1,4 +1,4 @@
-/** Fleets: what Git wants, what is offered, what runs, what is held and why. Read only: Git is edited in Git. */
+/** Fleets, read-only: desired, offered and running state, and why a fleet is blocked. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";

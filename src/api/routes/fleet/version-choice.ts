@@ -1,4 +1,4 @@
-/** Version choices: what may be chosen for a fleet, choosing it, taking that back. Git's frame decides. */
+/** Version choices: list the allowed versions, choose one, and clear the choice. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { frameText } from "../../../domain/choice/choice.ts";

@@ -1,4 +1,4 @@
-/** Objects of all five kinds as the snapshot in force has them. Git is edited in Git: nothing here changes one. */
+/** The objects of the applied snapshot, read-only. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";

@@ -1,4 +1,4 @@
-/** `POST gitops/preview`: the plan of a revision, made by the planner and not carried out. Reads only. */
+/** `POST gitops/preview`: runs the planner on a revision without changing anything. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { failure } from "../../../domain/errors.ts";

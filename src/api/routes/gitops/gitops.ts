@@ -1,4 +1,4 @@
-/** The repository: which commit is in force, what is wrong with the newest, and a sync on demand. Read only otherwise. */
+/** Git sync: the applied commit, the issues of the newest revision, and sync on demand. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { objectsOf } from "../../../domain/gitops/snapshot.ts";

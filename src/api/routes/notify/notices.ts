@@ -1,4 +1,4 @@
-/** Notices: what a person should know. Listed as they are now; acknowledged by operators. */
+/** Notices: list and acknowledge. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { failure } from "../../../domain/errors.ts";

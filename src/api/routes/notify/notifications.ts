@@ -1,4 +1,4 @@
-/** What people have to be told, each occasion once; to whom it was sent, and what became of that. */
+/** Notifications: list with delivery status, resend, and test a target. */
 import { randomUUID } from "node:crypto";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";

@@ -1,4 +1,4 @@
-/** What the page of a rollout shows beside the rollout: targets as short rows, failures in groups, the log. */
+/** Data for the rollout page: compact target rows, grouped failures and the history. */
 import { createHash } from "node:crypto";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";

@@ -1,6 +1,6 @@
 /**
- * Who may call what: one row for each call of the API, below `/api/v1`. The routes say the same where they are registered;
- * `test/integration/api-access.test.ts` calls each as everybody and holds that both agree, and that no call is missing.
+ * The required role for each endpoint under `/api/v1`. Routes declare the same when they are registered.
+ * `test/integration/api-access.test.ts` calls each one with every role and checks that both agree and none is missing.
  */
 import { mayAct, ROLES, type Role } from "./roles.ts";
 

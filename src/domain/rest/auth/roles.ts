@@ -1,4 +1,4 @@
-/** Who may do what: each role may do everything that the ones before it may. */
+/** Roles. Each includes the permissions of the ones before it. */
 export const ROLES = ["viewer", "operator", "admin"] as const;
 export type Role = (typeof ROLES)[number];
 
