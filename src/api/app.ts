@@ -145,7 +145,7 @@ export async function buildApi(deps: ApiDeps): Promise<FastifyInstance> {
 }
 
 const YEAR_S = 365 * 86_400;
-/** What no page of ours asks a browser for. */
+/** Browser features that the web UI never uses. */
 const NO_DEVICES = "camera=(), microphone=(), geolocation=(), payment=(), usb=()";
 /** Strict: nothing inline, nothing from elsewhere. */
 const PAGE_POLICY = {
@@ -194,7 +194,7 @@ const apiV1 =
     );
   };
 
-/** A scope whose routes need no credential of ours. */
+/** A scope whose routes need no API credential. */
 const openly =
   (plugin: FastifyPluginAsync): FastifyPluginAsync =>
   async (scope) => {
@@ -204,7 +204,7 @@ const openly =
     await scope.register(plugin);
   };
 
-/** The head of the audit chain in the log: a tail that somebody cuts off later is found by `audit verify --head`. */
+/** Logs the audit chain's head, so that `audit verify --head` can detect a later truncation. */
 function logAuditHead(app: FastifyInstance, pool: Pool): void {
   app.addHook("onReady", async () => {
     const head = await auditHead(pool).catch((error: Error) => {
@@ -221,7 +221,7 @@ function logRequests(app: FastifyInstance): void {
     reply.header("x-request-id", request.id).header("permissions-policy", NO_DEVICES);
   });
   app.addHook("onSend", async (request, reply, payload) => {
-    // what somebody may read is for nobody's cache, unless the route says how
+    // authenticated responses must not be cached, unless the route allows it
     if (request.url.startsWith("/api/") && !reply.hasHeader("cache-control")) reply.header("cache-control", "no-store");
     return payload;
   });

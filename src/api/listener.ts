@@ -9,8 +9,8 @@ import { createServer as createTlsServer } from "node:https";
 export type ListenerTls = { cert: string; key: string; clientCa?: string };
 
 /**
- * Somebody who opens sockets and says nothing, or one letter a second, keeps each for less than half a minute. A body has
- * no limit here: uploads are large, and each route that reads one has its own.
+ * Closes idle or trickling connections within 30 s. Bodies have no limit here, because uploads are large and each
+ * route sets its own.
  */
 export const LISTENER_LIMITS = {
   headersTimeout: 20_000,

@@ -29,7 +29,7 @@ function endOfClass(pattern: string, open: number): number {
 /** What one top-level alternative begins and ends with, where it counts: neither escaped nor inside a class or group. */
 type Alternative = { opensWithCaret: boolean; endsWithDollar: boolean };
 
-/** Splits at the top-level `|`; undefined when the pattern has something that cannot be judged. */
+/** Splits at the top-level `|`. Undefined if the pattern contains syntax that cannot be validated. */
 function alternativesOf(pattern: string): Alternative[] | undefined {
   const found: Alternative[] = [];
   let depth = 0;

@@ -15,7 +15,7 @@ export const NOTICE_KINDS = [
 ] as const;
 export type NoticeKind = (typeof NOTICE_KINDS)[number];
 export type ReleaseSubject = { distribution: string; version: string };
-/** A certificate that somebody presents; another one at the same place is another subject. */
+/** A served certificate. A different certificate at the same endpoint is a different subject. */
 export type CertificateSubject = { place: string; subject: string; fingerprint: string; expiresAt: string };
 export type TokenSubject = { what: "api" | "enrollment"; id: string; name: string; expiresAt: string };
 /** What a notice of each kind is about. */
@@ -57,7 +57,7 @@ export type TokenFact = {
 };
 export type NoticeFacts = {
   nowMs: number;
-  /** What Git wants of its fleets. */
+  /** The fleets' desired versions. */
   uses: readonly FleetUse[];
   runs: readonly Runs[];
   revoked: readonly (ReleaseSubject & { by: string; reason: string })[];
@@ -163,12 +163,12 @@ export function expiringSoon(
   const isOpen = ({ revoked, successor }: TokenFact): boolean => !revoked && successor === null;
   return {
     certificates: certificates.filter((it) => endsSoon(it, nowMs)),
-    // one that ended long ago and was never told of is nobody's news
+    // a token that has already expired gets no new notice
     tokens: tokens.filter((it) => isOpen(it) && it.toMs > nowMs && endsSoon(it, nowMs)),
   };
 }
 
-/** The state of a notice: what is over is over, also when somebody had acknowledged it. */
+/** The state of a notice. `superseded` and `settled` take precedence over `acknowledged`. */
 export function noticeState(
   row: { superseded: boolean; acknowledged: boolean },
   view: Pick<NoticeView, "settled">,

@@ -69,7 +69,7 @@ async function cloneAfresh({ folder, part }: CloneFolder, settings: GitRemoteSet
   }
 }
 
-/** A full disk is mended by throwing away, too; what we do not know may be the clone's fault, and a new one is cheap. */
+/** Deleting the clone also frees a full disk. An unknown error may be the clone's fault, and a new clone is cheap. */
 const isCloneAtFault = (error: unknown): boolean =>
   error instanceof GitFailed && (CLONE_AT_FAULT.test(error.message) || explainGitFailure(error.message) === undefined);
 const CLONE_AT_FAULT =
@@ -104,7 +104,7 @@ async function packIfMany(folder: string, settings: GitRemoteSettings, signal?: 
   );
 }
 
-/** No git of ours runs now: whatever holds a lock is dead. */
+/** None of our git processes is running, so every lock is stale. */
 async function removeLocks(folder: string): Promise<void> {
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     if (entry.isFile() && entry.name.endsWith(".lock")) await rm(join(entry.parentPath, entry.name), { force: true });

@@ -60,7 +60,7 @@ export async function gitAccess({ url, timeoutMs, credentials }: GitPeer): Promi
       "core.hooksPath=/dev/null",
       "gc.auto=0",
       "credential.helper=",
-      // should this worker die, a git that waits for a silent server ends by itself
+      // if this worker dies, a git that waits for a silent server still exits
       "http.lowSpeedLimit=1",
       `http.lowSpeedTime=${seconds}`,
       // a header for one origin must not travel to another

@@ -4,14 +4,14 @@ import { gitAccess, type GitPeer } from "./environment.ts";
 import { GitFailed, runGit } from "./process.ts";
 
 export type GitFetch = {
-  /** Git's own refspecs; whoever builds them has judged their names. */
+  /** Git refspecs. The caller has validated their names. */
   refspecs: readonly string[];
   /** Only the newest commit of each. */
   shallow: boolean;
   signal?: AbortSignal | undefined;
 };
 
-/** Fetches into the repository at `cwd`. Throws GitFailed; neither its message nor its cause holds a secret of ours. */
+/** Fetches into the repository at `cwd`. Throws GitFailed, with no secret in its message or cause. */
 export async function fetchRefs(cwd: string, peer: GitPeer, { refspecs, shallow, signal }: GitFetch): Promise<void> {
   const { env, config, secrets } = await gitAccess(peer);
   const depth = shallow ? ["--depth=1"] : [];

@@ -59,7 +59,7 @@ export async function runGit(args: readonly string[], { cwd, env, timeoutMs, sig
 const NOT_FOUND = 127;
 const isCommand = (arg: string): boolean => /^(?:fetch|init|gc)$/.test(arg);
 
-/** "close", not "exit": until the pipe is closed some helper may still hold it. After a kill nobody does. */
+/** "close", not "exit": a child process may still hold the pipe. After a kill, none does. */
 const exitOf = (child: ChildProcess): Promise<number | string | null> =>
   new Promise((resolve, reject) => {
     child.once("error", (error) => reject(new GitFailed(`git cannot be started: ${error.message}`, { cause: error })));

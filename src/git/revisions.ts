@@ -86,7 +86,7 @@ export class RevisionRefused extends GitFailed {
 
 type Prepared = { timeoutMs: number; signal?: AbortSignal | undefined; temporaryDir?: string | undefined };
 
-/** A bare repository of ours, filled by `fill`, which says how a revision's commit is found. */
+/** A temporary bare repository. `fill` populates it and returns how to resolve a revision to its commit. */
 async function prepare(
   { timeoutMs, signal, temporaryDir = tmpdir() }: Prepared,
   fill: (place: Place) => Promise<Revisions["commitOf"]>,

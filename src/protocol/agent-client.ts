@@ -64,7 +64,7 @@ export type AgentClientOptions = {
 };
 
 export type AgentClient = {
-  /** Begins to connect, and goes on until `stop`. */
+  /** Connects, and keeps reconnecting until `stop`. */
   start(): void;
   /** Tells the server the named parts of the state: now, or at the next connect. */
   update(changed: readonly StateKey[]): void;

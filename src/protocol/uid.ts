@@ -7,7 +7,7 @@ const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byt
 const dashed = (hex: string): string =>
   `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
 
-/** UUID text of 16 bytes; undefined for another length and for the all-zero UID, which names nobody. */
+/** The UUID text of 16 bytes. Undefined for another length and for the all-zero UID. */
 export function uidFromBytes(bytes: Uint8Array): string | undefined {
   if (bytes.length !== 16 || bytes.every((byte) => byte === 0)) return undefined;
   return dashed(hexOf(bytes));
@@ -19,7 +19,7 @@ export function uidToBytes(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text.replaceAll("-", ""), "hex"));
 }
 
-/** Canonical text of a UUID written by somebody else (upper case, blanks around it); undefined if it is none. */
+/** The canonical form of a UUID that may have upper case or surrounding spaces. Undefined if it is not a UUID. */
 export function readUid(text: string): string | undefined {
   const trimmed = text.trim().toLowerCase();
   return TEXT.test(trimmed) && /[1-9a-f]/.test(trimmed) ? trimmed : undefined;

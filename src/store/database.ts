@@ -30,7 +30,8 @@ export function openPool(url: string, onError: (error: Error) => void, max = 10)
 export async function transaction<T>(pool: Pool, work: (tx: pg.PoolClient) => Promise<T>): Promise<T> {
   const client = await pool.connect();
   let broken: Error | undefined;
-  // A connection that ends between two statements has nobody else to tell, and would end the process. The next one fails.
+  // Without a listener, a connection lost between two statements would crash the process. The next statement fails
+  // instead.
   const onLost = (error: Error): void => void (broken = error);
   client.on("error", onLost);
   try {

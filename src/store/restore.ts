@@ -50,7 +50,7 @@ export async function beginRestore(pool: Pool, depotGeneration: number, now: Dat
   });
 }
 
-/** An offer that was sent passes a pause, and its deadline is long over: its attempt waits again as if it had not begun. */
+/** A sent offer passes a pause, and its deadline has long expired. Its attempt returns to pending. */
 async function forgetInFlight(tx: Db, now: Date): Promise<void> {
   await tx.query("update offers set closed_at = $1, close_reason = 'restored' where closed_at is null", [now]);
   await tx.query("update executor_jobs set state = 'ended', ended_at = $1 where ended_at is null", [now]);
@@ -62,7 +62,7 @@ async function forgetInFlight(tx: Db, now: Date): Promise<void> {
       where (r.fleet, r.n) = (a.fleet, a.n) and r.finished_at is not null and a.finished_at is null and a.phase <> 'pending'`,
     [now],
   );
-  // Else the attempt's next offer would count as its second part, which no pause takes back.
+  // Otherwise the attempt's next offer would count as its second part, which a pause does not withdraw.
   await tx.query(
     `update offers o set sent_at = null from attempts a
       where (a.fleet, a.n, a.host, a.attempt) = (o.fleet, o.n, o.host, o.attempt) and a.finished_at is null`,
@@ -77,8 +77,8 @@ async function forgetInFlight(tx: Db, now: Date): Promise<void> {
 }
 
 /**
- * During a restore: what hosts run as their fleet wants it, and the rows have no archive of. No rollout would fetch it, and
- * the next one would have no way back.
+ * During a restore: desired versions that hosts already run but that have no archive in the database. No rollout would
+ * fetch them, and the next rollout would have no rollback target.
  */
 export async function forgottenArtifacts(db: Db): Promise<ArtifactRef[]> {
   const { rows } = await db.query<ArtifactRef>(
@@ -91,8 +91,8 @@ export async function forgottenArtifacts(db: Db): Promise<ArtifactRef[]> {
 }
 
 /**
- * New rollouts start by themselves again, and catch-ups that would move no host go on. Returns what stays paused: each would
- * change hosts, which a person decides. Fails with `restore_refused` while the rows may still be behind Git.
+ * Lets new rollouts start automatically again, and resumes catch-ups that would change no host. Returns the rollouts
+ * that stay paused for an operator to decide. Fails with `restore_refused` while the database may still be behind Git.
  */
 export async function finishRestore(pool: Pool, now: Date): Promise<string[]> {
   return transaction(pool, async (tx) => {

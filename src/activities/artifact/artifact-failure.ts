@@ -5,7 +5,7 @@
 import { ApplicationFailure, CancelledFailure } from "@temporalio/common";
 import { isFailure } from "../../domain/errors.ts";
 
-/** Codes that no retry mends are not retried; everything unknown is, as `internal`, without its text. */
+/** Permanent errors are not retried. Unknown errors are retried as `internal`, without their message. */
 export function asActivityFailure(error: unknown): Error {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;
   if (!isFailure(error))

@@ -122,7 +122,7 @@ function nameDiskFault(error: unknown): never {
   throw isDiskFault(error) ? failure("staging_unwritable", { code: codeOf(error) }, error) : error;
 }
 
-/** A download that can go on later is kept; what does not exist, fills the disk, or no retry mends, is not. */
+/** Keeps a resumable download, unless the file does not exist, the disk is full or the error is permanent. */
 async function keepingWhatHelps(
   path: string,
   fetch: (path: string) => Promise<Downloaded | undefined>,
@@ -154,7 +154,7 @@ async function claimPartial(folder: string, id: string): Promise<string> {
       return mine;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-      await rm(join(folder, name), { force: true }); // without its note it cannot go on
+      await rm(join(folder, name), { force: true }); // it cannot be resumed without its metadata
     }
   }
   return mine;

@@ -23,7 +23,7 @@ export type UploadPiece = {
 export type UploadStore = {
   /** Bytes of this archive that are here, and whether it is whole and staged. */
   received(sha256: string, holder: string): Promise<{ bytes: number; staged: boolean }>;
-  /** Removes what uploads left that nobody went on with since then. */
+  /** Removes the files of uploads that have been inactive since the given time. */
   sweep(before: Date): Promise<void>;
   freeBytes(): Promise<number>;
   /** Which folder this is: whoever reads the same shares it. Undefined: no worker has prepared it. */

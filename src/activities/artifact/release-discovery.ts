@@ -36,7 +36,7 @@ export type DiscoveryDeps = {
     discoverEveryMs: number;
   };
 };
-/** What one look found; `againMs`: when to look again, 0 for not by itself. */
+/** The result of one check. `againMs` is the delay until the next one; 0 means no automatic check. */
 export type Discovered = { againMs: number } & (
   | { state: "off" | "unused" }
   | { state: "looked"; releases: number; told: ReleaseSubject[] }

@@ -27,7 +27,7 @@ const AT_ONCE = 5;
 export function createRetentionActivities(deps: RetentionDeps) {
   return withActivityFailures(
     {
-      /** One run: notes since when nobody needs what, and removes what is over its time. Repeating it is harmless. */
+      /** One idempotent run: records since when each release is unused, and removes the expired ones. */
       applyRetention: () => applyRetention(deps),
     },
     deps.log,
@@ -48,7 +48,7 @@ async function applyRetention({ pool, now, keepForMs, log }: RetentionDeps): Pro
       run.kept -= 1;
       generation += 1;
     }
-    // somebody else changed the set: everything is read again by the next run
+    // the set changed concurrently; the next run rereads it
     if (removal === "moved") return { ...run, more: true };
   }
   return run;

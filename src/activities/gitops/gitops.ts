@@ -33,7 +33,7 @@ export type GitopsDeps = {
   pool: Pool;
   remote: GitRemote;
   limits: Limits;
-  /** A judge with its budget (git/reader/run-validation.ts). */
+  /** A validator with its time budget (git/reader/run-validation.ts). */
   validate: (files: readonly RepositoryFile[], limits: Limits, signal?: AbortSignal) => Promise<Verdict>;
   now: () => Date;
   log: Pick<Logger, "info" | "warn">;
@@ -41,15 +41,15 @@ export type GitopsDeps = {
   pollIntervalMs?: number;
 };
 
-/** `again` judges a refused head once more: another release of ours may accept it. */
+/** `again` revalidates a rejected head, because another server release may accept it. */
 export type FetchInput = { again: boolean };
 export type Fetched = {
   commit: string;
   author: string;
   subject: string;
-  /** The head needs no validation: it is in force, or was refused before. */
+  /** The head needs no validation: it is already applied or rejected. */
   unchanged: boolean;
-  /** Of the snapshot in force when the head was fetched: the apply compares and sets. */
+  /** Of the snapshot that was applied when the head was fetched. The apply uses it for compare-and-set. */
   generation: number;
   /** What the configuration says now. */
   pollIntervalMs: number | null;
@@ -67,11 +67,11 @@ export function createGitopsActivities(deps: GitopsDeps) {
   return {
     /** Fetches the branch's head and notes it. Fails with type `sync_failed` when that is not possible. */
     fetchRevision: (input: FetchInput): Promise<Fetched> => fetchRevision(deps, input),
-    /** Judges the revision and stores verdict and issues; a revision with errors turns the state to `error`. */
+    /** Validates the revision and stores the result and issues. Errors set the sync state to `error`. */
     validateRevision: (revision: RevisionRef): Promise<Judgement> => validateRevision(deps, revision),
-    /** Puts a valid revision in force, in one transaction, unless another one came in between. */
+    /** Applies a valid revision in one transaction, unless another one was applied in the meantime. */
     applyRevision: (revision: RevisionRef): Promise<Applied> => applyRevision(deps, revision),
-    /** The sync itself failed: the snapshot before stays in force, and everybody can see why. */
+    /** Records that the sync itself failed. The previous snapshot stays applied. */
     recordSyncFailure: (input: { message: string }): Promise<void> => recordSyncFailure(deps, input),
   };
 }
@@ -154,7 +154,7 @@ async function recordSyncFailure({ pool, now, log }: GitopsDeps, { message }: { 
   log.warn({ message }, "sync failed");
 }
 
-/** Once per commit, however often and by whomever it is judged: somebody has to act. */
+/** Notifies once per commit, however often it is validated. */
 async function announceRejection(tx: Db, commit: string, errors: readonly Issue[], at: Date): Promise<void> {
   const [kind, data] = ["invalid_revision", { commit, errors: errors.length, first: firstOf(errors) }] as const;
   const isNew = await noteNotification(tx, { key: `${kind}:${commit}`, kind, at, data });
@@ -192,7 +192,7 @@ async function heartbeating<T>(work: (signal: AbortSignal) => Promise<T>): Promi
   try {
     return await work(context.cancellationSignal);
   } catch (error) {
-    // the worker stops: somebody else does it again, and the repository is not at fault
+    // the worker is stopping: another one retries, and the repository is not at fault
     if (context.cancellationSignal.aborted) return await context.cancelled;
     if (!isFailure(error)) throw error;
     const { code: type, message } = error;

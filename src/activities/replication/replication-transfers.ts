@@ -33,7 +33,7 @@ export async function pushStaged(deps: ReplicationDeps, it: Omit<NodeWork, "node
 /** Puts what is staged on this host to the node. Everything it was to do has ended afterwards. */
 export async function pushNode(deps: ReplicationDeps, task: NodeWork): Promise<void> {
   await work(deps, task, "put", PUTS_AT_ONCE, async (client, row, tries) => {
-    // after a cut it goes on where the node has it to
+    // after an interruption, resume from the depot's offset
     const offset = tries > 1 ? await client.partial(row.sha256) : 0;
     const { size, body } = await deps.staging.open(row.sha256, offset);
     try {
@@ -137,8 +137,8 @@ const endsTheNode = (cause: Failure): boolean =>
   );
 
 /**
- * The planned source, once it has the artifact; another that has it when the planned one failed or takes too long. Fails
- * with `no_source` when nobody has it and nobody is still to get it.
+ * The planned source, once it has the artifact, or another one if the planned source fails or takes too long. Fails
+ * with `no_source` if no depot has the artifact or is about to get it.
  */
 async function waitForSource(
   { pool, listener }: ReplicationDeps,
@@ -172,8 +172,8 @@ async function waitForSource(
 }
 
 /**
- * Whether somebody else is still to get it: by a put, or by a copy while there are `sources` for copies. Copies without a
- * source would wait for each other for ever.
+ * Whether another depot is about to get the artifact: by a put, or by a copy if `sources` exist. Copies without a
+ * source would wait for each other forever.
  */
 const mayCome = (me: string, works: readonly rows.WorkRow[], sources: boolean): boolean =>
   works.some((one) => one.nodeId !== me && one.state === "pending" && (one.kind === "put" || sources));

@@ -69,14 +69,14 @@ export function createReplicationActivities(deps: ReplicationDeps) {
       probeNode: (it: Execution & { node: string }) => probeNode(deps, it, wantedSet),
       /** Step 4 for this host: copies that the execution proved to be replicated are removed. */
       releaseStaging: (it: Execution) => deps.staging.release({ ...it, minCopies: deps.minCopies }),
-      /** Who gets what, as rows. Artifacts that nobody has are fetched again. */
+      /** Stores the planned transfers as rows. Artifacts with no copy are fetched again. */
       planWork: (it: Execution) => planWork(deps, it),
       /** Step 5 for everything that is staged on this host, to all nodes. */
       pushStaged: (it: Execution) => pushStaged(deps, it),
       /** Steps 5 and 6 for one node. */
       pushNode: (it: NodeWork) => pushNode(deps, it),
       pullNode: (it: NodeWork) => pullNode(deps, it),
-      /** Work of an activity that did not come back is ended, so that nobody waits for it. */
+      /** Fails the work of an activity that never returned, so that nothing waits for it. */
       failPending: (it: { execution: string; node: string; kind: "put" | "copy" }) =>
         rows.failPending(deps.pool, it.execution, it.node, it.kind),
       failPuts: (it: { execution: string; holder: string }) => rows.failPuts(deps.pool, it.execution, it.holder),

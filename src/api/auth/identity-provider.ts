@@ -39,7 +39,7 @@ const derive = (secret: string, what: "state" | "nonce" | "verifier"): string =>
   createHmac("sha256", secret).update(`myriarch sign-in ${what}`).digest("base64url");
 export const stateOf = (secret: string): string => derive(secret, "state");
 
-/** Asks nobody until somebody signs in: a provider that is away keeps no server from its start. */
+/** Contacts the provider only at the first sign-in, so that an outage does not stop the server from starting. */
 export function createIdentityProvider(deps: Deps): IdentityProvider {
   const describe = describeOnce(deps);
   return {

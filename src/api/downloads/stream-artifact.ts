@@ -26,7 +26,7 @@ export type StreamDeps = {
   /** Staging of a worker on this host. */
   stagingDir: string;
   nowMs: () => number;
-  /** A source failed; another one goes on. */
+  /** A source failed; the next one takes over. */
   onSwitch: (fault: SourceFault) => void;
   /** A source gave wrong bytes: no host got them, and it is asked last for a while. Once in that while. */
   onWrong: (fault: SourceFault) => void;
@@ -42,7 +42,7 @@ const DISTRUST_MS = 10 * 60_000;
 const STAGING = "(staging)";
 const RETRY_S = 10;
 
-/** Opens the first source; fails with `artifact_unavailable` when there is none. Afterwards the stream goes on alone. */
+/** Opens the first source, or fails with `artifact_unavailable`. The stream then fails over automatically. */
 export function createArtifactStreams(deps: StreamDeps) {
   const sources = createSources(deps);
   const sumsOf = createPieceSums(KNOWN_ARTIFACTS, (sha256, sizeBytes) => prove(sources, sha256, sizeBytes));

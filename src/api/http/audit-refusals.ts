@@ -28,6 +28,6 @@ export function auditRefusals(api: FastifyInstance, deps: { pool: Pool; now: () 
   });
 }
 
-/** What only reads, and what is repeated as often as somebody likes (pieces of an upload), changes nothing by itself. */
+/** Reads and freely repeatable requests (upload chunks) do not count as changes. */
 const isChange = (request: FastifyRequest): boolean =>
   !["GET", "HEAD", "OPTIONS"].includes(request.method) && request.routeOptions.config.idempotency !== "none";

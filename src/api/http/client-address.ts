@@ -5,8 +5,8 @@ import type { IncomingMessage } from "node:http";
 export type ClientAddress = (request: IncomingMessage) => string;
 
 /**
- * Reads `X-Forwarded-For` from its end as far as each hop is trusted, as fastify does for the other routes: what a stranger
- * writes there counts for nothing.
+ * Reads `X-Forwarded-For` from the right for as long as each hop is trusted, as Fastify does for the other routes.
+ * Values from untrusted clients are ignored.
  */
 export function createClientAddress(trustedProxies: readonly string[]): ClientAddress {
   const isTrusted = proxyAddr.compile([...trustedProxies]);

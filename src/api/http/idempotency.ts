@@ -1,16 +1,14 @@
 /**
- * `Idempotency-Key` on every call that changes something, by one hook: the same key and request get the same answer without
- * doing it again, the same key with another request is refused, and while the first is being answered others are told to
- * wait. A key is its principal's, for 24 hours.
+ * One hook implements `Idempotency-Key` for every call that makes a change. The same key and request get the stored response
+ * without running again. The same key with a different request is rejected, and retries are told to wait while the first
+ * request is in progress. Keys are scoped to the principal and last 24 hours.
  *
- * What is kept of an answer may hold a secret (a created token is shown once), and a repeat must give it again: that is when
- * the first answer was lost. So every body is sealed with a key made from `secrets.keyFile` *and* the Idempotency-Key, of
- * which only a hash is kept: neither the database nor the database with the server's key opens one, only who sends the key
- * again can. No route has to remember that it has secrets.
+ * A stored response can contain a secret (a new token), and a retry must return it because the first response was lost. Every
+ * body is therefore encrypted with a key derived from `secrets.keyFile` *and* the Idempotency-Key, of which only a hash is
+ * stored. Only a client that resends the key can decrypt it, and no route needs to declare that it returns secrets.
  *
- * Answers of 400 and above are not kept: nothing was done, and the repeat is judged anew. A process that dies between its
- * change and its answer leaves the key to be taken after 15 s; the repeat then does what doing it twice does
- * (`already_exists` for what has a name).
+ * Responses of 400 and above are not stored: nothing changed, so the retry is evaluated again. If a process dies between its
+ * change and its response, the key is free after 15 s and the retry runs a second time (`already_exists` for named objects).
  */
 import { createHash } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
@@ -29,8 +27,8 @@ import {
 import { createSeal } from "../opamp/effective-config/encryption.ts";
 
 /**
- * `kept` (default): as above. `own`: the route answers repeats by itself, and better (a control that a workflow has not
- * answered is asked for again); only another request with the same key is refused. `none`: repeating is harmless.
+ * `kept` (default): as above. `own`: the route handles repeats itself (an unanswered control is sent to the workflow
+ * again), and only a different request with the same key is rejected. `none`: repeating is harmless.
  */
 type Idempotency = "kept" | "own" | "none";
 

@@ -33,7 +33,7 @@ export function refuseStrangeRequests(app: FastifyInstance): void {
   });
 }
 
-/** The parser leaves what is no UTF-8 as it stands: a filter that nobody wrote. */
+/** The parser leaves invalid UTF-8 undecoded, which would give a filter that the client did not mean. */
 function judgeEncoding(url: string): void {
   try {
     decodeURIComponent(url.slice(url.indexOf("?") + 1));

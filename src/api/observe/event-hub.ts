@@ -121,7 +121,7 @@ function createReader(deps: HubDeps, start: Position, deliver: (event: StoredEve
         deliver(event);
       }
       if (batch.more) asked = true;
-      // the older transaction may end without an event of its own, so nobody would wake us
+      // the older transaction may end without an event, so nothing would wake us
       else if (batch.waiting) lookAgain();
     }
   };

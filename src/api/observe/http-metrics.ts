@@ -4,7 +4,7 @@ import { Histogram, type Registry } from "prom-client";
 
 declare module "fastify" {
   interface FastifyContextConfig {
-    /** Its answer lasts as long as somebody listens: how long says nothing. */
+    /** The response lasts as long as the client listens, so its duration is meaningless. */
     endless?: boolean;
   }
 }
@@ -29,7 +29,7 @@ export function countAnswers(registers: Registry[]): (answered: Answered) => voi
 /** Tells of every answer of routes that are registered on `app` and below it later. */
 export function watchAnswers(app: FastifyInstance, onAnswered: (answered: Answered) => void): void {
   app.addHook("onResponse", async ({ method, routeOptions }, { statusCode, raw, elapsedTime }) => {
-    // an answer that a route writes by itself is known to node alone
+    // only Node sees a response that a route writes directly
     const status = raw.headersSent ? raw.statusCode : statusCode;
     if (routeOptions.config.endless === true && status < 400) return;
     onAnswered({ method, route: routeOptions.url ?? "none", status, seconds: elapsedTime / 1_000 });

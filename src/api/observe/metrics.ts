@@ -22,8 +22,8 @@ export type Metrics = {
 const DATABASE_MS = 5_000;
 
 /**
- * Numbers that come from the database are read when they are asked for: every replica says the same. While it is away they
- * are absent, `onError` sees why, and what the process knows by itself is told all the same.
+ * Database metrics are read at scrape time, so every replica reports the same values. While the database is
+ * unavailable they are absent and `onError` gets the cause. Process metrics are still reported.
  */
 export function createMetrics(deps: ProcessFacts & { pool: Pool; onError: (error: Error) => void }): Metrics {
   const { registry, answered } = createProcessMetrics(deps);
@@ -50,7 +50,7 @@ export function databaseMetrics(rows: readonly MetricRow[] | undefined): Registr
   }).set(rows === undefined ? 0 : 1);
   for (const { name, help, labels, always = [] } of DATABASE_METRICS) {
     const gauge = new Gauge({ name, help, labelNames: labels, registers });
-    // without labels prom-client tells a 0 that nobody has set
+    // without labels, prom-client reports 0 for a value that was never set
     gauge.remove({});
     if (rows === undefined) continue;
     for (const value of always) gauge.set(labelled(labels, [value]), 0);

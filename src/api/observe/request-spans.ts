@@ -4,7 +4,10 @@ import type { RecordWork, Subject } from "../../domain/trace.ts";
 
 declare module "fastify" {
   interface FastifyRequest {
-    /** For the request's log line and span. Handlers set it after authentication, so strangers cannot add to a trace. */
+    /**
+     * For the request's log line and span. Handlers set it after authentication, so unauthenticated clients cannot add
+     * to a trace.
+     */
     subject?: Subject | undefined;
   }
 }

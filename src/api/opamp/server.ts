@@ -34,7 +34,7 @@ export type OpampSettings = {
   /** `trustedProxies`: default none. */
   server: { publicUrl: string; trustedProxies?: readonly string[] };
   artifacts: { downloadTokenTtlMs: number; agentBaseUrls: readonly string[] };
-  /** `heartbeatIntervalMs`: default 30 s, as agents have it by themselves. */
+  /** `heartbeatIntervalMs` defaults to 30 s, the agents' own default. */
   agents: { offlineAfterMs: number; forgetAfterMs: number; acceptRate: number; heartbeatIntervalMs?: number };
 };
 export type OpampDeps = {

@@ -65,7 +65,7 @@ const takesKey = ({ method, config }: Route): boolean =>
   config?.idempotency !== "none" &&
   [method].flat().some((it) => !["GET", "HEAD", "OPTIONS"].includes(it));
 
-/** An operation for who has no credential of ours says so. */
+/** Marks operations that need no API credential. */
 const openly = <S extends object | undefined>({ config }: Route, schema: S): S =>
   config?.access === "open" ? { security: [], ...schema } : schema;
 

@@ -90,7 +90,7 @@ const depotFacts = (it: DepotRow): NeedFacts["depots"][number] => ({
   badDisks: it.disks.filter(({ state }) => state !== "ok").length,
 });
 
-/** They are judged when they are asked for, so all that nobody has acknowledged are read. */
+/** States are computed on request, so all unacknowledged notices are read. */
 async function countNotices(pool: Pool, now: Date): Promise<number> {
   const facts = await readNoticeFacts(pool, now);
   let count = 0;

@@ -6,7 +6,7 @@ import type { RolloutName } from "../../store/artifact/releases.ts";
 
 const WITHIN_MS = 2_000;
 
-/** Whether each was told. Offers need no workflow to be stopped, but a rollout that waits goes on only when it is told. */
+/** Whether all were notified. Offers stop without a workflow, but a waiting rollout resumes only when notified. */
 export const createRefresh =
   (client: Client, log: Pick<Logger, "warn">) =>
   async (rollouts: readonly RolloutName[], cause: string): Promise<boolean> => {

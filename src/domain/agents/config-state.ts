@@ -18,7 +18,7 @@ export type ConfigFacts = {
   sentBy: "offer" | "resync" | "take_back" | null;
   failedHash: string | null;
   failedError: string;
-  /** The configuration of ours that its effective one holds in full; null: none, or not judged. */
+  /** The sent configuration that the effective one fully contains. Null if none does, or it was not checked. */
   effectiveOf: string | null;
   /** Of the wanted configuration; null: not known. */
   missing: readonly string[] | null;
@@ -31,7 +31,7 @@ export type ConfigState =
 
 const NO_REASON = `the supervisor gave no reason; ${SEE_HOST_LOG}`;
 const STATUS = { unset: 0, applied: 1, applying: 2, failed: 3 } as const;
-/** A supervisor answers at once, or after its `config_apply_timeout`, 5 s unless somebody changed it. */
+/** A supervisor responds immediately, or after its `config_apply_timeout` (5 s by default). */
 export const UNANSWERED_MS = 30_000;
 
 export function configState(it: ConfigFacts, nowMs: number): ConfigState {

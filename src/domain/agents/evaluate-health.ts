@@ -6,7 +6,7 @@ export type HealthFacts = {
   healthy: boolean;
   /** Pipelines in its health report, `traces`; null: not known, which proves nothing against it. */
   pipelines: readonly string[] | null;
-  /** Pipelines of the configuration that it should run; null: none of ours, or not known. */
+  /** Pipelines of the expected configuration. Null if Myriarch sent none, or they are unknown. */
   expected: readonly string[] | null;
   version: string;
   /** Null: any. */

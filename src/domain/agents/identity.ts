@@ -26,7 +26,7 @@ export function needsFullState(
   return last === undefined || got !== last + 1n || (byRow && got <= EARLY_MESSAGES);
 }
 
-/** Somebody who speaks under a UID over a connection that is not the one that it is known by. */
+/** A sender that uses a UID on a different connection than the one it is registered with. */
 export type Claim = {
   credential: string;
   /** Credentials whose agents this one may bring: it was declared their successor. */
@@ -61,11 +61,11 @@ export type Ownership =
 const TOLERATED_RETURNS = 2;
 
 /**
- * Who may speak under a UID. Another credential never takes it, unless it was declared a successor. The next message of
- * the same process, or a fresh start, takes over from an older connection. Two live processes with one UID show by their
- * sequence numbers, which no process ever counts back: they are a clone, and the one that came later gets a new UID. If
- * both manage the very same collector process they are one supervisor with two sockets (a fault of upstream): the older
- * one is not answered, and nobody is renamed.
+ * Decides who may use a UID. Another credential never can, unless it is a declared successor. The next message of the
+ * same process, or a fresh start, takes over from an older connection. Sequence numbers never decrease, so they reveal
+ * two live processes with one UID: that is a clone, and the later one gets a new UID. If both manage the same
+ * collector process, they are one supervisor with two sockets (an upstream bug): the older socket gets no response,
+ * and no UID changes.
  */
 export function judgeOwnership(owner: Owner | undefined, claim: Claim, rivalry?: Rivalry): Ownership {
   if (owner === undefined) return { do: "take", moved: false, rivalry: undefined };

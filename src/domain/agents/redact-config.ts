@@ -19,7 +19,7 @@ export const isHeadersKey = (key: string): boolean => /(?:^|[_.-])headers$/i.tes
 /** Sections whose keys are component ids: `bearertokenauth` is no secret, what is in it may be. */
 const SECTIONS: readonly string[] = ["receivers", "processors", "exporters", "connectors", "extensions"];
 
-/** `sent`: configurations of ours that it may come from, as parsed YAML; all as data. */
+/** `sent`: the configurations that it may derive from, as parsed YAML. */
 export function redactConfig(effective: unknown, sent: readonly unknown[]): unknown {
   const learned = new Set<string>();
   const shown = redact(effective, sent, { isSecret: false, inHeaders: false, depth: 0, section: "", learned });

@@ -12,9 +12,9 @@ export const REPLICATION_WORDS = [
   "replicated",
 ] as const;
 /**
- * `none`: not wanted, or staged and on no depot yet. `lost`: nobody has it. `unreachable`: only nodes that do not answer
- * have it. `degraded`: fewer nodes than `minCopies` have it. `partial`: enough nodes, but one that answers lacks it.
- * `healing`: the same, and a running execution is at it. `replicated`: everywhere.
+ * `none`: not desired, or only staged so far. `lost`: no copy exists. `unreachable`: only on unreachable depots.
+ * `degraded`: on fewer than `minCopies` depots. `partial`: enough copies, but a reachable depot lacks one. `healing`:
+ * like `partial`, with transfers running. `replicated`: on every depot.
  */
 export type ReplicationWord = (typeof REPLICATION_WORDS)[number];
 
@@ -43,9 +43,9 @@ export function replicationWord(wanted: boolean, it: CopyCounts, minCopies: numb
 export type Happened = "degraded" | "partial" | "lost" | "unreachable" | "replicated" | "healed";
 
 /**
- * What a change of the word is to be called, and whether somebody is told. Undefined: nothing that needs a record. A word
- * that gets better without being well yet (lost to degraded) is recorded as that word and told to nobody; that it is well
- * again is told by whoever knows that the bad word was.
+ * The history entry for a state change, and whether to notify. Undefined if there is nothing to record. A partial
+ * improvement (lost to degraded) is recorded without a notification. The caller reports a recovery if the problem was
+ * reported.
  */
 export function whatHappened(
   before: ReplicationWord | undefined,

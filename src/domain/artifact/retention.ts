@@ -10,14 +10,14 @@ export type ReleaseFacts = {
   version: string;
   /** Everybody who needs it now. */
   users: readonly Need[];
-  /** The first look that found nobody; null: somebody was there at the last look, or there was none. */
+  /** The first run that found the release unused. Null if it was in use at the last run, or none has run. */
   unneededSinceMs: number | null;
   /** When it last came in, or an offer of it ended: needs that no look may have seen. Milliseconds, as all times here. */
   touchedAtMs: number | null;
 };
 export type Retention =
   | { do: "keep"; because: readonly Need[] }
-  /** Nobody needs it since then; it stays until `until`. */
+  /** Unused since `sinceMs`; kept until `untilMs`. */
   | { do: "wait"; sinceMs: number; untilMs: number }
   | { do: "delete"; sinceMs: number };
 
@@ -28,7 +28,7 @@ export function retain(
   keepForMs: number,
 ): Retention {
   if (users.length > 0) return { do: "keep", because: users };
-  // never seen unneeded before: that begins now, however long nobody looked
+  // if it was never seen unused before, the period starts now
   const sinceMs = Math.max(unneededSinceMs ?? nowMs, touchedAtMs ?? 0);
   const untilMs = sinceMs + keepForMs;
   return nowMs >= untilMs ? { do: "delete", sinceMs } : { do: "wait", sinceMs, untilMs };

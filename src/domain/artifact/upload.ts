@@ -46,7 +46,7 @@ export function readName(fileName: string): ArtifactRef {
 
 const wrong = (message: string) => failure("invalid_request", { message });
 
-/** A disk that is filled to the last byte helps nobody. */
+/** Free space to leave on the disk. */
 const RESERVE_BYTES = 64 * 1024 ** 2;
 
 export type RoomQuestion = {

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { MAX_UPLOAD_FILES } from "../artifact/upload.ts";
 import { releaseParams } from "./release.ts";
 
-/** A bundle is a file of some 16 kB; the server judges it up to 256 KiB. */
+/** A bundle is about 16 kB. The server accepts up to 256 KiB. */
 const MAX_BUNDLE_CHARS = 256 * 1024;
 const fileName = z.string().min(1).max(200);
 

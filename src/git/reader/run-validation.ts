@@ -12,7 +12,9 @@ import { watchThread } from "./thread-time.ts";
 
 export type Budget = { revisionMs: number; fileMs: number };
 export const DEFAULT_BUDGET: Budget = { revisionMs: 180_000, fileMs: 10_000 };
-/** Beyond this the judging thread ends by itself, the process stays; what a 64 MiB repository needs fits twice. */
+/**
+ * Above this limit the validation thread exits and the process survives. It is twice what a 64 MiB repository needs.
+ */
 const MAX_HEAP_MB = 2_048;
 /** Of a thread that reads files: a file of 4 MiB and 1,000,000 nodes fits. */
 const READ_HEAP_MB = 1_024;
@@ -30,8 +32,8 @@ export type Judge = {
 export type JudgeLimits = Budget & Partial<Pick<ReadLimits, "threads" | "heapMb">>;
 
 /**
- * A judge for many revisions, one at a time: it keeps what it has read of the last one. Its thread is started when it is
- * needed, killed when it is over budget, and keeps no process alive that has nothing else to do.
+ * Validates revisions one at a time and caches the parsed files of the last one. Its thread starts on demand, is
+ * killed when it exceeds its budget, and does not keep an idle process alive.
  */
 export function createJudge(budget: JudgeLimits): Judge {
   let worker: Worker | undefined;
@@ -74,7 +76,7 @@ export function createJudge(budget: JudgeLimits): Judge {
   };
 }
 
-/** One verdict, by a judge of its own. */
+/** Validates one revision with a new validator. */
 export async function runValidation(
   files: readonly RepositoryFile[],
   limits: Limits,
@@ -99,7 +101,7 @@ function startThread({ fileMs, threads = availableParallelism(), heapMb = READ_H
   });
 }
 
-/** `survived`: the thread is idle again and may judge the next revision. */
+/** `survived`: the thread is idle again and can validate the next revision. */
 type Outcome = { verdict: Verdict; survived: boolean };
 
 function judgeIn(worker: Worker, task: JudgeTask, budget: Budget, signal: AbortSignal | undefined): Promise<Outcome> {

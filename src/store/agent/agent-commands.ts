@@ -22,8 +22,8 @@ export type CommandTarget = {
 };
 
 /**
- * What a resync sends: what Git wants, if that was sent to this agent before; else what it was sent last. What a rollout has
- * not brought to it yet does not come by this way, nor does a configuration that belongs to another version.
+ * What a resync sends: the desired configuration if this agent was sent it before, else the last one sent. A resync
+ * never delivers a configuration ahead of its rollout, or one that belongs to another version.
  */
 const RESYNC_CONFIG = `case
   when w.version <> a.version then coalesce(a.sent_config_hash, a.remote_config_hash)
@@ -105,7 +105,7 @@ export const readCommandAnswer = async (
     )
   ).rows[0];
 
-/** Nobody waits for it any more: nobody does it later. False when somebody has just answered. */
+/** Cancels the command so that it cannot run later. False if it was just answered. */
 export async function giveUpCommand(db: Db, id: string, now: Date): Promise<boolean> {
   const { rowCount } = await db.query(
     "update agent_commands set answer = 'not_connected', answered_at = $2 where id = $1 and answer is null",
@@ -117,8 +117,8 @@ export async function giveUpCommand(db: Db, id: string, now: Date): Promise<bool
 export type FailedResync = { uid: string; config: Buffer; body: Buffer };
 
 /**
- * Of these agents, the ones that refused what a resync sent them and ran another configuration of ours before: that one goes
- * back to them, as a rollout would do it. Nothing else is under way for them.
+ * Reverts, as a rollout would, those of these agents that rejected a resynced configuration, ran another one from
+ * Myriarch before, and have no other change in progress.
  */
 export async function lockFailedResyncs(tx: Db, uids: readonly string[]): Promise<FailedResync[]> {
   if (uids.length === 0) return [];

@@ -62,7 +62,7 @@ export async function forgetPackageFailures(
   );
 }
 
-/** A collector whose drift is to be judged. `of`: what it should be running by its own word, or was sent without a word. */
+/** A collector to check for drift. `of`: the configuration it reports running or, if it reports none, the one sent. */
 export type DriftCase = {
   uid: string;
   effective: Buffer | null;
@@ -119,7 +119,7 @@ export type AgentConfigRow = {
   sentAt: Date | null;
   sentBody: Buffer | null;
   receivedHash: string | null;
-  /** Configurations of ours that the effective one may come from. */
+  /** The sent configurations that the effective one may derive from. */
   references: Buffer[];
 };
 

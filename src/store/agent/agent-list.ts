@@ -27,7 +27,7 @@ export type AgentView = {
   sentBy: "offer" | "resync" | "take_back" | null;
   failedHash: string | null;
   failedError: string;
-  /** Null: not judged. */
+  /** Null if not checked. */
   drift: string[] | null;
   driftOf: string | null;
   /** Of the wanted configuration; null: not known. */

@@ -173,7 +173,7 @@ export async function writeAgents(db: Db, writes: readonly AgentWrite[], replica
   await db.query(UPSERT, [...WRITTEN.map(([, , of]) => ordered.map(of)), replica, now]);
 }
 
-/** Of these, the UIDs that have a row; nobody deletes one of them before the transaction ends. */
+/** Those of these UIDs that have a row. The rows are locked against deletion until the transaction ends. */
 export async function existingAgents(tx: Db, uids: readonly string[]): Promise<string[]> {
   const { rows } = await tx.query<{ uid: string }>(
     "select uid from agents where uid = any($1::uuid[]) order by uid for share",
@@ -186,9 +186,9 @@ export async function existingAgents(tx: Db, uids: readonly string[]): Promise<s
 export type Beat = { uid: string; seenAt: Date; sequenceNum: bigint; health: Buffer | null };
 
 /**
- * Writes that these agents were heard. Returns the UIDs that have no row any more: somebody deleted them. It runs every
- * two seconds for every agent that spoke, so the arrays go as texts made here (the driver looks at each element for quotes),
- * and rows come back only when one is missing.
+ * Updates the last-seen time of these agents and returns the UIDs whose rows were deleted. It runs every two seconds
+ * for every active agent, so the arrays are serialized here (the driver inspects each element for quotes), and rows
+ * are returned only if one is missing.
  */
 export async function touchAgents(db: Db, beats: readonly Beat[]): Promise<string[]> {
   if (beats.length === 0) return [];
@@ -248,12 +248,12 @@ export async function markSilent(db: Db, before: Date, now: Date): Promise<strin
 
 export type LinkChange = { updater: string; collector: string; link: Link; before: Link["link"] };
 
-/** Of the advisory lock under which links are judged. */
+/** Key of the advisory lock under which links are evaluated. */
 const LINK_LOCK = 7_319_045;
 
 /**
- * Only one transaction at a time writes agents and judges their links: of two that each write one half of a pair, neither
- * would see the other half. Taken before any row, so that nobody waits for it with rows that its holder wants.
+ * Only one transaction at a time writes agents and evaluates their links. Otherwise two that each write half of a pair
+ * would not see each other's half. The lock is taken before any row lock, to avoid deadlocks.
  */
 export const lockLinks = (tx: Db): Promise<unknown> => tx.query("select pg_advisory_xact_lock($1)", [LINK_LOCK]);
 

@@ -21,7 +21,7 @@ export async function deleteAgent(
   const host = found.collector ?? uid;
   const flight = await readFlight(tx, host, uid);
   if (flight?.isAlive === true && !force) return { hostName: found.hostName, outcome: "in_flight" };
-  // A collector that is still there goes on with an attempt that does not depend on this updater.
+  // The collector continues an attempt that does not depend on this updater.
   if (flight !== undefined && host !== uid && (flight.isRecipient || !flight.isAlive))
     await endAttemptInFlight(tx, host, "the host's updater was deleted", now);
   await endTargetsOf(tx, [uid], "the agent was deleted", now);
@@ -47,7 +47,7 @@ type Flight = {
   isRecipient: boolean;
 };
 
-/** Undefined when the host has no attempt in flight. One that waits for its turn has not begun. */
+/** Undefined if the host has no attempt in progress. A pending attempt does not count. */
 async function readFlight(tx: Db, host: string, uid: string): Promise<Flight | undefined> {
   const { rows } = await tx.query<Flight>(
     `select exists (select from agents where connected and (uid = $1 or collector_uid = $1 and link = 'linked'))

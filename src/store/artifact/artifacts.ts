@@ -36,7 +36,7 @@ export type ArtifactRow = {
   errorCode: string | null;
   errorMessage: string | null;
   wanted: boolean;
-  /** The release was revoked: it is offered to nobody. */
+  /** The release is revoked and must not be offered. */
   revokedReason: string | null;
 };
 

@@ -11,8 +11,8 @@ export type Holds = { held: string[]; released: string[] };
 const HOLDING: readonly UserKind[] = ["pin", "installed", "before", "offer", "rollout"];
 
 /**
- * `held`: wanted digests of releases in use. `released`: digests that were verified once and that nobody wants now: they
- * were dropped on purpose, through the one path that asks who needs them.
+ * `held`: desired digests of releases in use. `released`: digests that were once verified and are no longer desired.
+ * They were dropped deliberately, through the one path that checks for users.
  */
 export async function readHolds(db: Db): Promise<Holds> {
   const users = await usersOfAll(db);

@@ -17,20 +17,21 @@ export const USER_KINDS = [
   "pin",
 ] as const;
 /**
- * `snapshot`: a fleet of the snapshot in force names it. `choice`: a person chose it for a fleet. `fleet`: its last proven version, which hosts that come later
- * get. `rollout`: an open rollout brings it, or may return to it. `offer`: it is being offered. `wanted`: hosts should
- * have it. `installed`: hosts run it. `before`: hosts ran it before, and may go back. `pin`: a person keeps it.
+ * `snapshot`: a fleet in the applied snapshot specifies it. `choice`: a user chose it for a fleet. `fleet`: a fleet's
+ * last known good version, which late hosts get. `rollout`: an open rollout installs it or may roll back to it.
+ * `offer`: it is being offered. `wanted`: it is desired for hosts. `installed`: hosts run it. `before`: it is the
+ * rollback target of hosts. `pin`: a user pinned it.
  */
 export type UserKind = (typeof USER_KINDS)[number];
 /** `what` is for people: a fleet, `FLEET/N`, host names, who pinned it and why. */
 export type ReleaseUser = { kind: UserKind; what: string };
 
-/** Who needs this release now; empty: nobody. */
+/** The current users of this release. */
 export async function usersOf(db: Db, release: ReleaseName): Promise<ReleaseUser[]> {
   return (await read(db, release)).map(({ kind, what }) => ({ kind, what }));
 }
 
-/** Who needs which release, by `releaseKey`. What is not in it nobody needs. */
+/** The users of every release, by `releaseKey`. Unused releases are absent. */
 export async function usersOfAll(db: Db): Promise<Map<string, ReleaseUser[]>> {
   const users = new Map<string, ReleaseUser[]>();
   for (const { kind, what, ...release } of await read(db, null)) {

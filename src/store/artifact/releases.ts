@@ -27,7 +27,7 @@ export type ReleaseRow = ReleaseName & {
   hosts: number;
 };
 export type RolloutName = { fleet: string; n: number };
-/** `held`: its open rollouts, which stopped, or go on. */
+/** `held`: its open rollouts that were paused or resumed. */
 export type ReleaseChange = { changed: boolean; held: RolloutName[] };
 
 /** Every release that was ever asked for, the newest version of each distribution as the database sorts text. */
@@ -46,8 +46,8 @@ export async function listReleases(db: Db, only?: ReleaseName): Promise<ReleaseR
 }
 
 /**
- * Afterwards nothing of this release is offered any more: its open rollouts have the hold `revoked`, offers that were not
- * sent are taken back. Revoking it again changes nothing. Call it inside a transaction.
+ * Stops offering the release: its open rollouts get the hold `revoked`, and unsent offers are withdrawn. Idempotent.
+ * Call it inside a transaction.
  */
 export async function revokeRelease(tx: Db, it: ReleaseName, entry: HoldEntry, now: Date): Promise<ReleaseChange> {
   const { rowCount } = await tx.query(
@@ -70,7 +70,7 @@ async function tellRevoked(tx: Db, { distribution, version }: ReleaseName, by: H
   await noteNotification(tx, { key, kind: "release_revoked", at, data });
 }
 
-/** Afterwards it is like any other release, and what it alone held goes on. Call it inside a transaction. */
+/** Lifts the revocation and resumes the rollouts that have no other hold. Call it inside a transaction. */
 export async function unrevokeRelease(tx: Db, it: ReleaseName, entry: HoldEntry, now: Date): Promise<ReleaseChange> {
   const { rowCount } = await tx.query(
     `update releases set revoked_at = null, revoked_reason = null, revoked_by = null

@@ -48,8 +48,8 @@ const pinOf = ({ pin }: Row): KeptRelease["pin"] =>
   pin && { ...pin, at: new Date(pin.at), until: pin.until === null ? null : new Date(pin.until) };
 
 /**
- * Remembers since when nobody needs each: `keepFor` counts from the first look that found nobody. Resolves with the facts
- * as they are afterwards.
+ * Records since when each release is unused; `keepFor` counts from the first run that found it so. Resolves with the
+ * updated facts.
  */
 export async function noteNeeds<F extends ReleaseFacts>(db: Db, facts: readonly F[], now: Date): Promise<F[]> {
   const rows = facts.map(({ distribution, version, users }) => ({ distribution, version, needed: users.length > 0 }));

@@ -54,7 +54,7 @@ async function withLock<T>(
   const client = await pool.connect();
   const key = Buffer.from(sha256, "hex").readInt32BE(0);
   let broken: Error | undefined;
-  // While `work` takes its time nobody else would hear that the connection, and the lock with it, is gone.
+  // While `work` runs, nothing else would notice that the connection and its lock are gone.
   const onLost = (error: Error): void => void (broken = error);
   client.on("error", onLost);
   try {

@@ -33,7 +33,7 @@ export const uploadId = ({ distribution, version }: ReleaseName, files: readonly
 const bytesOf = (files: readonly { sha256: string }[]): Buffer[] =>
   files.map(({ sha256 }) => Buffer.from(sha256, "hex"));
 
-/** Opens an upload, or goes on with it. Those that nobody touched for a day are over. */
+/** Opens or resumes an upload. Uploads expire after a day of inactivity. */
 export async function openUpload(db: Db, upload: Upload, by: string, now: Date): Promise<void> {
   await db.query("delete from uploads where touched_at < $1", [new Date(now.getTime() - UPLOAD_KEPT_MS)]);
   await db.query(
@@ -92,8 +92,9 @@ export async function stagingOf(db: Db, digests: readonly string[]): Promise<Map
 export type Finished = { artifacts: string[]; changed: boolean };
 
 /**
- * Everything of the upload becomes a verified, wanted artifact: wanted set, generation, outbox and audit in the caller's
- * transaction, also when it was deleted before. Undefined: somebody else finished it.
+ * Turns every file of the upload into a verified, desired artifact, even if the release was deleted before. The
+ * desired set, generation, outbox and audit are written in the caller's transaction. Undefined if another request
+ * finished it.
  */
 export async function finishUpload(tx: Db, id: string, by: string, now: Date): Promise<Finished | undefined> {
   const { rows } = await tx.query<Upload>(

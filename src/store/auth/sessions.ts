@@ -8,7 +8,7 @@ import { transaction, type Db, type Pool } from "../database.ts";
 import { hashSecret, newSecret } from "./tokens.ts";
 
 export const SESSION_MS = 12 * 3_600_000;
-/** Without a request; an open page asks by itself, so this ends what was left behind. */
+/** Idle timeout. An open page polls, so this ends only abandoned sessions. */
 export const SESSION_IDLE_MS = 2 * 3_600_000;
 export const LOGIN_LINK_MS = 15 * 60_000;
 /** How far `last_seen_at` may be behind: one write a minute, not one per request. */

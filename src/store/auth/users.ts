@@ -3,7 +3,7 @@ import type { Db } from "../database.ts";
 import { hashSecret } from "./tokens.ts";
 
 export const SIGN_IN_MS = 10 * 60_000;
-/** A name that nobody used for so long may go to another subject: people leave, and addresses are given again. */
+/** A name unused for this long can go to another subject, because people leave and addresses are reassigned. */
 const NAME_KEPT_MS = 90 * 86_400_000;
 
 /** Notes that a sign-in has begun; `secret` is in the browser's cookie. */
@@ -28,8 +28,8 @@ export async function takeSignIn(db: Db, secret: string, now: Date): Promise<{ r
 type Person = { issuer: string; subject: string; name: string; now: Date };
 
 /**
- * Ties a name to a subject of the provider. False: another subject has it and signed in within the last 90 days, so that
- * nobody acts under a colleague's name, nor approves twice under two. Names that differ only in case are one.
+ * Binds a name to a provider subject. False if another subject has the name and signed in within the last 90 days.
+ * This prevents acting under a colleague's name, or approving twice under two names. Names are case-insensitive.
  */
 export async function bindPerson(tx: Db, it: Person): Promise<boolean> {
   await tx.query("select pg_advisory_xact_lock(hashtextextended($1, 17))", [it.name.toLowerCase()]);

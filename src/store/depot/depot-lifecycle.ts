@@ -91,7 +91,7 @@ export async function removeDepot(
   await record(tx, nodeId, { action: "depot.remove", kind: "removed" }, entry, detail, now);
 }
 
-/** The state of a node, which nobody else changes until the transaction ends; undefined: unknown, or removed. */
+/** A depot's state, locked until the transaction ends. Undefined if the depot is unknown or removed. */
 export async function lockDepot(tx: Db, nodeId: string): Promise<DepotRow["state"] | undefined> {
   // leaving is decided by what others have: one decision at a time, with the wanted set as it is now
   await tx.query("select from artifact_config for update");

@@ -47,8 +47,8 @@ export async function depotById(db: Db, nodeId: string): Promise<DepotRow | unde
 export type Registration = { nodeId: string; zone: string; controlUrl: string; readUrl: string };
 
 /**
- * Registers a node, or moves one to new addresses. One that was removed begins anew; one that drains goes on draining.
- * Whether anything changed; replication is woken then.
+ * Registers a depot or updates its addresses. A removed depot starts as new, and a draining one keeps draining.
+ * Returns whether anything changed, in which case replication is woken.
  */
 export async function registerDepot(db: Db, depot: Registration): Promise<boolean> {
   const changed = await db.query(

@@ -130,7 +130,7 @@ type Change = {
   it: CopyCounts;
   from: ReplicationWord | undefined;
   to: ReplicationWord;
-  /** Somebody knows that it was bad. */
+  /** The problem was reported. */
   told: boolean;
 };
 const toldAfter = (from: ReplicationWord | undefined, to: ReplicationWord, told: boolean): boolean =>
@@ -183,7 +183,7 @@ async function notifyOf(tx: Db, kind: Happened, entries: readonly HistoryEntry[]
 }
 const NAMED = 20;
 
-/** What a node found on its disks since it was read last: into the history, and somebody is told of wrong bytes. */
+/** Records a depot's new disk findings in the history, and sends a notification about corrupt copies. */
 export async function noteFindings(tx: Db, node: string, found: NonNullable<NodeStatus["findings"]>): Promise<void> {
   const { rows } = await tx.query<{ read: { life: string; count: number } | null }>(
     `select findings_read as read from depots where node_id = $1 and state <> 'removed' for update`,

@@ -14,9 +14,9 @@ export type ChoiceRequest = { fleet: string; by: string; reason: string };
 export type ChoiceChange = { changed: boolean; choice: Choice | null; gitVersion: string };
 
 /**
- * Afterwards the fleet should run `version`, until somebody chooses again or Git does not allow it any more. The same version
- * with the same reason changes nothing. Throws `not_found`, `no_version_choice`, `version_not_allowed`, `version_revoked`;
- * what is refused is audited.
+ * Sets the fleet's desired version until it is chosen again or Git no longer allows it. The same version with the same
+ * reason changes nothing. Throws `not_found`, `no_version_choice`, `version_not_allowed` or `version_revoked`.
+ * Rejections are audited.
  */
 export function chooseVersion(pool: Pool, it: ChoiceRequest & { version: string }, at: Date): Promise<ChoiceChange> {
   const asked = { action: "fleet.version.choose", detail: { version: it.version, reason: it.reason } };

@@ -15,7 +15,9 @@ export type ChoosableVersion = {
 
 type Brought = { fleet: string; n: number; toVersion: string | null };
 
-/** Who chose the version that an attempt brought; a catch-up (n = 0) brings what a rollout brought before. Null: nobody did. */
+/**
+ * Who chose the version of an attempt. For a catch-up (n = 0), that of the earlier rollout. Null if it was not chosen.
+ */
 export async function readChosen(
   db: Db,
   { fleet, n, toVersion }: Brought,

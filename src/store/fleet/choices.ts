@@ -10,7 +10,7 @@ const COLUMNS = `id::text, fleet, distribution, version, default_then as "defaul
 type ChoiceRow = Omit<Choice, "at"> & { at: Date };
 const toChoice = ({ at, ...row }: ChoiceRow): Choice => ({ ...row, at: at.toISOString() });
 
-/** Those in force, by fleet. */
+/** The active choices, by fleet. */
 export async function readChoices(db: Db): Promise<Choices> {
   const { rows } = await db.query<ChoiceRow>(`select ${COLUMNS} from version_choices order by fleet`);
   return new Map(rows.map((row) => [row.fleet, toChoice(row)]));
@@ -19,7 +19,7 @@ export async function readChoices(db: Db): Promise<Choices> {
 /** With the name of a fleet: one person at a time chooses for it, also when there is no row to lock. */
 const LOCK = 7_319_046;
 
-/** The choice of one fleet, which nobody else changes before the caller's transaction ends. */
+/** One fleet's choice, locked until the caller's transaction ends. */
 export async function lockChoice(tx: Db, fleet: string): Promise<Choice | undefined> {
   await tx.query("select pg_advisory_xact_lock($1, hashtext($2))", [LOCK, fleet]);
   const { rows } = await tx.query<ChoiceRow>(`select ${COLUMNS} from version_choices where fleet = $1`, [fleet]);
@@ -51,7 +51,7 @@ export async function deleteChoice(tx: Db, fleet: string): Promise<void> {
 export const tellChoice = (tx: Db, fleet: string, data: Record<string, unknown>): Promise<void> =>
   appendEvent(tx, `fleet:${fleet}`, { fleet, ...data });
 
-/** The choice and the commit that a plan was made for, if both are still in force. */
+/** The choice and the commit that a plan was made for, if both are still current. */
 export async function unchangedFleets(
   tx: Db,
   commit: string,
@@ -86,7 +86,7 @@ export type DroppedChoice = {
   isOpen: boolean;
 };
 
-/** The last choice of each fleet that Git dropped, until somebody chooses again. */
+/** Each fleet's last dropped choice, until a new one is made. */
 export async function readDropped(db: Db): Promise<Map<string, DroppedChoice>> {
   const { rows } = await db.query<Omit<DroppedChoice, "at" | "droppedAt"> & { at: Date; droppedAt: Date }>(
     `select fleet, chosen_for as "chosenFor", version, by, reason, at, because, commit, dropped_at as "droppedAt",

@@ -11,7 +11,7 @@ import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 
 export type PlanAgent = FleetAgent & {
-  /** Hash of ours that it reports as applied. Hexadecimal. */
+  /** Hexadecimal hash of the Myriarch configuration that it reports as applied. */
   appliedConfig: string | null;
   hasConfig: boolean;
   unhealthy: string[];

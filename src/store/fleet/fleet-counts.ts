@@ -33,12 +33,12 @@ export async function countFleetHosts(db: Db): Promise<FleetCounts[]> {
 
 export type ConfigUse = {
   fleet: string;
-  /** Hexadecimal; null: none of ours, or none that they say is applied. */
+  /** Hexadecimal. Null if no configuration from Myriarch is reported as applied. */
   hash: string | null;
   hosts: number;
   /** Of those: it is what they should have. */
   wanted: number;
-  /** That wants it of one of them now; null: nobody is to have it any more. */
+  /** The commit that specifies it for one of these hosts. Null if it is no longer desired. */
   commit: string | null;
   /** Different ones in the fleet. */
   kinds: number;

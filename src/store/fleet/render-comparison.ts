@@ -3,7 +3,10 @@ import type { Db } from "../database.ts";
 
 export type RunningConfig = { hash: string; body: Buffer; version: string };
 
-/** What the agent reports as applied, else what it applied last; undefined: nothing of ours. */
+/**
+ * The configuration that the agent reports as applied, else the last one it applied. Undefined if none is from
+ * Myriarch.
+ */
 export async function readRunningConfig(db: Db, uid: string): Promise<RunningConfig | undefined> {
   const { rows } = await db.query<RunningConfig>(
     `select encode(c.hash, 'hex') as hash, c.body, a.version from agents a
@@ -16,7 +19,7 @@ export async function readRunningConfig(db: Db, uid: string): Promise<RunningCon
 
 export type Chosen = { uid: string; hostName: string; fleet: string | null };
 
-/** Collectors of this UID or host name, at most two: of two nobody can tell which one is meant. */
+/** Collectors with this UID or host name. At most two, which is enough to detect ambiguity. */
 export async function findCollectors(db: Db, named: { uid: string } | { hostName: string }): Promise<Chosen[]> {
   const { rows } = await db.query<Chosen>(
     `select a.uid, a.host_name as "hostName", w.fleet from agents a left join wanted w on w.host = a.uid

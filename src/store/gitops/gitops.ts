@@ -11,7 +11,7 @@ import { savePolicyFreezes } from "../freeze/policy-freezes.ts";
 
 type SnapshotRow = { commit: string; generation: bigint; author: string; subject: string; objects: GitObject[] };
 
-/** The snapshot in force, or undefined before the first valid revision. */
+/** The applied snapshot, or undefined before the first valid revision. */
 export async function readSnapshot(db: Db): Promise<Snapshot | undefined> {
   const { rows } = await db.query<SnapshotRow>(
     `select s.commit, s.generation, s.author, s.subject, s.objects
@@ -35,7 +35,7 @@ const STATE = `select state, seen_commit as "seenCommit", applied_commit as "app
     checked_at as "checkedAt", error_code as "errorCode", error_message as "errorMessage",
     rejected_commit as "rejectedCommit", generation, rev::float8 as rev, delivery_at as "deliveryAt" from gitops_state`;
 
-/** The state of the sync; with `lock` nobody else changes it before the caller's transaction ends. */
+/** The sync state. With `lock`, it is locked until the caller's transaction ends. */
 export async function readGitopsState(db: Db, lock = false): Promise<GitopsState> {
   const { rows } = await db.query<Omit<GitopsState, "generation"> & { generation: bigint }>(
     lock ? `${STATE} for update` : STATE,
@@ -162,7 +162,7 @@ export type AppliedCommit = {
   change: { added: number; changed: number; removed: number } | null;
 };
 
-/** Commits that were in force and are kept, the newest first, those before `before` only. */
+/** Retained applied commits older than `before`, newest first. */
 export async function listApplied(db: Db, before: number | undefined, limit: number): Promise<AppliedCommit[]> {
   const count = (part: keyof Change): string => `'${part}', jsonb_array_length(s.change -> '${part}')`;
   const { rows } = await db.query<AppliedCommit>(
@@ -176,7 +176,9 @@ export async function listApplied(db: Db, before: number | undefined, limit: num
   return rows;
 }
 
-/** Who wrote a commit that was judged or applied, and when it was judged; undefined: it is neither, or not kept any more. */
+/**
+ * The author and validation time of a validated or applied commit. Undefined if it is neither, or no longer retained.
+ */
 export async function readHead(
   db: Db,
   commit: string,
@@ -189,7 +191,7 @@ export async function readHead(
   return rows[0];
 }
 
-/** What the apply of the snapshot in force changed. */
+/** What applying the current snapshot changed. */
 export async function readAppliedChange(db: Db): Promise<Change | undefined> {
   const { rows } = await db.query<{ change: Change | null }>(
     "select s.change from snapshots s join gitops_state g on g.applied_commit = s.commit",
@@ -197,7 +199,7 @@ export async function readAppliedChange(db: Db): Promise<Change | undefined> {
   return rows[0]?.change ?? undefined;
 }
 
-/** Objects of a commit that was applied, or judged valid, and is still kept. */
+/** The objects of a retained commit that was applied or passed validation. */
 export async function readCommit(db: Db, commit: string): Promise<GitObject[] | undefined> {
   const { rows } = await db.query<{ objects: GitObject[] }>(
     `select objects from snapshots where commit = $1

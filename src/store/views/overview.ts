@@ -37,7 +37,7 @@ export async function badArtifacts(db: Db): Promise<NeedFacts["artifacts"]> {
   return rows;
 }
 
-/** When the revision that is refused was judged; null: none is, or the sync failed before it could judge one. */
+/** When the rejected revision was validated. Null if there is none, or the sync failed before validation. */
 export async function gitErrorSince(db: Db): Promise<Date | null> {
   const { rows } = await db.query<{ since: Date }>(
     `select r.judged_at as since from gitops_state g join gitops_revisions r on r.commit = g.rejected_commit

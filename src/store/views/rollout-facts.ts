@@ -3,8 +3,8 @@ import type { Db } from "../database.ts";
 import { MAY_RETRY } from "../rollout/rollouts.ts";
 
 /**
- * What the threshold counts of attempt `a`: failed, taken back by the host, or ill while its wave baked. Withdrawn and moved
- * hosts are no failures.
+ * Whether the threshold counts attempt `a`: failed, rolled back by the host, or unhealthy during its wave's bake time.
+ * Withdrawn and moved hosts are not failures.
  */
 export const IS_FAILURE = `(a.phase in ('failed', 'rolled_back') or a.regressed_at is not null)
   and coalesce(a.failure_class, '') <> 'withdrawn' and a.code is distinct from 'moved'`;

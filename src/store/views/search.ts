@@ -45,7 +45,7 @@ export const findRollouts: Search = async (db, text, limit) => {
   return rows;
 };
 
-/** Commits that were in force, by their beginning or a part of their subject. */
+/** Applied commits, by ID prefix or a substring of the subject. */
 export const findCommits: Search = async (db, text, limit) => {
   const low = escaped(text.toLowerCase());
   const { rows } = await db.query<Found>(

@@ -8,7 +8,7 @@
 type Quota = { tokens: number; promised: number; atMs: number };
 type Admission = { admitted: true; quota: Quota } | { admitted: false; quota: Quota; retryAfterS: number };
 
-/** Nobody is promised a place further away: who is refused beyond it comes back at any moment of the later half. */
+/** No slot is reserved further ahead than this. Agents beyond it retry at a random time in the second half. */
 const HORIZON_S = 60;
 
 export const freshQuota = (perSecond: number, nowMs: number): Quota => ({

@@ -21,7 +21,7 @@ export type Admission = {
   identify: (request: IncomingMessage) => Promise<Entrant | { refusal: Refusal; address: string }>;
   /** Takes one place of this second's new connections; a refusal when there is none. */
   place: () => Refusal | undefined;
-  /** Nobody is let in from now on. */
+  /** Rejects all new connections from now on. */
   shut: () => void;
 };
 type Deps = {

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net";
 import { TLSSocket, type PeerCertificate } from "node:tls";
 
-/** `refused`: it was not signed by our authority, is not valid now, or names nobody. */
+/** `refused`: not signed by the configured CA, not currently valid, or without a name. */
 export type ShownCertificate =
   | { shown: "none" }
   | { shown: "valid"; subject: string; validToMs: number }
@@ -34,7 +34,7 @@ export function shownCertificate(socket: Socket, nowMs: number): ShownCertificat
 function subjectOf({ subject, subjectaltname }: PeerCertificate): string | undefined {
   const names: unknown = subject?.CN;
   const common: unknown = Array.isArray(names) ? names[0] : names;
-  // A quoted name holds a comma or a control character: nobody needs one, and it could pass for another name.
+  // A quoted name contains a comma or a control character. It is never needed, and could pass for another name.
   const alternative = /^(?:DNS|URI|email):([^",]+)/.exec(subjectaltname ?? "")?.[1];
   const name = typeof common === "string" && common !== "" ? common : alternative;
   return name === undefined || name.length > MAX_SUBJECT_CHARS || /\p{C}/u.test(name) ? undefined : name;

@@ -18,16 +18,15 @@ export type Moved = { uid: string; from: string; to: string };
 export type Admitted = { agent: Agent; attached: boolean };
 export type WhoSpeaks = {
   /**
-   * Finds the agent that this message speaks for, which is then the connection's, and calls `speak`; not when the message
-   * was answered already, or is not to be. What the message says is taken in the same breath: a clone that comes in the
-   * same moment is judged by it.
+   * Attaches the message's agent to the connection and calls `speak`, unless the message was already answered or must
+   * be ignored. The message is applied synchronously, so a clone that connects at the same time is compared with it.
    */
   admit(connection: Connection, message: AgentToServer, speak: (admitted: Admitted) => void): Promise<void>;
   /** The agent has no connection here any more, unless a newer one took it over. */
   detach(connection: Connection, agent: Agent, detail: string): void;
   /** Another process, `replica`, has this agent's connection now. */
   letGo(uid: string, replica: string): void;
-  /** Somebody deleted the agent: its connection ends, and what comes back is a stranger. */
+  /** The agent was deleted: its connection is closed, and it registers as new if it returns. */
   forget(uid: string): void;
 };
 type Deps = {
@@ -44,8 +43,9 @@ type Deps = {
 };
 
 /**
- * How long somebody who was displaced is expected back: it comes at once, or never. Longer, and a process that was merely
- * restarted would count up to where the old one was, and look like the old one when its connection breaks just then.
+ * How long a displaced agent is expected to reconnect: it does so immediately or never. With a longer time, a
+ * restarted process could reach the old one's sequence number and be mistaken for it if its connection broke just
+ * then.
  */
 const RIVALRY_MS = 60_000;
 /** How long a parked connection stays silent. */
@@ -96,8 +96,8 @@ export function createWhoSpeaks(deps: Deps): WhoSpeaks {
 }
 
 /**
- * The agent by its row. Whom another process took a moment ago may have a row that does not say so yet: it is written
- * within a quarter of a second, and is worth the wait, because who came back too early would be judged by its own words.
+ * Loads the agent from its row. If another replica just took the agent, the row may be up to 250 ms behind. Waiting
+ * for it prevents an agent that reconnects early from being compared with its own messages.
  */
 async function loadSettled(uid: string, { registry, away }: State): Promise<Agent> {
   const taker = away.get(uid);
@@ -193,7 +193,7 @@ function rename(connection: Connection, { instanceUid, flags }: AgentToServer, b
   deps.onRenamed({ uid: instanceUid, newUid: connection.assignedUid, credential, because, asked });
 }
 
-/** The one that came later goes on under another UID, over the connection that it has. */
+/** The later connection stays open and continues under a new UID. */
 function renameHolder(holder: Connection, agent: Agent, because: string, deps: State): void {
   holder.agent = undefined;
   agent.connection = undefined;

@@ -16,7 +16,7 @@ export type Credential = {
   labels: Record<string, string>;
   /** Names of the credentials whose agents it may bring: it was declared their successor. */
   succeeds: readonly string[];
-  /** When it ends by itself; undefined: never. */
+  /** When the credential expires; undefined means never. */
   endsAtMs: number | undefined;
 };
 export type Shown = { authorization: string | undefined; certificate: ShownCertificate };

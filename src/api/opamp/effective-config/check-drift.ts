@@ -62,7 +62,7 @@ export function createDriftJudge({ pool, seal, onError }: Deps): DriftJudge {
   };
 }
 
-/** Returns how many were judged. */
+/** Returns the number of agents checked. */
 async function judgeSome(pool: Pool, seal: Seal): Promise<number> {
   return transaction(pool, async (tx) => {
     const cases = await lockDriftDue(tx, BATCH);

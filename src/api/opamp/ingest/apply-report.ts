@@ -28,7 +28,7 @@ const MAX_TEXT_CHARS = 2_000;
 const MAX_ATTRIBUTES = 200;
 const MAX_HASH_BYTES = 256;
 const MAX_ATTRIBUTE_BYTES = 64 * 1024;
-/** A report of 24 components has 1 KiB. A larger one is judged, and not kept. */
+/** A report of 24 components is 1 KiB. One above this limit is evaluated but not stored. */
 const MAX_HEALTH_BYTES = 256 * 1024;
 
 /** A picture of an agent of which only its name and credential are known. */

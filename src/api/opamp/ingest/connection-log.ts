@@ -12,7 +12,7 @@ export type ConnectionLog = {
 
 /** Rows while the database is away; older ones are dropped first. */
 const MAX_ROWS = 50_000;
-/** Nobody who was quiet for this long is remembered. */
+/** Agents that have been stable for this long are dropped from memory. */
 const FORGET_MS = 120_000;
 
 export function createConnectionLog(now: () => Date): ConnectionLog {

@@ -56,7 +56,8 @@ export function createLiveness(deps: Deps): Liveness {
     let i = 0;
     for (const connection of connections) {
       const record = connection.agent?.record;
-      // Who promises no heartbeats may be silent as long as it answers pings; a stranger must speak soon.
+      // An agent without heartbeats may be silent while it answers pings. An unidentified one must send a message
+      // soon.
       const promised = record === undefined || hasBit(record.capabilities, AGENT_CAPABILITY.reportsHeartbeat);
       const lastMs = promised ? connection.messageAtMs : connection.aliveAtMs;
       if (nowMs - lastMs > offlineAfterMs) connection.cut();
@@ -136,8 +137,8 @@ async function endConnections({ connections, credentials, now }: Deps): Promise<
 }
 
 /**
- * Who takes too long for a message ends; and over the bound of all, those that hold most end first: nobody who sends whole
- * messages is one of them.
+ * Closes connections that take too long to finish a message. Above the total memory limit, those that buffer the most
+ * are closed first, so agents that send complete messages are never affected.
  */
 function cutPartial({ connections, onPartialCut, ...deps }: Deps): void {
   const { maxPartialBytes: maxBytes = MAX_PARTIAL_BYTES, maxPartialMs: maxMs = MAX_PARTIAL_MS } = deps;

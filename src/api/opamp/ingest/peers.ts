@@ -20,7 +20,7 @@ type Deps = {
 export type Peers = {
   /** Tells the others that this agent speaks here now, soon. */
   took(uid: string): void;
-  /** Resolves once the others were told of all of them: nobody is to read it in a row before. */
+  /** Resolves once the other replicas have been notified. The rows must not be written before that. */
   told(): Promise<void>;
   stop(): void;
 };

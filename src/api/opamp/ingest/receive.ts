@@ -67,7 +67,7 @@ export function createReceive(deps: Deps): Receive {
   };
 }
 
-/** A fault of ours costs the connection on which it showed, never the process with all the others. */
+/** A bug closes only the connection that triggered it, never the process. */
 function isDonePlainly(connection: Connection, data: Buffer, deps: Deps): boolean {
   try {
     const isDone = plainWay(connection, data, deps);
@@ -138,7 +138,7 @@ function fold(
   const missing = needsFullState(agent.lastSequence, message.sequenceNum, { described, byRow: agent.byRow });
   agent.lastSequence = message.sequenceNum;
   agent.byRow = false;
-  // Without a row and without a description there is nobody yet to write down.
+  // Without a row or a description, there is nothing to store yet.
   if (agent.record === undefined && described) agent.record = blankRecord(agent.uid, connection.credential, deps.now());
   const { record } = agent;
   if (record !== undefined) {

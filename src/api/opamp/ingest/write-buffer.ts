@@ -20,11 +20,11 @@ import { createConnectionLog, type ConnectionLog } from "./connection-log.ts";
 import type { Agent, Registry } from "./registry.ts";
 
 export type Fold = {
-  /** `identity`: kind, host or attributes changed, so links are judged again. `effectiveConfig`: sealed bytes. */
+  /** `identity`: kind, host or attributes changed, so links are reevaluated. `effectiveConfig`: encrypted bytes. */
   changed(agent: Agent, more?: { identity?: boolean; effectiveConfig?: Buffer }): void;
   /** Only its time and sequence number changed; `health`: and times within its health report. */
   heard(agent: Agent, more?: { health: boolean }): void;
-  /** Nothing of this picture of the agent is written any more: somebody else has a newer one. */
+  /** Drops the agent's buffered state, because a newer one exists elsewhere. */
   drop(agent: Agent): void;
   happened(event: { uid: string } & ConnectionChange): void;
   /** Resolves once everything up to now is written, or the attempt failed. */
@@ -47,7 +47,7 @@ type Pending = { identity: boolean; effectiveConfig: Buffer | undefined };
 
 const CHANGES_MS = 250;
 const BEATS_MS = 2_000;
-/** Times within health reports change with every report; a row whose times are older costs nobody anything. */
+/** Health timestamps change with every report, and slightly stale ones are harmless. */
 const HEALTH_EVERY = 8;
 const MAX_ROWS = 1_000;
 
@@ -187,7 +187,7 @@ class Batches implements Fold {
     try {
       for (let at = 0; at < batch.length; at += MAX_ROWS) {
         const part = batch.slice(at, at + MAX_ROWS).flatMap((agent) => beatOf(agent, times.has(agent)));
-        // Somebody deleted these: the next message of each is answered like a stranger's.
+        // These agents were deleted. Their next message is treated as that of an unknown agent.
         for (const uid of await touchAgents(pool, part)) forgetRow(registry.get(uid));
       }
     } catch (error) {
@@ -211,7 +211,7 @@ const beatOf = ({ uid, record }: Agent, health: boolean): Beat[] =>
     ? []
     : [{ uid, seenAt: record.lastSeenAt, sequenceNum: record.sequenceNum, health: health ? record.health : null }];
 
-/** SQLSTATE class 22, "data exception": trying the same again cannot mend it. */
+/** SQLSTATE class 22, "data exception": retrying does not help. */
 const isRefusedData = (error: unknown): boolean => {
   const code = (error as { code?: unknown } | null)?.code;
   return typeof code === "string" && code.startsWith("22");
@@ -226,7 +226,7 @@ async function writeBatch(
 ): Promise<LinkChange[]> {
   const renamed = Array.from(batch).flatMap(([agent, { identity }]) => (identity ? [agent.uid] : []));
   if (renamed.length > 0) await lockLinks(tx);
-  // That an agent went away must not bring back a row that somebody deleted; a report does.
+  // A disconnect must not recreate a deleted row. A report does.
   const gone = Array.from(batch.keys()).filter(({ hasRow, connection }) => hasRow && connection === undefined);
   const kept = new Set(
     gone.length === 0

@@ -15,7 +15,7 @@ export type AskComponents = {
   reported: (agent: Agent, message: AgentToServer) => void;
   /** Their rows are written: a build that is not known is asked for. */
   written: (agents: readonly Agent[]) => void;
-  /** Asks somebody else for what nobody answered. */
+  /** Sends unanswered requests to another agent. */
   sweep: () => void;
   stop: () => Promise<void>;
 };
@@ -32,7 +32,7 @@ const keyText = ({ credential, hash }: SetKey): string => `${hash.toString("hex"
 
 export function createAskComponents(deps: Deps): AskComponents {
   const { pool, registry, now, onError } = deps;
-  /** Builds that have a row, and those that somebody was asked for. */
+  /** Builds that are stored or have been requested. */
   const known = new Set<string>();
   const asked = new Map<string, { key: SetKey; atMs: number }>();
   let running: Promise<unknown> = Promise.resolve();

@@ -7,7 +7,7 @@ const VERSION = "13";
 /** 16 bytes in base64. */
 const KEY = /^[+/0-9A-Za-z]{22}==$/;
 
-/** The client's key, or the refusal of what is no handshake of ours; `header` says what would be. */
+/** The client's key, or the rejection of an invalid handshake. `header` says what is expected. */
 export function judgeHandshake({
   method,
   headers,

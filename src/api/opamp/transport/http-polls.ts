@@ -74,7 +74,7 @@ async function answer(
     if (known === undefined || connection.due) await Promise.race([deps.delivery.wake(uid), after(OFFER_MS)]);
     return connection.take(uid);
   } finally {
-    // It said goodbye, or goes on under another UID.
+    // The agent disconnected or switched to another UID.
     if (connection.agent?.uid !== uid) connection.close(0, "the polling session ended");
   }
 }

@@ -12,7 +12,7 @@ import { plainReply } from "../ingest/fast-path.ts";
 
 /** A reader this far behind is cut off: it will come back, and the rows say what it has to get. */
 const MAX_BACKLOG_BYTES = 4 * 1024 ** 2;
-/** Pongs are answers that nobody waits for: behind this they are left out. */
+/** Pongs are dropped while more than this is waiting to be sent. */
 const MAX_PONG_BACKLOG_BYTES = 64 * 1024;
 const ABNORMAL = 1006;
 const PING = pingFrame();

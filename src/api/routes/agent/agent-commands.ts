@@ -114,7 +114,7 @@ async function answerOf({ pool, listener, now }: Deps, id: string, host: string)
     if (seen?.answer === "sent") return seen.config;
     if (seen?.answer === "not_connected") throw failure("agent_not_connected", { host });
     if (seen?.answer === "not_supported") throw failure("not_supported", { host, capability: "AcceptsRestartCommand" });
-    // Given up first, so that nobody does it after we said that nobody did.
+    // Cancel first, so that the command cannot run after a timeout was reported.
     if (isOver && (await giveUpCommand(pool, id, now()))) throw failure("command_unanswered", { host });
     await listener.next(CHANNELS.commands, LOOK_MS, (payload) => payload === id);
   }

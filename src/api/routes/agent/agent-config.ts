@@ -54,7 +54,7 @@ function showConfig(row: AgentConfigRow, seal: Seal): z.output<typeof rest.agent
   };
 }
 
-/** In its own order. Somebody may have written a secret into Git itself: pages are not the repository. */
+/** Keeps the original order. Secrets are masked even here, because one may have been committed to Git. */
 const showSent = (sent: unknown): string | null =>
   sent === undefined ? null : stringify(maskEqual(sent), { lineWidth: 0, aliasDuplicateObjects: false });
 

@@ -283,6 +283,6 @@ const showAttempt = (it: HostAttempt): z.output<typeof rest.agentAttempts>["item
   changesConfig: it.toConfig !== null && it.toConfig !== it.fromConfig,
 });
 
-/** What an agent reports may hold what somebody put into its environment by mistake. */
+/** Reported attributes can contain secrets from the host's environment. */
 const masked = (attributes: Record<string, unknown>): Record<string, unknown> =>
   Object.fromEntries(Object.entries(attributes).map(([key, value]) => [key, isSecretKey(key) ? MASK : value]));

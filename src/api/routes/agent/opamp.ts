@@ -6,7 +6,7 @@ import type { OpampServer } from "../../opamp/server.ts";
 export const opampRoutes =
   (opamp: Pick<OpampServer, "answer">): FastifyPluginAsync =>
   async (app) => {
-    // The body is left where it is: nothing of a stranger's is read.
+    // The body is not read before the agent is authenticated.
     app.removeAllContentTypeParsers();
     app.addContentTypeParser("*", (_request, _payload, done) => done(null));
     app.route({

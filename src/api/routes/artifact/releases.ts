@@ -82,12 +82,12 @@ async function change(
   if (reason === "") throw failure("reason_required", { action });
   const at = now();
   const entry = { at: at.toISOString(), by: principal.name, reason };
-  // one that nobody asked for yet may be revoked, so that nobody gets it
+  // a release can be revoked before it is ever requested
   if (action === "unrevoke" && (await listReleases(pool, release)).length === 0)
     throw failure("not_found", { what: `release ${release.distribution} ${release.version}` });
   const { changed, held } = await transaction(pool, (tx) => CHANGES[action](tx, release, entry, at));
   const told = await refresh(held, action);
-  // the rows hold without a workflow; but nobody goes on who was not told
+  // the rows stop offers without a workflow, but a rollout resumes only when notified
   if (!told && action === "unrevoke") throw failure("control_unanswered", { control: action });
   return { ...release, changed, rollouts: held.map(({ fleet, n }) => `${fleet}/${n}`) };
 }

@@ -53,8 +53,9 @@ async function holderHere({ pool, staging }: UploadDeps): Promise<string> {
 }
 
 /**
- * Judges the archives of one release and says how much of each is here. Nothing of it is visible before `finish`. Fails
- * with what `describeUpload` and `verifyRelease` throw, with `artifact_changed`, `upload_no_room`, `no_staging_here`.
+ * Validates the archives of one release and returns how much of each has been received. Nothing is visible before
+ * `finish`. Throws what `describeUpload` and `verifyRelease` throw, or `artifact_changed`, `upload_no_room`,
+ * `no_staging_here`.
  */
 export async function open(deps: UploadDeps, body: z.output<typeof rest.uploadBody>, by: string): Promise<Opened> {
   const { distribution, version } = body;
@@ -82,7 +83,7 @@ export async function open(deps: UploadDeps, body: z.output<typeof rest.uploadBo
   }
 }
 
-/** Names, sizes, checksums and signatures: all that can be judged without the archives. */
+/** Validates names, sizes, checksums and signatures: everything that does not need the archives. */
 async function judge(
   { pool, signing }: UploadDeps,
   { distribution, version, files }: z.output<typeof rest.uploadBody>,
@@ -163,7 +164,7 @@ export async function finish(deps: UploadDeps, id: string, by: string): Promise<
   const { distribution, version, files } = upload;
   const living = new Set((await livingWorkers(deps.pool)).map(({ holder }) => holder));
   const finished = await transaction(deps.pool, async (tx) => {
-    // the names of a removed release stay, and so do its bytes: judged again, another upload may have come first
+    // a removed release keeps its checksums; check again, because another upload may have finished first
     const [changed] = await rows.changedFiles(tx, upload, files);
     if (changed !== undefined) throw failure("artifact_changed", { asset: changed });
     const staged = await rows.stagingOf(

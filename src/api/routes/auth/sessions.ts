@@ -28,7 +28,7 @@ type SessionDeps = {
 };
 type App = Parameters<FastifyPluginAsyncZod>[0];
 const tags = ["system"];
-/** A repeated call would answer with somebody's cookie, and opens or ends nothing that the first did not. */
+/** A replayed response would contain a session cookie, and repeating these calls is harmless. */
 const config = { access: "viewer", idempotency: "none" } as const;
 
 export const sessionRoutes =

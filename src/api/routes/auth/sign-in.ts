@@ -89,7 +89,7 @@ export const signInWaysRoutes =
     });
   };
 
-/** `GET /login?link=…` uses the link up and goes on to the page. Not by HEAD: what only looks must not use it up. */
+/** `GET /login?link=…` consumes the link and redirects to the web UI. A HEAD request must not consume it. */
 const linkRoute = (app: App, deps: SignInDeps): unknown =>
   app.route({
     method: "GET",
@@ -142,7 +142,7 @@ const callbackRoute = (app: App, deps: SignInDeps): unknown =>
     url: CALLBACK_PATH,
     exposeHeadRoute: false,
     config: PER_MINUTE,
-    // the provider's answer as it stands: the library judges it
+    // pass the provider's response on unchanged; the library validates it
     schema: { querystring: z.looseObject({ state: z.string().max(200).optional() }) },
     handler: async (request, reply) => {
       if (deps.identity === undefined) throw failure("sign_in_not_configured", undefined);
@@ -242,7 +242,7 @@ const goOn = (reply: FastifyReply, deps: SignInDeps, session: OpenedSession, to:
     .redirect(to, 303);
 
 const LOOPBACK = /^(127\.\d+\.\d+\.\d+|::1|::ffff:127\.\d+\.\d+\.\d+)$/;
-/** Whoever was forwarded sits somewhere else, whether or not the proxy is one of ours. */
+/** A forwarded request is not local, whether or not the proxy is trusted. */
 const isLocal = (request: FastifyRequest): boolean =>
   LOOPBACK.test(request.ip) &&
   LOOPBACK.test(request.socket.remoteAddress ?? "") &&

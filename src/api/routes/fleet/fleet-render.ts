@@ -115,7 +115,7 @@ async function otherSide(pool: Pool, name: string, chosen: Chosen, against: Quer
   return render(pool, proven, name, chosen, () => provenVersion);
 }
 
-/** Longer comparisons are given up: nobody reads them. */
+/** Larger diffs are skipped, because they are too long to read. */
 const DIFF_MS = 1_000;
 
 function compare(from: Side | null, to: Side): Pick<Preview, "diff" | "added" | "removed"> {

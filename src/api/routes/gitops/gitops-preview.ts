@@ -18,7 +18,7 @@ export type JudgedRevision = {
   objects: GitObject[] | undefined;
 };
 export type PreviewDeps = {
-  /** Reads and judges a revision of the repository as the sync would. Throws `sync_failed`. */
+  /** Reads and validates a revision as the sync would. Throws `sync_failed`. */
   judgeRevision: (revision: string | undefined) => Promise<JudgedRevision>;
   judgeFiles: (files: readonly RepositoryFile[]) => Promise<JudgedRevision>;
   /** What the planner would make of it. Writes nothing. */

@@ -67,7 +67,7 @@ export const gitopsWebhookRoutes =
         description: "Authenticated by GitLab's `X-Gitlab-Token` or GitHub's `X-Hub-Signature-256` header.",
         security: [],
       },
-      // Before the body is read: without a secret there is no webhook, and a stranger's megabyte is not awaited.
+      // Runs before the body is read: without a secret the webhook is off, and an unauthenticated body is not awaited.
       onRequest: async (request) => {
         const secrets = await readSecrets(deps);
         if (secrets.every((it) => judgeHeaders(proofsOf(request), it, PROOFS) === "refused")) return refuse(request);

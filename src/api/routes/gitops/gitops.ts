@@ -126,7 +126,7 @@ export async function askForSync(deps: GitopsRouteDeps, at: Date, cause: string)
   return { accepted: true, at: at.toISOString(), note };
 }
 
-/** The refused revision, else the one in force (its warnings). */
+/** The rejected revision, or else the applied one (for its warnings). */
 const issuesCommitOf = (state: GitopsState): string | null => state.rejectedCommit ?? state.appliedCommit;
 
 async function readStatus({ pool, now }: GitopsRouteDeps): Promise<GitopsStatus> {

@@ -57,7 +57,7 @@ export const noticeRoutes =
 
 type Filters = z.output<typeof rest.noticeQuery>;
 
-/** A page of what fits: states are judged, so rows are read until the page is full. */
+/** One page of matches. States are computed, so rows are read until the page is full. */
 async function list({ pool, now }: NoticeDeps, { cursor, kind, state, limit }: Filters) {
   const facts = await readNoticeFacts(pool, now());
   const items: NoticeShown[] = [];

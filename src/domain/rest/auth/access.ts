@@ -4,7 +4,7 @@
  */
 import { mayAct, ROLES, type Role } from "./roles.ts";
 
-/** `nobody`: everybody, without a credential; `own`: a credential of its own, no role helps. */
+/** `nobody`: no credential is required. `own`: the endpoint has its own credential, and roles do not apply. */
 export type Need = "nobody" | "own" | Role;
 
 export const ACCESS = {
@@ -100,7 +100,7 @@ export const ACCESS = {
 export type ApiCall = keyof typeof ACCESS;
 export const CALLS = Object.keys(ACCESS) as ApiCall[];
 
-/** Who asks: nobody (no credential), or somebody with a role. */
+/** The caller: `nobody` (no credential) or a role. */
 export const ASKERS = ["nobody", ...ROLES] as const;
 export type Asker = (typeof ASKERS)[number];
 
