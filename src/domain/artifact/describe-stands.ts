@@ -2,6 +2,7 @@
  * Summarizes the artifacts that a rollout needs in one sentence: which one blocks it, how many of the required copies
  * exist, and what happens next.
  */
+import { plural } from "../plural.ts";
 export type ArtifactStand = {
   /** `otelcol-contrib 0.162.0 linux_amd64`. */
   name: string;
@@ -92,4 +93,3 @@ const silence = ({ silent }: ArtifactStand): string =>
 const verb = (of: readonly string[], one: string, many: string): string =>
   `${of.join(", ")} ${of.length === 1 ? one : many}`;
 const names = (of: readonly string[]): string => (of.length === 0 ? "" : ` (${of.join(", ")})`);
-const plural = (count: number, word: string): string => `${count} ${word}${count === 1 ? "" : "s"}`;

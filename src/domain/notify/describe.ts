@@ -2,6 +2,7 @@
 import { isoText } from "../explain/explain-time.ts";
 import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
+import { plural } from "../plural.ts";
 
 export type Told = {
   /** One sentence, one line. */
@@ -17,7 +18,6 @@ const rolloutPath = ({ fleet, n }: { fleet: string; n: number }): string =>
 const fleetPath = (fleet: string): string => `/#/fleets/${encodeURIComponent(fleet)}`;
 const scopeText = (fleet: string | null): string => (fleet === null ? "all fleets" : `fleet ${fleet}`);
 const short = (commit: string): string => commit.slice(0, 12);
-const plural = (count: number, one: string): string => `${count} ${one}${count === 1 ? "" : "s"}`;
 
 type Rules = { readonly [K in NotificationKind]: (data: NotificationData[K]) => Told };
 

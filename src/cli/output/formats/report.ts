@@ -4,6 +4,7 @@ import type { Issue } from "../../../domain/gitops/issue-codes.ts";
 import { isBlocking } from "../../../domain/gitops/validate.ts";
 import type { ReadRevision } from "../../repo/revision.ts";
 import { UNSHOWN, visible } from "../terminal.ts";
+import { plural } from "../../../domain/plural.ts";
 
 export type Report = {
   revision: Pick<ReadRevision, "label" | "files" | "limits" | "shown" | "rooted" | "git">;
@@ -34,16 +35,14 @@ export const jsonText = (value: unknown): string =>
     char === "\n" ? char : `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 
-export const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;
-
 /** The last line for people. */
 export function summaryOf(report: Report): string {
   const errors = report.issues.filter(isBlocking).length;
   const warnings = report.issues.length - errors;
-  const found = `${count(errors, "error")}, ${count(warnings, "warning")}`;
-  if (isValid(report)) return `valid: ${count(report.objects, "object")}, ${found}`;
+  const found = `${plural(errors, "error")}, ${plural(warnings, "warning")}`;
+  if (isValid(report)) return `valid: ${plural(report.objects, "object")}, ${found}`;
   const files = new Set(report.issues.map(({ file }) => file)).size;
-  return `invalid: ${found} in ${count(files, "file")}${errors === 0 ? " (--strict: warnings are errors)" : ""}`;
+  return `invalid: ${found} in ${plural(files, "file")}${errors === 0 ? " (--strict: warnings are errors)" : ""}`;
 }
 
 /**
