@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build, type Plugin } from "esbuild";
 import { inject } from "postject";
-import { licencesOf } from "./packaging/licenses.ts";
+import { licensesOf } from "./packaging/licenses.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 /** What Node looks for in itself, to know whether something was injected (its documentation, "Single executable"). */
@@ -49,7 +49,7 @@ export async function buildExecutable(folder: string, entry = "src/bin/myriarch-
   try {
     const packages = await bundle(entry, join(work, "updater.cjs"));
     await writeFile(join(work, "version"), version);
-    await writeFile(join(work, "licences"), await licencesOf(ROOT, packages));
+    await writeFile(join(work, "licences"), await licensesOf(ROOT, packages));
     const program = join(work, "program");
     await copyFile(process.execPath, program);
     await chmod(program, 0o755);

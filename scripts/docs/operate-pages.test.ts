@@ -3,7 +3,7 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { enrolmentSnippet } from "../../src/domain/agents/enrollment-snippet.ts";
+import { enrollmentSnippet } from "../../src/domain/agents/enrollment-snippet.ts";
 import { BRAND, FAILURE_CLASSES, STEPS } from "../../src/domain/brand.ts";
 import { parseServerConfig } from "../../src/domain/config/server-config.ts";
 import { VERDICTS } from "../../src/domain/explain/explain-host.ts";
@@ -24,7 +24,7 @@ test.each([
   expect(parseServer(yamlOf("install") + yamlOf(page))).toMatchObject({ ok: true, warnings: [], settings });
 });
 
-const { files } = enrolmentSnippet({ publicUrl: "https://fleet.example.com", transport: "websocket" });
+const { files } = enrollmentSnippet({ publicUrl: "https://fleet.example.com", transport: "websocket" });
 const attributes = Object.values(BRAND.attributes).map((name) => name.replace("dev.myriarch.", ""));
 
 test.each([

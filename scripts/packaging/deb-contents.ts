@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { workflowBundle } from "../../src/server/workflow-bundle.ts";
 import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
 import { buildExecutable } from "../build-executable.ts";
-import { licencesOf } from "./licenses.ts";
+import { licensesOf } from "./licenses.ts";
 import { ensureWebBuilt } from "../web-build.mjs";
 
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -62,7 +62,7 @@ export async function fillServer(tree: string): Promise<void> {
   for (const [name, script] of Object.entries(PROGRAMS)) put(join(tree, "usr/bin", name), launcher(script), 0o755);
   for (const [name, path] of Object.entries(SERVER_FILES)) copy(`deploy/debian/server/${name}`, join(tree, path));
   copy("docs", doc);
-  put(join(doc, "copyright"), await licencesOf(ROOT, packages));
+  put(join(doc, "copyright"), await licensesOf(ROOT, packages));
 }
 
 const launcher = (script: string): string => `#!/bin/sh

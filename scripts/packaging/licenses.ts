@@ -5,7 +5,7 @@ import { join } from "node:path";
 const TEXT_FILE = /^(licen[cs]e|copying|notice)/i;
 
 /** `packages` are folders below `root`. Throws when one of them declares no license at all. */
-export async function licencesOf(root: string, packages: readonly string[]): Promise<string> {
+export async function licensesOf(root: string, packages: readonly string[]): Promise<string> {
   const node = await nodeLicence(root);
   const own = await readIfThere(join(root, "LICENSE"));
   const parts = [

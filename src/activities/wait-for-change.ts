@@ -6,17 +6,17 @@ import { timingsOf, type Timings } from "./rollout/timings.ts";
 /** A heartbeat at least this often, so that a lost worker is noticed and a cancellation arrives. */
 const BEAT_MS = 4_000;
 
-export type Alarm = {
+export type ChangeWaiter = {
   /** Resolves at the next notification, at `atMs`, or at the next heartbeat; throws when the activity is cancelled. */
   wait(nowMs: number, atMs: number | null): Promise<void>;
   close(): void;
 };
 
 /** `fits` says which payloads of a channel matter; a reconnect always wakes. */
-export function createAlarm(
+export function createChangeWaiter(
   deps: { listener: Listener; timings?: Timings },
   channels: Record<string, (payload: string) => boolean>,
-): Alarm {
+): ChangeWaiter {
   const { leastWakeMs } = timingsOf(deps);
   let rung = false;
   let ring = (): void => undefined;

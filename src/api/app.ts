@@ -27,7 +27,7 @@ import { refuseStrangeRequests } from "./http/strict-requests.ts";
 import { agentRoutes } from "./routes/agent/agents.ts";
 import { auditRoutes } from "./routes/auth/audit.ts";
 import { credentialRoutes } from "./routes/auth/credentials.ts";
-import { enrolmentRoutes } from "./routes/agent/enrollment.ts";
+import { enrollmentRoutes } from "./routes/agent/enrollment.ts";
 import { eventRoutes } from "./routes/events.ts";
 import { fleetRenderRoutes } from "./routes/fleet/fleet-render.ts";
 import { fleetRoutes } from "./routes/fleet/fleets.ts";
@@ -176,7 +176,7 @@ const apiV1 =
     await api.register(rolloutPageRoutes(deps));
     await api.register(tokenRoutes(deps));
     await api.register(credentialRoutes(deps));
-    await api.register(enrolmentRoutes(deps));
+    await api.register(enrollmentRoutes(deps));
     await api.register(auditRoutes(deps));
     await api.register(noticeRoutes(deps));
     await api.register(notificationRoutes(deps));

@@ -3,8 +3,13 @@
  * nothing is written to a final place or taken away meanwhile.
  */
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
-import { droppedHolds, holdsAfter, NO_HOLDS, type Holds, type Said } from "../domain/depot/pins.ts";
-import { judgeConfig, type Held, type Judgement, type Next } from "../domain/depot/check-config.ts";
+import { droppedPins, pinsAfter, NO_PINS, type Pins, type DeclaredPins } from "../domain/depot/pins.ts";
+import {
+  checkDepotConfig,
+  type StoredConfig,
+  type ConfigVerdict,
+  type ProposedConfig,
+} from "../domain/depot/check-config.ts";
 import { failure, Failure, type DetailOf, type ErrorCode } from "../domain/errors.ts";
 import { loadLedger, saveEpoch, saveLedger, type LedgerEntry, type LedgerState } from "./disk/config-ledger.ts";
 import type { Disk } from "./disk/disk.ts";
@@ -20,7 +25,7 @@ export class ConfigState {
   readonly #log: Log;
   #ledger: LedgerState = { kind: "none" };
   #inForce: InForce | undefined;
-  #holds: Holds = NO_HOLDS;
+  #holds: Pins = NO_PINS;
   #hasFiles = false;
   /** Disks without the configuration in force: killed in the middle, they were full, or it was damaged there. */
   #behind = new Set<Disk>();
@@ -62,11 +67,11 @@ export class ConfigState {
   async replace(next: DepotConfig & { digest: string }, peers: Peers): Promise<boolean> {
     const judged = this.#judge(next);
     const { epoch, generation, digest, artifacts, sizes } = next;
-    const said: Said = { ...next, artifacts: new Set(artifacts) };
-    const dropped = droppedHolds(this.#holds, said);
+    const said: DeclaredPins = { ...next, artifacts: new Set(artifacts) };
+    const dropped = droppedPins(this.#holds, said);
     if (dropped.length > 0)
       throw failure("depot_held", { digests: dropped.slice(0, 5).join(", "), count: dropped.length });
-    const { held } = holdsAfter(this.#holds, said);
+    const { held } = pinsAfter(this.#holds, said);
     const heldDigest = next.held === undefined ? this.#inForce?.entry.heldDigest : setDigest(next.held);
     if (judged.do === "keep") return this.#keep(peers, { held, heldDigest });
     await this.#save({
@@ -84,7 +89,7 @@ export class ConfigState {
   }
 
   /** Takes the short form, which says only what the node should have already. */
-  async confirm(next: Next, peers: Peers): Promise<void> {
+  async confirm(next: ProposedConfig, peers: Peers): Promise<void> {
     const needsAll = this.#judge(next).do === "accept";
     const { heldDigest } = next;
     if (needsAll || (heldDigest !== undefined && heldDigest !== this.#inForce?.entry.heldDigest))
@@ -151,13 +156,13 @@ export class ConfigState {
     return this.#disks.filter((disk) => disk.failure() === undefined);
   }
 
-  #judge(next: Next): Exclude<Judgement, { do: "refuse" }> {
-    const judged = judgeConfig(this.#held(), next);
+  #judge(next: ProposedConfig): Exclude<ConfigVerdict, { do: "refuse" }> {
+    const judged = checkDepotConfig(this.#held(), next);
     if (judged.do !== "refuse") return judged;
     throw new Failure<ErrorCode>(judged.code, judged.detail as unknown as DetailOf<ErrorCode>);
   }
 
-  #held(): Held {
+  #held(): StoredConfig {
     const ledger = this.#ledger;
     if (ledger.kind === "known") return { kind: "known", ...ledger.entry };
     if (ledger.kind === "none") return { kind: "none", hasFiles: this.#hasFiles, epoch: ledger.epoch };

@@ -4,7 +4,7 @@
  * step, and a configuration that outlives a restart. Whether a node takes a configuration is asked of the node's own rule.
  */
 import { expect, test } from "vitest";
-import { judgeConfig } from "../domain/depot/check-config.ts";
+import { checkDepotConfig } from "../domain/depot/check-config.ts";
 
 type Variant = { isAtomic: boolean; isPersisted: boolean };
 type Bounds = { generations: number; deletions: number; restarts: number };
@@ -44,7 +44,7 @@ function takes(config: number, next: number): boolean {
   const key = `${config} ${next}`;
   const known = VERDICTS.get(key);
   if (known !== undefined) return known;
-  const judged = judgeConfig(config < 0 ? none : held(config), {
+  const judged = checkDepotConfig(config < 0 ? none : held(config), {
     epoch: EPOCH,
     generation: next,
     digest: String(wants(next)),

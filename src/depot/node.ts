@@ -5,7 +5,7 @@
  */
 import type { Readable } from "node:stream";
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
-import type { Next } from "../domain/depot/check-config.ts";
+import type { ProposedConfig } from "../domain/depot/check-config.ts";
 import { FLOOR, type Floor } from "../domain/depot/trickle.ts";
 import { failure } from "../domain/errors.ts";
 import { ConfigState } from "./config-state.ts";
@@ -30,7 +30,7 @@ export type DepotNode = Report & {
   start(): Promise<void>;
   /** The configuration that should be in effect. The same again changes nothing; the short form has only its digest. */
   putConfig(next: DepotConfig, peers: Peers): Promise<void>;
-  confirmConfig(next: Next, peers: Peers): Promise<void>;
+  confirmConfig(next: ProposedConfig, peers: Peers): Promise<void>;
   put(sha256: string, fence: Fence, size: number | undefined, body: Readable, offset?: number): Promise<PutAnswer>;
   /** Bytes that an earlier transfer of it left here. */
   partial(sha256: string): Promise<number>;

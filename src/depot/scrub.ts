@@ -20,7 +20,7 @@ import {
 import type { ScrubStatus } from "../domain/depot/node-status.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { Checked, DiskStore } from "./disk/disk-store.ts";
-import type { Pace, Sleep } from "./transfer/rate-limit.ts";
+import type { RateLimit, Sleep } from "./transfer/rate-limit.ts";
 import type { Wanted } from "./reconciler.ts";
 import { replaceFile } from "./disk/replace-file.ts";
 
@@ -41,7 +41,7 @@ export type ScrubOptions = {
   lookEveryMs: number;
   nowMs: () => number;
   sleep: Sleep;
-  pace: Pace;
+  pace: RateLimit;
 };
 type Deps = ScrubOptions & {
   store: DiskStore;
@@ -143,7 +143,7 @@ class Scrubber implements Scrub {
     await this.run(kind, begun(this.history, kind, this.deps.nowMs()));
   }
 
-  private readonly pace: Pace = async (bytes, signal) => {
+  private readonly pace: RateLimit = async (bytes, signal) => {
     this.bytesRead += bytes;
     await this.deps.pace(bytes, signal);
   };

@@ -32,7 +32,7 @@ export type RemoteToRead = {
   temporaryDir?: string | undefined;
 };
 /** A branch, a tag or a commit (the remote's own HEAD when empty), or everything that branches and tags reach. */
-export type Wanted = { kind: "ref"; ref: string } | { kind: "history" };
+export type DesiredState = { kind: "ref"; ref: string } | { kind: "history" };
 
 type Place = { folder: string; timeoutMs: number; signal?: AbortSignal | undefined };
 
@@ -43,7 +43,7 @@ const SHORT_COMMIT = /^[0-9a-f]{4,64}$/;
 const NO_SUCH_REF = /couldn't find remote ref|not our ref|no such remote ref/i;
 
 /** Fetches from a remote as the server does, into a folder that `remove` removes. Throws GitFailed, and leaves nothing. */
-export async function fetchRevisions(remote: RemoteToRead, wanted: Wanted): Promise<Revisions> {
+export async function fetchRevisions(remote: RemoteToRead, wanted: DesiredState): Promise<Revisions> {
   const problem = judgeGitUrl(remote.url);
   if (problem !== undefined) throw new GitFailed(`the URL ${problem}`);
   const { timeoutMs, signal } = remote;

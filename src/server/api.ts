@@ -5,10 +5,10 @@ import type { Logger } from "pino";
 import { buildApi, type ApiDeps } from "../api/app.ts";
 import { createEventHub } from "../api/observe/event-hub.ts";
 import { createIdentityProvider } from "../api/auth/identity-provider.ts";
-import { createGitSyncPoke } from "../api/temporal/wake-workflows.ts";
+import { createGitSyncWaker } from "../api/temporal/wake-workflows.ts";
 import { LISTEN_BACKLOG } from "../api/listener.ts";
 import { createMetrics, serveMetrics } from "../api/observe/metrics.ts";
-import { keepResealing } from "../api/opamp/effective-config/reencrypt.ts";
+import { keepReencrypting } from "../api/opamp/effective-config/reencrypt.ts";
 import { createOpampServer } from "../api/opamp/server.ts";
 import { repeatDeliveries } from "../api/temporal/repeat-deliveries.ts";
 import { opampRoutes } from "../api/routes/agent/opamp.ts";
@@ -32,7 +32,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   onEnd(() => shared.close());
   const { pool, listener, client, keys } = shared;
   const recordWork = await startTracing(settings, "api", { pool, log, onEnd });
-  onEnd(keepResealing(pool, keys, log));
+  onEnd(keepReencrypting(pool, keys, log));
   const hub = await createEventHub({
     pool,
     listener,
@@ -44,7 +44,7 @@ export async function runApi(settings: ServerSettings, log: Logger): Promise<voi
   const plugins = await createPlugins(settings, shared, log);
   const deliveries = repeatDeliveries({
     pool,
-    poke: createGitSyncPoke(client),
+    poke: createGitSyncWaker(client),
     now,
     onError: (err) => log.warn({ err }, "failed to start the Git sync for a pending webhook delivery; retrying"),
   });

@@ -7,7 +7,7 @@ import type { Logger } from "pino";
 import { CHANNELS } from "../domain/channels.ts";
 import { unreplicated } from "../store/artifact/staging.ts";
 import { noteDraining } from "../store/workers.ts";
-import { createReplicationPoke } from "../api/temporal/wake-workflows.ts";
+import { createReplicationWaker } from "../api/temporal/wake-workflows.ts";
 import type { Shared } from "./load.ts";
 
 type Draining = Pick<Shared, "pool" | "listener" | "client"> & {
@@ -52,7 +52,7 @@ export async function drainStaging({ pool, listener, client, holder, settings, l
       await noteDraining(pool, listener.id, new Date(since), new Date(until)).catch((err: unknown) =>
         log.warn({ err }, "failed to record that this worker is draining"),
       );
-      await createReplicationPoke(client)(`${holder} ends`).catch((err: unknown) =>
+      await createReplicationWaker(client)(`${holder} ends`).catch((err: unknown) =>
         log.warn({ err }, "Temporal unreachable; replication resumes when it is back"),
       );
     }

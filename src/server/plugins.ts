@@ -4,8 +4,8 @@ import type { ApiDeps } from "../api/app.ts";
 import { createStaging } from "../activities/artifact/artifact-staging.ts";
 import { createUploadStore } from "../activities/artifact/artifact-upload.ts";
 import { createDepotClients } from "../activities/replication/depot-clients.ts";
-import { createGitSyncPoke, createPlannerPoke, createReplicationPoke } from "../api/temporal/wake-workflows.ts";
-import { createWrongCopyReport } from "../api/downloads/report-corrupt-copy.ts";
+import { createGitSyncWaker, createPlannerWaker, createReplicationWaker } from "../api/temporal/wake-workflows.ts";
+import { createCorruptCopyReport } from "../api/downloads/report-corrupt-copy.ts";
 import { createRefresh } from "../api/temporal/refresh-rollouts.ts";
 import { releaseRoutes } from "../api/routes/artifact/releases.ts";
 import { agentCommandRoutes } from "../api/routes/agent/agent-commands.ts";
@@ -39,13 +39,13 @@ export async function createPlugins(
   const git = {
     pool,
     now,
-    poke: createGitSyncPoke(client),
+    poke: createGitSyncWaker(client),
   };
   const { webhookSecret } = gitops;
-  const reportWrong = createWrongCopyReport({
+  const reportWrong = createCorruptCopyReport({
     pool,
     depotClient: (address) => nodes.of(address),
-    wakeReplication: createReplicationPoke(client),
+    wakeReplication: createReplicationWaker(client),
     log,
   });
   const streams = createArtifactStreams({
@@ -60,7 +60,7 @@ export async function createPlugins(
     guarded: [
       gitopsRoutes(git),
       gitopsPreviewRoutes(createPreview(settings, pool, now)),
-      versionChoiceRoutes({ pool, now, wake: createPlannerPoke(client) }),
+      versionChoiceRoutes({ pool, now, wake: createPlannerWaker(client) }),
       agentConfigRoutes({ pool, keys }),
       agentCommandRoutes({ pool, listener: shared.listener, now }),
       artifactRoutes({
@@ -68,7 +68,7 @@ export async function createPlugins(
         now,
         minCopies: artifacts.minCopies,
         keepForMs: artifacts.keepForMs,
-        wakeReplication: createReplicationPoke(client),
+        wakeReplication: createReplicationWaker(client),
         depotClient: (address) => nodes.of(address),
       }),
       releaseRoutes({ pool, now, refresh: createRefresh(client, log) }),
@@ -92,5 +92,5 @@ function uploads(artifacts: ServerSettings["artifacts"], { pool, client }: Share
     stagingFor: (holder) => createStaging({ folder, holder, pool, maxBytes }),
   });
   const now = (): Date => new Date();
-  return uploadRoutes({ pool, now, log, staging, signing: artifacts, minCopies, poke: createReplicationPoke(client) });
+  return uploadRoutes({ pool, now, log, staging, signing: artifacts, minCopies, poke: createReplicationWaker(client) });
 }

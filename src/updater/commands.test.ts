@@ -16,7 +16,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { stringify } from "yaml";
 import { mentioning } from "../../test/support/mentioning.ts";
-import { openBackoff } from "./install/failed-hashes.ts";
+import { openFailedHashes } from "./install/failed-hashes.ts";
 import { systemClock } from "./clock.ts";
 import { overridablePaths as keysOf } from "../domain/config/strict-yaml.ts";
 import { runCommand, type CommandContext } from "./commands.ts";
@@ -211,7 +211,7 @@ describe("commands", () => {
     mkdirSync(join(root, "state"));
     const lock = await lockFolder(join(root, "state"));
     const folder = { folder: join(root, "state"), files: systemFiles, log };
-    const failed = await openBackoff(folder, systemClock, 600_000);
+    const failed = await openFailedHashes(folder, systemClock, 600_000);
     await failed.remember("ab".repeat(32), "preflight: it does not run");
     const statusNanos = "1700000000000000000";
     writeFileSync(

@@ -1,9 +1,9 @@
 /** The program while it runs: prepare, repair, supervise, connect; and the way out in the reverse order. */
 import { randomBytes } from "node:crypto";
-import { openBackoff } from "./install/failed-hashes.ts";
+import { openFailedHashes } from "./install/failed-hashes.ts";
 import { systemClock } from "./clock.ts";
 import { reportCrashes } from "./host/collector-watch.ts";
-import { compose, connectorOf } from "./wiring.ts";
+import { wireUpdater, connectorOf } from "./wiring.ts";
 import { isHanging, type StepTimes } from "../domain/update/step-limits.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { openContainer } from "./container/mode.ts";
@@ -19,7 +19,7 @@ import { rootFileWarnings } from "./setup/trusted-root-file.ts";
 import { runProgram } from "./host/run-program.ts";
 import { createStatusPublisher } from "./runtime-status.ts";
 import { SystemShutdown } from "./host/shutdown.ts";
-import type { StartMending } from "./recovery/startup-repair.ts";
+import type { StartupRepair } from "./recovery/startup-repair.ts";
 import { sweepState } from "./disk/state-file.ts";
 import { createState } from "./disk/state.ts";
 import { watchSupervisor } from "./recovery/watch-supervisor.ts";
@@ -43,11 +43,11 @@ async function open({ settings, configFile, log, createPorts }: RunOptions) {
   try {
     const noToken = await judgeToken({ settings, configFile, log });
     for (const warning of await rootFileWarnings(settings)) log.warn({}, warning);
-    const { host, folder, mending, rootKeeper } = compose(settings, log, ports);
+    const { host, folder, mending, rootKeeper } = wireUpdater(settings, log, ports);
     const container = openContainer(settings, host, folder);
     await sweepState(folder);
     const state = createState(folder, host.clock, randomBytes);
-    const backoff = await openBackoff(folder, host.clock, settings.update.failedRetryBackoff);
+    const backoff = await openFailedHashes(folder, host.clock, settings.update.failedRetryBackoff);
     return { lock, host, state, backoff, mending, rootKeeper, container, noToken };
   } catch (error) {
     await lock.release();
@@ -148,7 +148,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
 /** What runs beside the offers until `signal` is aborted: repairs while idle, and the count of collector restarts. */
 async function watchHost(
   updater: Updater,
-  mending: StartMending,
+  mending: StartupRepair,
   settings: UpdaterSettings,
   deps: RecoverDeps & { signal: AbortSignal },
 ): Promise<void> {

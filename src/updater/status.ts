@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { JOURNAL_FILE } from "./recovery/attempt-journal.ts";
-import { openBackoff } from "./install/failed-hashes.ts";
+import { openFailedHashes } from "./install/failed-hashes.ts";
 import type { Clock } from "./clock.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { systemFiles, type Files } from "./disk/files.ts";
@@ -62,7 +62,7 @@ export async function readStatus(settings: UpdaterSettings, clock: Clock): Promi
     lastAttempt: await inState("attempt.json", null, readJson),
     notBefore: await inState("backoff.json", [], async () => {
       const folder = { folder: stateDir, files: readOnly, log: silent };
-      return (await openBackoff(folder, clock, update.failedRetryBackoff)).all();
+      return (await openFailedHashes(folder, clock, update.failedRetryBackoff)).all();
     }),
   };
   return { ...status, unreadable: [...unreadable] };

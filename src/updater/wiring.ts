@@ -32,21 +32,21 @@ import { Layout } from "./disk/layout.ts";
 import { portProblemOf } from "./install/port-problem.ts";
 import { runProgram } from "./host/run-program.ts";
 import { SAVED_CONFIG_FILE } from "./recovery/saved-config.ts";
-import { createStartMending, type StartMending } from "./recovery/startup-repair.ts";
+import { createStartupRepair, type StartupRepair } from "./recovery/startup-repair.ts";
 import type { StateFolder } from "./disk/state-file.ts";
 import type { RootKeeper } from "../verify/tuf-root.ts";
 
-export type Composition = {
+export type UpdaterParts = {
   host: HostDeps;
   folder: StateFolder;
   /** Also in the health check of `host`. */
-  mending: StartMending;
+  mending: StartupRepair;
   /** Where no root file is named: the root by TUF, to be kept fresh while the program runs. */
   rootKeeper: RootKeeper | undefined;
 };
 
 /** Everything real. */
-export function compose(settings: UpdaterSettings, log: Log, ports: HostPorts): Composition {
+export function wireUpdater(settings: UpdaterSettings, log: Log, ports: HostPorts): UpdaterParts {
   const files = settings.supervisor.manager === "windows" ? patientFiles(ports.files, systemClock) : ports.files;
   const folder: StateFolder = { folder: settings.stateDir, files, log };
   const service = ports.service(createService(settings, log, ports.perform));
@@ -90,7 +90,7 @@ export function compose(settings: UpdaterSettings, log: Log, ports: HostPorts): 
   return { host, folder, mending, rootKeeper };
 }
 
-type HealthParts = { service: ServiceManager; mending: StartMending; launch: () => Promise<CollectorLaunch> };
+type HealthParts = { service: ServiceManager; mending: StartupRepair; launch: () => Promise<CollectorLaunch> };
 
 function healthOf(settings: UpdaterSettings, { service, mending, launch }: HealthParts): HostDeps["health"] {
   const { update, supervisor, collector } = settings;
@@ -132,8 +132,8 @@ const savedConfigOf = ({ supervisor }: UpdaterSettings): string => join(supervis
 
 const collectorsOf = ({ installDir, binary }: UpdaterSettings) => isCollectorOf(installDir, binary);
 
-function mendingOf(settings: UpdaterSettings, deps: Pick<HostDeps, "service" | "files" | "log">): StartMending {
-  return createStartMending({
+function mendingOf(settings: UpdaterSettings, deps: Pick<HostDeps, "service" | "files" | "log">): StartupRepair {
+  return createStartupRepair({
     ...deps,
     clock: systemClock,
     savedConfig: savedConfigOf(settings),

@@ -4,9 +4,9 @@
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { RetentionActivities } from "../activities/artifact/retention.ts";
-import { lookNowAndThen, type LookInput } from "./periodic.ts";
+import { runPeriodically, type PeriodicInput } from "./periodic.ts";
 
-export type ArtifactRetentionInput = LookInput & { runsPerHistory?: number };
+export type ArtifactRetentionInput = PeriodicInput & { runsPerHistory?: number };
 
 const EVERY_MS = 60 * 60_000;
 const SOON_MS = 5 * 60_000;
@@ -19,7 +19,7 @@ const { applyRetention } = proxyActivities<RetentionActivities>({
 });
 
 export async function artifactRetention(input: ArtifactRetentionInput): Promise<void> {
-  await lookNowAndThen(input, input.runsPerHistory ?? RUNS_PER_HISTORY, async () => {
+  await runPeriodically(input, input.runsPerHistory ?? RUNS_PER_HISTORY, async () => {
     const { deleted, kept, more } = await applyRetention.executeWithOptions({ summary: "delete unused releases" }, []);
     setCurrentDetails(
       `${kept} releases kept. Deleted in the last run: ${deleted.length === 0 ? "none" : deleted.join(", ")}.`,

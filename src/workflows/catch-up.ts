@@ -16,11 +16,11 @@ import { QUEUES } from "../temporal/messages.ts";
 import {
   CONTINUE_AFTER_SIGNALS,
   RETRY,
-  openBook,
+  createWorkflowState,
   pauseCancelled,
-  readBook,
+  currentView,
   settleMessages,
-  type Book,
+  type WorkflowState,
 } from "./rollout-handlers.ts";
 import { BATCH, BATCH_TIMEOUT, isLong } from "./wave.ts";
 
@@ -38,7 +38,7 @@ const WAVE = { n: 0, k: 0, direction: "forward" } as const;
 
 /** Cancelled in Temporal, it is held first: the planner starts it again, and it waits there for a `resume`. */
 export async function catchUp({ fleet }: CatchUpInput): Promise<void> {
-  const book = openBook(fleet, 0);
+  const book = createWorkflowState(fleet, 0);
   try {
     await drive(book, fleet);
   } catch (error) {
@@ -51,9 +51,9 @@ export async function catchUp({ fleet }: CatchUpInput): Promise<void> {
   }
 }
 
-async function drive(book: Book, fleet: string): Promise<void> {
+async function drive(book: WorkflowState, fleet: string): Promise<void> {
   for (;;) {
-    const view = await readBook(book);
+    const view = await currentView(book);
     if (view.ending === "abort")
       await short.endRollout.executeWithOptions({ summary: "end: aborted" }, [
         { fleet, n: 0, outcome: "aborted", because: null, run: view.run },

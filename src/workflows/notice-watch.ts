@@ -4,9 +4,9 @@
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { NoticeActivities, Watched } from "../activities/notify/notice-watch.ts";
-import { lookNowAndThen, type LookInput } from "./periodic.ts";
+import { runPeriodically, type PeriodicInput } from "./periodic.ts";
 
-export type NoticeWatchInput = LookInput & { looksPerRun?: number };
+export type NoticeWatchInput = PeriodicInput & { looksPerRun?: number };
 
 const EVERY_MS = 6 * 60 * 60_000;
 /** About sixteen events each. */
@@ -19,7 +19,7 @@ const { watchExpiry, watchAudit } = proxyActivities<NoticeActivities>({
 });
 
 export async function noticeWatch(input: NoticeWatchInput): Promise<void> {
-  await lookNowAndThen(input, input.looksPerRun ?? LOOKS_PER_RUN, async () => {
+  await runPeriodically(input, input.looksPerRun ?? LOOKS_PER_RUN, async () => {
     const expiry = await watchExpiry.executeWithOptions({ summary: "check certificate and token expiry" }, []);
     const audit = await watchAudit.executeWithOptions({ summary: "verify the audit log hash chain" }, []);
     setCurrentDetails(detailsOf(expiry, audit));

@@ -3,10 +3,10 @@ import { condition, continueAsNew, setHandler } from "@temporalio/workflow";
 import { poke } from "../temporal/messages.ts";
 
 /** `poked`: set by continue-as-new, for a poke that came while the last run ended. */
-export type LookInput = { poked?: boolean };
+export type PeriodicInput = { poked?: boolean };
 
 /** `look` returns the longest wait until the next check; 0 waits for a wake signal. A new run begins after `looks`. */
-export async function lookNowAndThen(input: LookInput, looks: number, look: () => Promise<number>): Promise<void> {
+export async function runPeriodically(input: PeriodicInput, looks: number, look: () => Promise<number>): Promise<void> {
   let isPoked = input.poked ?? false;
   setHandler(poke, () => void (isPoked = true));
   for (let done = 0; done < looks; done += 1) {
@@ -15,5 +15,5 @@ export async function lookNowAndThen(input: LookInput, looks: number, look: () =
     if (againMs === 0) await condition(() => isPoked);
     else await condition(() => isPoked, againMs);
   }
-  await continueAsNew<(next: LookInput) => Promise<void>>({ ...input, poked: isPoked });
+  await continueAsNew<(next: PeriodicInput) => Promise<void>>({ ...input, poked: isPoked });
 }

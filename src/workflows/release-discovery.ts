@@ -4,10 +4,10 @@
  */
 import { proxyActivities, setCurrentDetails } from "@temporalio/workflow";
 import type { Discovered, DiscoveryActivities } from "../activities/artifact/release-discovery.ts";
-import { lookNowAndThen, type LookInput } from "./periodic.ts";
+import { runPeriodically, type PeriodicInput } from "./periodic.ts";
 import { QUEUES } from "../temporal/messages.ts";
 
-export type ReleaseDiscoveryInput = LookInput & {
+export type ReleaseDiscoveryInput = PeriodicInput & {
   /** After how many looks the history begins anew. */
   looksPerRun?: number;
 };
@@ -23,7 +23,7 @@ const { discoverReleases } = proxyActivities<DiscoveryActivities>({
 });
 
 export async function releaseDiscovery(input: ReleaseDiscoveryInput): Promise<void> {
-  await lookNowAndThen(input, input.looksPerRun ?? LOOKS_PER_RUN, async () => {
+  await runPeriodically(input, input.looksPerRun ?? LOOKS_PER_RUN, async () => {
     const found = await discoverReleases.executeWithOptions({ summary: "list the source's releases" }, []);
     setCurrentDetails(detailsOf(found));
     return found.againMs;

@@ -39,7 +39,7 @@ import { createUnknownSignalHandler } from "./unknown-signals.ts";
 
 type SentControl = Parameters<RolloutActivities["applyControl"]>[0];
 export type View = Awaited<ReturnType<RolloutActivities["loadRollout"]>>;
-export type Book = {
+export type WorkflowState = {
   readonly fleet: string;
   readonly n: number;
   /** Null until the rows were read first. */
@@ -63,8 +63,8 @@ const { applyControl, loadRollout } = proxyActivities<RolloutActivities>({
 });
 
 /** Opens the book and answers messages from now on. Call it before anything is awaited: signals may be waiting. */
-export function openBook(fleet: string, n: number): Book {
-  const book: Book = { fleet, n, view: null, stale: true, signals: 0, isFlooded: false };
+export function createWorkflowState(fleet: string, n: number): WorkflowState {
+  const book: WorkflowState = { fleet, n, view: null, stale: true, signals: 0, isFlooded: false };
   const isOrdered = patched("ordered-signals");
   let tail: Promise<unknown> = Promise.resolve();
   /** One control after the other, in the order in which they arrived. Cancelling the workflow drops none of them. */
@@ -106,7 +106,7 @@ export function openBook(fleet: string, n: number): Book {
 }
 
 /** A raw signal cannot be answered: one that does not fit is ignored, and audited as refused by the activity. */
-async function bySignal(book: Book, control: Control, sent: unknown, key: string): Promise<void> {
+async function bySignal(book: WorkflowState, control: Control, sent: unknown, key: string): Promise<void> {
   const { by, wave, reason, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     fleet: book.fleet,
@@ -127,7 +127,7 @@ async function bySignal(book: Book, control: Control, sent: unknown, key: string
 }
 
 /** The activity asks the row that the update names who this is: what the update says itself proves nothing. */
-async function byUpdate(book: Book, control: Control, sent: unknown): Promise<ControlAnswer> {
+async function byUpdate(book: WorkflowState, control: Control, sent: unknown): Promise<ControlAnswer> {
   const { by, wave, reason, request, extraKeys, unreadable } = readControlRequest(sent);
   const call: SentControl = {
     fleet: book.fleet,
@@ -161,16 +161,16 @@ const asWho = (by: string | undefined): string => (by === undefined ? "" : `, cl
  * Cancelled in Temporal: a person there wants it to stop, so it is aborted as by `abort`, audited under a name of its own.
  * Afterwards the rows have ended it. Call it where the cancellation does not reach.
  */
-export async function abortCancelled(book: Book): Promise<void> {
+export async function abortCancelled(book: WorkflowState): Promise<void> {
   await applyCancel(book, "abort", "its workflow was cancelled in Temporal");
 }
 
 /** A wave of its own was cancelled in Temporal: nothing of the rollout is lost, and nothing more is offered. */
-export async function pauseCancelled(book: Book, what: string): Promise<void> {
+export async function pauseCancelled(book: WorkflowState, what: string): Promise<void> {
   await applyCancel(book, "pause", `the workflow of ${what} was cancelled in Temporal`);
 }
 
-async function applyCancel(book: Book, control: "abort" | "pause", reason: string): Promise<void> {
+async function applyCancel(book: WorkflowState, control: "abort" | "pause", reason: string): Promise<void> {
   const { fleet, n } = book;
   const call: SentControl = {
     fleet,
@@ -189,7 +189,7 @@ async function applyCancel(book: Book, control: "abort" | "pause", reason: strin
  * Refuses what no row can make right, without an event in the history. What depends on rows is judged by the activity on
  * the locked row: this copy may be older than what the caller has seen.
  */
-function checkRequest(book: Book, control: Control, sent: unknown): void {
+function checkRequest(book: WorkflowState, control: Control, sent: unknown): void {
   const refuse = (type: string, message: string): never => {
     throw ApplicationFailure.create({ type, message, nonRetryable: true });
   };
@@ -202,13 +202,13 @@ function checkRequest(book: Book, control: Control, sent: unknown): void {
     refuse("control_conflict", `there is no wave ${wave}`);
 }
 
-function take(book: Book, view: View): void {
+function take(book: WorkflowState, view: View): void {
   book.view = view;
   book.stale = true;
 }
 
 /** The rollout as its rows say now, shown in the Temporal UI. */
-export async function readBook(book: Book): Promise<View> {
+export async function currentView(book: WorkflowState): Promise<View> {
   while (book.stale || book.view === null) {
     book.stale = false;
     book.view = await loadRollout.executeWithOptions({ summary: "read the rollout" }, [

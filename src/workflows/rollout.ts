@@ -24,12 +24,12 @@ import { QUEUES, WORKFLOW_IDS } from "../temporal/messages.ts";
 import {
   abortCancelled,
   CONTINUE_AFTER_SIGNALS,
-  openBook,
+  createWorkflowState,
   pauseCancelled,
-  readBook,
+  currentView,
   RETRY,
   settleMessages,
-  type Book,
+  type WorkflowState,
   type View,
 } from "./rollout-handlers.ts";
 import { CONTINUE_AFTER_EVENTS, wave, type WaveInput, type WaveResult } from "./wave.ts";
@@ -60,7 +60,7 @@ const long = proxyActivities<RolloutActivities>({
 
 /** When cancelled in Temporal, it first marks the rollout as aborted, so that no further offer is made. */
 export async function rollout(input: RolloutInput): Promise<RolloutResult> {
-  const book = openBook(input.fleet, input.n);
+  const book = createWorkflowState(input.fleet, input.n);
   try {
     return await drive(book, input);
   } catch (error) {
@@ -70,17 +70,17 @@ export async function rollout(input: RolloutInput): Promise<RolloutResult> {
   }
 }
 
-async function endCancelled(book: Book): Promise<void> {
+async function endCancelled(book: WorkflowState): Promise<void> {
   await abortCancelled(book);
   if (!isFinalState(book.view?.state ?? "running")) await end(book, "aborted", null);
-  await readBook(book);
+  await currentView(book);
   await settleMessages();
 }
 
-async function drive(book: Book, input: RolloutInput): Promise<RolloutResult> {
+async function drive(book: WorkflowState, input: RolloutInput): Promise<RolloutResult> {
   const { fleet, n, continueAfter = CONTINUE_AFTER_EVENTS } = input;
   for (;;) {
-    const next = nextOf(await readBook(book));
+    const next = nextOf(await currentView(book));
     switch (next.do) {
       case "prepare":
         await prepare(book);
@@ -130,12 +130,12 @@ function nextOf(view: View): ReturnType<typeof decide> {
 }
 
 /** Takes the rollout as an activity returns it; rows that a message changed meanwhile are read again. */
-async function step(book: Book, returned: Promise<View>): Promise<void> {
+async function step(book: WorkflowState, returned: Promise<View>): Promise<void> {
   const view = await returned;
   if (!book.stale) book.view = view;
 }
 
-async function prepare(book: Book): Promise<void> {
+async function prepare(book: WorkflowState): Promise<void> {
   const { fleet, n } = book;
   const preparing = long.ensureArtifacts.executeWithOptions({ summary: "fetch, verify and replicate artifacts" }, [
     { fleet, n },
@@ -146,7 +146,7 @@ async function prepare(book: Book): Promise<void> {
 }
 
 /** Waits for work that takes long; messages and what they change are shown meanwhile. */
-async function whileReading<T>(book: Book, work: Promise<T>): Promise<T> {
+async function whileReading<T>(book: WorkflowState, work: Promise<T>): Promise<T> {
   const state = { isOver: false };
   const over = (): void => {
     state.isOver = true;
@@ -154,13 +154,13 @@ async function whileReading<T>(book: Book, work: Promise<T>): Promise<T> {
   work.then(over, over);
   while (!state.isOver) {
     await condition(() => state.isOver || book.stale);
-    if (!state.isOver) await readBook(book);
+    if (!state.isOver) await currentView(book);
   }
   return work;
 }
 
 /** Runs a wave to its end as a child. Without a `k`: everything in flight, or everything back. */
-async function runWave(book: Book, k: number | null, direction: "forward" | "back"): Promise<WaveResult> {
+async function runWave(book: WorkflowState, k: number | null, direction: "forward" | "back"): Promise<WaveResult> {
   const { fleet, n, view } = book;
   const holds = HOLDS.filter((hold) => view?.holds[hold] !== undefined).join(",");
   const found = view?.waves.find((one) => one.k === k);
@@ -184,7 +184,7 @@ const ALL: Record<WaveInput["direction"], string> = {
   forward: "wait for hosts in progress",
 };
 
-async function runChild(book: Book, workflowId: string, input: WaveInput, what: string): Promise<WaveResult> {
+async function runChild(book: WorkflowState, workflowId: string, input: WaveInput, what: string): Promise<WaveResult> {
   const { fleet, n, view } = book;
   for (;;) {
     try {
@@ -207,19 +207,19 @@ async function runChild(book: Book, workflowId: string, input: WaveInput, what: 
  * A wave that was terminated runs again from its rows. One that was cancelled was to be stopped by a person: it is held
  * first. What comes next is decided from the rows.
  */
-async function startAgain(book: Book, what: string, error: unknown): Promise<WaveResult> {
+async function startAgain(book: WorkflowState, what: string, error: unknown): Promise<WaveResult> {
   if (!(error instanceof ChildWorkflowFailure) || CancellationScope.current().consideredCancelled) throw error;
   if (isCancellation(error)) await pauseCancelled(book, what);
   else if (!(error.cause instanceof TerminatedFailure)) throw error;
   return { reason: "ending" };
 }
 
-async function rollBack(book: Book): Promise<void> {
+async function rollBack(book: WorkflowState): Promise<void> {
   const { reason } = await runWave(book, null, "back");
   if (reason === "done") await end(book, "rolled_back", null);
 }
 
-async function wait(book: Book, next: Extract<Next, { do: "wait" }>): Promise<void> {
+async function wait(book: WorkflowState, next: Extract<Next, { do: "wait" }>): Promise<void> {
   const { fleet, n, view } = book;
   if (next.for === "window" && view?.state !== "waiting_window") {
     await step(book, short.noteWindow.executeWithOptions({ summary: "record the closed window" }, [{ fleet, n }]));
@@ -236,7 +236,7 @@ async function wait(book: Book, next: Extract<Next, { do: "wait" }>): Promise<vo
   else book.stale = true;
 }
 
-async function end(book: Book, outcome: FinalState, because: string | null): Promise<void> {
+async function end(book: WorkflowState, outcome: FinalState, because: string | null): Promise<void> {
   const { fleet, n } = book;
   const ended = short.endRollout.executeWithOptions({ summary: `end: ${outcome}` }, [
     { fleet, n, outcome, because, run: book.view?.run },

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { buildDeb } from "../../scripts/build-deb.ts";
 import { MACHINE, UNITS } from "../../scripts/packaging/deb-contents.ts";
-import { enrolmentSnippet, snippetScript, withToken } from "../../src/domain/agents/enrollment-snippet.ts";
+import { enrollmentSnippet, snippetScript, withToken } from "../../src/domain/agents/enrollment-snippet.ts";
 import { logTail, startChild, type Child } from "../../src/embedded/child.ts";
 import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
@@ -163,7 +163,7 @@ describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeo
       });
 
       it("a host is enrolled by the script, and installing again keeps its configuration and its own root", async () => {
-        const snippet = enrolmentSnippet({ publicUrl: "https://ours.example.com", transport: "websocket" });
+        const snippet = enrollmentSnippet({ publicUrl: "https://ours.example.com", transport: "websocket" });
         await writeFile(join(folder, "enroll.sh"), snippetScript(withToken(snippet, "token-of-this-host")));
         const [root, lastPackaged] = [at("etc/myriarch/trusted_root.json"), at("etc/myriarch/.packaged_root.json")];
         const install = () => sh("dpkg --install myriarch-updater_*.deb");

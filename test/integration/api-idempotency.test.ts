@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { FastifyPluginAsync } from "fastify";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { createSeal } from "../../src/api/opamp/effective-config/encryption.ts";
+import { createConfigCipher } from "../../src/api/opamp/effective-config/encryption.ts";
 import { claimCall, HELD_MS, holdCall, KEPT_MS } from "../../src/store/auth/idempotent-calls.ts";
 import { hashSecret } from "../../src/store/auth/tokens.ts";
 import { createTestApi, type TestApi } from "../support/worlds/api.ts";
@@ -177,7 +177,7 @@ describe("what is kept", () => {
     const dump = `${row?.all}${row?.answer.toString("latin1")}`;
     for (const secret of [token, key]) expect(dump).not.toContain(secret);
     const open = (server: string, salt: string) =>
-      createSeal([new TextEncoder().encode(server)], "myriarch idempotent answer v1", salt).open(
+      createConfigCipher([new TextEncoder().encode(server)], "myriarch idempotent answer v1", salt).open(
         row?.answer ?? Buffer.of(),
       );
     expect(open("key of this test", key)?.toString()).toContain(token);

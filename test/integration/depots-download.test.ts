@@ -9,7 +9,7 @@ import { pokeReplication } from "../../src/activities/artifact/artifacts.ts";
 import { createDepotClients } from "../../src/activities/replication/depot-clients.ts";
 import { mintDownloadToken } from "../../src/api/downloads/download-token.ts";
 import { answerProblems } from "../../src/api/http/problem.ts";
-import { createWrongCopyReport } from "../../src/api/downloads/report-corrupt-copy.ts";
+import { createCorruptCopyReport } from "../../src/api/downloads/report-corrupt-copy.ts";
 import { artifactContentRoutes } from "../../src/api/routes/artifact/artifact-content.ts";
 import { createArtifactStreams, type SourceFault } from "../../src/api/downloads/stream-artifact.ts";
 import { createDepotReader, type DepotReader } from "../../src/depot/client.ts";
@@ -55,7 +55,7 @@ beforeAll(async () => {
   reader = createDepotReader({ token: TOKENS.read, idleTimeoutMs: 60_000 });
   const clients = createDepotClients(TOKENS);
   closing.push(() => clients.close());
-  const report = createWrongCopyReport({
+  const report = createCorruptCopyReport({
     pool: world.pool,
     depotClient: (address) => clients.of(address),
     wakeReplication: (cause) => pokeReplication(world.client, cause),

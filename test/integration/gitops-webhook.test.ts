@@ -10,7 +10,7 @@ import { NativeConnection, Worker } from "@temporalio/worker";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { createGitRemote } from "../../src/git/remote.ts";
 import { createGitopsActivities } from "../../src/activities/gitops/gitops.ts";
-import { createGitSyncPoke } from "../../src/api/temporal/wake-workflows.ts";
+import { createGitSyncWaker } from "../../src/api/temporal/wake-workflows.ts";
 import { repeatDeliveries } from "../../src/api/temporal/repeat-deliveries.ts";
 import { gitopsWebhookRoutes } from "../../src/api/routes/gitops/gitops-webhook.ts";
 import { DEFAULT_LIMITS } from "../../src/domain/gitops/repository-files.ts";
@@ -61,7 +61,7 @@ beforeAll(async () => {
       return pool;
     },
     now: () => new Date(),
-    poke: createGitSyncPoke(client),
+    poke: createGitSyncWaker(client),
     secret: () => readFile(secretFile, "utf8"),
     perMinute: 150,
   };
@@ -186,7 +186,7 @@ test("with Temporal away a delivery is noted, and told again until it is back: n
   await temporal.stop();
   const repeating = repeatDeliveries({
     pool,
-    poke: createGitSyncPoke(client),
+    poke: createGitSyncWaker(client),
     now: () => new Date(),
     onError: () => undefined,
     everyMs: 500,

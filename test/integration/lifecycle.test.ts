@@ -6,7 +6,7 @@ import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { createReplicationPoke } from "../../src/api/temporal/wake-workflows.ts";
+import { createReplicationWaker } from "../../src/api/temporal/wake-workflows.ts";
 import { commandsOf } from "../../scripts/docs/page-text.ts";
 import { logTail, type Child } from "../../src/embedded/child.ts";
 import { editYaml } from "../../src/demo/stage/repository.ts";
@@ -149,7 +149,7 @@ test("a depot that is older than the database gets what it lacks, on both disks"
   for (const disk of it.depot.disks) await rm(disk, { recursive: true }).then(() => mkdir(disk));
   await run("backup", "-xf depot.tar");
   await it.depot.start();
-  await createReplicationPoke(it.client)("instead of waiting five minutes");
+  await createReplicationWaker(it.client)("instead of waiting five minutes");
   await poll(() => it.depot.files()).toEqual([wanted, wanted]);
 });
 

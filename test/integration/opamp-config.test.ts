@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { agentConfigRoutes } from "../../src/api/routes/agent/agent-config.ts";
 import { BRAND } from "../../src/domain/brand.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
-import { createSeal } from "../../src/api/opamp/effective-config/encryption.ts";
+import { createConfigCipher } from "../../src/api/opamp/effective-config/encryption.ts";
 import type { AgentState } from "../../src/protocol/agent-client.ts";
 import { SERVER_FLAG, hasBit, type ComponentDetails, type ServerToAgent } from "../../src/protocol/messages.ts";
 import { putConfigs, readPlanAgents } from "../../src/store/fleet/desired-state.ts";
@@ -487,7 +487,7 @@ service: {pipelines: {traces: {}}}
       "select effective_config as sealed from agents where uid = $1",
       [agent.client.instanceUid],
     );
-    const opened = createSeal([opamp.key]).open(rows[0]?.sealed ?? Buffer.alloc(0));
+    const opened = createConfigCipher([opamp.key]).open(rows[0]?.sealed ?? Buffer.alloc(0));
     expect(opened?.toString("utf8")).toContain("planted-url-pass");
   });
 });

@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
 import { createListenerServer, LISTENER_LIMITS } from "../../src/api/listener.ts";
-import { createEndOfTurn } from "../../src/api/opamp/transport/deferred-writes.ts";
+import { createDeferredWrites } from "../../src/api/opamp/transport/deferred-writes.ts";
 import { acceptance } from "../../src/api/opamp/transport/handshake.ts";
 import { WebSocketConnection } from "../../src/api/opamp/transport/websocket-connection.ts";
 import { mintDownloadToken } from "../../src/api/downloads/download-token.ts";
@@ -198,7 +198,7 @@ describe("over a WebSocket", () => {
     const entrant = { credential, address: "127.0.0.1" };
     let slow = 0;
     const nobody = (): void => undefined;
-    const endOfTurn = createEndOfTurn();
+    const endOfTurn = createDeferredWrites();
     const events = {
       endOfTurn,
       closeMs: 60_000,

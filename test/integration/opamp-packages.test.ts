@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { settleRollout } from "../../src/activities/rollout/advance-attempts.ts";
+import { advanceAttempts } from "../../src/activities/rollout/advance-attempts.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { beginReport, toComponentHealth, type UpdateAttempt } from "../../src/domain/update/health-report.ts";
 import { PACKAGE_STATUS, type ServerToAgent } from "../../src/protocol/messages.ts";
@@ -225,7 +225,7 @@ describe("an offer that ended INSTALL_FAILED", () => {
     const fleet = await open(it);
     await sent(it.updater);
     await until(it.updater, null);
-    await settleRollout(db.pool, fleet, 1, new Date());
+    await advanceAttempts(db.pool, fleet, 1, new Date());
     expect(await attemptOf(fleet)).toMatchObject({ phase: "offered" });
   });
 
@@ -235,7 +235,7 @@ describe("an offer that ended INSTALL_FAILED", () => {
     await sent(it.updater);
     it.updater.report(failed("verification: the digest differs"));
     await until(it.updater, "install_failed");
-    await settleRollout(db.pool, fleet, 1, new Date());
+    await advanceAttempts(db.pool, fleet, 1, new Date());
     expect(await attemptOf(fleet)).toMatchObject({
       phase: "failed",
       failureClass: "verification",
@@ -272,7 +272,7 @@ describe("an attempt of the host", () => {
     const attempt = report(offeredAt.getTime() + offsetMs);
     say(it.updater, attempt);
     await stored(it.updater, attempt);
-    await settleRollout(db.pool, fleet, 1, new Date());
+    await advanceAttempts(db.pool, fleet, 1, new Date());
     expect(await attemptOf(fleet)).toMatchObject({ phase });
   });
 
@@ -283,13 +283,13 @@ describe("an attempt of the host", () => {
     const attempt = report(Date.now());
     say(it.updater, attempt);
     await stored(it.updater, attempt);
-    await settleRollout(db.pool, first, 1, new Date());
+    await advanceAttempts(db.pool, first, 1, new Date());
     expect(await attemptOf(first)).toMatchObject({ phase: "downloading", taken: attempt.startNanos });
     await db.pool.query("update attempts set phase = 'failed', finished_at = now() where fleet = $1", [first]);
     await db.pool.query("update offers set closed_at = now() where fleet = $1", [first]);
     const second = await open(it);
     await sent(it.updater, 2);
-    await settleRollout(db.pool, second, 1, new Date());
+    await advanceAttempts(db.pool, second, 1, new Date());
     expect(await attemptOf(second)).toMatchObject({ phase: "offered", taken: null });
   });
 
@@ -332,7 +332,7 @@ describe("an attempt of the host", () => {
       const updater = { client: { instanceUid: pair.uid } } as TestAgent;
       const fleet = await open({ collector: pair.collector, updater });
       await eventually("the end", async () => {
-        await settleRollout(db.pool, fleet, 1, new Date());
+        await advanceAttempts(db.pool, fleet, 1, new Date());
         return (await attemptOf(fleet))?.phase === "failed";
       });
       expect(await attemptOf(fleet)).toMatchObject({ failureClass: "download" });

@@ -12,7 +12,7 @@ import { startSimulation, type Simulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";
 import { transaction } from "../../src/store/database.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { startFront, type Front } from "../support/fakes/load-balancer.ts";
+import { startLoadBalancer, type LoadBalancer } from "../support/fakes/load-balancer.ts";
 import { eventually } from "../support/eventually.ts";
 import { silentLog } from "../support/worlds/opamp.ts";
 import { enroll, startReplicas, type Replica, type Replicas } from "../support/processes/replicas.ts";
@@ -47,7 +47,7 @@ groups:
 let db: TestDatabase;
 let token: string;
 let replicas: Replicas | undefined;
-let front: Front | undefined;
+let front: LoadBalancer | undefined;
 let simulation: Simulation | undefined;
 const artifacts = new Map<string, string>();
 
@@ -87,7 +87,7 @@ async function begin(name: string, hosts: number, count: number, agents: { accep
     agents,
   });
   const ports = replicas.all.map(({ port }) => port);
-  front = await startFront(ports, chance);
+  front = await startLoadBalancer(ports, chance);
   const read = parseScenario(scenario(name, hosts), "scenario.yaml");
   if (!read.ok) throw new Error(JSON.stringify(read.issues));
   simulation = await startSimulation({

@@ -7,7 +7,7 @@ import { transaction } from "../../src/store/database.ts";
 import { readWantedSet } from "../../src/store/depot/depots.ts";
 import { releasable } from "../../src/store/artifact/staging.ts";
 import { noteDraining } from "../../src/store/workers.ts";
-import { unwantRelease } from "../../src/store/artifact/desired-set.ts";
+import { removeFromDesiredSet } from "../../src/store/artifact/desired-set.ts";
 import {
   createUploadWorld,
   HOLDER,
@@ -120,7 +120,7 @@ describe("a folder", () => {
     const folder = await world.publish("0.162.0");
     await world.myrctl(["artifacts", "upload", folder]);
     await transaction(world.pool, (tx) =>
-      unwantRelease(tx, { distribution: "otelcol-contrib", version: "0.162.0" }, "test"),
+      removeFromDesiredSet(tx, { distribution: "otelcol-contrib", version: "0.162.0" }, "test"),
     );
     const at = await generation();
     expect(await artifacts()).toMatchObject([{ state: "removed", wanted: false }]);
@@ -318,7 +318,7 @@ describe("refused with its cause, before a byte of it is sent", () => {
     const refused = { code: 1, err: expect.stringContaining("artifact_changed") as string };
     expect(await world.myrctl(["artifacts", "upload", other])).toMatchObject(refused);
     await transaction(world.pool, (tx) =>
-      unwantRelease(tx, { distribution: "otelcol-contrib", version: "0.162.0" }, "t"),
+      removeFromDesiredSet(tx, { distribution: "otelcol-contrib", version: "0.162.0" }, "t"),
     );
     expect(await world.myrctl(["artifacts", "upload", other])).toMatchObject(refused);
   });

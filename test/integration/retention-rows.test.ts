@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { createRetentionActivities } from "../../src/activities/artifact/retention.ts";
 import { transaction } from "../../src/store/database.ts";
 import { readWantedSet } from "../../src/store/depot/depots.ts";
-import { readHolds } from "../../src/store/artifact/depot-pins.ts";
+import { readDepotPins } from "../../src/store/artifact/depot-pins.ts";
 import { pinRelease, unpinRelease } from "../../src/store/artifact/release-pins.ts";
 import { keptReleases, noteNeeds, removeExpired } from "../../src/store/artifact/retention.ts";
 import { insertHosts, insertRollout } from "../support/rows/api-rows.ts";
@@ -224,17 +224,20 @@ test("what is pinned or in use is held, what was removed on purpose is released,
   await given("0.141.0", "shared");
   await transaction(database.pool, (tx) => pinRelease(tx, release("0.150.0"), entry, null, now));
   await insertHosts(database.pool); // core-1 runs 0.161.0
-  expect(await readHolds(database.pool)).toEqual({ held: [pinned.sha256, installed.sha256].toSorted(), released: [] });
+  expect(await readDepotPins(database.pool)).toEqual({
+    held: [pinned.sha256, installed.sha256].toSorted(),
+    released: [],
+  });
   await insertHosts0170(); // wanted by Git alone: whoever changes Git changes it
   await run();
   pass(31);
   expect((await run()).deleted).toEqual(["otelcol-contrib 0.140.0", "otelcol-contrib 0.141.0"]);
-  const holds = await readHolds(database.pool);
+  const holds = await readDepotPins(database.pool);
   expect(holds.released).toEqual([removed.sha256]);
   expect(holds.held).not.toContain(onlyInGit.sha256);
   // while it is fetched again, and fails, it stays let go
   await database.pool.query("update artifacts set state = 'fetching' where version = '0.140.0'");
-  expect((await readHolds(database.pool)).released).toEqual([removed.sha256]);
+  expect((await readDepotPins(database.pool)).released).toEqual([removed.sha256]);
 });
 const insertHosts0170 = () =>
   database.pool.query("update wanted set version = '0.170.0' where host in (select uid from agents)");

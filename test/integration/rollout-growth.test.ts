@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { offerBatch } from "../../src/activities/rollout/open-offers.ts";
 import { planAll } from "../../src/activities/plan/plan-fleets.ts";
-import { settleRollout } from "../../src/activities/rollout/advance-attempts.ts";
+import { advanceAttempts } from "../../src/activities/rollout/advance-attempts.ts";
 import { openPool, transaction, type Pool } from "../../src/store/database.ts";
 import { readSnapshot } from "../../src/store/gitops/gitops.ts";
 import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
@@ -15,7 +15,7 @@ import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
 import { readEvidence, rolloutsWithRegressions } from "../../src/store/rollout/evidence.ts";
 import { openBackAttempts } from "../../src/store/rollout/rollback-targets.ts";
 import { assignWave, countWave, readCandidates, readMembers, readUnassigned } from "../../src/store/rollout/targets.ts";
-import { unsend } from "../../src/store/offer/withdraw-offers.ts";
+import { withdrawUnsentOffers } from "../../src/store/offer/withdraw-offers.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { applySnapshot, objectsFor } from "../support/worlds/rollout-world.ts";
 import { createRowHosts } from "../support/fakes/row-hosts.ts";
@@ -85,7 +85,7 @@ async function plan(): Promise<void> {
 
 /** What the watcher, the planner and a page read while a wave runs. */
 async function look(n: number, now: Date): Promise<void> {
-  await settleRollout(pool, fleet, n, now);
+  await advanceAttempts(pool, fleet, n, now);
   await countWave(pool, { fleet, n, k: 0, direction: "forward", now });
   await openRollouts(pool, now);
   await rolloutsWithRegressions(pool);
@@ -100,7 +100,7 @@ async function offerAll(n: number, now: Date): Promise<void> {
       offerBatch(tx, { fleet, n, k: 0, direction: "forward" }, HOSTS / 2, now, async () => null),
     );
   await offerHalf();
-  await unsend(pool, { fleet, n }, now);
+  await withdrawUnsentOffers(pool, { fleet, n }, now);
   await offerHalf();
   await look(n, now);
   await plan();

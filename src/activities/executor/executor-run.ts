@@ -13,7 +13,7 @@ import type { ExecutorDeps, Stepped, Work } from "./executor-deps.ts";
 import { ExecutorTrouble } from "./executor-http.ts";
 import { stepWebhook } from "./executor-webhook.ts";
 import { beating } from "../notify/notify.ts";
-import { createAlarm } from "../wait-for-change.ts";
+import { createChangeWaiter } from "../wait-for-change.ts";
 
 export type ExecutorActivities = ReturnType<typeof createExecutorActivities>;
 
@@ -28,7 +28,7 @@ export function createExecutorActivities(deps: ExecutorDeps) {
 }
 
 async function run(deps: ExecutorDeps, id: string): Promise<void> {
-  const alarm = createAlarm(deps, {
+  const alarm = createChangeWaiter(deps, {
     [CHANNELS.offers]: (payload) => payload === id,
     [CHANNELS.rollouts]: () => true,
   });

@@ -6,7 +6,7 @@ import type { Db } from "../../store/database.ts";
 import { buildText, readHistories, readOfferable, type HostHistory } from "../../store/plan/plan-read.ts";
 import { readOrigins, type Origin } from "../../store/plan/plan-history.ts";
 import type { FleetRow } from "../../store/rollout/rollouts.ts";
-import { readSnapshotOf, type Wanted } from "../../store/fleet/desired-state.ts";
+import { readSnapshotOf, type DesiredState } from "../../store/fleet/desired-state.ts";
 import { readFleetHistories, readSettings, type FleetHistory } from "./plan-history.ts";
 import { createProven, hex, type Configs, type FleetWork, type Rendered } from "./plan-render.ts";
 
@@ -18,7 +18,7 @@ export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   /** Of the proven state, as far as the planner asked for it: kept before a target refers to them. */
   configs: Configs;
   /** What was written of a host last. */
-  wantedOf: (uid: string) => Wanted | null;
+  wantedOf: (uid: string) => DesiredState | null;
 };
 export type InputContext = {
   commit: string;
@@ -62,7 +62,7 @@ export async function readFleetInputs(
     const { row, active, replaces, freezesFrom } = history;
     const states = await readProven(db, row, work, context);
     const plan = toPlanInput({ history, work, states, historyOf, offerable, origins }, context);
-    const wantedOf = (uid: string): Wanted | null => historyOf(uid).wanted;
+    const wantedOf = (uid: string): DesiredState | null => historyOf(uid).wanted;
     inputs.push({ work, row, plan, active, replaces, freezesFrom, configs: states.configs, wantedOf });
   }
   return inputs;

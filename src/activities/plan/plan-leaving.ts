@@ -1,6 +1,6 @@
 /** The planner's sweep over targets whose host was deleted, came back as another agent, or moved to another fleet. */
 import type { Assignment } from "../../domain/fleet/assign.ts";
-import { judgeLeaving } from "../../domain/rollout/attempt/check-membership.ts";
+import { checkMembership } from "../../domain/rollout/attempt/check-membership.ts";
 import { transaction } from "../../store/database.ts";
 import {
   cancelLeaving,
@@ -44,7 +44,7 @@ function groupLeaving(opened: readonly OpenAttempt[], { assigned, successors }: 
   const groups = new Map<string, Group>();
   for (const { fleet, n, host, phase, code } of opened) {
     const assignment = assigned.get(host);
-    const verdict = judgeLeaving(fleet, phase, {
+    const verdict = checkMembership(fleet, phase, {
       isKnown: assignment !== undefined,
       successor: successors.get(host) ?? null,
       fleet: assignment?.fleet ?? null,

@@ -22,7 +22,7 @@ import {
 import { readRestoreHolds } from "../../store/restore.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { readRollout, type Baseline, type HeldChange } from "../../store/rollout/rollouts.ts";
-import { isWanted, putConfigs, writeWanted, type Wanted } from "../../store/fleet/desired-state.ts";
+import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../store/fleet/desired-state.ts";
 import { withdrawBeforeStop } from "../rollout/open-offers.ts";
 import type { FleetInput } from "./plan-input.ts";
 
@@ -37,7 +37,7 @@ export async function writePlans(
 ): Promise<{ created: string[]; superseded: string[] }> {
   const { commit, now } = context;
   await putConfigs(tx, new Map(planned.flatMap(({ configs }) => [...configs])));
-  await writeWanted(
+  await writeDesired(
     tx,
     planned.flatMap((one) => wantedOf(one, context)),
     now,
@@ -190,13 +190,13 @@ function holdOf({ held }: FleetInput["row"], { hold, changeKey }: FleetPlan, now
 }
 
 /** Rows that have to be written: those that do not say it yet. */
-function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit }: WriteContext): Wanted[] {
+function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit }: WriteContext): DesiredState[] {
   const { fleet, hosts } = work;
   const distribution = work.wants?.distribution ?? null;
   const left = new Map(decided.leftOut.map((one) => [one.host, one]));
   return hosts.flatMap(({ agent, want, error }) => {
     const why = left.get(agent.uid);
-    const row: Wanted = {
+    const row: DesiredState = {
       host: agent.uid,
       fleet: fleet.name,
       reason: assigned.get(agent.uid)?.reason ?? "",
@@ -207,6 +207,6 @@ function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit 
       commit,
       left: why === undefined ? null : { code: why.code, message: why.message },
     };
-    return isWanted(wantedOf(agent.uid), row) ? [] : [row];
+    return isDesired(wantedOf(agent.uid), row) ? [] : [row];
   });
 }

@@ -20,10 +20,10 @@ import { planAll, type PlanReport } from "./plan-fleets.ts";
 import { createProvenSnapshots, type ProvenSnapshots } from "./plan-input.ts";
 import { fetchForWaiting } from "../rollout/prepare-artifacts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
-import { checkRegressions, settleRollout } from "../rollout/advance-attempts.ts";
+import { checkRegressions, advanceAttempts } from "../rollout/advance-attempts.ts";
 import { startRollout, tellChanged, wakeCatchUp } from "../start-workflows.ts";
 import { timingsOf } from "../rollout/timings.ts";
-import { createAlarm } from "../wait-for-change.ts";
+import { createChangeWaiter } from "../wait-for-change.ts";
 
 /** A catch-up is woken no more often: one signal for each round of the planner would fill its history. */
 const WAKE_MS = 60_000;
@@ -72,7 +72,7 @@ export function createPlanActivities(deps: RolloutDeps) {
      */
     async watchFleets(input: { fingerprint: string; quantumMs: number; restMs?: number }): Promise<Watched> {
       const startedMs = now().getTime();
-      const alarm = createAlarm(deps, { [CHANNELS.agents]: () => true, [CHANNELS.rollouts]: () => true });
+      const alarm = createChangeWaiter(deps, { [CHANNELS.agents]: () => true, [CHANNELS.rollouts]: () => true });
       let sweepMs = startedMs;
       let lookMs = startedMs + (input.restMs ?? 0);
       try {
@@ -149,7 +149,7 @@ async function auditRestart({ pool, now }: RolloutDeps, object: string): Promise
 }
 
 async function settleStragglers({ pool }: RolloutDeps, at: Date): Promise<void> {
-  for (const { fleet, n } of await stragglers(pool)) await settleRollout(pool, fleet, n, at);
+  for (const { fleet, n } of await stragglers(pool)) await advanceAttempts(pool, fleet, n, at);
 }
 
 /** A rollout that waits for an approval, a window or a person watches no host itself. */

@@ -14,7 +14,7 @@ import { transaction, type Pool } from "../../store/database.ts";
 import { leaveDrained } from "../../store/depot/depot-lifecycle.ts";
 import * as rows from "../../store/depot/depots.ts";
 import { appendEvent } from "../../store/events.ts";
-import { holdsOf } from "../../store/artifact/depot-pins.ts";
+import { depotPinsOf } from "../../store/artifact/depot-pins.ts";
 import type { Listener } from "../../store/listen.ts";
 import { noteFindings, noteWords } from "../../store/depot/replication-history.ts";
 import { abandonHolder, stagingHolders } from "../../store/artifact/staging.ts";
@@ -122,7 +122,7 @@ async function probeNode(
 ): Promise<Probe> {
   const { pool } = deps;
   const { node } = it;
-  const [wanted, all, holds] = await Promise.all([wantedSet(), rows.listDepots(pool), holdsOf(pool, it.execution)]);
+  const [wanted, all, holds] = await Promise.all([wantedSet(), rows.listDepots(pool), depotPinsOf(pool, it.execution)]);
   const depot = all.find(({ nodeId }) => nodeId === node);
   if (wanted.generation !== it.generation || depot === undefined) return { node, answer: "superseded" };
   const client = deps.depots.of(depot);

@@ -4,7 +4,7 @@
  */
 import { UNANSWERED_MS } from "../../domain/agents/config-state.ts";
 import { describeThreshold } from "../../domain/rollout/threshold.ts";
-import { judgeAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
+import { evaluateAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import { applyMoves, readInFlight, type InFlight, type Move } from "../../store/rollout/attempts.ts";
@@ -15,7 +15,7 @@ import { markRegressed } from "../../store/rollout/evidence.ts";
 import { noteThreshold } from "../../store/notify/notify-rollout.ts";
 import { changeRollout, judgeTallies } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
-import { unsend } from "../../store/offer/withdraw-offers.ts";
+import { withdrawUnsentOffers } from "../../store/offer/withdraw-offers.ts";
 
 export type Settled = {
   /** Attempts that moved, among them notes that change no phase. */
@@ -26,7 +26,7 @@ export type Settled = {
 };
 
 /** Evaluates the attempts and writes the results. Undefined when there is no such rollout. */
-export async function settleRollout(pool: Pool, fleet: string, n: number, now: Date): Promise<Settled | undefined> {
+export async function advanceAttempts(pool: Pool, fleet: string, n: number, now: Date): Promise<Settled | undefined> {
   const row = await readRollout(pool, fleet, n);
   if (row === undefined) return undefined;
   const inFlight = await readInFlight(pool, fleet, n);
@@ -39,7 +39,7 @@ export async function settleRollout(pool: Pool, fleet: string, n: number, now: D
 }
 
 const judgeOne = ({ target, facts, offer, collector, updater }: InFlight, policy: FrozenPolicy, now: Date) =>
-  judgeAttempt({ target, attempt: facts, offer, collector, updater, timing: policy, nowMs: now.getTime() });
+  evaluateAttempt({ target, attempt: facts, offer, collector, updater, timing: policy, nowMs: now.getTime() });
 
 async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
   let applied: Move[] = [];
@@ -79,7 +79,7 @@ async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date): Prom
   // These two hold further waves, and must not hold the rollback.
   const { no_evidence: _evidence, approval_timeout: _approval, ...kept } = row.holds;
   if (action === "rollback") await setHolds(tx, row, kept, now);
-  await unsend(tx, row, now);
+  await withdrawUnsentOffers(tx, row, now);
   const object = `rollout/${row.fleet}/${row.n}`;
   const detail = { reason, action };
   await appendAudit(tx, { principal: "system", action: "rollout.threshold", object, outcome: "accepted", detail }, now);

@@ -11,7 +11,7 @@ import { prepareArtifacts, type Prepared } from "./prepare-artifacts.ts";
 import { pokeReconcile } from "../start-workflows.ts";
 import { withdrawBeforeStop } from "./open-offers.ts";
 import { mustView, type RolloutDeps } from "./rollout-deps.ts";
-import { createAlarm } from "../wait-for-change.ts";
+import { createChangeWaiter } from "../wait-for-change.ts";
 
 export type RolloutRef = { fleet: string; n: number };
 /** `run`: the run of the rollout for which the end was decided. */
@@ -30,7 +30,7 @@ export function createStepActivities(deps: RolloutDeps) {
      * ends. Heartbeats.
      */
     async ensureArtifacts(ref: RolloutRef): Promise<Prepared> {
-      const alarm = createAlarm(deps, {
+      const alarm = createChangeWaiter(deps, {
         [CHANNELS.artifacts]: () => true,
         [CHANNELS.rollouts]: (payload) => payload === `${ref.fleet}/${ref.n}`,
       });

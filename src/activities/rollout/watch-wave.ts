@@ -17,8 +17,8 @@ import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { readWindowGate } from "../../store/rollout/window-gate.ts";
 import { mayOffer } from "./open-offers.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
-import { settleRollout } from "./advance-attempts.ts";
-import { createAlarm } from "../wait-for-change.ts";
+import { advanceAttempts } from "./advance-attempts.ts";
+import { createChangeWaiter } from "../wait-for-change.ts";
 import { advanceWave, holdForOffline, readDecision, type Decided } from "./wave-decisions.ts";
 
 export type WatchInput = {
@@ -48,7 +48,7 @@ export async function watchWave(deps: RolloutDeps, input: WatchInput): Promise<S
   const { pool, now } = deps;
   const startedMs = now().getTime();
   let notedMs = Number.NEGATIVE_INFINITY;
-  const alarm = createAlarm(deps, {
+  const alarm = createChangeWaiter(deps, {
     [CHANNELS.agents]: () => true,
     // Other rollouts of the fleet share its slots and its hosts.
     [CHANNELS.rollouts]: (payload) => payload.startsWith(`${input.fleet}/`),
@@ -56,7 +56,7 @@ export async function watchWave(deps: RolloutDeps, input: WatchInput): Promise<S
   try {
     for (;;) {
       const at = now();
-      const settled = await settleRollout(pool, input.fleet, input.n, at);
+      const settled = await advanceAttempts(pool, input.fleet, input.n, at);
       if (at.getTime() - notedMs >= NOTE_MS) {
         await noteCopies(deps, input, at);
         notedMs = at.getTime();

@@ -7,18 +7,18 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 
 /** Held back until it is compared: so much of each stream is in memory. */
-export const PIECE_BYTES = 256 * 1024;
+export const CHUNK_BYTES = 256 * 1024;
 
 /** The sums of an artifact's pieces; the last piece may be shorter. */
-export type PieceSums = { sizeBytes: number; sums: Uint32Array };
+export type ChunkChecksums = { sizeBytes: number; sums: Uint32Array };
 
 /** Of the bytes of `body`, when they are the whole artifact; otherwise what is wrong with them. */
-export async function sumPieces(
+export async function checksumChunks(
   body: AsyncIterable<Uint8Array>,
   { sha256, sizeBytes }: { sha256: string; sizeBytes: number },
-): Promise<PieceSums | { wrong: string }> {
+): Promise<ChunkChecksums | { wrong: string }> {
   const hash = createHash("sha256");
-  const sums = new Uint32Array(Math.ceil(sizeBytes / PIECE_BYTES));
+  const sums = new Uint32Array(Math.ceil(sizeBytes / CHUNK_BYTES));
   let offset = 0;
   for await (const chunk of body) {
     if (offset + chunk.length > sizeBytes) return { wrong: `the copy is larger than the expected ${sizeBytes} bytes` };
@@ -32,29 +32,30 @@ export async function sumPieces(
 }
 
 /** A source gave other bytes than the artifact's. */
-export class WrongBytes extends Error {
+export class ChecksumMismatch extends Error {
   override readonly name = "WrongBytes";
 }
 
 /**
  * The bytes of `body`, which begin at `start`, the beginning of a piece, as whole pieces that are right. Fails with
- * `WrongBytes` before anything of a wrong piece is handed on.
+ * `ChecksumMismatch` before anything of a wrong piece is handed on.
  */
-export async function* checkedPieces(
+export async function* verifiedChunks(
   body: AsyncIterable<Uint8Array>,
   start: number,
-  { sizeBytes, sums }: PieceSums,
+  { sizeBytes, sums }: ChunkChecksums,
 ): AsyncGenerator<{ offset: number; bytes: Uint8Array }> {
   let held: Uint8Array[] = [];
   let [offset, sent, sum] = [start, start, 0];
   for await (const chunk of body) {
-    if (offset + chunk.length > sizeBytes) throw new WrongBytes(`received more than the expected ${sizeBytes} bytes`);
+    if (offset + chunk.length > sizeBytes)
+      throw new ChecksumMismatch(`received more than the expected ${sizeBytes} bytes`);
     for (const { piece, part } of cut(chunk, offset)) {
       held.push(part);
       sum = crc32(part, sum);
       offset += part.length;
-      if (offset < Math.min(sizeBytes, (piece + 1) * PIECE_BYTES)) continue;
-      if (sum !== sums[piece]) throw new WrongBytes(`checksum mismatch in bytes ${sent} to ${offset - 1}`);
+      if (offset < Math.min(sizeBytes, (piece + 1) * CHUNK_BYTES)) continue;
+      if (sum !== sums[piece]) throw new ChecksumMismatch(`checksum mismatch in bytes ${sent} to ${offset - 1}`);
       for (const bytes of held) {
         yield { offset: sent, bytes };
         sent += bytes.length;
@@ -67,17 +68,20 @@ export async function* checkedPieces(
 /** A chunk at the borders of pieces. */
 function* cut(chunk: Uint8Array, offset: number): Generator<{ piece: number; part: Uint8Array }> {
   for (let from = 0; from < chunk.length;) {
-    const piece = Math.floor((offset + from) / PIECE_BYTES);
-    const to = Math.min(chunk.length, (piece + 1) * PIECE_BYTES - offset);
+    const piece = Math.floor((offset + from) / CHUNK_BYTES);
+    const to = Math.min(chunk.length, (piece + 1) * CHUNK_BYTES - offset);
     yield { piece, part: chunk.subarray(from, to) };
     from = to;
   }
 }
 
 /** The sums that are known, by digest; the ones that were not asked for longest go first. `prove` runs once at a time. */
-export function createPieceSums(most: number, prove: (sha256: string, sizeBytes: number) => Promise<PieceSums>) {
-  const known = new Map<string, Promise<PieceSums>>();
-  return (sha256: string, sizeBytes: number): Promise<PieceSums> => {
+export function createChunkChecksums(
+  most: number,
+  prove: (sha256: string, sizeBytes: number) => Promise<ChunkChecksums>,
+) {
+  const known = new Map<string, Promise<ChunkChecksums>>();
+  return (sha256: string, sizeBytes: number): Promise<ChunkChecksums> => {
     const found = known.get(sha256) ?? prove(sha256, sizeBytes);
     known.delete(sha256);
     known.set(sha256, found);

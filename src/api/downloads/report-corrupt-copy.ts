@@ -16,7 +16,7 @@ type Deps = {
 };
 
 /** Never fails: what goes wrong is logged, and the depot's own scrub finds the copy later. */
-export const createWrongCopyReport =
+export const createCorruptCopyReport =
   ({ pool, depotClient, wakeReplication, log }: Deps) =>
   async (fault: SourceFault): Promise<void> => {
     const { node, sha256 } = fault;

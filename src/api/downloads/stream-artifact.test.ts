@@ -7,10 +7,10 @@ import fc from "fast-check";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
 import type { DepotReader } from "../../depot/client.ts";
 import { failure } from "../../domain/errors.ts";
-import { PIECE_BYTES } from "./chunk-checksums.ts";
+import { CHUNK_BYTES } from "./chunk-checksums.ts";
 import { createArtifactStreams, type SourceFault, type StreamDeps } from "./stream-artifact.ts";
 
-const SIZE = 2 * PIECE_BYTES + 1_000;
+const SIZE = 2 * CHUNK_BYTES + 1_000;
 const WHOLE = Buffer.from(Uint8Array.from({ length: SIZE }, (_, i) => (i * 31 + (i >> 8)) % 251));
 const sha256 = createHash("sha256").update(WHOLE).digest("hex");
 const folder = mkdtempSync(join(tmpdir(), "myriarch-stream-"));
@@ -82,8 +82,8 @@ describe("a stream", () => {
     for (const [start, end] of [
       [0, 1],
       [1, SIZE],
-      [PIECE_BYTES - 1, PIECE_BYTES + 1],
-      [PIECE_BYTES, 2 * PIECE_BYTES],
+      [CHUNK_BYTES - 1, CHUNK_BYTES + 1],
+      [CHUNK_BYTES, 2 * CHUNK_BYTES],
       [SIZE - 1, SIZE],
     ] as const)
       isRight(await take(streams, start, end), start, end);
@@ -95,12 +95,12 @@ describe("a stream", () => {
     sources = { a: {}, b: {}, c: {} };
     const streams = create();
     await take(streams);
-    sources["a"] = { cutAt: PIECE_BYTES + 100 };
+    sources["a"] = { cutAt: CHUNK_BYTES + 100 };
     sources["b"] = { away: true };
     isRight(await take(streams, 10), 10);
     expect(switched.map(({ node, offset }) => [node, offset])).toEqual([
-      ["a", PIECE_BYTES],
-      ["b", PIECE_BYTES],
+      ["a", CHUNK_BYTES],
+      ["b", CHUNK_BYTES],
     ]);
   });
 
@@ -108,14 +108,14 @@ describe("a stream", () => {
     sources = { a: {} };
     const streams = create();
     await take(streams);
-    sources["a"] = { cutAt: PIECE_BYTES + 100 };
+    sources["a"] = { cutAt: CHUNK_BYTES + 100 };
     const { bytes, error } = await take(streams);
-    expect([bytes.equals(WHOLE.subarray(0, PIECE_BYTES)), error]).toEqual([true, "artifact_unavailable"]);
+    expect([bytes.equals(WHOLE.subarray(0, CHUNK_BYTES)), error]).toEqual([true, "artifact_unavailable"]);
     sources["a"] = { away: true };
     expect((await take(create())).error).toBe("artifact_unavailable");
   });
 
-  test.each([0, PIECE_BYTES - 1, PIECE_BYTES, SIZE - 1])(
+  test.each([0, CHUNK_BYTES - 1, CHUNK_BYTES, SIZE - 1])(
     "with byte %i wrong at one source comes from another one",
     async (flip) => {
       sources = { a: { flip }, b: {} };

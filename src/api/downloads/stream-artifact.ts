@@ -10,12 +10,12 @@ import type { Readable } from "node:stream";
 import type { DepotReader } from "../../depot/client.ts";
 import { failure } from "../../domain/errors.ts";
 import {
-  checkedPieces,
-  createPieceSums,
-  PIECE_BYTES,
-  sumPieces,
-  WrongBytes,
-  type PieceSums,
+  verifiedChunks,
+  createChunkChecksums,
+  CHUNK_BYTES,
+  checksumChunks,
+  ChecksumMismatch,
+  type ChunkChecksums,
 } from "./chunk-checksums.ts";
 
 export type SourceFault = { sha256: string; node: string; offset: number; error: string };
@@ -45,12 +45,12 @@ const RETRY_S = 10;
 /** Opens the first source, or fails with `artifact_unavailable`. The stream then fails over automatically. */
 export function createArtifactStreams(deps: StreamDeps) {
   const sources = createSources(deps);
-  const sumsOf = createPieceSums(KNOWN_ARTIFACTS, (sha256, sizeBytes) => prove(sources, sha256, sizeBytes));
+  const sumsOf = createChunkChecksums(KNOWN_ARTIFACTS, (sha256, sizeBytes) => prove(sources, sha256, sizeBytes));
   return async (piece: Piece, signal: AbortSignal): Promise<AsyncGenerator<Uint8Array>> => {
     const sums = await sumsOf(piece.sha256, piece.sizeBytes);
     signal.throwIfAborted();
     const next = sources.of(piece, signal);
-    const start = piece.start - (piece.start % PIECE_BYTES);
+    const start = piece.start - (piece.start % CHUNK_BYTES);
     const first = await next(start);
     if (first === undefined) throw unavailable();
     return stream(sources, piece, sums, start, first, next, signal);
@@ -128,13 +128,13 @@ async function open(
 }
 
 /** Reads the artifact once, from the first source that has it right. */
-async function prove(sources: Sources, sha256: string, sizeBytes: number): Promise<PieceSums> {
+async function prove(sources: Sources, sha256: string, sizeBytes: number): Promise<ChunkChecksums> {
   const next = sources.of({ sha256, sizeBytes });
   for (let source = await next(0); source !== undefined; source = await next(0)) {
     const fault = { sha256, node: source.node, offset: 0 };
     sources.count(source.node, 1);
     try {
-      const found = await sumPieces(source.body as AsyncIterable<Buffer>, { sha256, sizeBytes });
+      const found = await checksumChunks(source.body as AsyncIterable<Buffer>, { sha256, sizeBytes });
       if (!("wrong" in found)) return found;
       sources.wrong({ ...fault, error: found.wrong });
     } catch (error) {
@@ -150,7 +150,7 @@ async function prove(sources: Sources, sha256: string, sizeBytes: number): Promi
 async function* stream(
   sources: Sources,
   piece: Piece,
-  sums: PieceSums,
+  sums: ChunkChecksums,
   start: number,
   first: Opened,
   next: (start: number) => Promise<Opened | undefined>,
@@ -161,7 +161,7 @@ async function* stream(
     let fault: Error = new Error("the transfer ended early");
     sources.count(source.node, 1);
     try {
-      for await (const { offset, bytes } of checkedPieces(source.body as AsyncIterable<Buffer>, at, sums)) {
+      for await (const { offset, bytes } of verifiedChunks(source.body as AsyncIterable<Buffer>, at, sums)) {
         const part = bytes.subarray(Math.max(0, piece.start - offset), piece.end - offset);
         if (part.length > 0) yield part;
         at = offset + bytes.length;
@@ -175,7 +175,7 @@ async function* stream(
       source.body.destroy();
     }
     const told = { sha256: piece.sha256, node: source.node, offset: at, error: fault.message };
-    if (fault instanceof WrongBytes) sources.wrong(told);
+    if (fault instanceof ChecksumMismatch) sources.wrong(told);
     else sources.failed(told);
   }
   throw unavailable();

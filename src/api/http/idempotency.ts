@@ -24,7 +24,7 @@ import {
   type CallKey,
   type StoredAnswer,
 } from "../../store/auth/idempotent-calls.ts";
-import { createSeal } from "../opamp/effective-config/encryption.ts";
+import { createConfigCipher } from "../opamp/effective-config/encryption.ts";
 
 /**
  * `kept` (default): as above. `own`: the route handles repeats itself (an unanswered control is sent to the workflow
@@ -98,7 +98,7 @@ async function settle(
     return void (await releaseCall(pool, call));
   }
   const contentType = (reply.getHeader("content-type") as string | undefined) ?? null;
-  const sealed = body === "" ? null : createSeal(keys, PURPOSE, key).seal(Buffer.from(body));
+  const sealed = body === "" ? null : createConfigCipher(keys, PURPOSE, key).seal(Buffer.from(body));
   await answerCall(pool, call, { status, contentType, sealed });
 }
 
@@ -107,7 +107,7 @@ function repeat(reply: FastifyReply, { keys }: Deps, key: string, it: StoredAnsw
   reply.code(it.status).header("idempotent-replayed", "true").header("cache-control", "no-store");
   if (it.contentType !== null) reply.type(it.contentType);
   if (it.sealed === null) return reply.send();
-  const body = createSeal(keys, PURPOSE, key).open(it.sealed);
+  const body = createConfigCipher(keys, PURPOSE, key).open(it.sealed);
   // sealed before a rotation whose old key is gone: what was done must not be done again
   if (body === undefined) throw failure("idempotency_key_reused", undefined);
   return reply.serializer((text: unknown) => String(text)).send(body.toString("utf8"));

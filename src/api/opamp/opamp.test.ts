@@ -6,8 +6,8 @@ import type { OpenOffer } from "../../store/offer/offers-delivery.ts";
 import { admit, freshQuota } from "./admission/accept-quota.ts";
 import { applyReport, blankRecord } from "./ingest/apply-report.ts";
 import { packageMessage, sendableOf } from "./outbound/offer-message.ts";
-import { plainReply } from "./ingest/fast-path.ts";
-import { createSeal } from "./effective-config/encryption.ts";
+import { fastPathReply } from "./ingest/fast-path.ts";
+import { createConfigCipher } from "./effective-config/encryption.ts";
 import { seededChance } from "../../../test/support/seeded-chance.ts";
 
 const UID = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";
@@ -71,24 +71,24 @@ describe("sealing", () => {
   const [a, b] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
   const plain = Buffer.from("receivers: {password: planted-secret}");
   it("hides the bytes and opens them with either key of a rotation", () => {
-    const sealed = createSeal([a]).seal(plain);
+    const sealed = createConfigCipher([a]).seal(plain);
     expect(sealed.includes("planted-secret")).toBe(false);
-    expect(createSeal([b, a]).open(sealed)?.equals(plain)).toBe(true);
+    expect(createConfigCipher([b, a]).open(sealed)?.equals(plain)).toBe(true);
   });
   it("the same bytes are never sealed the same", () => {
     expect(
-      createSeal([a])
+      createConfigCipher([a])
         .seal(plain)
-        .equals(createSeal([a]).seal(plain)),
+        .equals(createConfigCipher([a]).seal(plain)),
     ).toBe(false);
   });
   it("does not open what another key sealed or somebody changed", () => {
-    const sealed = createSeal([a]).seal(plain);
+    const sealed = createConfigCipher([a]).seal(plain);
     const changed = Buffer.from(sealed);
     changed[changed.length - 1] = (changed[changed.length - 1] ?? 0) ^ 1;
     for (const bad of [changed, sealed.subarray(0, 20), Buffer.of(9, ...sealed.subarray(1)), Buffer.alloc(0)])
-      expect(createSeal([a]).open(bad)).toBeUndefined();
-    expect(createSeal([b]).open(sealed)).toBeUndefined();
+      expect(createConfigCipher([a]).open(bad)).toBeUndefined();
+    expect(createConfigCipher([b]).open(sealed)).toBeUndefined();
   });
 });
 
@@ -266,5 +266,5 @@ describe("reports", () => {
 });
 
 it("the shortest answer is an answer", () => {
-  expect(decodeServerToAgent(plainReply(UID))).toEqual({ instanceUid: UID, flags: 0n, capabilities: 0n });
+  expect(decodeServerToAgent(fastPathReply(UID))).toEqual({ instanceUid: UID, flags: 0n, capabilities: 0n });
 });

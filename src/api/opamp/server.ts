@@ -11,10 +11,10 @@ import { createAdmission } from "./admission/admission.ts";
 import type { Connection } from "./transport/connection.ts";
 import { createCredentials, type Credentials } from "./admission/credentials.ts";
 import { createDelivery } from "./outbound/deliver-offers.ts";
-import { createFold } from "./ingest/write-buffer.ts";
+import { createWriteBuffer } from "./ingest/write-buffer.ts";
 import { createFollowUps } from "./outbound/follow-ups.ts";
-import { createForgetAway } from "./ingest/forget-offline.ts";
-import { closeAll, spreadGoodbyes } from "./transport/graceful-close.ts";
+import { createForgetOffline } from "./ingest/forget-offline.ts";
+import { closeAll, spreadDisconnects } from "./transport/graceful-close.ts";
 import { createIdentityAudit } from "./admission/identity-audit.ts";
 import { createLiveness, type Liveness } from "./ingest/liveness.ts";
 import { createPeers } from "./ingest/peers.ts";
@@ -23,11 +23,11 @@ import { createReceive } from "./ingest/receive.ts";
 import { createRefusalLog, whoOf, type Refused } from "./admission/refusal-log.ts";
 import { createRegistry } from "./ingest/registry.ts";
 import { createReports, throttledErrors } from "./admission/reports.ts";
-import { createSeal } from "./effective-config/encryption.ts";
+import { createConfigCipher } from "./effective-config/encryption.ts";
 import { createDoor } from "./transport/upgrade.ts";
 import { createHttp, createWebSocketEvents } from "./transport/transports.ts";
 import { WebSocketConnection } from "./transport/websocket-connection.ts";
-import { createWhoSpeaks } from "./admission/connection-identity.ts";
+import { createConnectionIdentity } from "./admission/connection-identity.ts";
 
 /** The part of the server's settings that is used here. */
 export type OpampSettings = {
@@ -105,7 +105,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
       talk.follow.sweep();
       return delivery.sweep();
     },
-    forgetAway: createForgetAway({ pool, now, afterMs: settings.agents.forgetAfterMs }),
+    forgetAway: createForgetOffline({ pool, now, afterMs: settings.agents.forgetAfterMs }),
   });
   const acceptPerSecond = settings.agents.acceptRate;
   const addressOf = createClientAddress(settings.server.trustedProxies ?? []);
@@ -128,7 +128,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
     stats: () => ({ connections: connections.size, ...count, messages: talk.handled }),
     async close() {
       admission.shut();
-      await spreadGoodbyes(connections, acceptPerSecond);
+      await spreadDisconnects(connections, acceptPerSecond);
       await Promise.all([liveness.stop(), delivery.stop(), talk.stop()]);
       await closeAll(connections);
       await fold.stop();
@@ -147,12 +147,20 @@ function createConversation(
   const replica = listener.id;
   const reports = createReports({ pool, log, now, onError });
   const registry = createRegistry(pool, replica);
-  const seal = createSeal(keys);
+  const seal = createConfigCipher(keys);
   const heartbeatIntervalMs = settings.agents.heartbeatIntervalMs ?? DEFAULT_HEARTBEAT_MS;
   const capabilities = serverCapabilities(heartbeatIntervalMs);
   const follow = createFollowUps({ pool, listener, registry, seal, heartbeatIntervalMs, now, onError });
   const written = { onLinks: reports.links, onWritten: follow.written };
-  const fold = createFold({ pool, registry, replica, now, onError, ...written, beforeWrite: () => identity.told() });
+  const fold = createWriteBuffer({
+    pool,
+    registry,
+    replica,
+    now,
+    onError,
+    ...written,
+    beforeWrite: () => identity.told(),
+  });
   const { downloadTokenTtlMs, agentBaseUrls } = settings.artifacts;
   const publicUrl = settings.server.publicUrl;
   const sending = { downloadTokenTtlMs, agentBaseUrls, publicUrl };
@@ -181,7 +189,10 @@ function createConversation(
   return { registry, fold, delivery, receive, follow, handled, stop };
 }
 
-type IdentityParts = Pick<Parameters<typeof createWhoSpeaks>[0], "registry" | "fold" | "capabilities" | "onRenamed"> & {
+type IdentityParts = Pick<
+  Parameters<typeof createConnectionIdentity>[0],
+  "registry" | "fold" | "capabilities" | "onRenamed"
+> & {
   replica: string;
   credentials: Credentials;
   cutEnded: () => void;
@@ -192,7 +203,7 @@ type IdentityParts = Pick<Parameters<typeof createWhoSpeaks>[0], "registry" | "f
 function createIdentity({ pool, listener, now }: Pick<OpampDeps, "pool" | "listener" | "now">, parts: IdentityParts) {
   const { registry, fold, replica, capabilities, onRenamed, credentials, cutEnded, onError } = parts;
   const audited = createIdentityAudit({ pool, now, onError });
-  const who = createWhoSpeaks({
+  const who = createConnectionIdentity({
     registry,
     fold,
     capabilities,

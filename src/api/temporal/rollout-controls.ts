@@ -13,7 +13,7 @@ import {
 } from "@temporalio/client";
 import { ApplicationFailure } from "@temporalio/common";
 import { failure, isFailure, type Failure } from "../../domain/errors.ts";
-import { judgeControl, needsReason, type SignIn } from "../../domain/rollout/check-control.ts";
+import { checkControl, needsReason, type SignIn } from "../../domain/rollout/check-control.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { audit } from "../../store/auth/audit.ts";
 import { applyControl, recallControl, type Applied, type ControlCall } from "../../store/rollout/controls.ts";
@@ -81,7 +81,7 @@ async function refuseEarly({ pool, now }: ControlDeps, call: ControlCall): Promi
   const row = await readRollout(pool, fleet, n);
   if (row === undefined)
     throw await refused(pool, call, failure("not_found", { what: `rollout ${fleet}/${n}` }), now());
-  const verdict = judgeControl(await readControlView(pool, row), call);
+  const verdict = checkControl(await readControlView(pool, row), call);
   if (verdict.do === "refuse") {
     const error =
       verdict.code === "reason_required"

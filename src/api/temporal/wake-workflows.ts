@@ -11,8 +11,8 @@ const createPoke =
     client.withDeadline(Date.now() + WITHIN_MS, () => client.workflow.getHandle(workflowId).signal(poke, { cause }));
 
 /** Rejects when Temporal does not answer within two seconds or the sync does not run; the delivery's row stays. */
-export const createGitSyncPoke = createPoke(WORKFLOW_IDS.gitSync);
+export const createGitSyncWaker = createPoke(WORKFLOW_IDS.gitSync);
 /** Rejects likewise; the planner looks at its rows at least once a minute. */
-export const createPlannerPoke = createPoke(WORKFLOW_IDS.reconcile);
+export const createPlannerWaker = createPoke(WORKFLOW_IDS.reconcile);
 /** Rejects likewise; the watchdog of replication starts an execution some minutes later. */
-export const createReplicationPoke = createPoke(WORKFLOW_IDS.artifactReplication);
+export const createReplicationWaker = createPoke(WORKFLOW_IDS.artifactReplication);

@@ -2,7 +2,7 @@
 import { SEE_HOST_LOG } from "../../domain/agents/agent-error.ts";
 import { readRestarts, type CollectorRestarts } from "../../domain/agents/collector-restarts.ts";
 import { configState, type ConfigState } from "../../domain/agents/config-state.ts";
-import { judgeHealth, type HealthVerdict } from "../../domain/agents/evaluate-health.ts";
+import { evaluateHealth, type HealthVerdict } from "../../domain/agents/evaluate-health.ts";
 import { namesText } from "../../domain/explain/explain-host.ts";
 import { instantText, isoText } from "../../domain/explain/explain-time.ts";
 import { decodeHealth } from "../../protocol/codec.ts";
@@ -31,7 +31,7 @@ export const stateOf = (agent: AgentView, now: Date): ConfigState =>
 
 /** Its health as the rollout engine evaluates it. */
 export function healthOf(agent: AgentView): HealthVerdict {
-  const verdict = judgeHealth({
+  const verdict = evaluateHealth({
     healthy: agent.healthy,
     pipelines: agent.kind === "collector" ? agent.pipelines : null,
     expected: agent.expectedPipelines,

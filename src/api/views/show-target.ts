@@ -5,7 +5,7 @@ import type { attempt, target, targetDetail } from "../../domain/rest/rollout.ts
 import type { Explained, ExplainRollout } from "../../domain/explain/explain-situation.ts";
 import { explainTarget } from "../../domain/explain/explain-target.ts";
 import type { Db } from "../../store/database.ts";
-import { judgeControl } from "../../domain/rollout/check-control.ts";
+import { checkControl } from "../../domain/rollout/check-control.ts";
 import type { AttemptView, RolloutDetail, TargetView } from "../../store/rollout/rollouts.ts";
 import type { TargetOffer } from "../../store/views/target-offers.ts";
 import { readRolloutFreeze } from "../../store/rollout/window-gate.ts";
@@ -23,7 +23,7 @@ export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
   wave: it.wave,
   waves: it.waves,
   healthWaitMs: it.policy.healthWaitMs,
-  canRollBack: judgeControl(it.control, { control: "rollback", principal: "", via: "api" }).do === "apply",
+  canRollBack: checkControl(it.control, { control: "rollback", principal: "", via: "api" }).do === "apply",
   artifacts: it.artifacts,
 });
 

@@ -6,7 +6,7 @@ import type { Command } from "commander";
 import type { Context } from "../command.ts";
 import { compareRevisions, type Comparison, type FleetChange } from "./compare-revisions.ts";
 import { UsageError } from "../usage-error.ts";
-import { judging, judgeValid, type Running } from "./validation.ts";
+import { judging, requireValid, type Running } from "./validation.ts";
 import { paintPatch } from "../output/patch.ts";
 import { addRemoteOptions, openSource, type ReadRevision, type RemoteOptions } from "./revision.ts";
 import { visible, type Paint } from "../output/terminal.ts";
@@ -52,7 +52,7 @@ async function runDiff(
     if (right === "" && source.onDisk === undefined) throw new UsageError("--git requires two revisions: REV..REV");
     const before = await source.at(left);
     const after = right === "" && source.onDisk !== undefined ? await source.onDisk() : await source.at(right);
-    const [was, is] = [await judgeValid(before, context, running), await judgeValid(after, context, running)];
+    const [was, is] = [await requireValid(before, context, running), await requireValid(after, context, running)];
     if (was === undefined || is === undefined) return 1;
     const comparison = compareRevisions(was, is, { before: nameOf(before), after: nameOf(after) });
     context.show(comparison, () => describe(comparison, before, after, context.paint));

@@ -14,7 +14,7 @@ import { plural } from "../../domain/plural.ts";
 import type { Context } from "../command.ts";
 import { renderFleet, type Configuration, type Rendering } from "./configurations.ts";
 import { UsageError } from "../usage-error.ts";
-import { judging, judgeValid, type Running } from "./validation.ts";
+import { judging, requireValid, type Running } from "./validation.ts";
 import { paintPatch, patchOf } from "../output/patch.ts";
 import {
   addRemoteOptions,
@@ -76,7 +76,7 @@ async function runRender(
 ): Promise<number> {
   if (options.diff !== undefined) return runDiff(folder, { ...options, diff: options.diff }, context, running);
   const revision = await readRevision(folder, options, running.signal);
-  const verdict = await judgeValid(revision, context, running);
+  const verdict = await requireValid(revision, context, running);
   if (verdict === undefined) return 1;
   const fleet = fleetOf(verdict, options.fleet, revision);
   const samples = options.agent === undefined ? verdict.samples : await readAgents(options.agent);
@@ -101,7 +101,7 @@ async function runDiff(
     }
     const newer = await (source.onDisk?.() ?? source.at(options.ref ?? "HEAD"));
     const older = await source.at(options.diff);
-    const [is, was] = [await judgeValid(newer, context, running), await judgeValid(older, context, running)];
+    const [is, was] = [await requireValid(newer, context, running), await requireValid(older, context, running)];
     if (is === undefined || was === undefined) return 1;
     const fleet = fleetOf(is, options.fleet, newer);
     const samples = options.agent === undefined ? is.samples : await readAgents(options.agent);

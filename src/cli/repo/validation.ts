@@ -60,7 +60,7 @@ export const reportOf = (revision: ReadRevision, { issues, objects }: Verdict, s
 });
 
 /** The verdict on a revision that has to be valid; else undefined, with its errors on standard error. */
-export async function judgeValid(
+export async function requireValid(
   revision: ReadRevision,
   context: Context,
   running: Running,

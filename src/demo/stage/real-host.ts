@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseDocument } from "yaml";
 import {
-  enrolmentSnippet,
+  enrollmentSnippet,
   TOKEN_VARIABLE,
   withToken,
   type SnippetTransport,
@@ -150,7 +150,7 @@ async function installByHand(installDir: string, { version, writeCollector }: Ho
  */
 async function writeSnippet(options: Complete, paths: Paths, token: string): Promise<string> {
   const { serverUrl: publicUrl, software, folder } = options;
-  const snippet = enrolmentSnippet({ publicUrl, transport: software.transport ?? "websocket" });
+  const snippet = enrollmentSnippet({ publicUrl, transport: software.transport ?? "websocket" });
   const { files } = withToken(snippet, token);
   const changes = placesOf(options, paths);
   for (const { name, content, mode } of files) {

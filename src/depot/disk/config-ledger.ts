@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { z } from "zod";
 import type { Peers } from "../../domain/depot/config.ts";
-import { newestHolds, type Holds } from "../../domain/depot/pins.ts";
+import { newestPins, type Pins } from "../../domain/depot/pins.ts";
 import type { Disk } from "./disk.ts";
 import { replaceFile } from "./replace-file.ts";
 import { setDigest } from "../wire.ts";
@@ -52,7 +52,7 @@ type Read<T> = { is: "read"; value: T } | { is: "none" } | { is: "unreadable"; w
 type OnDisk = { path: string; config: Read<LedgerEntry>; epoch: Read<string>; holds: Read<z.infer<typeof holds>> };
 export type Loaded = {
   state: LedgerState;
-  holds: Holds;
+  holds: Pins;
   /** Disks that do not have the configuration that counts. */
   behind: Disk[];
   doubts: string[];
@@ -78,7 +78,7 @@ export async function loadLedger(disks: readonly Disk[]): Promise<Loaded> {
   return {
     behind: disks.filter((_, i) => !isSame(found[i]?.config, newest)),
     state: together(disks.length, entries, epochs, join(found[0]?.path ?? "", CONFIG), doubts),
-    holds: newestHolds([...entries, ...held]),
+    holds: newestPins([...entries, ...held]),
     doubts: [...doubts, ...lostHolds],
   };
 }
@@ -145,11 +145,11 @@ export async function saveLedger(disks: readonly Disk[], next: LedgerEntry): Pro
 }
 
 /** Before the configuration that they belong to: killed between the two, a disk holds too much, never too little. */
-const saveHolds = (disk: Disk, { epoch, generation, held }: Holds & { epoch: string }): Promise<void> =>
+const saveHolds = (disk: Disk, { epoch, generation, held }: Pins & { epoch: string }): Promise<void> =>
   replaceFile(disk, HOLDS, { v: 1, epoch, generation, held });
 
 /** Remembers the installation on disks that hold files of an unknown one (`adopt`). */
-export async function saveEpoch(disks: readonly Disk[], epoch: string, held: Holds): Promise<void> {
+export async function saveEpoch(disks: readonly Disk[], epoch: string, held: Pins): Promise<void> {
   for (const disk of disks) {
     await replaceFile(disk, INSTALLATION, { v: 1, epoch });
     await saveHolds(disk, { ...held, epoch });

@@ -9,7 +9,7 @@ import { isDigest } from "../../domain/depot/config.ts";
 import { failure } from "../../domain/errors.ts";
 import { DiskError, type Disk } from "./disk.ts";
 import type { createHashLocks } from "./locks.ts";
-import { digestOnDisk, piecesOf } from "./read-chunks.ts";
+import { digestOnDisk, readChunks } from "./read-chunks.ts";
 import { beginUpload, type BeingWritten, type Prepared, type Upload } from "../transfer/upload.ts";
 
 export type OpenedArtifact = {
@@ -233,7 +233,7 @@ const readerOf = (disk: Disk, sha256: string, size: number | undefined, quaranti
     const hash = createHash("sha256");
     let kept: Uint8Array | undefined;
     let left = size === undefined ? undefined : Math.min(end, size) - start;
-    for await (const piece of piecesOf(disk, join(disk.artifacts, sha256), start, end)) {
+    for await (const piece of readChunks(disk, join(disk.artifacts, sha256), start, end)) {
       if (whole) hash.update(piece);
       if (left !== undefined) left -= piece.length;
       if (kept !== undefined) yield kept;

@@ -5,7 +5,7 @@ import type { Disk } from "./disk.ts";
 const PIECE = 1 << 18;
 
 /** Bytes from `start` to `end` (exclusive), or to the end of the file. */
-export async function* piecesOf(disk: Disk, path: string, start = 0, end = Infinity): AsyncGenerator<Uint8Array> {
+export async function* readChunks(disk: Disk, path: string, start = 0, end = Infinity): AsyncGenerator<Uint8Array> {
   const file = await disk.run("open", (fs) => fs.open(path));
   try {
     for (let position = start; position < end;) {
@@ -28,7 +28,7 @@ export async function digestOnDisk(
   pace: (bytes: number) => Promise<void> = async () => undefined,
 ): Promise<string> {
   const hash = createHash("sha256");
-  for await (const piece of piecesOf(disk, path)) {
+  for await (const piece of readChunks(disk, path)) {
     hash.update(piece);
     await pace(piece.length);
   }

@@ -14,7 +14,7 @@ export type Caught = {
   cut(): unknown;
 };
 
-export function catchBody(body: Readable): Caught {
+export function bufferBody(body: Readable): Caught {
   const bytes = new PassThrough({ highWaterMark: AHEAD_BYTES });
   let cut: unknown;
   const stop = (error: unknown): void => {

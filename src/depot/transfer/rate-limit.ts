@@ -3,10 +3,10 @@ import { setTimeout } from "node:timers/promises";
 import { charge, newBucket, sliceOf, take } from "../../domain/depot/token-bucket.ts";
 
 /** Resolves when so many bytes more may go; rejects when `signal` ends the wait. */
-export type Pace = (bytes: number, signal: AbortSignal) => Promise<void>;
+export type RateLimit = (bytes: number, signal: AbortSignal) => Promise<void>;
 export type Sleep = (ms: number, signal: AbortSignal) => Promise<void>;
 export type Bandwidth = {
-  take: Pace;
+  take: RateLimit;
   /** Bytes that went without waiting: who waits gets what they leave. */
   charge(bytes: number): void;
   /** In larger pieces than this, a single second may see more than it should. */

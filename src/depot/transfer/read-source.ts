@@ -3,13 +3,13 @@ import type { Readable } from "node:stream";
 import { failure, type Failure } from "../../domain/errors.ts";
 import { flowed, NO_TRICKLE, type Floor } from "../../domain/depot/trickle.ts";
 import type { ReadAnswer } from "../client.ts";
-import type { Pace } from "./rate-limit.ts";
+import type { RateLimit } from "./rate-limit.ts";
 import type { Upload } from "./upload.ts";
 
 /** Reads from a source node, from an offset on. */
 export type ReadSource = (sha256: string, offset: number, signal: AbortSignal) => Promise<ReadAnswer>;
 export type Drain = {
-  pace: Pace;
+  pace: RateLimit;
   floor: Floor;
   monotonicMs: () => number;
   /** Ends it; its reason is what it fails with. */

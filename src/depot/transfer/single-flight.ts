@@ -15,14 +15,14 @@ export type Flight = {
   done: Promise<PutAnswer>;
 };
 /** What a transfer is given: its job, what to call once the source answered, and what ends it. */
-export type Flying = { job: Job; started: () => void; signal: AbortSignal };
+export type RunningFlight = { job: Job; started: () => void; signal: AbortSignal };
 export type Flights = {
   running(sha256: string): Flight | undefined;
   /**
    * Begins a transfer, now or when a slot is free. Refused with `depot_busy` when too many wait already,
    * `depot_stopping` after `stop`.
    */
-  begin(sha256: string, transfer: (flying: Flying) => Promise<PutAnswer>): Flight;
+  begin(sha256: string, transfer: (flying: RunningFlight) => Promise<PutAnswer>): Flight;
   /** Ends it with `depot_cancelled`; one that has ended stays as it is. Undefined when it is not known (any more). */
   cancel(id: string): Job | undefined;
   /** The job, after its end or `waitMs`; undefined when it is not known (any more). */

@@ -4,10 +4,10 @@
  */
 import type { Readable } from "node:stream";
 import { FLOOR, type Floor } from "../../domain/depot/trickle.ts";
-import { catchBody, type Caught } from "./buffer-body.ts";
+import { bufferBody, type Caught } from "./buffer-body.ts";
 import type { DiskStore } from "../disk/disk-store.ts";
 import { drainInto, drainSource, sourceOf, type Drain, type ReadSource } from "./read-source.ts";
-import { createFlights, type Flying } from "./single-flight.ts";
+import { createFlights, type RunningFlight } from "./single-flight.ts";
 import type { Flow, Meter } from "./meter.ts";
 import type { Bandwidth } from "./rate-limit.ts";
 import { createPartials, type Partials } from "../disk/partials.ts";
@@ -65,7 +65,7 @@ export function createTransfers(deps: Deps): Transfers {
     put: (landing, body, offset = 0) => {
       const running = flights.running(landing.sha256);
       if (running === undefined) {
-        const caught = catchBody(body); // at once: what comes while it waits counts too
+        const caught = bufferBody(body); // at once: what comes while it waits counts too
         return flights.begin(landing.sha256, (flying) => receive(all, landing, { caught, offset }, flying)).done;
       }
       body.resume(); // the bytes come in already; the answer is that transfer's
@@ -100,7 +100,7 @@ type Incoming = { caught: Caught; offset: number };
 
 type Parts = Deps & { partials: Partials };
 
-const drainOf = (deps: Deps, peer: Flow["peer"], { job, signal }: Flying): Drain => ({
+const drainOf = (deps: Deps, peer: Flow["peer"], { job, signal }: RunningFlight): Drain => ({
   pace: deps.intake.take,
   floor: deps.floor ?? FLOOR,
   monotonicMs: deps.monotonicMs,
@@ -111,7 +111,7 @@ const drainOf = (deps: Deps, peer: Flow["peer"], { job, signal }: Flying): Drain
   },
 });
 
-async function fetchFrom(deps: Parts, landing: Landing, read: ReadSource, flying: Flying): Promise<PutAnswer> {
+async function fetchFrom(deps: Parts, landing: Landing, read: ReadSource, flying: RunningFlight): Promise<PutAnswer> {
   const { store, partials } = deps;
   const there = await present(store, landing);
   if (there !== undefined) return there;
@@ -135,7 +135,7 @@ async function receive(
   deps: Parts,
   landing: Landing,
   { caught, offset }: Incoming,
-  flying: Flying,
+  flying: RunningFlight,
 ): Promise<PutAnswer> {
   const { store, partials } = deps;
   const there = await present(store, landing);

@@ -5,7 +5,7 @@ import { compareConfig } from "./config-compare.ts";
 import { availableNames, needsOf } from "./config-needs.ts";
 import { configState, UNANSWERED_MS, type ConfigFacts } from "./config-state.ts";
 import { QUIET, worthARow } from "./connection-history.ts";
-import { judgeHealth, pipelinesOf } from "./evaluate-health.ts";
+import { evaluateHealth, pipelinesOf } from "./evaluate-health.ts";
 import { MASK, redactConfig } from "./redact-config.ts";
 
 const SENT = `
@@ -170,7 +170,7 @@ describe("healthy", () => {
     ["nothing known of pipelines", { pipelines: null, expected: null }, true],
     ["a configuration of its own", { expected: null }, true],
   ])("%s", (_, change, ok) => {
-    expect(judgeHealth({ ...facts, ...change }).ok).toBe(ok);
+    expect(evaluateHealth({ ...facts, ...change }).ok).toBe(ok);
   });
   it("pipelines are read from the names of the health report", () => {
     expect(pipelinesOf(["extensions", "pipeline:traces", "pipeline:logs/2"])).toEqual(["logs/2", "traces"]);

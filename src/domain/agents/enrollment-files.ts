@@ -2,7 +2,7 @@
 import type { Document } from "yaml";
 import { editYaml, setDefault, settingIn } from "../update/supervisor-config.ts";
 import {
-  enrolmentSnippet,
+  enrollmentSnippet,
   TOKEN_VARIABLE,
   withToken,
   type SnippetFile,
@@ -27,7 +27,7 @@ export function enrollmentFiles(choices: EnrollmentChoices, existing: ExistingFi
   const { server, token, caFile } = choices;
   const polls = settingIn(existing.supervisor ?? "", ENDPOINT)?.startsWith("http") === true;
   const transport = choices.transport ?? (polls ? "http" : "websocket");
-  const { files } = withToken(enrolmentSnippet({ publicUrl: server, transport }), token);
+  const { files } = withToken(enrollmentSnippet({ publicUrl: server, transport }), token);
   return files.map((file) => {
     const current = existing[file.name] ?? file.content;
     const copy = (document: Document, path: string[]): void => document.setIn(path, settingIn(file.content, path));

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { parseUpdaterConfig } from "../../updater/config.ts";
-import { enrolmentSnippet, snippetScript, withToken, type SnippetFile } from "./enrollment-snippet.ts";
+import { enrollmentSnippet, snippetScript, withToken, type SnippetFile } from "./enrollment-snippet.ts";
 
 const of = (transport: "websocket" | "http" = "websocket", publicUrl = "https://fleet.example.com") =>
-  enrolmentSnippet({ publicUrl, transport });
+  enrollmentSnippet({ publicUrl, transport });
 const content = (name: SnippetFile["name"], from = of()): string =>
   from.files.find((file) => file.name === name)?.content ?? "";
 

@@ -11,7 +11,7 @@ export type SnippetFile = {
   mode: string;
   content: string;
 };
-export type EnrolmentSnippet = { files: SnippetFile[]; next: string[] };
+export type EnrollmentSnippet = { files: SnippetFile[]; next: string[] };
 export type SnippetTransport = "websocket" | "http";
 
 /** Stands where the token belongs: the server shows a token once, in the answer to its creation, and keeps none. */
@@ -34,7 +34,7 @@ const SUPERVISOR_HEALTH = "127.0.0.1:13135";
 const COLLECTOR_HEALTH = "127.0.0.1:13133";
 
 /** Every file with its path and mode, and what to do then. `publicUrl` has no path (the configuration check says so). */
-export function enrolmentSnippet(of: { publicUrl: string; transport: SnippetTransport }): EnrolmentSnippet {
+export function enrollmentSnippet(of: { publicUrl: string; transport: SnippetTransport }): EnrollmentSnippet {
   const base = of.publicUrl.replace(/\/$/, "");
   const polled = `${base}${BRAND.opampPath}`;
   const socket = polled.replace(/^http/, "ws");
@@ -64,7 +64,7 @@ export function enrolmentSnippet(of: { publicUrl: string; transport: SnippetTran
 }
 
 /** The same with the token in its places. */
-export const withToken = (snippet: EnrolmentSnippet, token: string): EnrolmentSnippet => ({
+export const withToken = (snippet: EnrollmentSnippet, token: string): EnrollmentSnippet => ({
   ...snippet,
   files: snippet.files.map((file) => ({ ...file, content: file.content.replaceAll(TOKEN_PLACEHOLDER, () => token) })),
 });
@@ -73,7 +73,7 @@ export const withToken = (snippet: EnrolmentSnippet, token: string): EnrolmentSn
  * A shell script that writes the files, for root on a host; below `$PREFIX` if that is set. A file that holds the token is
  * never readable by others, also not while it is written.
  */
-export function snippetScript({ files, next }: EnrolmentSnippet): string {
+export function snippetScript({ files, next }: EnrollmentSnippet): string {
   const END = "END_OF_FILE";
   return [
     "#!/bin/sh",

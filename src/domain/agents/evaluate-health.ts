@@ -14,7 +14,7 @@ export type HealthFacts = {
 };
 export type HealthVerdict = { ok: true } | { ok: false; because: string };
 
-export function judgeHealth({ healthy, pipelines, expected, version, wantedVersion }: HealthFacts): HealthVerdict {
+export function evaluateHealth({ healthy, pipelines, expected, version, wantedVersion }: HealthFacts): HealthVerdict {
   if (!healthy) return no("the collector reports that it is unhealthy");
   if (wantedVersion !== null && version !== wantedVersion)
     return no(`the collector runs ${version || "an unknown version"}`);

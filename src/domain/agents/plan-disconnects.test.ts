@@ -1,15 +1,15 @@
 import { expect, test } from "vitest";
-import { planGoodbyes } from "./plan-disconnects.ts";
+import { planDisconnects } from "./plan-disconnects.ts";
 
 test("agents leave at the rate at which a replica admits them, each somewhere in its slot", () => {
-  expect(planGoodbyes(3, 10, () => 0)).toEqual([0, 100, 200]);
-  expect(planGoodbyes(3, 10, () => 0.75)).toEqual([75, 175, 275]);
-  expect(planGoodbyes(0, 10, () => 0)).toEqual([]);
+  expect(planDisconnects(3, 10, () => 0)).toEqual([0, 100, 200]);
+  expect(planDisconnects(3, 10, () => 0.75)).toEqual([75, 175, 275]);
+  expect(planDisconnects(0, 10, () => 0)).toEqual([]);
 });
 
 test("twenty thousand leave evenly within five seconds", () => {
   const seconds = Map.groupBy(
-    planGoodbyes(20_000, 200, () => 0.99),
+    planDisconnects(20_000, 200, () => 0.99),
     (ms) => Math.floor(ms / 1000),
   );
   expect(Array.from(seconds.values(), ({ length }) => length)).toEqual([4000, 4000, 4000, 4000, 4000]);

@@ -10,7 +10,7 @@ const LONGEST_MS = 5_000;
  * Milliseconds from now for each of `count` agents: no faster than another replica admits them, as far as five seconds
  * allow, each at a random moment of its own slot. `chance` is in [0, 1).
  */
-export function planGoodbyes(count: number, acceptPerSecond: number, chance: () => number): number[] {
+export function planDisconnects(count: number, acceptPerSecond: number, chance: () => number): number[] {
   const slotMs = Math.min(1000 / acceptPerSecond, LONGEST_MS / count);
   return Array.from({ length: count }, (_, i) => Math.floor((i + chance()) * slotMs));
 }

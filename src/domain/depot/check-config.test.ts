@@ -1,25 +1,25 @@
 import { expect, test } from "vitest";
-import { judgeConfig, type Held, type Judgement, type Next } from "./check-config.ts";
+import { checkDepotConfig, type StoredConfig, type ConfigVerdict, type ProposedConfig } from "./check-config.ts";
 
 const OURS = "018f0000-0000-7000-8000-000000000001";
 const THEIRS = "018f0000-0000-7000-8000-000000000002";
-const next = (generation: number, digest = "same", epoch = OURS): Next => ({ epoch, generation, digest });
-const known = (generation: number, keepUpTo?: number): Held => ({
+const next = (generation: number, digest = "same", epoch = OURS): ProposedConfig => ({ epoch, generation, digest });
+const known = (generation: number, keepUpTo?: number): StoredConfig => ({
   kind: "known",
   epoch: OURS,
   generation,
   digest: "same",
   keepUpTo,
 });
-const unreadable = (epoch?: string): Held => ({ kind: "unreadable", path: "/d", epoch });
-const outcome = (judgement: Judgement): string =>
+const unreadable = (epoch?: string): StoredConfig => ({ kind: "unreadable", path: "/d", epoch });
+const outcome = (judgement: ConfigVerdict): string =>
   judgement.do === "refuse"
     ? judgement.code
     : judgement.do === "accept" && judgement.keepUpTo !== undefined
       ? `accept, deletes nothing up to ${judgement.keepUpTo}`
       : judgement.do;
 
-test.each<[string, Held, Next, string]>([
+test.each<[string, StoredConfig, ProposedConfig, string]>([
   // generation × set, of the same installation
   ["an older generation, same set", known(3), next(2), "depot_generation"],
   ["an older generation, other set", known(3), next(2, "other"), "depot_generation"],
@@ -53,5 +53,5 @@ test.each<[string, Held, Next, string]>([
   ["the same again while deletions are held", known(5, 5), next(5), "keep"],
   ["the next higher generation after a hold", known(5, 5), next(6), "accept"],
 ])("%s [R12][R14][D4][D17]", (_, held, proposed, expected) => {
-  expect(outcome(judgeConfig(held, proposed))).toBe(expected);
+  expect(outcome(checkDepotConfig(held, proposed))).toBe(expected);
 });

@@ -10,7 +10,7 @@
  */
 import type { DetailOf } from "../errors.ts";
 
-export type Held =
+export type StoredConfig =
   /** Read; `digest` identifies its set. `keepUpTo` is set while a newer one may have been lost with a disk. */
   | { kind: "known"; epoch: string; generation: number; digest: string; keepUpTo?: number | undefined }
   /** No disk has one. `epoch` is what the node remembers of its installation. */
@@ -18,7 +18,7 @@ export type Held =
   /** There is one, but none that can be read (or two of different installations: then there is no epoch). */
   | { kind: "unreadable"; path: string; epoch?: string | undefined };
 
-export type Next = {
+export type ProposedConfig = {
   epoch: string;
   generation: number;
   digest: string;
@@ -26,7 +26,7 @@ export type Next = {
   heldDigest?: string | undefined;
 };
 
-export type Judgement =
+export type ConfigVerdict =
   | { do: "keep" }
   /** Nothing is deleted while the generation is not above `keepUpTo`. */
   | { do: "accept"; keepUpTo?: number }
@@ -34,7 +34,7 @@ export type Judgement =
   | { do: "refuse"; code: "depot_epoch"; detail: DetailOf<"depot_epoch"> }
   | { do: "refuse"; code: "depot_config_unreadable"; detail: DetailOf<"depot_config_unreadable"> };
 
-export function judgeConfig(held: Held, next: Next): Judgement {
+export function checkDepotConfig(held: StoredConfig, next: ProposedConfig): ConfigVerdict {
   if (held.epoch !== undefined && held.epoch !== next.epoch)
     return { do: "refuse", code: "depot_epoch", detail: { sent: next.epoch, current: held.epoch } };
   if (held.kind === "known") return judgeAgainstKnown(held, next);
@@ -44,7 +44,7 @@ export function judgeConfig(held: Held, next: Next): Judgement {
   return { do: "refuse", code: "depot_config_unreadable", detail: { path } };
 }
 
-function judgeAgainstKnown(held: Held & { kind: "known" }, next: Next): Judgement {
+function judgeAgainstKnown(held: StoredConfig & { kind: "known" }, next: ProposedConfig): ConfigVerdict {
   if (next.generation < held.generation) return stale(next.generation, held.generation);
   if (next.generation === held.generation)
     return next.digest === held.digest ? { do: "keep" } : stale(next.generation, held.generation);
@@ -52,7 +52,7 @@ function judgeAgainstKnown(held: Held & { kind: "known" }, next: Next): Judgemen
   return stillKept ? { do: "accept", keepUpTo: held.keepUpTo as number } : { do: "accept" };
 }
 
-const stale = (sent: number, current: number): Judgement => ({
+const stale = (sent: number, current: number): ConfigVerdict => ({
   do: "refuse",
   code: "depot_generation",
   detail: { sent, current },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { controlButtons } from "./control-view.ts";
 import { noCounts } from "./phases.ts";
-import { judgeControl, type ControlName, type ControlVia, type ControlView, type Verdict } from "./check-control.ts";
+import { checkControl, type ControlName, type ControlVia, type ControlView, type Verdict } from "./check-control.ts";
 
 const hold = { at: "", by: "ada", reason: "" };
 const view = (change: Partial<ControlView> = {}): ControlView => ({
@@ -20,7 +20,7 @@ const judge = (
   at: ControlView,
   control: ControlName,
   more: { wave?: string; reason?: string; principal?: string; via?: ControlVia } = {},
-): Verdict["do"] => judgeControl(at, { control, principal: "ada", via: "api", ...more }).do;
+): Verdict["do"] => checkControl(at, { control, principal: "ada", via: "api", ...more }).do;
 
 type Row = Record<ControlName, Verdict["do"]>;
 /** Every control in every kind of state. A new control does not compile until its column is here. */

@@ -38,7 +38,7 @@ export type ControlView = {
   isCurrent?: boolean;
   isRevert?: boolean;
 };
-export type ControlAsk = {
+export type RequestedControl = {
   control: ControlName;
   wave?: string | undefined;
   reason?: string | undefined;
@@ -56,12 +56,12 @@ const nothing = (message: string): Verdict => ({ do: "nothing", message });
 const APPLY: Verdict = { do: "apply" };
 
 /** Checks one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
-export function judgeControl(view: ControlView, ask: ControlAsk): Verdict {
+export function checkControl(view: ControlView, ask: RequestedControl): Verdict {
   if (isFinalState(view.state)) return judgeFinal(view, ask);
   return JUDGES[ask.control](view, ask);
 }
 
-function judgeFinal(view: ControlView, { control }: ControlAsk): Verdict {
+function judgeFinal(view: ControlView, { control }: RequestedControl): Verdict {
   if (view.state === "superseded") return conflict("a newer change superseded this rollout");
   if (control !== "retry" && control !== "rollback") return conflict(`the rollout has ended (${view.state})`);
   if (!view.newest) return conflict("this fleet has a newer rollout");
@@ -92,7 +92,7 @@ const ENDING: Record<Ending, string> = {
   rollback: "the rollout is rolling back",
   supersede: "a newer change is superseding this rollout",
 };
-type Judge = (view: ControlView, ask: ControlAsk) => Verdict;
+type Judge = (view: ControlView, ask: RequestedControl) => Verdict;
 const JUDGES: Record<ControlName, Judge> = {
   pause: ({ holds }) => (holds.operator === undefined ? APPLY : nothing("the rollout is already paused")),
   resume: ({ holds }, { reason = "" }) => {
@@ -123,7 +123,7 @@ const JUDGES: Record<ControlName, Judge> = {
 
 function judgeApproval(
   { waiting, passed, ending, chosenBy = null }: ControlView,
-  { wave, principal, via, signIn }: ControlAsk,
+  { wave, principal, via, signIn }: RequestedControl,
 ): Verdict {
   if (ending !== null) return conflict(ENDING[ending]);
   if (wave !== undefined && wave !== waiting?.name) {

@@ -4,7 +4,7 @@ import type { Holds } from "./holds.ts";
 import {
   CONTROL_EFFECTS,
   isApproved,
-  judgeControl,
+  checkControl,
   needsReason,
   type ApprovalEntry,
   type ControlName,
@@ -65,7 +65,7 @@ export const controlButtons = (
   signIn?: SignIn,
 ): ControlButton[] =>
   (Object.keys(CONTROL_EFFECTS) as ControlName[]).map((name) => {
-    const verdict = judgeControl(view, { control: name, principal, reason: "shown", via: "api", signIn });
+    const verdict = checkControl(view, { control: name, principal, reason: "shown", via: "api", signIn });
     const because = verdict.do === "refuse" ? verdict.because : verdict.do === "nothing" ? verdict.message : null;
     return {
       name,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { judgeSignIn } from "./evaluate-sign-in.ts";
+import { evaluateSignIn } from "./evaluate-sign-in.ts";
 
 const rules = {
   nameClaim: "email",
@@ -16,28 +16,28 @@ describe("the role of who signs in", () => {
     ["db", "operator"],
     [["other", 7, null, "staff"], "viewer"],
   ])("with groups %j is %s", (groups, role) => {
-    expect(judgeSignIn({ ...claims, groups }, rules)).toEqual({ do: "sign_in", name: "ana@example.com", role });
+    expect(evaluateSignIn({ ...claims, groups }, rules)).toEqual({ do: "sign_in", name: "ana@example.com", role });
   });
   it.each([[[]], [["Staff"]], ["staff,sre"], [{ staff: true }], [undefined], [["*"]]])(
     "with groups %j is none",
     (groups) => {
-      expect(judgeSignIn({ ...claims, groups }, rules)).toMatchObject({ do: "refuse", code: "sign_in_no_role" });
+      expect(evaluateSignIn({ ...claims, groups }, rules)).toMatchObject({ do: "refuse", code: "sign_in_no_role" });
     },
   );
   it("is what everybody has where a role names *", () => {
     const open = { ...rules, roles: { ...rules.roles, viewer: ["*"] } };
-    expect(judgeSignIn({ email: "bo@example.com" }, open)).toMatchObject({ do: "sign_in", role: "viewer" });
+    expect(evaluateSignIn({ email: "bo@example.com" }, open)).toMatchObject({ do: "sign_in", role: "viewer" });
   });
   it.each([
     ["realm_access.roles", { realm_access: { roles: ["sre"] } }],
     ["https://example.com/roles", { "https://example.com/roles": ["sre"] }],
   ])("is read from %s", (roleClaim, said) => {
-    expect(judgeSignIn({ email: "ana@example.com", ...said }, { ...rules, roleClaim })).toMatchObject({
+    expect(evaluateSignIn({ email: "ana@example.com", ...said }, { ...rules, roleClaim })).toMatchObject({
       role: "operator",
     });
   });
   it.each(["__proto__.x", "constructor.name", "email.length", "groups.0.x"])("is not found along %s", (roleClaim) => {
-    expect(judgeSignIn(claims, { ...rules, roleClaim })).toMatchObject({ code: "sign_in_no_role" });
+    expect(evaluateSignIn(claims, { ...rules, roleClaim })).toMatchObject({ code: "sign_in_no_role" });
   });
 });
 
@@ -53,10 +53,10 @@ describe("a name is refused", () => {
     ["too long", { email: "a".repeat(201) }],
     ["not verified", { email: "ana@example.com", email_verified: false }],
   ])("when it is %s", (_what, said) => {
-    expect(judgeSignIn({ groups: ["staff"], ...said }, rules)).toMatchObject({ code: "sign_in_name_refused" });
+    expect(evaluateSignIn({ groups: ["staff"], ...said }, rules)).toMatchObject({ code: "sign_in_name_refused" });
   });
   it("of another claim whatever is said of the address", () => {
     const said = { preferred_username: "ana", email_verified: false, groups: "staff" };
-    expect(judgeSignIn(said, { ...rules, nameClaim: "preferred_username" })).toMatchObject({ name: "ana" });
+    expect(evaluateSignIn(said, { ...rules, nameClaim: "preferred_username" })).toMatchObject({ name: "ana" });
   });
 });

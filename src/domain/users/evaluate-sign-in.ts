@@ -25,7 +25,7 @@ const MAX_NAME_CHARS = 200;
  * The highest role of which any value of the claim is named, or why there is none. A name that is missing, reserved, not
  * printable, or an address that the provider has not verified is refused: it would stand in approvals and in the audit log.
  */
-export function judgeSignIn(claims: Claims, rules: SignInRules): SignInVerdict {
+export function evaluateSignIn(claims: Claims, rules: SignInRules): SignInVerdict {
   const said = claimOf(claims, rules.nameClaim);
   const name = typeof said === "string" ? said.trim() : "";
   const because = refusedName(name, claims, rules);

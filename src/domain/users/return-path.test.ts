@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isOwnPath } from "./return-path.ts";
+import { isLocalPath } from "./return-path.ts";
 
 describe("a path of this server", () => {
   it.each(["/", "/rollouts/edge/9?tab=log#x", "/agents?q=a%20b", "/apis", "/login-help", "/@user", "/a//b"])(
     "is %s",
     (path) => {
-      expect(isOwnPath(path)).toBe(true);
+      expect(isLocalPath(path)).toBe(true);
     },
   );
   it.each([
@@ -24,14 +24,14 @@ describe("a path of this server", () => {
     "/x/../api/v1",
     `/${"a".repeat(2_000)}`,
   ])("is not %j", (path) => {
-    expect(isOwnPath(path)).toBe(false);
+    expect(isLocalPath(path)).toBe(false);
   });
   it("leads to no other host, whatever is written [P3]", () => {
     const piece = fc.constantFrom("/", "\\", ".", "..", "evil.example", ":", "@", "%2f", "?", "#", "\t", "a");
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), (pieces) => {
         const path = pieces.join("");
-        if (isOwnPath(path)) expect(new URL(path, "https://fleet.example.com").host).toBe("fleet.example.com");
+        if (isLocalPath(path)) expect(new URL(path, "https://fleet.example.com").host).toBe("fleet.example.com");
       }),
     );
   });

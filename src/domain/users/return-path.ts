@@ -8,7 +8,7 @@ const HERE = "http://here.invalid";
  * Whether `path` is one of this server's pages, as every browser reads it: it begins with one slash, and no scheme, host,
  * backslash or control character leads out of it. The API and the sign-in itself are no pages.
  */
-export function isOwnPath(path: string): boolean {
+export function isLocalPath(path: string): boolean {
   // oxlint-disable-next-line no-control-regex -- browsers drop these before they read an address
   if (!path.startsWith("/") || path.length > MAX_CHARS || /[\\\u0000-\u0020\u007f-\uffff]/.test(path)) return false;
   const url = URL.parse(path, HERE);

@@ -5,7 +5,7 @@
 import type { Db } from "../database.ts";
 import { usersOfAll, type UserKind } from "./release-users.ts";
 
-export type Holds = { held: string[]; released: string[] };
+export type Pins = { held: string[]; released: string[] };
 
 /** A name in Git alone holds nothing: whoever changes Git changes it. */
 const HOLDING: readonly UserKind[] = ["pin", "installed", "before", "offer", "rollout"];
@@ -14,12 +14,12 @@ const HOLDING: readonly UserKind[] = ["pin", "installed", "before", "offer", "ro
  * `held`: desired digests of releases in use. `released`: digests that were once verified and are no longer desired.
  * They were dropped deliberately, through the one path that checks for users.
  */
-export async function readHolds(db: Db): Promise<Holds> {
+export async function readDepotPins(db: Db): Promise<Pins> {
   const users = await usersOfAll(db);
   const inUse = Array.from(users).flatMap(([key, needs]) =>
     needs.some(({ kind }) => HOLDING.includes(kind)) ? [key] : [],
   );
-  const { rows } = await db.query<Holds>(
+  const { rows } = await db.query<Pins>(
     `select coalesce((select array_agg(distinct encode(sha256, 'hex')) from artifacts
          where wanted and distribution || ' ' || version = any($1)), '{}') as held,
        coalesce((select array_agg(distinct encode(a.sha256, 'hex')) from artifacts a
@@ -31,8 +31,8 @@ export async function readHolds(db: Db): Promise<Holds> {
   return { held: held.toSorted(), released: released.toSorted() };
 }
 
-export async function saveHolds(db: Db, execution: string): Promise<void> {
-  const { held, released } = await readHolds(db);
+export async function saveDepotPins(db: Db, execution: string): Promise<void> {
+  const { held, released } = await readDepotPins(db);
   await db.query("update replication_executions set held = $2, released = $3 where id = $1 and held is null", [
     execution,
     held,
@@ -41,7 +41,7 @@ export async function saveHolds(db: Db, execution: string): Promise<void> {
 }
 
 /** As the execution decided them; empty: says nothing about holds (one that was begun by an earlier version). */
-export async function holdsOf(db: Db, execution: string): Promise<Partial<Holds>> {
+export async function depotPinsOf(db: Db, execution: string): Promise<Partial<Pins>> {
   const { rows } = await db.query<{ held: string[] | null; released: string[] | null }>(
     "select held, released from replication_executions where id = $1",
     [execution],

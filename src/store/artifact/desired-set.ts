@@ -10,7 +10,11 @@ import type { ReleaseName } from "./releases.ts";
  * another wanted release shares. Rows and proofs stay; a fetch or an upload of the same bytes brings it back. Call it
  * inside a transaction. How many archives it had.
  */
-export async function unwantRelease(tx: Db, { distribution, version }: ReleaseName, cause: string): Promise<number> {
+export async function removeFromDesiredSet(
+  tx: Db,
+  { distribution, version }: ReleaseName,
+  cause: string,
+): Promise<number> {
   await tx.query("select set_config('myriarch.cause', $1, true)", [cause]);
   const { rowCount } = await tx.query(
     "update artifacts set wanted = false, state = 'removed' where distribution = $1 and version = $2 and wanted",

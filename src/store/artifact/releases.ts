@@ -15,8 +15,8 @@ import { changeRollout } from "../rollout/rollout-state.ts";
 import { lockRelease } from "./release-pins.ts";
 import { usersOf, type ReleaseUser } from "./release-users.ts";
 import { lockFleet } from "../rollout/rollouts.ts";
-import { unsend } from "../offer/withdraw-offers.ts";
-import { unwantRelease } from "./desired-set.ts";
+import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
+import { removeFromDesiredSet } from "./desired-set.ts";
 
 export type ReleaseName = { distribution: string; version: string };
 export type ReleaseRow = ReleaseName & {
@@ -100,7 +100,7 @@ async function changeHolds(
       if (isFinalState(row.state)) return; // it ended before its row was ours
       const holds = change(row.holds);
       await setHolds(tx, row, holds);
-      if (holds.revoked !== undefined) await unsend(tx, row, now);
+      if (holds.revoked !== undefined) await withdrawUnsentOffers(tx, row, now);
     });
   }
   return rows;
@@ -129,7 +129,7 @@ export async function deleteRelease(
   ]);
   const users = await usersOf(tx, it);
   if (users.length > 0) return { changed: false, archives: 0, users };
-  const archives = await unwantRelease(tx, it, `deletion of ${it.distribution} ${it.version}`);
+  const archives = await removeFromDesiredSet(tx, it, `deletion of ${it.distribution} ${it.version}`);
   const { rowCount } = await tx.query(
     "delete from artifacts where distribution = $1 and version = $2 and verification is null and state = 'failed'",
     [it.distribution, it.version],

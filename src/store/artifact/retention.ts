@@ -10,7 +10,7 @@ import { jsonb } from "../jsonb.ts";
 import { lockRelease } from "./release-pins.ts";
 import { releaseKey, usersOf, usersOfAll } from "./release-users.ts";
 import type { ReleaseName } from "./releases.ts";
-import { unwantRelease } from "./desired-set.ts";
+import { removeFromDesiredSet } from "./desired-set.ts";
 
 export type KeptRelease = ReleaseFacts & {
   archives: number;
@@ -89,7 +89,7 @@ export async function removeExpired(
   if (facts === undefined) return "moved";
   const decision = retain(facts, now.getTime(), keepForMs);
   if (decision.do !== "delete") return "needed";
-  await unwantRelease(tx, it, `retention of ${it.distribution} ${it.version}`);
+  await removeFromDesiredSet(tx, it, `retention of ${it.distribution} ${it.version}`);
   const detail = {
     unneededSince: new Date(decision.sinceMs).toISOString(),
     archives: facts.archives,

@@ -31,7 +31,7 @@ type Person = { issuer: string; subject: string; name: string; now: Date };
  * Binds a name to a provider subject. False if another subject has the name and signed in within the last 90 days.
  * This prevents acting under a colleague's name, or approving twice under two names. Names are case-insensitive.
  */
-export async function bindPerson(tx: Db, it: Person): Promise<boolean> {
+export async function bindUser(tx: Db, it: Person): Promise<boolean> {
   await tx.query("select pg_advisory_xact_lock(hashtextextended($1, 17))", [it.name.toLowerCase()]);
   const other = "lower(name) = lower($3) and not (issuer = $1 and subject = $2)";
   const ids = [it.issuer, it.subject, it.name];

@@ -6,7 +6,7 @@ import { CHANNELS } from "../../domain/channels.ts";
 import type { FindingsMark } from "../../domain/depot/node-status.ts";
 import type { Answering, Wanted, Work } from "../../domain/depot/plan-replication.ts";
 import { notify, type Db } from "../database.ts";
-import { saveHolds } from "../artifact/depot-pins.ts";
+import { saveDepotPins } from "../artifact/depot-pins.ts";
 import { jsonb } from "../jsonb.ts";
 import { noteHistory } from "./replication-history.ts";
 
@@ -100,7 +100,7 @@ export async function openExecution(
     "insert into replication_executions (id, cause, epoch, generation) values ($1, $2, $3, $4) on conflict do nothing",
     [execution.id, execution.cause, execution.epoch, execution.generation],
   );
-  await saveHolds(db, execution.id);
+  await saveDepotPins(db, execution.id);
   await db.query("update outbox set done_at = now() where generation <= $1 and done_at is null", [
     execution.generation,
   ]);

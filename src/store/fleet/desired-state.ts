@@ -95,7 +95,7 @@ const configRow = (hash: string, bytes: Uint8Array) => {
   return { hash, body: body.toString("hex"), ...needsOf(parse(body.toString("utf8"))) };
 };
 
-export type Wanted = {
+export type DesiredState = {
   host: string;
   fleet: string | null;
   reason: string;
@@ -109,7 +109,7 @@ export type Wanted = {
 };
 
 /** Does the row say all of it already? */
-export const isWanted = (row: Wanted | null, it: Wanted): boolean =>
+export const isDesired = (row: DesiredState | null, it: DesiredState): boolean =>
   row !== null &&
   row.fleet === it.fleet &&
   row.reason === it.reason &&
@@ -122,7 +122,7 @@ export const isWanted = (row: Wanted | null, it: Wanted): boolean =>
   row.left?.message === it.left?.message;
 
 /** Writes what these hosts should have. `since` moves only when version or configuration do. A host that has gone gets no row. */
-export async function writeWanted(tx: Db, rows: readonly Wanted[], now: Date): Promise<void> {
+export async function writeDesired(tx: Db, rows: readonly DesiredState[], now: Date): Promise<void> {
   if (rows.length === 0) return;
   await tx.query(
     `insert into wanted (host, fleet, fleet_reason, distribution, version, config_hash, render_error, commit, since, left_code,

@@ -5,7 +5,7 @@ import type { Db } from "../database.ts";
  * Forward offers that were opened and not sent go back to `pending`; a target between its two parts goes on. A window or a
  * freeze leaves first configurations open.
  */
-export async function unsend(
+export async function withdrawUnsentOffers(
   tx: Db,
   row: { fleet: string; n: number },
   now: Date,

@@ -6,7 +6,7 @@ import type { Phase } from "../../domain/rollout/phases.ts";
 import type { TriedChange } from "../../domain/rollout/plan/plan-target.ts";
 import type { Db } from "../database.ts";
 import { FLEET_COLUMNS, NEW_FLEET, type FleetRow } from "../rollout/rollouts.ts";
-import type { Wanted } from "../fleet/desired-state.ts";
+import type { DesiredState } from "../fleet/desired-state.ts";
 
 /**
  * Settings for the statements of a plan, until the transaction ends. Their cost is guessed high, so compiling them would cost
@@ -52,7 +52,7 @@ export async function readFleetRows(db: Db, names: readonly string[]): Promise<M
 
 export type HostHistory = {
   /** What was written of it last; null for a host that no plan has seen. */
-  wanted: Wanted | null;
+  wanted: DesiredState | null;
   /** The fleet that it was in last. */
   formerFleet: string | null;
   openIn: "none" | "catch_up" | "rollout";
@@ -113,8 +113,8 @@ export async function readHistories(
 
 type Former = Pick<HostHistory, "formerFleet">;
 
-async function readWanted(db: Db, hosts: readonly string[]): Promise<(Wanted & Former)[]> {
-  const { rows } = await db.query<Omit<Wanted, "left"> & Former & { leftCode: string | null; leftNote: string }>(
+async function readWanted(db: Db, hosts: readonly string[]): Promise<(DesiredState & Former)[]> {
+  const { rows } = await db.query<Omit<DesiredState, "left"> & Former & { leftCode: string | null; leftNote: string }>(
     `select host, fleet, coalesce(fleet, former_fleet) as "formerFleet", fleet_reason as reason, distribution, version, encode(config_hash, 'hex') as config,
         render_error as "renderError", commit, left_code as "leftCode", left_note as "leftNote"
        from wanted where host = any($1::uuid[])`,

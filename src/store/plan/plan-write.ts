@@ -9,7 +9,7 @@ import { readRestoreHolds } from "../restore.ts";
 import { changeRollout } from "../rollout/rollout-state.ts";
 import { readRollout, type Baseline, type HeldChange, type RolloutName } from "../rollout/rollouts.ts";
 import { tellStatistics } from "../statistics.ts";
-import { unsend } from "../offer/withdraw-offers.ts";
+import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 
 /** Hosts that came after the plan go to the last wave, at its end; they count for no share. */
 export async function joinRollout(
@@ -127,7 +127,7 @@ export async function supersedeRollout(
     [fleet, n, jsonb({ at: now.toISOString(), by: "system", reason: because })],
   );
   if (rowCount === 0) return [];
-  await changeRollout(tx, { fleet, n }, now, (row) => unsend(tx, row, now, "superseded"));
+  await changeRollout(tx, { fleet, n }, now, (row) => withdrawUnsentOffers(tx, row, now, "superseded"));
   const object = `rollout/${fleet}/${n}`;
   return [{ principal: "system", action: "rollout.supersede", object, outcome: "accepted", detail: { because } }];
 }

@@ -12,9 +12,9 @@ import {
 } from "../../domain/rollout/holds.ts";
 import {
   countedApprovals,
-  judgeControl,
+  checkControl,
   type ApprovalEntry,
-  type ControlAsk,
+  type RequestedControl,
   type ControlName,
 } from "../../domain/rollout/check-control.ts";
 import { isFinalPhase, isFinalState, type Ending, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
@@ -34,10 +34,10 @@ import {
   type RolloutRow,
 } from "./rollouts.ts";
 import { countWave } from "./targets.ts";
-import { unsend } from "../offer/withdraw-offers.ts";
+import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 import { measureAnew } from "./window-gate.ts";
 
-export type ControlCall = ControlAsk & {
+export type ControlCall = RequestedControl & {
   fleet: string;
   n: number;
   /** The same key never takes effect twice. */
@@ -69,7 +69,7 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     if (row === undefined) return refuse(tx, call, "not_found", `rollout ${fleet}/${n} does not exist`, now);
     if (call.unreadable !== undefined) return refuse(tx, call, "control_conflict", call.unreadable, now);
     const waves = await readWaves(tx, fleet, n);
-    const verdict = judgeControl(await readControlView(tx, row, waves), call);
+    const verdict = checkControl(await readControlView(tx, row, waves), call);
     if (verdict.do === "refuse") return refuse(tx, call, verdict.code, verdict.because, now);
     const reopened = verdict.do === "apply" && isFinalState(row.state);
     if (verdict.do === "apply") await changeRollout(tx, row, now, () => EFFECTS[control](tx, row, call, now));
@@ -141,7 +141,7 @@ type Effect = (tx: Db, row: RolloutRow, call: ControlCall, now: Date) => Promise
 const EFFECTS: Record<ControlName, Effect> = {
   pause: async (tx, row, call, now) => {
     await setHolds(tx, row, { ...row.holds, operator: entryOf(call, now) });
-    await unsend(tx, row, now);
+    await withdrawUnsentOffers(tx, row, now);
   },
   resume: async (tx, row, _call, now) => {
     await liftStops(tx, row);
@@ -163,7 +163,7 @@ const EFFECTS: Record<ControlName, Effect> = {
   },
   abort: async (tx, row, call, now) => {
     await setEnding(tx, row, "abort", entryOf(call, now));
-    await unsend(tx, row, now);
+    await withdrawUnsentOffers(tx, row, now);
   },
   approve: async (tx, row, call, now) => {
     const waves = await readWaves(tx, row.fleet, row.n);
@@ -190,7 +190,7 @@ const EFFECTS: Record<ControlName, Effect> = {
   },
   rollback: async (tx, row, call, now) => {
     await setHolds(tx, row, clearedHolds(row.holds), now);
-    await unsend(tx, row, now);
+    await withdrawUnsentOffers(tx, row, now);
     const entry = entryOf(call, now);
     if (isFinalState(row.state)) await reopen(tx, row, now, { ending: "rollback", entry });
     else await setEnding(tx, row, "rollback", entry);
@@ -270,7 +270,7 @@ async function withdrawSuccess(tx: Db, { fleet, n }: RolloutRow, now: Date): Pro
     [fleet, n],
   );
   await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
-    await unsend(tx, catchUp, now, "superseded");
+    await withdrawUnsentOffers(tx, catchUp, now, "superseded");
     await tx.query(
       `update attempts set phase = 'cancelled', code = 'superseded', error = '', since = $2, finished_at = $2
         where fleet = $1 and n = 0 and phase = 'pending' and finished_at is null`,

@@ -25,7 +25,7 @@ import {
   type WaveRow,
   type WaveView,
 } from "./rollouts.ts";
-import { unsend } from "../offer/withdraw-offers.ts";
+import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 import { holdWhenNothingFits, readWindowGate } from "./window-gate.ts";
 
 /** What the workflow carries: plain JSON, a few hundred bytes, never a list of hosts. */
@@ -120,7 +120,7 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date): Promis
   const gate = await readWindowGate(tx, row, now);
   // What has not left begins in the next window; what a host has begun it finishes.
   if (!gate.open && row.state === "running" && row.ending === null)
-    await unsend(tx, row, now, gate.why === "frozen" ? "frozen" : "its window closed");
+    await withdrawUnsentOffers(tx, row, now, gate.why === "frozen" ? "frozen" : "its window closed");
   const derived = deriveState({
     ...row,
     holds: await holdWhenNothingFits(tx, row, gate, now),
@@ -146,7 +146,7 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date): Promis
       now,
     ],
   );
-  if (derived.state === "paused" && row.state !== "paused") await unsend(tx, row, now);
+  if (derived.state === "paused" && row.state !== "paused") await withdrawUnsentOffers(tx, row, now);
   const isAsked = derived.state === "waiting_approval" && row.state !== "waiting_approval";
   if (isAsked && wave !== undefined) await noteApprovalNeeded(tx, row, wave, now);
   await announce(tx, fleet, n, derived.state);

@@ -3,7 +3,7 @@ import { chown, stat } from "node:fs/promises";
 import { pino } from "pino";
 import { isUntestedSupervisor, TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
 import { systemClock } from "../clock.ts";
-import { compose } from "../wiring.ts";
+import { wireUpdater } from "../wiring.ts";
 import { systemPorts } from "../host-ports.ts";
 import { waitHealthy } from "../install/health.ts";
 import { prepareFolder } from "../disk/host-folder.ts";
@@ -126,7 +126,7 @@ const start = async ({ name }: Unit): Promise<string> => await systemctl("start"
 
 async function waitForCollector({ plan, timeoutMs, signal }: Run): Promise<void> {
   const { settings, supervisor } = plan;
-  const { health, service } = compose(settings, pino({ enabled: false }), systemPorts).host;
+  const { health, service } = wireUpdater(settings, pino({ enabled: false }), systemPorts).host;
   // Without repairs: one of them would move the adopted configuration aside, and the empty collector would pass.
   const { mending: _, ...deps } = health.deps;
   try {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { listeningPorts, METRICS_PORT } from "../../domain/update/listening-ports.ts";
 import { mentioning } from "../../../test/support/mentioning.ts";
-import { judgePorts } from "./port-conflicts.ts";
+import { findPortConflict } from "./port-conflicts.ts";
 import type { PortHolder } from "./ports.ts";
 import { isCollectorOf, type HostProcess } from "./processes.ts";
 
@@ -27,7 +27,7 @@ describe("the port of the supervisor's first start", () => {
 
   const supervisor = { ...one(9, "opampsupervisor"), started: "50" };
   const judge = (holders: PortHolder[], processes: HostProcess[], supervisorPid?: number) =>
-    judgePorts({ holders, processes, supervisorPid, isOurs, wanted: [] });
+    findPortConflict({ holders, processes, supervisorPid, isOurs, wanted: [] });
   const held = [on(METRICS_PORT, { ...stranger, started: "60" })];
 
   it("is no problem when nobody or our own collector holds it", () => {
@@ -63,7 +63,7 @@ describe("a port that the configuration opens", () => {
   const ours = one(10, "/opt/otelcol/current/otelcol-contrib", "--set=service.telemetry.metrics.level=none");
   const stranger = { ...one(11, "/usr/bin/python3", "-m", "jupyter"), started: "6" };
   const judge = (holders: PortHolder[], config: string, processes = [ours]) =>
-    judgePorts({ holders, processes, supervisorPid: undefined, isOurs, wanted: listeningPorts(parse(config)) });
+    findPortConflict({ holders, processes, supervisorPid: undefined, isOurs, wanted: listeningPorts(parse(config)) });
   const OTLP = `receivers: {otlp: {protocols: {grpc: {endpoint: "ADDRESS"}}}}
 service: {pipelines: {traces: {receivers: [otlp]}}}`;
 

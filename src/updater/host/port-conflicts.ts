@@ -21,7 +21,7 @@ const placesMetrics = ({ args }: HostProcess): boolean =>
  * Why the supervisor could not start its collector again; undefined: nothing is in the way. Holders that are collectors of
  * this installation are no problem: they end with their supervisor, or are ended.
  */
-export function judgePorts(facts: PortFacts): string | undefined {
+export function findPortConflict(facts: PortFacts): string | undefined {
   const told = facts.processes.some((it) => facts.isOurs(it) && placesMetrics(it));
   const wanted = told ? facts.wanted.filter(({ what }) => what !== "service.telemetry.metrics") : facts.wanted;
   for (const port of wanted) {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { requireRoomToFetch } from "./disk-space.ts";
+import { requireDiskSpaceToFetch } from "./disk-space.ts";
 
 const root = mkdtempSync(join(tmpdir(), "updater-room-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -10,7 +10,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 describe("room for an update", () => {
   const size = { archiveBytes: 100, missingBytes: 60 }; // 40 are there from before a cut
   const fetch = async (folders: { spool: string; install: string }, free: (folder: string) => number) =>
-    await requireRoomToFetch(size, folders, { freeBytes: async (folder) => free(folder) });
+    await requireDiskSpaceToFetch(size, folders, { freeBytes: async (folder) => free(folder) });
   const one = { spool: join(root, "spool"), install: join(root, "install") }; // not there yet: their parent counts
 
   it("on one file system is for the rest of the archive and what it unpacks to", async () => {

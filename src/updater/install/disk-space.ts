@@ -21,7 +21,7 @@ export async function requireRoom(files: Free, folder: string, bytes: number, wh
  * Before an archive is fetched: `missingBytes` of its `archiveBytes` are still to come. How large it unpacks to stands in the
  * archive; it is taken to be no less than the archive itself.
  */
-export async function requireRoomToFetch(
+export async function requireDiskSpaceToFetch(
   size: { archiveBytes: number; missingBytes: number },
   folders: { spool: string; install: string },
   files: Free,

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { virtualClock } from "../../../test/support/worlds/updater-host.ts";
-import { openBackoff } from "./failed-hashes.ts";
+import { openFailedHashes } from "./failed-hashes.ts";
 import type { Clock } from "../clock.ts";
 import { systemFiles } from "../disk/files.ts";
 
@@ -12,7 +12,7 @@ let root: string;
 beforeEach(() => void (root = mkdtempSync(join(tmpdir(), "updater-backoff-"))));
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 const open = async (clock: Clock) =>
-  await openBackoff(
+  await openFailedHashes(
     { folder: root, files: systemFiles, log: { info: () => undefined, warn: () => undefined, error: () => undefined } },
     clock,
     LENGTH_MS,
@@ -82,7 +82,7 @@ describe("a content that failed", () => {
       warn: () => undefined,
       error: (_: object, text: string) => void said.push(text),
     };
-    const backoff = await openBackoff(
+    const backoff = await openFailedHashes(
       { folder: root, files: { ...systemFiles, writeDurably }, log },
       virtualClock(),
       LENGTH_MS,

@@ -35,7 +35,7 @@ export type Backoff = {
   store(): Promise<void>;
 };
 
-export async function openBackoff(folder: StateFolder, clock: Clock, lengthMs: number): Promise<Backoff> {
+export async function openFailedHashes(folder: StateFolder, clock: Clock, lengthMs: number): Promise<Backoff> {
   const failures = await readFailures(folder, clock, lengthMs);
 
   /** Whatever cannot be stored counts until the next start. */

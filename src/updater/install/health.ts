@@ -7,7 +7,7 @@ import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
 import { SAMPLE_EVERY_MS, type CollectorWatch } from "../host/collector-watch.ts";
 import { throwIfShuttingDown, type ShutdownProbe } from "../host/shutdown.ts";
-import type { StartMending } from "../recovery/startup-repair.ts";
+import type { StartupRepair } from "../recovery/startup-repair.ts";
 
 export type HealthSettings = {
   supervisorUrl: string | undefined;
@@ -20,7 +20,7 @@ export type HealthDeps = ShutdownProbe & {
   isServiceRunning: () => Promise<boolean>;
   clock: Clock;
   /** Repairs a supervisor that does not start. */
-  mending?: StartMending;
+  mending?: StartupRepair;
   /** Returns the status of a GET; throws when there is none. */
   statusOf?: (url: string, timeoutMs: number) => Promise<number>;
   /** Where the collector's health endpoint is now, which its configuration may have changed. */

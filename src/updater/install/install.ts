@@ -18,7 +18,7 @@ import { requireReadableHealth, type HealthDeps, type HealthSettings } from "./h
 import type { Log, ServiceManager } from "../host/service.ts";
 import { STAGING_PREFIX, writeMarker, type Active, type InstallMarker, type Layout } from "../disk/layout.ts";
 import { preflight, type Preflight } from "./preflight.ts";
-import { requireRoomToFetch } from "./disk-space.ts";
+import { requireDiskSpaceToFetch } from "./disk-space.ts";
 import { swap } from "./swap.ts";
 import { unpack } from "./unpack.ts";
 
@@ -131,7 +131,11 @@ async function spool({ offer }: AllowedOffer, tracker: AttemptTracker, host: Hos
     idleTimeoutMs: host.limits.idleTimeoutMs,
     signal: tracker.signal,
     requireRoom: async (size) =>
-      await requireRoomToFetch(size, { spool: host.spoolDir, install: host.layout.settings.installDir }, host.files),
+      await requireDiskSpaceToFetch(
+        size,
+        { spool: host.spoolDir, install: host.layout.settings.installDir },
+        host.files,
+      ),
     ...(host.onProgress === undefined ? {} : { onProgress: host.onProgress }),
   });
 }

@@ -2,7 +2,7 @@
 import { parse } from "yaml";
 import { listeningPorts, METRICS_PORT, type ListeningPort } from "../../domain/update/listening-ports.ts";
 import { readForeignFile } from "../disk/files.ts";
-import { judgePorts } from "../host/port-conflicts.ts";
+import { findPortConflict } from "../host/port-conflicts.ts";
 import { findHolders } from "../host/ports.ts";
 import { listProcesses, type HostProcess } from "../host/processes.ts";
 import type { ServiceManager } from "../host/service.ts";
@@ -15,7 +15,7 @@ export type PortProblemDeps = {
 export function portProblemOf({ service, isOurs }: PortProblemDeps) {
   return async (effectiveConfig: string | undefined): Promise<string | undefined> => {
     const wanted = effectiveConfig === undefined ? [] : await wantedPorts(effectiveConfig);
-    return judgePorts({
+    return findPortConflict({
       holders: await findHolders(new Set([METRICS_PORT, ...wanted.map(({ port }) => port)])),
       processes: await listProcesses(),
       wanted,

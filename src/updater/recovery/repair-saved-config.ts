@@ -26,7 +26,7 @@ export type SupervisorFacts = {
   said: string | undefined;
 };
 
-export class SavedConfigMending {
+export class SavedConfigRepair {
   private readonly deps: SavedConfigDeps;
   private moved: { to: string; because: string } | undefined;
   private putBack = false;

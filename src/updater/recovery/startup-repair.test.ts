@@ -14,7 +14,7 @@ import { waitHealthy } from "../install/health.ts";
 import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
 import { findHolders, type PortHolder } from "../host/ports.ts";
 import { isCollectorOf, type HostProcess } from "../host/processes.ts";
-import { createStartMending, type StartMendingDeps } from "./startup-repair.ts";
+import { createStartupRepair, type StartMendingDeps } from "./startup-repair.ts";
 
 const SAID_UNREADABLE = "failed to start supervisor: failed loading initial config: yaml: line 2";
 const SAID_TAKEN =
@@ -39,7 +39,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const note = (fields: object, text: string) => void logged.push(`${text} ${JSON.stringify(fields)}`);
 const mending = (over: Partial<StartMendingDeps> = {}) =>
-  createStartMending({
+  createStartupRepair({
     service: {
       saidSinceStart: async () => said,
       supervisorPid: async () => supervisor,

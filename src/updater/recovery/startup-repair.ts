@@ -10,9 +10,9 @@ import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
 import { holderText, type FindHolders, type PortHolder } from "../host/ports.ts";
 import { endLeftovers, listProcesses, treeOf, type HostProcess } from "../host/processes.ts";
 import type { Log, ServiceManager } from "../host/service.ts";
-import { SavedConfigMending } from "./repair-saved-config.ts";
+import { SavedConfigRepair } from "./repair-saved-config.ts";
 
-export type StartMending = {
+export type StartupRepair = {
   /** A new attempt: each repair is due once more. */
   begin: () => void;
   /** To be called while the host is not healthy. Answers what whoever reads the attempt's error should know. Never throws. */
@@ -42,9 +42,9 @@ export type StartMendingDeps = {
 const NEVER_CONNECTED = "never connected to the Supervisor";
 const PORT_IN_USE = /:(\d{1,5}): bind: (?:address already in use|Only one usage)/g;
 
-export function createStartMending(deps: StartMendingDeps): StartMending {
+export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
   const { service, log } = deps;
-  const saved = new SavedConfigMending(deps);
+  const saved = new SavedConfigRepair(deps);
   let endedOrphans = false;
   /** Of the supervisor at the last look at rest. */
   let seen: number | "unknown" | undefined;

@@ -3,10 +3,10 @@
  * itself. What may be done is decided in `startup-repair.ts`; never beside an attempt, which stops and starts it, too.
  */
 import type { Clock } from "../clock.ts";
-import type { StartMending } from "./startup-repair.ts";
+import type { StartupRepair } from "./startup-repair.ts";
 
 export type WatchDeps = {
-  mending: Pick<StartMending, "lookAtRest">;
+  mending: Pick<StartupRepair, "lookAtRest">;
   updater: { whileIdle: (work: () => Promise<void>) => Promise<void> };
   clock: Clock;
   /** Ends the watch. */

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 
-export type Front = {
+export type LoadBalancer = {
   port: number;
   /** Connections at the moment, by the port that they go to. */
   open(): Map<number, number>;
@@ -24,7 +24,7 @@ const LONG_BYTES = 300;
 const END_OF_HEAD = "\r\n\r\n";
 
 /** `chance` in [0, 1) chooses. With nobody listening the client is cut, as by a balancer without a backend. */
-export async function startFront(ports: readonly number[], chance: () => number): Promise<Front> {
+export async function startLoadBalancer(ports: readonly number[], chance: () => number): Promise<LoadBalancer> {
   const pairs = new Map<Socket, { backend: Socket; port: number }>();
   let said = { connections: 0, long: 0 };
   let refusing = false;

@@ -5,7 +5,7 @@
 import { controlViewOf } from "../../../src/domain/rollout/control-view.ts";
 import type { DecideView } from "../../../src/domain/rollout/decide.ts";
 import { clearedHolds, isHeld } from "../../../src/domain/rollout/holds.ts";
-import { isApproved, judgeControl, type Verdict } from "../../../src/domain/rollout/check-control.ts";
+import { isApproved, checkControl, type Verdict } from "../../../src/domain/rollout/check-control.ts";
 import {
   isFinalState,
   type FinalState,
@@ -162,7 +162,7 @@ export function createMemoryRollout(options: Options): MemoryRollout {
       calls.push(call);
       const verdict: Verdict =
         call.unreadable === undefined
-          ? judgeControl(view().control, call)
+          ? checkControl(view().control, call)
           : { do: "refuse", code: "control_conflict", because: call.unreadable };
       if (verdict.do === "apply") effects[call.control](call);
       derive();

@@ -1,6 +1,6 @@
 /**
  * The rollout engine without database and clock: rows in memory, moved by the pure functions that the real one is moved by
- * (`judgeControl`, `decide`, `deriveState`, `pickWave`, `judgeThreshold`). Everything that it knows is in `rows`.
+ * (`checkControl`, `decide`, `deriveState`, `pickWave`, `judgeThreshold`). Everything that it knows is in `rows`.
  */
 import { controlViewOf } from "../../../src/domain/rollout/control-view.ts";
 import { decide, type DecideView } from "../../../src/domain/rollout/decide.ts";
@@ -8,7 +8,7 @@ import { deriveState } from "../../../src/domain/rollout/derive-state.ts";
 import { clearedHolds, isHeld, type Holds } from "../../../src/domain/rollout/holds.ts";
 import {
   isApproved,
-  judgeControl,
+  checkControl,
   type ApprovalEntry,
   type ControlName,
   type ControlView,
@@ -80,7 +80,7 @@ export function createEngine(waves: readonly EngineWave[], hosts: number, cap: n
     rows: createRows(waves, hosts),
     offers: [],
     control: (name, by, reason) => {
-      const verdict = judgeControl(viewOf(engine.rows), { control: name, principal: by, reason, via: "api" });
+      const verdict = checkControl(viewOf(engine.rows), { control: name, principal: by, reason, via: "api" });
       if (verdict.do === "apply") applyControl(engine.rows, name, by);
       goOn(engine, cap);
       return verdict;

@@ -7,7 +7,7 @@ import { ApplicationFailure } from "@temporalio/common";
 import type { RolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
 import { holdsText } from "../../../src/activities/rollout/watch-wave.ts";
 import { isHeld } from "../../../src/domain/rollout/holds.ts";
-import { judgeControl, type ControlName, type Verdict } from "../../../src/domain/rollout/check-control.ts";
+import { checkControl, type ControlName, type Verdict } from "../../../src/domain/rollout/check-control.ts";
 import { isFinalState } from "../../../src/domain/rollout/phases.ts";
 import type { Applied } from "../../../src/store/rollout/controls.ts";
 import type { RolloutView } from "../../../src/store/rollout/rollout-state.ts";
@@ -71,7 +71,7 @@ export function createWorkflowEngine(
   const view = (): RolloutView => showRows(fleet, rows);
   const answers = new Map<string, Applied>();
   const judge = (control: ControlName, by: string, reason: string | undefined): Verdict => {
-    const verdict = judgeControl(viewOf(rows), { control, principal: by, reason, via: "api" });
+    const verdict = checkControl(viewOf(rows), { control, principal: by, reason, via: "api" });
     if (verdict.do === "apply") applyControl(rows, control, by);
     changed();
     return verdict;

@@ -1,6 +1,6 @@
 /** Rows behind the pages of fleets and agents: a fleet whose version may be chosen, with hosts in every state that a view has. */
 import { createHash } from "node:crypto";
-import { createSeal } from "../../../src/api/opamp/effective-config/encryption.ts";
+import { createConfigCipher } from "../../../src/api/opamp/effective-config/encryption.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { HOSTS } from "./api-rows.ts";
 
@@ -69,7 +69,7 @@ export async function insertFleetPages(pool: Pool): Promise<void> {
   await pool.query("update snapshots set objects = $1", [JSON.stringify(OBJECTS)]);
   const hash = createHash("sha256").update(SENT).digest();
   await pool.query("insert into configs (hash, body) values ($1, $2)", [hash, Buffer.from(SENT)]);
-  const sealed = createSeal(TEST_KEYS).seal(Buffer.from(JSON.stringify([{ name: "", body: EFFECTIVE }])));
+  const sealed = createConfigCipher(TEST_KEYS).seal(Buffer.from(JSON.stringify([{ name: "", body: EFFECTIVE }])));
   await pool.query(
     `update agents set remote_config_hash = $1, remote_config_status = 1, sent_config_hash = $1, sent_config_at = now(),
         effective_config = $3, drift = '{exporters.otlphttp.endpoint}', drift_of = $1, capabilities = 1047

@@ -7,7 +7,7 @@ import { MockActivityEnvironment } from "@temporalio/testing";
 import { createGitRemote } from "../../../src/git/remote.ts";
 import { createGitopsActivities } from "../../../src/activities/gitops/gitops.ts";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
-import { createPlannerPoke } from "../../../src/api/temporal/wake-workflows.ts";
+import { createPlannerWaker } from "../../../src/api/temporal/wake-workflows.ts";
 import { gitopsPreviewRoutes } from "../../../src/api/routes/gitops/gitops-preview.ts";
 import { releaseRoutes } from "../../../src/api/routes/artifact/releases.ts";
 import { versionChoiceRoutes } from "../../../src/api/routes/fleet/version-choice.ts";
@@ -44,7 +44,7 @@ export async function createChoiceWorld(): Promise<ChoiceWorld> {
     world: { database: world.database, controls: world.controls },
     now,
     guarded: (pool) => [
-      versionChoiceRoutes({ pool, now, wake: createPlannerPoke(world.client) }),
+      versionChoiceRoutes({ pool, now, wake: createPlannerWaker(world.client) }),
       releaseRoutes({ pool, now, refresh: async () => true }),
       gitopsPreviewRoutes(createPreview({ gitops: { ...gitops, ...limits }, executors: { secrets: [] } }, pool, now)),
     ],

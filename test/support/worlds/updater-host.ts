@@ -33,7 +33,7 @@ import type { HostDeps, Offer } from "../../../src/updater/install/install.ts";
 import { INSTALL_MARKER, Layout } from "../../../src/updater/disk/layout.ts";
 import type { StateFolder } from "../../../src/updater/disk/state-file.ts";
 import { createState } from "../../../src/updater/disk/state.ts";
-import { openBackoff } from "../../../src/updater/install/failed-hashes.ts";
+import { openFailedHashes } from "../../../src/updater/install/failed-hashes.ts";
 import type { ServerToAgent } from "../../../src/protocol/messages.ts";
 
 export const BINARY = "otelcol-contrib";
@@ -295,7 +295,7 @@ export class TestHost {
   }
 
   async backoff(files: Files = systemFiles) {
-    return await openBackoff(this.stateFolder(files), this.clock, 600_000);
+    return await openFailedHashes(this.stateFolder(files), this.clock, 600_000);
   }
 
   remove(): void {

@@ -2,7 +2,7 @@
  * Batches concurrent database lookups: those that arrive during one query share the next, and results are cached
  * briefly. A storm of connections or forged tokens therefore costs only a few queries.
  */
-export type AskedTogether<V> = {
+export type BatchedLookup<V> = {
   /** The answer for this key, undefined when there is none. Rejects when the database does not answer. */
   ask(key: string): Promise<V | undefined>;
   /** Answers from before count no more. */
@@ -20,7 +20,7 @@ type Options<V> = {
 const MAX_ENTRIES = 10_000;
 const MAX_KEYS = 1_000;
 
-export function createAskedTogether<V>({ query, keepMs, nowMs }: Options<V>): AskedTogether<V> {
+export function createBatchedLookup<V>({ query, keepMs, nowMs }: Options<V>): BatchedLookup<V> {
   let known = new Map<string, { until: number; answer: V | undefined }>();
   const waiting = new Map<string, PromiseWithResolvers<V | undefined>>();
   let working = false;

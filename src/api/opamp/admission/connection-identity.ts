@@ -7,7 +7,7 @@ import { judgeOwnership, type Owner, type Ownership, type Rivalry } from "../../
 import { AGENT_FLAG, hasBit, textAttribute } from "../../../protocol/messages.ts";
 import type { AgentToServer } from "../../../protocol/messages.ts";
 import { CLOSE, type Connection } from "../transport/connection.ts";
-import type { Fold } from "../ingest/write-buffer.ts";
+import type { WriteBuffer } from "../ingest/write-buffer.ts";
 import type { Agent, Registry } from "../ingest/registry.ts";
 
 /** `asked`: the agent wanted another UID itself, which is no refusal. */
@@ -16,7 +16,7 @@ export type Renamed = { uid: string; newUid: string; credential: string; because
 export type Moved = { uid: string; from: string; to: string };
 /** `attached`: it speaks over this connection for the first time. */
 export type Admitted = { agent: Agent; attached: boolean };
-export type WhoSpeaks = {
+export type ConnectionIdentity = {
   /**
    * Attaches the message's agent to the connection and calls `speak`, unless the message was already answered or must
    * be ignored. The message is applied synchronously, so a clone that connects at the same time is compared with it.
@@ -31,7 +31,7 @@ export type WhoSpeaks = {
 };
 type Deps = {
   registry: Registry;
-  fold: Fold;
+  fold: WriteBuffer;
   /** What the server says of itself, once per connection. */
   capabilities: bigint;
   now: () => Date;
@@ -60,7 +60,7 @@ type State = Deps & {
   away: Map<string, string>;
 };
 
-export function createWhoSpeaks(deps: Deps): WhoSpeaks {
+export function createConnectionIdentity(deps: Deps): ConnectionIdentity {
   const state: State = { ...deps, rivals: new Map(), away: new Map() };
   return {
     async admit(connection, message, speak) {

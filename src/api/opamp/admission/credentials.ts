@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { deniedSubjects, endedEnrollments, findEnrollments, type Enrollment } from "../../../store/auth/credentials.ts";
 import type { Pool } from "../../../store/database.ts";
-import { createAskedTogether } from "./batched-lookup.ts";
+import { createBatchedLookup } from "./batched-lookup.ts";
 import type { ShownCertificate } from "./client-certificate.ts";
 
 export type Credential = {
@@ -36,7 +36,7 @@ const CERTIFICATE = "cert:";
 
 export function createCredentials({ pool, now }: { pool: Pool; now: () => Date }): Credentials {
   const cached = { keepMs: CACHED_MS, nowMs: () => performance.now() };
-  const tokens = createAskedTogether<Enrollment>({
+  const tokens = createBatchedLookup<Enrollment>({
     ...cached,
     query: (hashes) =>
       findEnrollments(
@@ -45,7 +45,7 @@ export function createCredentials({ pool, now }: { pool: Pool; now: () => Date }
         now(),
       ),
   });
-  const denied = createAskedTogether<true>({
+  const denied = createBatchedLookup<true>({
     ...cached,
     query: async (subjects) => new Map((await deniedSubjects(pool, subjects)).map((subject) => [subject, true])),
   });

@@ -16,10 +16,10 @@ import {
 } from "../../../store/agent/agent-config.ts";
 import { notify, transaction, type Pool } from "../../../store/database.ts";
 import { readEffective } from "./effective-config.ts";
-import type { Seal } from "./encryption.ts";
+import type { ConfigCipher } from "./encryption.ts";
 
-export type DriftJudge = { stop: () => Promise<void> };
-type Deps = { pool: Pool; seal: Seal; onError: (error: unknown) => void };
+export type DriftChecker = { stop: () => Promise<void> };
+type Deps = { pool: Pool; seal: ConfigCipher; onError: (error: unknown) => void };
 
 const BATCH = 10;
 const LOOK_MS = 1_000;
@@ -32,7 +32,7 @@ const MAX_PATHS = 100;
  */
 const RECHECK_AFTER_MS: readonly number[] = [0, 10 * 60_000];
 
-export function createDriftJudge({ pool, seal, onError }: Deps): DriftJudge {
+export function createDriftChecker({ pool, seal, onError }: Deps): DriftChecker {
   const ending = new AbortController();
   const rechecksAtMs = RECHECK_AFTER_MS.map((ms) => performance.now() + ms);
   const step = async (): Promise<number> => {
@@ -63,7 +63,7 @@ export function createDriftJudge({ pool, seal, onError }: Deps): DriftJudge {
 }
 
 /** Returns the number of agents checked. */
-async function judgeSome(pool: Pool, seal: Seal): Promise<number> {
+async function judgeSome(pool: Pool, seal: ConfigCipher): Promise<number> {
   return transaction(pool, async (tx) => {
     const cases = await lockDriftDue(tx, BATCH);
     if (cases.length === 0) return 0;
@@ -81,7 +81,7 @@ async function judgeSome(pool: Pool, seal: Seal): Promise<number> {
 }
 
 /** Nothing to compare, or nothing that can be read, is no verdict. */
-function judgeDrift({ uid, effective, of, body, isAcknowledged }: DriftCase, seal: Seal): DriftVerdict {
+function judgeDrift({ uid, effective, of, body, isAcknowledged }: DriftCase, seal: ConfigCipher): DriftVerdict {
   const none = { uid, of: null, paths: null };
   if (effective === null || of === null || body === null) return none;
   const running = readEffective(seal, effective);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { readEffective } from "./effective-config.ts";
-import { createSeal } from "./encryption.ts";
+import { createConfigCipher } from "./encryption.ts";
 
-const seal = createSeal([Buffer.alloc(32, 1)]);
+const seal = createConfigCipher([Buffer.alloc(32, 1)]);
 const sealed = (...files: [string, string][]): Buffer =>
   seal.seal(Buffer.from(JSON.stringify(files.map(([name, body]) => ({ name, contentType: "", body })))));
 
@@ -29,6 +29,6 @@ describe("an effective configuration", () => {
     expect(read?.files).toEqual([{ name: "", data: undefined }]);
   });
   it("sealed with another key is none", () => {
-    expect(readEffective(createSeal([Buffer.alloc(32, 2)]), sealed(["", "a: 1"]))).toBeUndefined();
+    expect(readEffective(createConfigCipher([Buffer.alloc(32, 2)]), sealed(["", "a: 1"]))).toBeUndefined();
   });
 });

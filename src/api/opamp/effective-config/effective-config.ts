@@ -4,7 +4,7 @@
 import { parseDocument } from "yaml";
 import { z } from "zod";
 import { isMap } from "../../../domain/agents/config-compare.ts";
-import type { Seal } from "./encryption.ts";
+import type { ConfigCipher } from "./encryption.ts";
 
 const files = z.array(z.object({ name: z.string(), body: z.string() }));
 
@@ -16,7 +16,7 @@ export type Effective = {
 };
 
 /** Undefined when it was sealed with a key that is not there any more. */
-export function readEffective(seal: Seal, sealed: Buffer): Effective | undefined {
+export function readEffective(seal: ConfigCipher, sealed: Buffer): Effective | undefined {
   const plain = seal.open(sealed);
   if (plain === undefined) return undefined;
   // The entry with the empty name is merged last.

@@ -7,13 +7,13 @@ const IV_BYTES = 12;
 const TAG_BYTES = 16;
 const CONFIGURATIONS = "myriarch effective configuration v1";
 
-export type Seal = { seal(plain: Uint8Array): Buffer; open(sealed: Uint8Array): Buffer | undefined };
+export type ConfigCipher = { seal(plain: Uint8Array): Buffer; open(sealed: Uint8Array): Buffer | undefined };
 
 /**
  * `keys`: the first seals, each opens (two during a rotation). `open` answers undefined for what none of them sealed, or was
  * sealed for another purpose or with another salt.
  */
-export function createSeal(keys: Keys, purpose: string = CONFIGURATIONS, salt = ""): Seal {
+export function createConfigCipher(keys: Keys, purpose: string = CONFIGURATIONS, salt = ""): ConfigCipher {
   const known = new WeakMap<Uint8Array, Buffer>();
   const derive = (key: Uint8Array): Buffer => {
     const derived = known.get(key) ?? Buffer.from(hkdfSync("sha256", key, salt, purpose, 32));

@@ -3,12 +3,12 @@ import type { Logger } from "pino";
 import { currentOf, REREAD_MS, type Keys } from "../../../domain/config/rotation.ts";
 import { readSealedConfigs, replaceSealedConfig } from "../../../store/agent/agent-config.ts";
 import type { Pool } from "../../../store/database.ts";
-import { createSeal } from "./encryption.ts";
+import { createConfigCipher } from "./encryption.ts";
 
 const BATCH = 100;
 
 /** Makes one pass for each set of several keys; a pass that fails is repeated. Returns the function that stops it. */
-export function keepResealing(pool: Pool, keys: Keys, log: Pick<Logger, "info" | "warn">): () => Promise<void> {
+export function keepReencrypting(pool: Pool, keys: Keys, log: Pick<Logger, "info" | "warn">): () => Promise<void> {
   let done: readonly Uint8Array[] | undefined;
   let running: Promise<void> | undefined;
   let isStopped = false;
@@ -34,7 +34,7 @@ export function keepResealing(pool: Pool, keys: Keys, log: Pick<Logger, "info" |
 
 /** How many were changed; undefined when the pass was given up. What no key opens is left as it is. */
 async function reseal(pool: Pool, keys: readonly Uint8Array[], isWanted: () => boolean): Promise<number | undefined> {
-  const [inUse, others] = [createSeal(keys.slice(0, 1)), createSeal(keys.slice(1))];
+  const [inUse, others] = [createConfigCipher(keys.slice(0, 1)), createConfigCipher(keys.slice(1))];
   let resealed = 0;
   for (let after: string | undefined; isWanted();) {
     const rows = await readSealedConfigs(pool, after, BATCH);

@@ -7,13 +7,17 @@ import { scanAgentToServer } from "../../../protocol/scan.ts";
 import { uidToBytes } from "../../../protocol/uid.ts";
 import type { AgentRecord } from "../../../store/agent/agents.ts";
 import type { Connection } from "../transport/connection.ts";
-import type { Fold } from "./write-buffer.ts";
+import type { WriteBuffer } from "./write-buffer.ts";
 
 /** The answer that only echoes the UID. */
-export const plainReply = (uid: string): Buffer => Buffer.concat([Buffer.of(0, 0x0a, 16), uidToBytes(uid)]);
+export const fastPathReply = (uid: string): Buffer => Buffer.concat([Buffer.of(0, 0x0a, 16), uidToBytes(uid)]);
 
 /** True when the message was handled and answered here. */
-export function plainWay(connection: Connection, data: Buffer, deps: { fold: Fold; now: () => Date }): boolean {
+export function tryFastPath(
+  connection: Connection,
+  data: Buffer,
+  deps: { fold: WriteBuffer; now: () => Date },
+): boolean {
   const { agent } = connection;
   const record = agent?.record;
   if (agent?.connection !== connection || record === undefined || !record.connected) return false;

@@ -9,7 +9,7 @@ const ROWS = 500;
 /** Of one look: what is left waits for the next one. */
 const MAX_ROUNDS = 20;
 
-export function createForgetAway({ pool, now, afterMs }: { pool: Pool; now: () => Date; afterMs: number }) {
+export function createForgetOffline({ pool, now, afterMs }: { pool: Pool; now: () => Date; afterMs: number }) {
   let nextMs = 0;
   return async (): Promise<void> => {
     const nowMs = now().getTime();

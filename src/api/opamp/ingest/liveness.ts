@@ -9,7 +9,7 @@ import { markSilent } from "../../../store/agent/agents.ts";
 import { notify, type Pool } from "../../../store/database.ts";
 import { CLOSE, MAX_MESSAGE_BYTES, type Connection } from "../transport/connection.ts";
 import type { Credentials } from "../admission/credentials.ts";
-import type { Fold } from "./write-buffer.ts";
+import type { WriteBuffer } from "./write-buffer.ts";
 import { WebSocketConnection } from "../transport/websocket-connection.ts";
 
 export type Liveness = {
@@ -23,7 +23,7 @@ type Deps = {
   pool: Pool;
   connections: ReadonlySet<Connection>;
   credentials: Pick<Credentials, "ended">;
-  fold: Fold;
+  fold: WriteBuffer;
   now: () => Date;
   offlineAfterMs: number;
   /** Default 10 s: what a lost notification costs at most. */

@@ -9,11 +9,11 @@ import type { AgentToServer } from "../../../protocol/messages.ts";
 import { scanAgentToServer } from "../../../protocol/scan.ts";
 import { applyReport, blankRecord } from "./apply-report.ts";
 import { CLOSE, MAX_MESSAGE_BYTES, type Connection } from "../transport/connection.ts";
-import { plainWay } from "./fast-path.ts";
-import type { Fold } from "./write-buffer.ts";
+import { tryFastPath } from "./fast-path.ts";
+import type { WriteBuffer } from "./write-buffer.ts";
 import type { Agent } from "./registry.ts";
-import type { Seal } from "../effective-config/encryption.ts";
-import type { WhoSpeaks } from "../admission/connection-identity.ts";
+import type { ConfigCipher } from "../effective-config/encryption.ts";
+import type { ConnectionIdentity } from "../admission/connection-identity.ts";
 
 export type Receive = {
   /** Takes one frame of a connection. Frames of one connection are handled in their order. */
@@ -23,9 +23,9 @@ export type Receive = {
   closed: (connection: Connection, detail: string) => void;
 };
 type Deps = {
-  who: WhoSpeaks;
-  fold: Fold;
-  seal: Seal;
+  who: ConnectionIdentity;
+  fold: WriteBuffer;
+  seal: ConfigCipher;
   /** What the server says of itself, once per connection. */
   capabilities: bigint;
   now: () => Date;
@@ -70,7 +70,7 @@ export function createReceive(deps: Deps): Receive {
 /** A bug closes only the connection that triggered it, never the process. */
 function isDonePlainly(connection: Connection, data: Buffer, deps: Deps): boolean {
   try {
-    const isDone = plainWay(connection, data, deps);
+    const isDone = tryFastPath(connection, data, deps);
     if (isDone) deps.handled.plain++;
     return isDone;
   } catch (error) {
@@ -167,7 +167,7 @@ function keepRawHealth({ record }: Agent, message: AgentToServer, data: Buffer):
     record.health = Buffer.from(data.subarray(scan.healthAt, scan.healthEnd));
 }
 
-function sealed({ effectiveConfig }: AgentToServer, seal: Seal): { effectiveConfig?: Buffer } {
+function sealed({ effectiveConfig }: AgentToServer, seal: ConfigCipher): { effectiveConfig?: Buffer } {
   if (effectiveConfig === undefined || effectiveConfig.configMap.size === 0) return {};
   const files = Array.from(effectiveConfig.configMap, ([name, { body, contentType }]) => ({
     name,

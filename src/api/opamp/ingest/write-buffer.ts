@@ -19,7 +19,7 @@ import { notify, transaction, type Pool } from "../../../store/database.ts";
 import { createConnectionLog, type ConnectionLog } from "./connection-log.ts";
 import type { Agent, Registry } from "./registry.ts";
 
-export type Fold = {
+export type WriteBuffer = {
   /** `identity`: kind, host or attributes changed, so links are reevaluated. `effectiveConfig`: encrypted bytes. */
   changed(agent: Agent, more?: { identity?: boolean; effectiveConfig?: Buffer }): void;
   /** Only its time and sequence number changed; `health`: and times within its health report. */
@@ -51,9 +51,9 @@ const BEATS_MS = 2_000;
 const HEALTH_EVERY = 8;
 const MAX_ROWS = 1_000;
 
-export const createFold = (deps: Deps): Fold => new Batches(deps);
+export const createWriteBuffer = (deps: Deps): WriteBuffer => new Batches(deps);
 
-class Batches implements Fold {
+class Batches implements WriteBuffer {
   private readonly deps: Deps;
   private readonly timer: NodeJS.Timeout;
   private dirty = new Map<Agent, Pending>();

@@ -2,12 +2,12 @@
 import type { AgentToServer } from "../../../protocol/messages.ts";
 import type { Pool } from "../../../store/database.ts";
 import type { Listener } from "../../../store/listen.ts";
-import { createAskComponents } from "./request-components.ts";
-import { createDriftJudge } from "../effective-config/check-drift.ts";
+import { createComponentRequests } from "./request-components.ts";
+import { createDriftChecker } from "../effective-config/check-drift.ts";
 import { createHeartbeatPush } from "./push-heartbeat.ts";
 import type { Agent, Registry } from "../ingest/registry.ts";
 import { createCommands } from "./run-commands.ts";
-import type { Seal } from "../effective-config/encryption.ts";
+import type { ConfigCipher } from "../effective-config/encryption.ts";
 
 export type FollowUps = {
   /** The agent's record says what the message reports. */
@@ -22,17 +22,17 @@ type Deps = {
   pool: Pool;
   listener: Listener;
   registry: Registry;
-  seal: Seal;
+  seal: ConfigCipher;
   heartbeatIntervalMs: number;
   now: () => Date;
   onError: (error: unknown) => void;
 };
 
 export function createFollowUps(deps: Deps): FollowUps {
-  const components = createAskComponents(deps);
+  const components = createComponentRequests(deps);
   const commands = createCommands(deps);
   const pushHeartbeat = createHeartbeatPush(deps.heartbeatIntervalMs);
-  const drift = createDriftJudge(deps);
+  const drift = createDriftChecker(deps);
   return {
     reported: components.reported,
     written(agents) {

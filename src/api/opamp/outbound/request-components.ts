@@ -10,7 +10,7 @@ import { CHANNELS } from "../../../domain/channels.ts";
 import { notify, type Pool } from "../../../store/database.ts";
 import type { Agent, Registry } from "../ingest/registry.ts";
 
-export type AskComponents = {
+export type ComponentRequests = {
   /** The agent's record says what the message reports. */
   reported: (agent: Agent, message: AgentToServer) => void;
   /** Their rows are written: a build that is not known is asked for. */
@@ -30,7 +30,7 @@ const MAX_MAP_BYTES = 2 * 1024 ** 2;
 
 const keyText = ({ credential, hash }: SetKey): string => `${hash.toString("hex")} ${credential}`;
 
-export function createAskComponents(deps: Deps): AskComponents {
+export function createComponentRequests(deps: Deps): ComponentRequests {
   const { pool, registry, now, onError } = deps;
   /** Builds that are stored or have been requested. */
   const known = new Set<string>();

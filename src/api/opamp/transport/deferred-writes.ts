@@ -7,12 +7,12 @@ type Writer = {
   /** Writes what it has kept. Must not throw. */
   flush(): void;
 };
-export type EndOfTurn = {
+export type DeferredWrites = {
   /** `flush` is called at the end of this turn. */
   add(writer: Writer): void;
 };
 
-export function createEndOfTurn(): EndOfTurn {
+export function createDeferredWrites(): DeferredWrites {
   let writers: Writer[] = [];
   const end = (): void => {
     const due = writers;

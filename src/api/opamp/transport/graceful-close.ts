@@ -1,6 +1,6 @@
 /** Closes agent connections when the server shuts down. */
 import { setTimeout as delay } from "node:timers/promises";
-import { planGoodbyes } from "../../../domain/agents/plan-disconnects.ts";
+import { planDisconnects } from "../../../domain/agents/plan-disconnects.ts";
 import { CLOSE, type Connection } from "./connection.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 
@@ -11,9 +11,9 @@ const sayGoodbye = (connection: Connection): void => connection.close(CLOSE.goin
  * Closes the WebSockets one after the other; resolves when the last one is told, so that no goodbye comes after the last
  * rows were written. Agents that poll are spread by their own clocks.
  */
-export async function spreadGoodbyes(connections: ReadonlySet<Connection>, acceptPerSecond: number): Promise<void> {
+export async function spreadDisconnects(connections: ReadonlySet<Connection>, acceptPerSecond: number): Promise<void> {
   const sockets = Array.from(connections).filter((it) => it instanceof WebSocketConnection);
-  const moments = planGoodbyes(sockets.length, acceptPerSecond, Math.random);
+  const moments = planDisconnects(sockets.length, acceptPerSecond, Math.random);
   await Promise.all(sockets.map((socket, i) => delay(moments[i]).then(() => sayGoodbye(socket))));
 }
 

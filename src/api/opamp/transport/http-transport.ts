@@ -35,7 +35,9 @@ const BUSY_S = 5;
 
 const pack = promisify(gzip);
 
-export function createHttpWay(deps: Deps): { answer: (request: IncomingMessage, response: ServerResponse) => void } {
+export function createHttpTransport(deps: Deps): {
+  answer: (request: IncomingMessage, response: ServerResponse) => void;
+} {
   const bodies = createBodies();
   return {
     answer(request, response) {

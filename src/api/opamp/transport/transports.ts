@@ -2,9 +2,9 @@
 import type { Logger } from "pino";
 import { isFailure } from "../../../domain/errors.ts";
 import { CLOSE, type Connection } from "./connection.ts";
-import { createEndOfTurn } from "./deferred-writes.ts";
+import { createDeferredWrites } from "./deferred-writes.ts";
 import { createPolls } from "./http-polls.ts";
-import { createHttpWay } from "./http-transport.ts";
+import { createHttpTransport } from "./http-transport.ts";
 import type { Liveness } from "../ingest/liveness.ts";
 import type { Receive } from "../ingest/receive.ts";
 import { whoOf, type Refused } from "../admission/refusal-log.ts";
@@ -23,7 +23,7 @@ const CLOSE_MS = 10_000;
 /** What becomes of what WebSockets report. */
 export function createWebSocketEvents({ connections, receive, liveness, onRefused, log }: Listening): WebSocketEvents {
   return {
-    endOfTurn: createEndOfTurn(),
+    endOfTurn: createDeferredWrites(),
     closeMs: CLOSE_MS,
     onFrame: (connection, data, isBinary) => receive.frame(connection, data, isBinary),
     onPong: (connection) => liveness.alive(connection),
@@ -47,8 +47,8 @@ export const createHttp = (
   parts: HttpParts,
   onRefused: (refused: Refused) => void,
   onError: (error: unknown) => void,
-): ReturnType<typeof createHttpWay> =>
-  createHttpWay({
+): ReturnType<typeof createHttpTransport> =>
+  createHttpTransport({
     admission: parts.admission,
     polls: createPolls(parts),
     chance: Math.random,

@@ -5,9 +5,9 @@ import { connect, type AddressInfo, type Socket } from "node:net";
 import { afterAll, afterEach, beforeEach, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { encodeServerToAgent } from "../../../protocol/codec.ts";
-import { createEndOfTurn } from "./deferred-writes.ts";
+import { createDeferredWrites } from "./deferred-writes.ts";
 import { acceptance } from "./handshake.ts";
-import { plainReply } from "../ingest/fast-path.ts";
+import { fastPathReply } from "../ingest/fast-path.ts";
 import { WebSocketConnection, type WebSocketEvents } from "./websocket-connection.ts";
 
 const UID = "0190a1b2-c3d4-7e8f-9a0b-1c2d3e4f5061";
@@ -24,7 +24,7 @@ const said: unknown[][] = [];
 let gone: PromiseWithResolvers<number>;
 let onFrame: WebSocketEvents["onFrame"] = () => undefined;
 const events: WebSocketEvents = {
-  endOfTurn: createEndOfTurn(),
+  endOfTurn: createDeferredWrites(),
   closeMs: NEVER_MS,
   onFrame(connection, data, isBinary) {
     said.push(["frame", data.toString("hex"), isBinary]);
@@ -88,7 +88,7 @@ it("answers of a turn leave at its end, in order, one for each message, and befo
     if (data[0] === 2) connection.sendFrame(offer);
   };
   const { socket, received } = await raw(Buffer.concat([frame(0x82, 1), frame(0x82, 2), frame(0x82, 3)]));
-  const answers = [plainReply(UID), plainReply(UID), Buffer.from(offer), plainReply(UID)];
+  const answers = [fastPathReply(UID), fastPathReply(UID), Buffer.from(offer), fastPathReply(UID)];
   const expected = Buffer.concat(answers.flatMap((it) => [Buffer.of(0x82, it.length), it]));
   while (received().length < expected.length) await once(socket, "data");
   expect(received().toString("hex")).toBe(expected.toString("hex"));
@@ -104,7 +104,7 @@ it("answers that are owed leave before a close", async () => {
   const answered = once(client, "message");
   const end = once(client, "close");
   client.send(Buffer.of(1));
-  expect(((await answered) as [Buffer])[0].equals(plainReply(UID))).toBe(true);
+  expect(((await answered) as [Buffer])[0].equals(fastPathReply(UID))).toBe(true);
   expect(((await end) as [number, Buffer]).map(String)).toEqual(["1001", "going"]);
 });
 

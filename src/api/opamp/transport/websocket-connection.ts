@@ -7,8 +7,8 @@ import { binaryFrame, closeFrame, FrameFault, FrameReader, pingFrame, pongFrame 
 import type { FrameSink } from "../../../protocol/frames.ts";
 import type { Entrant } from "../admission/admission.ts";
 import { Connection, MAX_MESSAGE_BYTES } from "./connection.ts";
-import type { EndOfTurn } from "./deferred-writes.ts";
-import { plainReply } from "../ingest/fast-path.ts";
+import type { DeferredWrites } from "./deferred-writes.ts";
+import { fastPathReply } from "../ingest/fast-path.ts";
 
 /** A reader this far behind is cut off: it will come back, and the rows say what it has to get. */
 const MAX_BACKLOG_BYTES = 4 * 1024 ** 2;
@@ -20,7 +20,7 @@ const NOTHING = Buffer.alloc(0);
 
 /** What a connection reports, and what it needs; the same for all. */
 export type WebSocketEvents = {
-  endOfTurn: EndOfTurn;
+  endOfTurn: DeferredWrites;
   /** How long the other end may take to answer a close. Until then what it sends is read: a reset would eat our last word. */
   closeMs: number;
   onFrame: (connection: WebSocketConnection, data: Buffer, isBinary: boolean) => void;
@@ -83,7 +83,7 @@ export class WebSocketConnection extends Connection implements FrameSink {
     if (!this.mayWrite()) return;
     if (this.plain?.uid !== instanceUid) {
       this.flush();
-      this.plain = { uid: instanceUid, frame: binaryFrame(plainReply(instanceUid)).toString("latin1") };
+      this.plain = { uid: instanceUid, frame: binaryFrame(fastPathReply(instanceUid)).toString("latin1") };
     }
     if (this.owed++ === 0) this.events.endOfTurn.add(this);
   }

@@ -13,14 +13,14 @@ import { problems } from "../../../domain/rest/problem.ts";
 import { readAgentConfig, type AgentConfigRow } from "../../../store/agent/agent-config.ts";
 import type { Pool } from "../../../store/database.ts";
 import { readEffective, type Effective } from "../../opamp/effective-config/effective-config.ts";
-import { createSeal, type Seal } from "../../opamp/effective-config/encryption.ts";
+import { createConfigCipher, type ConfigCipher } from "../../opamp/effective-config/encryption.ts";
 
 type Deps = { pool: Pool; keys: Keys };
 
 export const agentConfigRoutes =
   ({ pool, keys }: Deps): FastifyPluginAsyncZod =>
   async (app) => {
-    const seal = createSeal(keys);
+    const seal = createConfigCipher(keys);
     app.route({
       method: "GET",
       url: "/agents/:uid/config",
@@ -41,7 +41,7 @@ export const agentConfigRoutes =
     });
   };
 
-function showConfig(row: AgentConfigRow, seal: Seal): z.output<typeof rest.agentConfig> {
+function showConfig(row: AgentConfigRow, seal: ConfigCipher): z.output<typeof rest.agentConfig> {
   const { sentHash, sentAt, sentBody } = row;
   const effective = row.effective === null ? undefined : readEffective(seal, row.effective);
   const sent: unknown = sentBody === null ? undefined : parse(sentBody.toString("utf8"));

@@ -2,13 +2,13 @@
  * The files that a host needs to enroll. They contain a placeholder, because a token is shown only when it is created.
  */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
-import { enrolmentSnippet } from "../../../domain/agents/enrollment-snippet.ts";
+import { enrollmentSnippet } from "../../../domain/agents/enrollment-snippet.ts";
 import { problems } from "../../../domain/rest/problem.ts";
 import * as rest from "../../../domain/rest/auth/token.ts";
 
 type Deps = { settings: { server: { publicUrl: string } } };
 
-export const enrolmentRoutes =
+export const enrollmentRoutes =
   ({ settings }: Deps): FastifyPluginAsyncZod =>
   async (app) => {
     app.route({
@@ -24,6 +24,6 @@ export const enrolmentRoutes =
         response: { ...problems, 200: rest.enrolmentSnippet },
       },
       handler: async (request) =>
-        enrolmentSnippet({ publicUrl: settings.server.publicUrl, transport: request.query.transport }),
+        enrollmentSnippet({ publicUrl: settings.server.publicUrl, transport: request.query.transport }),
     });
   };

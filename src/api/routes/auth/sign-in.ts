@@ -7,12 +7,12 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { ServerSettings } from "../../../domain/config/server-config.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import { isOwnPath } from "../../../domain/users/return-path.ts";
-import { judgeSignIn, type SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
+import { isLocalPath } from "../../../domain/users/return-path.ts";
+import { evaluateSignIn, type SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
 import { signInWays } from "../../../domain/rest/auth/session.ts";
 import { appendAudit, audit, type AuditEntry } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
-import { beginSignIn, bindPerson, SIGN_IN_MS, takeSignIn } from "../../../store/auth/users.ts";
+import { beginSignIn, bindUser, SIGN_IN_MS, takeSignIn } from "../../../store/auth/users.ts";
 import { insertSession, openSession, SESSION_MS, type OpenedSession } from "../../../store/auth/sessions.ts";
 import { newSecret } from "../../../store/auth/tokens.ts";
 import { CALLBACK_PATH, stateOf, type Claims, type IdentityProvider } from "../../auth/identity-provider.ts";
@@ -66,7 +66,7 @@ export const signInRoutes =
 /** Where to begin again, to come back to the same page where that is known. */
 function againAt(request: FastifyRequest): string {
   const { return: wanted } = request.query as { return?: unknown };
-  const isPage = typeof wanted === "string" && wanted !== "/" && isOwnPath(wanted);
+  const isPage = typeof wanted === "string" && wanted !== "/" && isLocalPath(wanted);
   return isPage ? `/login/oidc?return=${encodeURIComponent(wanted)}` : "/login/oidc";
 }
 
@@ -119,7 +119,7 @@ const beginRoute = (app: App, deps: SignInDeps): unknown =>
     handler: async (request, reply) => {
       if (deps.identity === undefined) throw failure("sign_in_not_configured", undefined);
       const returnTo = request.query.return;
-      if (!isOwnPath(returnTo)) {
+      if (!isLocalPath(returnTo)) {
         const message = "return must be a path on this server, for example /rollouts";
         throw await refuse(deps, request, "oidc", failure("invalid_request", { message }));
       }
@@ -183,7 +183,7 @@ async function openFor(
   claims: Claims,
   request: FastifyRequest,
 ): Promise<OpenedSession> {
-  const verdict = judgeSignIn(claims, rules);
+  const verdict = evaluateSignIn(claims, rules);
   const { iss: issuer, sub: subject } = claims;
   if (verdict.do === "refuse") {
     const error = verdict.code === "sign_in_no_role" ? failure(verdict.code, verdict) : failure(verdict.code, verdict);
@@ -193,7 +193,7 @@ async function openFor(
   const { name, role } = verdict;
   const now = deps.now();
   const session = await transaction(deps.pool, async (tx) => {
-    if (!(await bindPerson(tx, { issuer, subject, name, now }))) return undefined;
+    if (!(await bindUser(tx, { issuer, subject, name, now }))) return undefined;
     const opened = await insertSession(tx, { principal: name, role, via: "oidc", now, ...browserOf(request, deps) });
     const entry = { principal: name, action: "session.login", object: "oidc", outcome: "accepted" } as const;
     await appendAudit(tx, { ...entry, detail: { role, issuer, subject, address: request.ip } }, now);

@@ -1,7 +1,7 @@
 /** Checks whether the host of an open attempt still belongs to the rollout's fleet. */
 import type { Phase } from "../phases.ts";
 
-export type LeavingFacts = {
+export type MembershipFacts = {
   /** The agent of the target is there. */
   isKnown: boolean;
   /** UID that its host came back as. */
@@ -9,7 +9,7 @@ export type LeavingFacts = {
   /** Where it belongs now; null: nowhere. */
   fleet: string | null;
 };
-export type LeavingVerdict = {
+export type MembershipVerdict = {
   code: "deleted" | "superseded" | "moved";
   message: string;
   /** It is past what can be cancelled: what the host has begun it finishes, and that is recorded. */
@@ -17,7 +17,7 @@ export type LeavingVerdict = {
 };
 
 /** Undefined: it stays a target of `fleet`. */
-export function judgeLeaving(fleet: string, phase: Phase, facts: LeavingFacts): LeavingVerdict | undefined {
+export function checkMembership(fleet: string, phase: Phase, facts: MembershipFacts): MembershipVerdict | undefined {
   if (!facts.isKnown) return { code: "deleted", message: "the agent was deleted", finishes: false };
   if (facts.successor !== null)
     return { code: "superseded", message: `the host registered again as agent ${facts.successor}`, finishes: false };

@@ -11,7 +11,7 @@ import {
   type TargetChange,
 } from "./attempt-facts.ts";
 import { isPaired, isStaleHalf } from "./config-handover.ts";
-import { judgeAttempt, notBefore } from "./evaluate-attempt.ts";
+import { evaluateAttempt, notBefore } from "./evaluate-attempt.ts";
 import type { InFlightPhase, Phase } from "../phases.ts";
 import { fallbackConfigOf } from "./revert.ts";
 
@@ -185,14 +185,14 @@ describe("a package: each phase against each report [U56]", () => {
         reported: isReport ? { status } : phase === "offered" ? null : { status: now },
         nowMs: seen === "too late" ? NOW + 40_000 : NOW,
       });
-      expect(judgeAttempt(at)?.phase ?? "stays").toBe(
+      expect(evaluateAttempt(at)?.phase ?? "stays").toBe(
         cell === "rolling_back" && phase === "rolling_back" ? "stays" : cell,
       );
     });
   }
 
   test("a timeout before the stop withdraws; after it the host runs to its end [V24]", () => {
-    const late = (phase: InFlightPhase) => judgeAttempt(evidence({ attempt: { phase }, nowMs: NOW + 40_000 }));
+    const late = (phase: InFlightPhase) => evaluateAttempt(evidence({ attempt: { phase }, nowMs: NOW + 40_000 }));
     expect(late("verifying")).toMatchObject({ phase: "failed", failureClass: "timeout", withdraw: true });
     expect(late("installing")?.withdraw).toBeUndefined();
   });
@@ -207,12 +207,12 @@ describe("a package: each phase against each report [U56]", () => {
       error: "",
       percent: 11,
     };
-    expect(judgeAttempt(evidence({ attempt: own, reported: {}, packageStatus: status }))).toMatchObject({
+    expect(evaluateAttempt(evidence({ attempt: own, reported: {}, packageStatus: status }))).toMatchObject({
       percent: 11,
       deadlineMs: NOW + 60_000,
     });
     expect(
-      judgeAttempt(evidence({ attempt: own, reported: {}, packageStatus: { ...status, percent: 10 } })),
+      evaluateAttempt(evidence({ attempt: own, reported: {}, packageStatus: { ...status, percent: 10 } })),
     ).toBeUndefined();
   });
 });
@@ -221,7 +221,7 @@ describe("the longest time of a target", () => {
   const longest = { ...timing, targetMaxTimeMs: 30_000 };
   const own = { phase: "downloading" as const, hostAttemptNanos: BigInt(NANOS(NOW - 10_000)) };
   const at = (nowMs: number, reports: Partial<UpdateAttempt>) =>
-    judgeAttempt({ ...evidence({ attempt: own, reported: reports, nowMs }), timing: longest });
+    evaluateAttempt({ ...evidence({ attempt: own, reported: reports, nowMs }), timing: longest });
 
   test("bounds it from its offer on, also while its deadline is far: it is withdrawn before the stop", () => {
     expect(at(NOW + 9_999, {})).toBeUndefined();
@@ -244,18 +244,18 @@ describe("whose attempt it is", () => {
       { hostAttemptNanos: BigInt(NANOS(NOW - 10_000)) },
     ],
   ])("%s does not count [U55][V46]", (_name, change, own) => {
-    expect(judgeAttempt(evidence({ reported: { status: "failed", ...change }, attempt: own }))).toBeUndefined();
+    expect(evaluateAttempt(evidence({ reported: { status: "failed", ...change }, attempt: own }))).toBeUndefined();
   });
 
   test("begun one minute before the offer counts: clocks differ [U55]", () => {
     const at = evidence({ reported: { startNanos: NANOS(NOW - 80_000) } });
-    expect(judgeAttempt(at)).toMatchObject({ phase: "downloading", hostAttemptNanos: BigInt(NANOS(NOW - 80_000)) });
+    expect(evaluateAttempt(at)).toMatchObject({ phase: "downloading", hostAttemptNanos: BigInt(NANOS(NOW - 80_000)) });
   });
 });
 
 describe("classes of failure", () => {
   const failed = (change: Partial<UpdateAttempt>) =>
-    judgeAttempt(evidence({ reported: { status: "failed", ...change } }));
+    evaluateAttempt(evidence({ reported: { status: "failed", ...change } }));
   const step = (name: "verifying", error: string) => [
     { step: name, status: "failed" as const, startNanos: "0", statusNanos: "0", error },
   ];
@@ -281,15 +281,15 @@ describe("no attempt of the host", () => {
   const status = { allPackagesHash: "cc", version: "0.162.0", offeredVersion: "0.162.0", error: "", percent: null };
   test("the set is installed already and the collector says so: the health wait begins", () => {
     const at = evidence({ packageStatus: { ...status, status: "installed" }, collector: { version: "0.162.0" } });
-    expect(judgeAttempt(at)).toMatchObject({ phase: "health_wait" });
+    expect(evaluateAttempt(at)).toMatchObject({ phase: "health_wait" });
   });
   test("installed by the package status alone is no success [U7][V8]", () => {
-    expect(judgeAttempt(evidence({ packageStatus: { ...status, status: "installed" } }))).toBeUndefined();
+    expect(evaluateAttempt(evidence({ packageStatus: { ...status, status: "installed" } }))).toBeUndefined();
   });
   test("inside the backoff of the host it waits until that is over", () => {
     const error = `health: 503; not before ${new Date(NOW + 30_000).toISOString()}`;
     const at = evidence({ packageStatus: { ...status, status: "install_failed", error } });
-    expect(judgeAttempt(at)).toMatchObject({ phase: "pending", notBeforeMs: NOW + 30_000 });
+    expect(evaluateAttempt(at)).toMatchObject({ phase: "pending", notBeforeMs: NOW + 30_000 });
     expect(notBefore("not before soon")).toBeUndefined();
   });
   test("a status of another set says nothing", () => {
@@ -297,7 +297,7 @@ describe("no attempt of the host", () => {
       packageStatus: { ...status, allPackagesHash: "dd", status: "installed" },
       collector: { version: "0.162.0" },
     });
-    expect(judgeAttempt(at)).toBeUndefined();
+    expect(evaluateAttempt(at)).toBeUndefined();
   });
 });
 
@@ -305,7 +305,7 @@ describe("the health wait", () => {
   const waiting = { phase: "health_wait" as const, healthFromMs: NOW - 10_000, deadlineMs: NOW + 40_000 };
   const good = { version: "0.162.0" };
   const judge = (change: Parameters<typeof evidence>[0]) =>
-    judgeAttempt(evidence({ attempt: waiting, collector: good, ...change }));
+    evaluateAttempt(evidence({ attempt: waiting, collector: good, ...change }));
 
   test("unbroken for its length is the only success [U7][U61][V8]", () => {
     expect(judge({})).toMatchObject({ phase: "succeeded" });
@@ -353,7 +353,7 @@ describe("the health wait", () => {
 describe("a configuration", () => {
   const offered = { phase: "offered" as const, part: "config" as const };
   const judge = (change: Partial<CollectorFacts>, more: Parameters<typeof evidence>[0] = {}) =>
-    judgeAttempt(evidence({ target: CONFIG, attempt: offered, collector: change, ...more }));
+    evaluateAttempt(evidence({ target: CONFIG, attempt: offered, collector: change, ...more }));
 
   test("applying, then applied, then the health wait", () => {
     expect(judge({})).toBeUndefined();
@@ -428,8 +428,8 @@ describe("version and configuration together", () => {
   });
   test("the configuration follows when the collector reports the new version", () => {
     const done = { target: BOTH, reported: { status: "succeeded" as const } };
-    expect(judgeAttempt(evidence(done))).toBeUndefined();
-    expect(judgeAttempt(evidence({ ...done, collector: { version: "0.162.0" } }))).toMatchObject({
+    expect(evaluateAttempt(evidence(done))).toBeUndefined();
+    expect(evaluateAttempt(evidence({ ...done, collector: { version: "0.162.0" } }))).toMatchObject({
       phase: "offered",
       part: "config",
       open: { kind: "config", config: "bb" },
@@ -441,13 +441,13 @@ describe("version and configuration together", () => {
       attempt: { part: "config" as const },
       collector: { version: "0.162.0", configHash: "bb", configStatus: CONFIG_STATUS.failed },
     };
-    expect(judgeAttempt(evidence(failing))).toMatchObject({
+    expect(evaluateAttempt(evidence(failing))).toMatchObject({
       phase: "rolling_back",
       open: { kind: "config", config: "aa" },
     });
     const taking = { phase: "rolling_back" as const, part: "config" as const };
     const offer = { direction: "take_back" as const, packagesHash: null, sent: true };
-    const next = judgeAttempt(
+    const next = evaluateAttempt(
       evidence({ target: BOTH, attempt: taking, offer, collector: { version: "0.162.0", configHash: "aa" } }),
     );
     expect(next).toMatchObject({
@@ -455,14 +455,14 @@ describe("version and configuration together", () => {
       part: "package",
       open: { kind: "package", version: "0.161.0" },
     });
-    const last = judgeAttempt(
+    const last = evaluateAttempt(
       evidence({ target: BOTH, attempt: { ...taking, part: "package" }, offer, collector: { configHash: "aa" } }),
     );
     expect(last).toMatchObject({ phase: "rolled_back" });
   });
   test("a package that fails first leaves the configuration as it was", () => {
     expect(
-      judgeAttempt(evidence({ target: BOTH, reported: { status: "failed", error: "download: cut" } })),
+      evaluateAttempt(evidence({ target: BOTH, reported: { status: "failed", error: "download: cut" } })),
     ).toMatchObject({ phase: "failed" });
   });
 });
@@ -470,7 +470,7 @@ describe("version and configuration together", () => {
 describe("configuration handover", () => {
   const PAIR: TargetChange = { ...BOTH, paired: true };
   const OLD = { kind: "package", direction: "take_back", version: "0.161.0", config: "aa" };
-  const judge = (change: Parameters<typeof evidence>[0]) => judgeAttempt(evidence({ target: PAIR, ...change }));
+  const judge = (change: Parameters<typeof evidence>[0]) => evaluateAttempt(evidence({ target: PAIR, ...change }));
   const answer = (status: string, allPackagesHash = "cc") => ({
     allPackagesHash,
     status,
@@ -562,7 +562,7 @@ describe("configuration handover", () => {
 
 describe("exits during the health wait", () => {
   const exited = (pid: number, exitedPids: string[], more: Parameters<typeof evidence>[0] = {}) =>
-    judgeAttempt(
+    evaluateAttempt(
       evidence({
         ...more,
         attempt: { phase: "health_wait", exitedPids, ...more.attempt },
@@ -594,15 +594,15 @@ describe("exits during the health wait", () => {
 describe("going back", () => {
   test("succeeds as forward does: the collector reports the version before", () => {
     const back = { phase: "health_wait" as const, direction: "back" as const, healthFromMs: NOW - 10_000 };
-    expect(judgeAttempt(evidence({ attempt: back }))).toMatchObject({ phase: "succeeded" });
-    expect(judgeAttempt(evidence({ attempt: back, collector: { version: "0.162.0" } }))?.phase).toBe("health_wait");
+    expect(evaluateAttempt(evidence({ attempt: back }))).toMatchObject({ phase: "succeeded" });
+    expect(evaluateAttempt(evidence({ attempt: back, collector: { version: "0.162.0" } }))?.phase).toBe("health_wait");
   });
 });
 
 describe("more than the status of a configuration", () => {
   const config = { phase: "offered" as const, part: "config" as const };
   const judge = (change: Partial<CollectorFacts>, more: Parameters<typeof evidence>[0] = {}) =>
-    judgeAttempt(evidence({ target: CONFIG, attempt: config, collector: change, ...more }));
+    evaluateAttempt(evidence({ target: CONFIG, attempt: config, collector: change, ...more }));
 
   test("FAILED and then APPLIED with the one before, seen together, is a failure, and that one is sent again", () => {
     expect(judge({ failedConfig: { hash: "bb", error: "no" } })).toMatchObject({
@@ -636,7 +636,7 @@ describe("more than the status of a configuration", () => {
   });
   test("with two parts the version returns too", () => {
     const both = { target: BOTH, collector: { version: "0.162.0", failedConfig: { hash: "bb", error: "no" } } };
-    expect(judgeAttempt(evidence({ attempt: config, ...both }))).toMatchObject({ phase: "rolling_back" });
+    expect(evaluateAttempt(evidence({ attempt: config, ...both }))).toMatchObject({ phase: "rolling_back" });
   });
   test("silence about equal content is judged by what runs, after a while", () => {
     expect(judge({ effectiveOf: "bb" })).toBeUndefined();
@@ -649,7 +649,9 @@ describe("more than the status of a configuration", () => {
       attempt: { ...config, phase: "health_wait" as const, healthFromMs: NOW - 10_000 },
     };
     const seen = (pipelines: string[]) =>
-      judgeAttempt(evidence({ ...waiting, collector: { configHash: "bb", pipelines, expectedPipelines: ["traces"] } }));
+      evaluateAttempt(
+        evidence({ ...waiting, collector: { configHash: "bb", pipelines, expectedPipelines: ["traces"] } }),
+      );
     expect(seen(["traces"])).toMatchObject({ phase: "succeeded" });
     expect(seen([])).toMatchObject({ phase: "health_wait", healthFromMs: null });
     expect(seen(["logs"])).toMatchObject({ phase: "health_wait", healthFromMs: null });
@@ -657,12 +659,12 @@ describe("more than the status of a configuration", () => {
   test("at the deadline it says which pipeline is not there", () => {
     const late = { target: CONFIG, attempt: { ...config, phase: "health_wait" as const, deadlineMs: NOW } };
     const seen = { configHash: "bb", pipelines: ["logs"], expectedPipelines: ["traces"] };
-    expect(judgeAttempt(evidence({ ...late, collector: seen }))?.error).toMatch(/traces/);
+    expect(evaluateAttempt(evidence({ ...late, collector: seen }))?.error).toMatch(/traces/);
   });
   test("a new version that lacks components of the new configuration returns, before that one is offered", () => {
     const done = { target: BOTH, reported: { status: "succeeded" as const } };
     const lacks = { version: "0.162.0", missing: ["receivers/kafka"] };
-    expect(judgeAttempt(evidence({ ...done, collector: lacks }))).toMatchObject({
+    expect(evaluateAttempt(evidence({ ...done, collector: lacks }))).toMatchObject({
       phase: "rolling_back",
       failureClass: "incompatible",
       open: { kind: "package", direction: "take_back", version: "0.161.0" },
@@ -680,7 +682,7 @@ describe("INSTALL_FAILED without an attempt", () => {
     percent: null,
   });
   const judge = (error: string, other: UpdateAttempt | null) =>
-    judgeAttempt({
+    evaluateAttempt({
       ...evidence({}),
       offer: { direction: "forward", packagesHash: "set", sent: true },
       updater: { attempt: other, packageStatus: status(error) },

@@ -24,17 +24,17 @@ import {
   type Transition,
 } from "./attempt-facts.ts";
 import { hasConfig } from "./applied-config.ts";
-import { handoverDeadlineMs, judgeHandover, whyHandoverLate } from "./evaluate-handover.ts";
-import { healthOf, judgeHealthWait, newlyUnhealthy } from "./evaluate-health-wait.ts";
+import { handoverDeadlineMs, evaluateHandover, whyHandoverLate } from "./evaluate-handover.ts";
+import { healthOf, evaluateHealthWait, newlyUnhealthy } from "./evaluate-health-wait.ts";
 import { BEFORE_STOP, type Part } from "../phases.ts";
-import { failOrTakeBack, judgeTakeBack } from "./revert.ts";
+import { failOrRevert, evaluateRevert } from "./revert.ts";
 
 /** The next state of an attempt that is in flight, or undefined when nothing changes. */
-export function judgeAttempt(at: Evidence): Transition | undefined {
-  if (at.offer?.direction === "take_back") return judgeTakeBack(at);
+export function evaluateAttempt(at: Evidence): Transition | undefined {
+  if (at.offer?.direction === "take_back") return evaluateRevert(at);
   const seen =
     at.attempt.phase === "health_wait"
-      ? judgeHealthWait(at)
+      ? evaluateHealthWait(at)
       : at.attempt.part === "package"
         ? judgePackage(at)
         : judgeConfig(at);
@@ -55,7 +55,7 @@ function judgeDeadline(at: Evidence): Transition | undefined {
   const isOver = (limit: number | null): boolean => limit !== null && nowMs >= limit;
   if (!isOver(deadlineOf(at)) && !isOver(longestMs)) return undefined;
   const { failureClass, error } = whyTooLate(at);
-  const next = failOrTakeBack(at, failureClass, error);
+  const next = failOrRevert(at, failureClass, error);
   const isBeforeStop = attempt.part === "package" && BEFORE_STOP.includes(attempt.phase);
   return isBeforeStop && next.open === undefined ? { ...next, withdraw: true } : next;
 }
@@ -111,7 +111,7 @@ export function matchHostAttempt({ attempt, target, updater }: Evidence): Update
 
 function judgePackage(at: Evidence): Transition | undefined {
   const handover = at.offer?.handover ?? null;
-  if (handover !== null) return judgeHandover(at, handover, (it) => partDone(it, "package"));
+  if (handover !== null) return evaluateHandover(at, handover, (it) => partDone(it, "package"));
   const reported = matchHostAttempt(at);
   if (reported === undefined) return judgeWithoutHostAttempt(at);
   const hostAttemptNanos = BigInt(reported.startNanos);
@@ -125,7 +125,7 @@ function judgePackage(at: Evidence): Transition | undefined {
   const error = reported.error;
   if (reported.status === "failed" && !reported.healthy)
     return { phase: "failed", close: "rollback failed", failureClass: "rollback_failed", error, ...taken };
-  const ended = failOrTakeBack(at, failureClass, error, reported.status === "rolled_back" ? "rolled_back" : "failed");
+  const ended = failOrRevert(at, failureClass, error, reported.status === "rolled_back" ? "rolled_back" : "failed");
   return { ...ended, ...taken };
 }
 
@@ -177,7 +177,7 @@ function judgeWithoutHostAttempt(at: Evidence): Transition | undefined {
  */
 function failedWithoutAttempt(at: Evidence, error: string): Transition | undefined {
   if (at.updater?.attempt != null && !error.startsWith(BRAND.unsupportedPackage)) return undefined;
-  return failOrTakeBack(
+  return failOrRevert(
     at,
     failureClassOf(error) ?? "install",
     error || "the updater reported a failure without a cause",
@@ -198,7 +198,7 @@ function judgeConfig(at: Evidence): Transition | undefined {
   if (collector.configHash !== wanted) return judgeOtherConfig(at, collector, wanted);
   if (collector.configStatus === CONFIG_STATUS.applied) return partDone(at, "config");
   if (collector.configStatus === CONFIG_STATUS.failed)
-    return failOrTakeBack(
+    return failOrRevert(
       at,
       "configuration",
       `configuration: ${collector.configError || "the host could not apply it"}`,
@@ -217,11 +217,7 @@ function judgeOtherConfig(at: Evidence, collector: CollectorFacts, wanted: strin
     return hasConfig(collector, wanted, nowMs - attempt.sinceMs) ? partDone(at, "config") : undefined;
   const error = `configuration: ${refusal?.error || "the host could not apply it"}`;
   const isAutomatic = runsOther && collector.configHash === at.target.fromConfig && attempt.direction === "forward";
-  return failOrTakeBack(
-    at,
-    "configuration",
-    isAutomatic ? `${error}; the supervisor rolled back automatically` : error,
-  );
+  return failOrRevert(at, "configuration", isAutomatic ? `${error}; the supervisor rolled back automatically` : error);
 }
 
 /** A part is done: the next one is offered, after the last one the health wait begins. */

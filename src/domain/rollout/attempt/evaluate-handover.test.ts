@@ -1,7 +1,7 @@
-/** An attempt that an executor other than the updater carries out, through `judgeAttempt` as the engine does. */
+/** An attempt that an executor other than the updater carries out, through `evaluateAttempt` as the engine does. */
 import { describe, expect, test } from "vitest";
 import { CONFIG_STATUS, type CollectorFacts, type Evidence, type HandoverFacts } from "./attempt-facts.ts";
-import { judgeAttempt } from "./evaluate-attempt.ts";
+import { evaluateAttempt } from "./evaluate-attempt.ts";
 import { isWithdrawable } from "./evaluate-handover.ts";
 import type { Part } from "../phases.ts";
 
@@ -94,20 +94,20 @@ describe("only the collector ends it well [U56][V41]", () => {
     ["a job that failed meanwhile", { state: "failed", error: "job 42 of awx ended failed" }],
     ["a job that was never launched, and the version came otherwise", { state: "waiting", name: null }],
   ])("%s, and the collector reports the version: the health wait begins", (_name, more) => {
-    expect(judgeAttempt(evidence({ handover: more, collector: { version: "0.162.0" } }))).toMatchObject({
+    expect(evaluateAttempt(evidence({ handover: more, collector: { version: "0.162.0" } }))).toMatchObject({
       phase: "health_wait",
     });
   });
 
   test("a job that ended well moves a deadline, and nothing else", () => {
-    const seen = judgeAttempt(evidence({ handover: { endedMs: NOW - 1_000 } }));
+    const seen = evaluateAttempt(evidence({ handover: { endedMs: NOW - 1_000 } }));
     expect(seen).toEqual({ phase: "offered", deadlineMs: NOW + 59_000, progress: true });
-    expect(judgeAttempt(evidence({ handover: { endedMs: NOW - 1_000 }, deadlineMs: NOW + 59_000 }))).toBeUndefined();
+    expect(evaluateAttempt(evidence({ handover: { endedMs: NOW - 1_000 }, deadlineMs: NOW + 59_000 }))).toBeUndefined();
   });
 
   test("with a configuration too: it is offered when the collector has the version", () => {
     const at = evidence({ toConfig: "bb", collector: { version: "0.162.0" }, handover: { endedMs: NOW } });
-    expect(judgeAttempt(at)).toMatchObject({
+    expect(evaluateAttempt(at)).toMatchObject({
       phase: "offered",
       part: "config",
       open: { kind: "config", config: "bb" },
@@ -117,7 +117,7 @@ describe("only the collector ends it well [U56][V41]", () => {
 
 test("a job that failed ends it at once, with the class of executors", () => {
   const at = evidence({ handover: { state: "failed", error: "job 42 of awx ended failed" } });
-  expect(judgeAttempt(at)).toMatchObject({
+  expect(evaluateAttempt(at)).toMatchObject({
     phase: "failed",
     failureClass: "executor",
     error: expect.stringMatching(/^executor: (?=.*42)(?=.*awx).*failed/) as string,
@@ -128,9 +128,9 @@ test("a job that failed ends it at once, with the class of executors", () => {
 describe("deadlines", () => {
   test("a job that runs has its own time first, also when nobody looked since it began", () => {
     const late = { deadlineMs: NOW - 1 };
-    expect(judgeAttempt(evidence(late))).toMatchObject({ phase: "offered", deadlineMs: NOW + 660_000 });
+    expect(evaluateAttempt(evidence(late))).toMatchObject({ phase: "offered", deadlineMs: NOW + 660_000 });
     const over = evidence({ ...late, nowMs: NOW + 660_000 });
-    expect(judgeAttempt(over)).toMatchObject({ phase: "failed", failureClass: "timeout", withdraw: true });
+    expect(evaluateAttempt(over)).toMatchObject({ phase: "failed", failureClass: "timeout", withdraw: true });
   });
 
   test("nothing handed over until the deadline: what stood in the way is the cause", () => {
@@ -144,7 +144,7 @@ describe("deadlines", () => {
       },
       deadlineMs: NOW,
     });
-    expect(judgeAttempt(at)).toMatchObject({
+    expect(evaluateAttempt(at)).toMatchObject({
       phase: "failed",
       failureClass: "executor",
       error: "executor: the executor awx did not answer: ECONNREFUSED",
@@ -154,9 +154,9 @@ describe("deadlines", () => {
 
   test("a request that was taken has the policy's time", () => {
     const taken = { type: "webhook", name: null, deadlineMs: null, endedMs: NOW } as const;
-    expect(judgeAttempt(evidence({ handover: taken }))).toMatchObject({ deadlineMs: NOW + 50_000 });
+    expect(evaluateAttempt(evidence({ handover: taken }))).toMatchObject({ deadlineMs: NOW + 50_000 });
     const over = evidence({ handover: taken, nowMs: NOW + 50_000 });
-    expect(judgeAttempt(over)).toMatchObject({
+    expect(evaluateAttempt(over)).toMatchObject({
       failureClass: "timeout",
       error: expect.stringMatching(/^timeout: .*awx.*0\.161\.0/) as string,
     });
@@ -165,7 +165,7 @@ describe("deadlines", () => {
 
 test("a take-back that the executor fails could not be taken back", () => {
   const at = evidence({ toConfig: "bb", direction: "take_back", handover: { state: "failed", error: "no" } });
-  expect(judgeAttempt({ ...at, collector: collector({ version: "0.162.0" }) })).toMatchObject({
+  expect(evaluateAttempt({ ...at, collector: collector({ version: "0.162.0" }) })).toMatchObject({
     phase: "failed",
     failureClass: "rollback_failed",
   });

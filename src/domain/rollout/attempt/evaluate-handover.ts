@@ -3,7 +3,7 @@
  * reports the version, whatever the job's status. A failed job fails it at once.
  */
 import { goalOf, type Evidence, type HandoverFacts, type Transition } from "./attempt-facts.ts";
-import { failOrTakeBack } from "./revert.ts";
+import { failOrRevert } from "./revert.ts";
 
 type Timing = Pick<Evidence["timing"], "targetTimeoutMs">;
 
@@ -22,14 +22,14 @@ export const isWithdrawable = (it: HandoverFacts | null): boolean =>
   it === null || it.state === "waiting" || (it.type === "awx" && it.endedMs === null);
 
 /** `done`: what follows when the collector reports the version. */
-export function judgeHandover(
+export function evaluateHandover(
   at: Evidence,
   handover: HandoverFacts,
   done: (at: Evidence) => Transition | undefined,
 ): Transition | undefined {
   const { target, attempt, collector, timing } = at;
   if (collector !== null && collector.version === goalOf(target, attempt.direction).version) return done(at);
-  if (handover.state === "failed") return failOrTakeBack(at, "executor", `executor: ${handover.error}`);
+  if (handover.state === "failed") return failOrRevert(at, "executor", `executor: ${handover.error}`);
   const deadlineMs = handoverDeadlineMs(handover, timing);
   if (deadlineMs === null || deadlineMs === attempt.deadlineMs) return undefined;
   return { phase: attempt.phase, deadlineMs, progress: true };

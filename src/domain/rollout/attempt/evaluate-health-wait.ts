@@ -3,7 +3,7 @@
  * for `healthWait`. Silence stops the clock and does not reset it; a restart or an unhealthy report starts it again.
  * Repeated exits end it at once.
  */
-import { judgeHealth, type HealthVerdict } from "../../agents/evaluate-health.ts";
+import { evaluateHealth, type HealthVerdict } from "../../agents/evaluate-health.ts";
 import { hasConfig } from "./applied-config.ts";
 import {
   CONFIG_STATUS,
@@ -14,13 +14,13 @@ import {
   type TargetChange,
   type Transition,
 } from "./attempt-facts.ts";
-import { failAndRevertAll, failOrTakeBack } from "./revert.ts";
+import { failAndRevertAll, failOrRevert } from "./revert.ts";
 
 /** Components that are unhealthy now and were not before the update. */
 export const newlyUnhealthy = (collector: CollectorFacts, target: TargetChange): string[] =>
   collector.unhealthyComponents.filter((name) => !target.unhealthyBefore.includes(name));
 
-export function judgeHealthWait(at: Evidence): Transition | undefined {
+export function evaluateHealthWait(at: Evidence): Transition | undefined {
   const { attempt, collector, nowMs, timing } = at;
   if (collector === null || !collector.connected) {
     if (attempt.silentFromMs !== null) return undefined;
@@ -28,7 +28,7 @@ export function judgeHealthWait(at: Evidence): Transition | undefined {
   }
   const refusal = whyConfigFailed(at, collector);
   if (refusal !== undefined)
-    return failOrTakeBack(at, "configuration", `configuration: ${refusal || "the host could not apply it"}`);
+    return failOrRevert(at, "configuration", `configuration: ${refusal || "the host could not apply it"}`);
   const exit = judgeExit(at, collector);
   if (exit !== undefined) return exit;
   const from = healthyFrom(at, collector);
@@ -88,7 +88,7 @@ function isAsItShouldBe(
 
 /** The collector's own health: running what it should run, not only saying so. */
 export const healthOf = (collector: CollectorFacts, wantedVersion: string | null): HealthVerdict =>
-  judgeHealth({
+  evaluateHealth({
     healthy: collector.healthy,
     version: collector.version,
     wantedVersion,

@@ -32,7 +32,7 @@ export function fallbackConfigOf({ fromConfig, toConfig }: TargetChange, host: H
 }
 
 /** The end of a part that failed: what was begun is reverted, else the attempt is final. */
-export function failOrTakeBack(
+export function failOrRevert(
   at: Evidence,
   failureClass: FailureClass,
   error: string,
@@ -43,11 +43,11 @@ export function failOrTakeBack(
   return first === undefined ? { phase: end, ...cause } : { ...revert(at, first), ...cause, healthFromMs: null };
 }
 
-/** As `failOrTakeBack` in the health wait, and a version is reverted even if nothing else changed. */
+/** As `failOrRevert` in the health wait, and a version is reverted even if nothing else changed. */
 export function failAndRevertAll(at: Evidence, failureClass: FailureClass, error: string): Transition {
   const { target, attempt } = at;
   const isVersionAlone = attempt.direction === "forward" && target.toConfig === null && target.fromVersion !== null;
-  const end = failOrTakeBack(at, failureClass, error);
+  const end = failOrRevert(at, failureClass, error);
   return isVersionAlone ? { ...end, ...revert(at, "package"), healthFromMs: null } : end;
 }
 
@@ -85,7 +85,7 @@ function revert({ target, nowMs, timing }: Evidence, part: Part): Transition {
 }
 
 /** Evaluates an attempt whose open offer reverts something. */
-export function judgeTakeBack(at: Evidence): Transition | undefined {
+export function evaluateRevert(at: Evidence): Transition | undefined {
   const { attempt, nowMs } = at;
   if (isReverted(at)) {
     const next = nextToRevert(at);

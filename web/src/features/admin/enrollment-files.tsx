@@ -12,7 +12,7 @@ import yaml from "../../ui/diff-view.module.css";
 import hosts from "../overview/hosts.module.css";
 import css from "./tokens.module.css";
 
-export function EnrolmentFiles({ made }: { made: MadeToken | undefined }) {
+export function EnrollmentFiles({ made }: { made: MadeToken | undefined }) {
   const [transport, setTransport] = useState("websocket");
   const query = useQuery(readSnippet(transport));
   const token = made?.kind === "enrollment token" ? made.token : undefined;

@@ -7,7 +7,7 @@ import css from "./tokens.module.css";
 
 type Props = { made: MadeToken; stored: () => void };
 
-export function MadeTokenBox({ made: { kind, name, token }, stored }: Props) {
+export function NewTokenBox({ made: { kind, name, token }, stored }: Props) {
   const heading = useRef<HTMLHeadingElement>(null);
   const blocker = useBlocker(({ nextLocation }) => !nextLocation.pathname.startsWith("/tokens"));
   useEffect(() => heading.current?.focus(), [token]);

@@ -1,5 +1,5 @@
 import { describe, expect, it, test } from "vitest";
-import { enrolmentSnippet, withToken } from "../../../../src/domain/agents/enrollment-snippet.ts";
+import { enrollmentSnippet, withToken } from "../../../../src/domain/agents/enrollment-snippet.ts";
 import { browserName, filled, labelsInWords, liveFirst, readLabels, tokenState } from "./token-words.ts";
 
 const NOW = Date.parse("2026-11-29T02:00:00Z");
@@ -32,7 +32,7 @@ describe("labels", () => {
 });
 
 it("puts a token where the server's own files have their place for it", () => {
-  const snippet = enrolmentSnippet({ publicUrl: "https://fleet.example.com", transport: "websocket" });
+  const snippet = enrollmentSnippet({ publicUrl: "https://fleet.example.com", transport: "websocket" });
   expect(filled(snippet.files, "myr_$&secret")).toEqual(withToken(snippet, "myr_$&secret").files);
   expect(filled(snippet.files, undefined)).toBe(snippet.files);
 });

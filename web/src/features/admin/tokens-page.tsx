@@ -1,9 +1,9 @@
 /** What people, programs and agents come with: tokens, browser sessions, certificates. A new secret lives in this page only. */
 import { useState, type ReactNode } from "react";
 import { useParams } from "react-router";
-import { EnrolmentFiles } from "./enrollment-files.tsx";
+import { EnrollmentFiles } from "./enrollment-files.tsx";
 import { ForRole } from "../../ui/for-role.tsx";
-import { MadeTokenBox } from "./new-token.tsx";
+import { NewTokenBox } from "./new-token.tsx";
 import { PageHead } from "../../ui/page-head.tsx";
 import { Certificates, Sessions } from "./session-list.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
@@ -27,7 +27,7 @@ export function Tokens() {
   return (
     <>
       <PageHead name="Tokens and enrolment" />
-      {made !== undefined && <MadeTokenBox made={made} stored={() => setMade(undefined)} />}
+      {made !== undefined && <NewTokenBox made={made} stored={() => setMade(undefined)} />}
       <Tabs label="Kinds of credentials" base="/tokens" tabs={TABS} />
       {PARTS[tab](made, setMade)}
     </>
@@ -45,7 +45,7 @@ const PARTS: Record<Tab, (made: MadeToken | undefined, keep: (made: MadeToken) =
       <ForRole call="POST /tokens/enrollment" what="seeing and making enrollment tokens">
         <EnrollmentTokens keep={keep} />
       </ForRole>
-      <EnrolmentFiles made={made} />
+      <EnrollmentFiles made={made} />
     </>
   ),
   sessions: () => (
