@@ -46,14 +46,17 @@ export async function startDatabase(): Promise<Database> {
   await prepare(server.url);
   const client = new pg.Client({ connectionString: server.url });
   await client.connect();
+  // Its own connection: switching triggers off discards the prepared plans of the one that does it.
+  const cleaner = new pg.Client({ connectionString: server.url });
+  await cleaner.connect();
   const clearing = await clearingStatement(client);
   let clears = 0;
   return {
     pool: poolOf(client),
     clear: async () => {
-      await client.query(clearing);
+      await cleaner.query(clearing);
       clears += 1;
-      if (clears % CLEARS_PER_VACUUM === 0) await client.query("vacuum");
+      if (clears % CLEARS_PER_VACUUM === 0) await cleaner.query("vacuum");
     },
     dryRun: async (work) => {
       await client.query("begin");
@@ -64,7 +67,7 @@ export async function startDatabase(): Promise<Database> {
       }
     },
     stop: async () => {
-      await client.end();
+      await Promise.all([client.end(), cleaner.end()]);
       await server.stop();
       folder.release();
       await rm(dataDir, { recursive: true, force: true });

@@ -65,6 +65,8 @@ export class Gates {
     this.#checkEarlierWaves(rollout, k, where);
     for (const { parts, untilMs, of } of this.#unfinished) {
       const spreads = parts.some((part) => carries(receipt, part) && !carries(host, part));
+      // Once its hosts are deleted, nothing is left to observe, and the successor begins with a canary of its own.
+      if (!this.#world.hosts.some((one) => this.#of(of).receivers.has(one))) continue;
       // The hosts of that bake may receive the change again, after a rollback.
       if (spreads && !this.#of(of).receivers.has(host) && of !== rollout && this.#world.clock.ms() < untilMs)
         throw new Violation(6, "a successor cut a bake short", `${where}, while ${nameOf(of.shown)} would still bake`);
@@ -129,7 +131,13 @@ export class Gates {
 
   #hasEvidence(rollout: Rollout, k: number): boolean {
     const desired = stateOf(rollout.commit);
-    const runsIt = (host: Host): boolean => isSameState({ ...host, config: host.config ?? desired.config }, desired);
+    // A rollout of a version leaves first configurations to catch-up, which may bring that of a queued commit.
+    const isVersionOnly = (host: Host): boolean => {
+      const sent = this.#world.receipts.filter((one) => one.host === host && this.#history.find(one.offer) === rollout);
+      return sent.length > 0 && sent.every(({ config }) => config === undefined);
+    };
+    const runsIt = (host: Host): boolean =>
+      isSameState(host.config === null || isVersionOnly(host) ? { ...host, config: desired.config } : host, desired);
     const members = this.#world.hosts.filter(({ name }) => this.#membersOf(rollout, k).has(name));
     return members.some((host) => host.isConnected && host.isHealthy && runsIt(host));
   }

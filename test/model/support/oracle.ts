@@ -207,6 +207,9 @@ export class Oracle {
       (host) => host.isConnected && !wasOffered(host) && !isInstalling(host) && !this.#troubled.has(host.name),
     );
     if (waiting === undefined) return;
+    // A first configuration needs a free slot (docs/guarantees.md, "Limits").
+    const targets = this.#world.rollouts.flatMap((rollout) => rollout.targets);
+    if (history.head.policy.maxConcurrent === 1 && targets.some(({ phase }) => !NOT_IN_FLIGHT.has(phase))) return;
     const isTried = (host: Host): boolean => host.config !== null && host.isConnected && host.isHealthy;
     const hasFirstGone = everyHost.some(wasOffered);
     if (!hosts.some(isTried) && hasFirstGone) return;
