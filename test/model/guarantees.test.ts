@@ -425,6 +425,17 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(await refusedAdvice()).toEqual([]);
     });
 
+    test("a rollback was aborted while a host still rolls back", async () => {
+      await reachCanary();
+      const host = canary();
+      await world.setBehavior(host, "slow");
+      await accept("rollback");
+      await accept("abort");
+      for (const one of world.hosts) expect(await world.tryAdvice(one)).toEqual([]);
+      await world.setBehavior(host, "ok");
+      expect(await refusedAdvice()).toEqual([]);
+    });
+
     test("paused before any host was updated", async () => {
       await createFleet();
       await world.commit({ ...bad, policy: { waves: askFirst(UNGATED) } });

@@ -24,7 +24,7 @@ import type { Pool } from "../../store/database.ts";
 import { readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readFirstInstalled } from "../../store/agent/first-installs.ts";
 import { readHostAttempts, readNamesakes } from "../../store/views/host-attempts.ts";
-import { getRollout, listTargets, readFleet, readRollout } from "../../store/rollout/rollouts.ts";
+import { getRollout, listTargets, readControlView, readFleet, readRollout } from "../../store/rollout/rollouts.ts";
 import { readSnapshotOf } from "../../store/fleet/desired-state.ts";
 import { explainAgent, healthOf, stateOf } from "./explain-agent.ts";
 import { firstInstallOf } from "./show-first-install.ts";
@@ -44,9 +44,10 @@ export async function explainWhole(
   const chosenBy = chosen?.version === agent.wantedVersion ? (chosen?.by ?? null) : null;
   const facts = hostFacts(agent, target, fleet?.held ?? null, now);
   const carrier = agent.fleet === null ? "updater" : carrierOf(await readExecutor(pool, agent.fleet, 0)).kind;
+  const returning = await countReturning(pool, agent.fleet, fleet?.held?.n ?? null);
   const install = firstInstallOf(agent);
   const { verdict, says, next, waitsFor, todo } =
-    install !== null ? explainFirstInstall(install, facts) : explainHost({ ...facts, chosenBy, carrier });
+    install !== null ? explainFirstInstall(install, facts) : explainHost({ ...facts, chosenBy, carrier, returning });
   return {
     uid: agent.uid,
     hostName: agent.hostName,
@@ -58,6 +59,11 @@ export async function explainWhole(
     ...(await readWalks(pool, agent, attempts)),
     because: explainAgent(agent, now),
   };
+}
+
+async function countReturning(pool: Pool, fleet: string | null, n: number | null): Promise<number> {
+  const blocked = fleet === null || n === null ? undefined : await readRollout(pool, fleet, n);
+  return blocked?.state === "aborted" ? ((await readControlView(pool, blocked)).returning ?? 0) : 0;
 }
 
 function hostFacts(agent: AgentDetailView, target: HostTarget | null, held: HostFacts["held"], now: Date): HostFacts {
