@@ -80,7 +80,9 @@ export async function startTemporal(options: TemporalOptions): Promise<Temporal>
 
 /** Which `temporal` failed matters most when it is one that we did not pin. */
 const withOrigin = (cause: unknown, { path, version, source }: FoundProgram): Error =>
-  new Error(`cannot start ${path} (${version}, from ${source}; MYRIARCH_TEMPORAL_BIN names another one)`, { cause });
+  new Error(`cannot start ${path} (${version}, from ${source}; set MYRIARCH_TEMPORAL_BIN to use another binary)`, {
+    cause,
+  });
 
 function startServer(
   command: string,
@@ -112,7 +114,7 @@ function startServer(
 
 async function endOrphans(database: string, log: (line: string) => void): Promise<void> {
   for (const orphan of findProcesses((args) => args.includes("start-dev") && args.includes(database))) {
-    log(`ending Temporal (process ${orphan.pid}), left by a run that was killed`);
+    log(`stopping Temporal (process ${orphan.pid}), left over from a run that was killed`);
     await endProcess(orphan, STOP);
   }
 }
@@ -143,7 +145,7 @@ async function untilServes(address: string, uiUrl: string, child: Child, signal?
     const failure = await prepareNamespace(address, uiUrl);
     if (failure === undefined) return;
     if (child.exit() !== undefined || performance.now() > deadline)
-      throw new Error(`Temporal does not serve (${failure.message}); its log ends:\n${logTail(child)}`);
+      throw new Error(`Temporal is not responding (${failure.message}). Last log lines:\n${logTail(child)}`);
     await within(child.exited, 100);
   }
 }
@@ -162,7 +164,7 @@ async function prepareNamespace(address: string, uiUrl: string): Promise<Error |
     }
     const page = await fetch(uiUrl, { signal: AbortSignal.timeout(5_000) });
     await page.body?.cancel();
-    return page.ok ? undefined : new Error(`Web UI answers ${page.status}`);
+    return page.ok ? undefined : new Error(`Web UI returned HTTP ${page.status}`);
   } catch (error) {
     return error as Error;
   }

@@ -106,7 +106,7 @@ test("after kill -9 of host, guards, program and servers in any mixture, the nex
   const second = start([PROGRAM]);
   expect(await second.ready).toMatchObject({ databaseUrl: before.databaseUrl });
   expect(second.said()).toContain(`stopping PostgreSQL (process ${postgres})`);
-  expect(second.said()).toContain(`ending Temporal (process ${temporal})`);
+  expect(second.said()).toContain(`stopping Temporal (process ${temporal})`);
 
   // And everything at once.
   const all = processesOf(dataDir);

@@ -1,4 +1,4 @@
-/** The tour's last chapter: a change waits for its maintenance window, and goes on when the clock is put forward into it. */
+/** The tour's last chapter: a change waits for its maintenance window, and starts when the clock is moved into it. */
 import { join } from "node:path";
 import { poke, WORKFLOW_IDS } from "../../temporal/messages.ts";
 import { editYaml } from "../stage/repository.ts";
@@ -11,19 +11,19 @@ const EVERY_DAY = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 /** `n`: the rollout that comes of it. `version`: what everybody runs, before and after. */
 export async function waitForWindow(tour: Tour, n: number, version: string): Promise<void> {
   const { facts, api, stage } = tour;
-  facts.chapter("A change waits for its maintenance window, and the clock is put forward into it");
+  facts.chapter("A change waits for its maintenance window, and starts when the clock is moved forward");
   // at least an hour away, however long this takes
   const opensMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS + HOUR_MS;
   await commitWithWindow(tour, opensMs);
   await facts.until(
-    "it waits for the window, which is named",
+    "the rollout waits and shows when the window opens",
     async () => {
       const { state, next } = await api.rollout(FLEET, n);
       return state === "waiting_window" && next?.at === new Date(opensMs).toISOString();
     },
     { seen: async () => JSON.stringify((await api.rollout(FLEET, n)).next) },
   );
-  await facts.check("nobody has begun it", async () => {
+  await facts.check("no host has started", async () => {
     const { counts, total } = await api.rollout(FLEET, n);
     return counts.pending === total ? "" : JSON.stringify(counts);
   });
@@ -37,7 +37,7 @@ export async function waitForWindow(tour: Tour, n: number, version: string): Pro
 }
 
 const commitWithWindow = ({ stage }: Tour, opensMs: number): Promise<string> =>
-  stage.repository.commit("Smaller batches, and changes only in an hour of the day", async (work) => {
+  stage.repository.commit("Smaller batches, and a daily one-hour maintenance window", async (work) => {
     const clock = (ms: number): string => new Date(ms).toISOString().slice(11, 16);
     const window = { days: EVERY_DAY, start: clock(opensMs), end: clock(opensMs + HOUR_MS), timezone: "UTC" };
     await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maintenanceWindows"], [window]);
