@@ -29,6 +29,8 @@ export async function waitForWindow(tour: Tour, n: number, version: string): Pro
   });
   await stage.programs.get("myriarchd")?.stop();
   stage.programs.set("myriarchd", await stage.server.start(opensMs + A_BIT_MS - Date.now()));
+  // The hosts must have reconnected before the planner is woken.
+  await everybodyRuns(tour, version);
   // Temporal's timers run on the real clock, so the planner would notice the open window only at its next check, in a minute.
   await tour.temporal.workflow.getHandle(WORKFLOW_IDS.reconcile).signal(poke, { cause: "the clock was put forward" });
   await finish(tour, n, "succeeded");
