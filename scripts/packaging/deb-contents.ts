@@ -54,7 +54,7 @@ export async function fillUpdater(tree: string): Promise<void> {
 /** Sources, production dependencies and Node as in the image: native code and worker threads rule out a single file. */
 export async function fillServer(tree: string): Promise<void> {
   const [home, doc] = [join(tree, "usr/lib/myriarch"), join(tree, "usr/share/doc/myriarch-server")];
-  if (!(await ensureWebBuilt(ROOT))) throw new Error("the web pages could not be built; `npm run build` says why");
+  if (!(await ensureWebBuilt(ROOT))) throw new Error("the web UI could not be built; run `npm run build` to see why");
   const own = ["package.json", "src", "web/dist", "examples/starter", PROGRAMS["myriarch-first-token"]];
   const packages = productionPackages();
   for (const path of [...own, await keptBundle(), ...packages]) copy(path, join(home, path));

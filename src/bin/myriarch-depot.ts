@@ -14,16 +14,16 @@ const log = pino({ name: "myriarch-depot" }, pino.destination(2));
 async function main(): Promise<void> {
   const program = new Command("myriarch-depot")
     .description(
-      "One artifact store node of Myriarch: keeps the artifacts that its configuration names on one or more disks,\n" +
-        "takes them from the server or copies them from other nodes, and serves them by their SHA-256.",
+      "Run a Myriarch depot. A depot stores collector archives on one or more disks, receives them from the server\n" +
+        "or from other depots, and serves them by SHA-256.",
     )
     .enablePositionalOptions();
-  const config = () => new Option("--config <file>", "YAML file: nodeId, zone, disks, control, read, …");
+  const config = () => new Option("--config <file>", "Configuration file (YAML)");
   program.addOption(config()).action(() => withConfig(program, run));
-  const status = program.command("status").description("ask the node that runs with this file how it stands");
+  const status = program.command("status").description("Show this depot's status");
   status
     .addOption(config())
-    .option("--json", "as JSON")
+    .option("--json", "Print JSON")
     .action(() => withConfig(status, showStatus));
   await program.parseAsync();
 }

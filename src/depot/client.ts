@@ -1,6 +1,6 @@
 /**
- * The typed client of a depot's two listeners. Whatever goes wrong is a `Failure`: the node's own code, or
- * `depot_unreachable` when there was no proper answer. Nothing waits for ever: connecting and silence are bounded.
+ * The typed client of a depot's two listeners. Every error is a `Failure`: the depot's own code, or
+ * `depot_unreachable` when there was no valid response. Connecting and idle time have timeouts.
  */
 import { type Readable, Transform } from "node:stream";
 import { Agent, request, type Dispatcher } from "undici";
@@ -210,7 +210,7 @@ async function listOf(base: string, ask: Ask, artifacts: readonly string[]): Pro
   const { bits, ...said } = await ask(path, wire.bitsAnswer, { method: "GET" });
   const copies = unpackCopies(Buffer.from(bits, "base64"), artifacts.length);
   if (copies !== undefined) return { ...said, copies };
-  throw unreachable(base, new Error(`its bits are not about ${artifacts.length} artifacts`));
+  throw unreachable(base, new Error(`the bitmap in the response does not cover ${artifacts.length} artifacts`));
 }
 
 /** As long as reading some gigabytes takes. */
@@ -258,7 +258,7 @@ async function readFrom(url: string, init: Init, offset: number): Promise<ReadAn
   const start = answer.statusCode === 206 ? Number(range?.[1]) : 0;
   if (Number.isSafeInteger(size) && start === offset) return { size, offset, body: answer.body };
   answer.body.destroy();
-  throw unreachable(url, new Error(`it answered ${answer.statusCode} without the range that was asked for`));
+  throw unreachable(url, new Error(`HTTP ${answer.statusCode} without the requested range`));
 }
 
 async function readAll(url: string, answer: Dispatcher.ResponseData): Promise<string> {
@@ -282,9 +282,9 @@ function problemOf(url: string, status: number, text: string): Failure {
     const { code, detail } = wire.problemAnswer.parse(JSON.parse(text));
     if (Object.hasOwn(ERRORS, code)) return new Failure(code as ErrorCode, detail as DetailOf<ErrorCode>);
   } catch (error) {
-    return unreachable(url, new Error(`status ${status} without a problem document`, { cause: error }));
+    return unreachable(url, new Error(`HTTP ${status} without a problem document`, { cause: error }));
   }
-  return unreachable(url, new Error(`status ${status} with an unknown code`));
+  return unreachable(url, new Error(`HTTP ${status} with an unknown error code`));
 }
 
 const unreachable = (url: string, error: unknown): Failure =>
@@ -301,7 +301,7 @@ async function withIdleAbort<T>(
   let timer: NodeJS.Timeout | undefined;
   const arm = (): void => {
     clearTimeout(timer);
-    timer = setTimeout(() => stop.abort(new Error(`nothing was taken for ${idleMs} ms`)), idleMs);
+    timer = setTimeout(() => stop.abort(new Error(`the depot accepted no data for ${idleMs} ms`)), idleMs);
   };
   const guarded = new Transform({
     transform: (chunk, _, done) => {

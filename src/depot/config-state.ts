@@ -1,6 +1,6 @@
 /**
- * The configuration that a node has in force, and how it changes. Whoever calls what changes it holds the gate alone:
- * nothing is written to a final place or taken away meanwhile.
+ * The depot's applied configuration and its changes. A caller that changes it must hold the gate exclusively, so that
+ * no artifact is committed or deleted meanwhile.
  */
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
 import { droppedPins, pinsAfter, NO_PINS, type Pins, type DeclaredPins } from "../domain/depot/pins.ts";
@@ -38,7 +38,7 @@ export class ConfigState {
   /** Reads what the disks say, and tells those that know less. */
   async load(): Promise<void> {
     const { state, holds, behind, doubts } = await loadLedger(this.#disks);
-    if (doubts.length > 0) this.#log("the configuration on some disks cannot be read", { doubts });
+    if (doubts.length > 0) this.#log("cannot read the configuration on some disks", { doubts });
     this.#ledger = state;
     this.#holds = holds;
     this.#hasFiles = await anyFiles(this.#healthy());
@@ -120,7 +120,8 @@ export class ConfigState {
     const { entry } = this.#inForce;
     const { state } = await loadLedger([disk]);
     const theirs = state.kind === "known" ? state.entry.epoch : state.epoch;
-    if (theirs !== undefined && theirs !== entry.epoch) disk.eject(`it belongs to another installation (${theirs})`);
+    if (theirs !== undefined && theirs !== entry.epoch)
+      disk.eject(`the disk belongs to another installation (${theirs})`);
     else if (state.kind === "known" && state.entry.generation > entry.generation) await this.#save(state.entry);
     else {
       this.#behind.add(disk);
@@ -183,7 +184,8 @@ export class ConfigState {
     const targets = this.#healthy();
     if (targets.length === 0) throw failure("depot_no_disk", undefined);
     const durable = await saveLedger(targets, entry);
-    if (durable.length === 0) throw failure("depot_io", { message: "no disk took the configuration" });
+    if (durable.length === 0)
+      throw failure("depot_io", { message: "the configuration could not be written to any disk" });
     this.#behind = new Set(this.#disks.filter((disk) => !durable.includes(disk)));
     this.#publish(entry);
   }

@@ -1,4 +1,4 @@
-/** The configuration of a depot: one strict YAML file (design/server-config, row `myriarch-depot`). */
+/** The configuration of a depot: one strict YAML file. */
 import { resolve } from "node:path";
 import { z } from "zod";
 import { formatIssue, readStrictYaml } from "../domain/config/strict-yaml.ts";
@@ -8,7 +8,7 @@ import { failure } from "../domain/errors.ts";
 const text = z.string().min(1, "must not be empty");
 const listen = z
   .string()
-  .regex(/^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+):\d{1,5}$/, "write host:port, for example 127.0.0.1:7801")
+  .regex(/^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+):\d{1,5}$/, "must be host:port, for example 127.0.0.1:7801")
   .transform((value) => {
     const [, host = "", port = ""] = /^(.*):(\d+)$/.exec(value) ?? [];
     return { host: host.replace(/^\[|\]$/g, ""), port: Number(port) };
@@ -22,7 +22,7 @@ const listener = z.strictObject({
 export const depotSchema = z.strictObject({
   nodeId: text,
   zone: z.string().default(""),
-  disks: z.array(text).min(1, "needs at least one folder"),
+  disks: z.array(text).min(1, "must list at least one directory"),
   control: listener,
   read: listener,
   trashGrace: durationMs.prefault("10m"),
@@ -58,5 +58,5 @@ export function parseDepotConfig(content: string, file: string): DepotSettings {
   const twice = folders.findIndex((folder, i) => folders.indexOf(folder) !== i);
   if (twice < 0) return { ...value, disks: folders };
   const at = { severity: "error", ...locate(["disks", twice]), path: `disks.${twice}` } as const;
-  throw failure("config_invalid", { issues: formatIssue({ ...at, message: "the same folder is named twice" }) });
+  throw failure("config_invalid", { issues: formatIssue({ ...at, message: "this directory is listed twice" }) });
 }

@@ -1,6 +1,6 @@
 /**
- * What a node found wrong on its disks and what it mended from a sibling: the newest few, for the server and for people.
- * `life` is new with each process, so that whoever read some of them knows which count continues.
+ * The latest corrupt and repaired copies on this depot. `life` identifies the process, so that a reader can tell when
+ * the count has started over.
  */
 import { randomUUID } from "node:crypto";
 import type { Finding, FindingKind, FindingsMark } from "../domain/depot/node-status.ts";

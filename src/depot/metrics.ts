@@ -1,6 +1,4 @@
-/**
- * Metrics of a node for Prometheus (depot-anchors 4). Paths of disks are in them; tokens, addresses and digests are not.
- */
+/** A depot's Prometheus metrics. They contain disk paths, but no tokens, addresses or digests. */
 import { randomUUID } from "node:crypto";
 import type { FastifyInstance } from "fastify";
 import { Counter, Gauge, Registry } from "prom-client";
@@ -43,13 +41,13 @@ function defineCopies(gauge: Define, { config, disks }: NodeStatus, quarantined:
   gauge(
     "depot_config_generation",
     [],
-    "Generation of the configuration in force; absent while none is trusted",
+    "Generation of the applied configuration; absent while there is no trusted one",
     generation,
   );
   gauge(
     "depot_artifacts",
     ["state"],
-    "Wanted artifacts on every disk, on some, on none, and copies that were put aside as wrong",
+    "Desired artifacts on every disk (ok), on some (degraded) or on none (missing), and quarantined copies (corrupt)",
     [
       { labels: { state: "ok" }, value: config?.complete ?? 0 },
       { labels: { state: "degraded" }, value: config?.partial ?? 0 },
@@ -58,26 +56,26 @@ function defineCopies(gauge: Define, { config, disks }: NodeStatus, quarantined:
     ],
   );
   const up = disks.map(({ path, state }) => ({ labels: { disk: path }, value: state === "ok" ? 1 : 0 }));
-  gauge("depot_disk_up", ["disk"], "1: the disk takes part; 0: it has failed", up);
+  gauge("depot_disk_up", ["disk"], "1 if the disk is in use, 0 if it has failed", up);
   const free = disks.flatMap(({ path: disk, freeBytes }) =>
     freeBytes === null ? [] : [{ labels: { disk }, value: freeBytes }],
   );
-  gauge("depot_disk_free_bytes", ["disk"], "Free bytes of a disk that answers", free);
+  gauge("depot_disk_free_bytes", ["disk"], "Free bytes on each responsive disk", free);
 }
 
 function defineTraffic(gauge: Define, counter: Define, { meter, slots, ended }: DepotNode): void {
   counter(
     "depot_bytes_total",
     ["dir", "peer_class"],
-    "Bytes of artifacts, by whom they came from (controller, depot) or went out for (install, replicate)",
+    "Artifact bytes received, by source (controller, depot), and sent, by purpose (install, replicate)",
     FLOWS.map((flow) => ({ labels: { dir: flow.dir, peer_class: flow.peer }, value: meter.bytes(flow) })),
   );
-  gauge("depot_transfers", ["state"], "Transfers into this node that run, and that wait for a slot", [
+  gauge("depot_transfers", ["state"], "Incoming transfers that are active or queued", [
     { labels: { state: "active" }, value: slots.taken() },
     { labels: { state: "queued" }, value: slots.waiting() },
   ]);
   const { done, failed } = ended();
-  counter("depot_transfers_ended_total", ["result"], "Transfers into this node that ended", [
+  counter("depot_transfers_ended_total", ["result"], "Finished incoming transfers, by result", [
     { labels: { result: "done" }, value: done },
     { labels: { result: "failed" }, value: failed },
   ]);
@@ -85,15 +83,20 @@ function defineTraffic(gauge: Define, counter: Define, { meter, slots, ended }: 
 
 function defineScrubs(gauge: Define, counter: Define, { scrub }: NodeStatus, bytes: number): void {
   const found = Object.entries(scrub.found).map(([result, value]) => ({ labels: { result }, value }));
-  counter("depot_scrub_copies_total", ["result"], "Copies that scrubs looked at, by what they found", found);
-  counter("depot_scrub_bytes_total", [], "Bytes that scrubs read", [{ value: bytes }]);
+  counter("depot_scrub_copies_total", ["result"], "Copies checked by scrubs, by result", found);
+  counter("depot_scrub_bytes_total", [], "Bytes read by scrubs", [{ value: bytes }]);
   const ended = [
     { kind: "light", at: scrub.lightEndedAt },
     { kind: "deep", at: scrub.deepEndedAt },
   ].flatMap(({ kind, at }) => (at === null ? [] : [{ labels: { kind }, value: Date.parse(at) / 1_000 }]));
-  gauge("depot_scrub_ended_timestamp_seconds", ["kind"], "When a scrub last ended; absent before the first", ended);
+  gauge(
+    "depot_scrub_ended_timestamp_seconds",
+    ["kind"],
+    "When the last scrub finished; absent before the first one",
+    ended,
+  );
   const running = scrub.running === null ? [] : [{ labels: { kind: scrub.running.kind }, value: 1 }];
-  gauge("depot_scrub_running", ["kind"], "1 while a scrub of this kind runs", running);
+  gauge("depot_scrub_running", ["kind"], "1 while a scrub of this kind is running", running);
 }
 
 /** A listener for metrics alone, which asks for no token. Not listening yet. */

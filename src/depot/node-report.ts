@@ -1,4 +1,4 @@
-/** What a node says of itself: its configuration, its copies, its disks, and what is going on. */
+/** A depot's report on its configuration, copies, disks and current activity. */
 import type { DepotConfig } from "../domain/depot/config.ts";
 import { copiesOn, packCopies } from "../domain/depot/copy-bits.ts";
 import type { NodeStatus } from "../domain/depot/node-status.ts";

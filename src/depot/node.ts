@@ -1,7 +1,7 @@
 /**
- * A depot node: the contract's calls (artifact-replication, "Sled Agent implementation") over its disks. What it keeps to:
- * the configuration is durable before it counts; each write names generation and epoch and is asked again at the moment it
- * lands; nothing wanted is ever taken away; without a trusted configuration nothing is taken away at all.
+ * A depot node: the replication calls, implemented over its disks. A configuration applies only once it is durable.
+ * Each write carries generation and epoch, which are checked again at commit. A desired artifact is never deleted,
+ * and without a trusted configuration nothing is.
  */
 import type { Readable } from "node:stream";
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
@@ -87,7 +87,7 @@ export function createDepotNode(options: NodeOptions): DepotNode {
   const { state, store, gate, disks, transfers, reconciler, admit, meter, slots, findings } = assemble(options);
   const { log } = options;
   const reconcileSoon = (): void => {
-    reconciler.wake().catch((error: unknown) => log("the reconciler failed", { error: String(error) }));
+    reconciler.wake().catch((error: unknown) => log("reconciliation failed", { error: String(error) }));
   };
   store.onDamage((sha256, disk) => {
     findings.note("corrupt", sha256, disk);
@@ -146,7 +146,7 @@ function assemble(options: NodeOptions) {
   const slots = createSlots({ size: options.slots, queue: options.queue ?? 0, waitMs: QUEUE_MS });
   const { locks, gate } = options.locking ?? { locks: createHashLocks(), gate: createGate() };
   const disks = options.disks.map((path) =>
-    createDisk(path, fs, diskTimeoutMs, (error) => log("a disk failed", { disk: path, error: error.message })),
+    createDisk(path, fs, diskTimeoutMs, (error) => log("disk failed", { disk: path, error: error.message })),
   );
   const store = createDiskStore(disks, locks, log);
   const state = new ConfigState(disks, log);
@@ -189,7 +189,7 @@ function assemble(options: NodeOptions) {
 
 /** The origin of a registered node; nobody else is ever asked for a copy (invariant 18). */
 function peerOf(peers: Peers, url: string): string {
-  const origin = URL.parse(url)?.origin ?? "(no URL)";
+  const origin = URL.parse(url)?.origin ?? "(invalid URL)";
   if (!peers.some((peer) => new URL(peer).origin === origin)) throw failure("depot_source_refused", { origin });
   return origin;
 }
@@ -198,7 +198,7 @@ async function tryDisk(disk: Disk, log: NodeOptions["log"]): Promise<void> {
   try {
     await disk.tryAgain();
   } catch (error) {
-    log("a disk cannot be used at start", { disk: disk.path, error: String(error) });
+    log("disk unusable at startup", { disk: disk.path, error: String(error) });
   }
 }
 

@@ -1,8 +1,8 @@
 /**
- * Brings the disks to what the configuration wants: unwanted files go to the trash and, after a grace time, away; what is
- * wanted again comes back from the trash; a disk that lacks what its sibling has gets it from there; left-over temporary
- * files go. It runs at start, after each change of the configuration, after damage, and on a timer. Every step that takes
- * a file away is one critical section with its check (contract: "prior to each filesystem operation").
+ * Reconciles the disks with the configuration. Files that are no longer desired go to the trash and are deleted after
+ * a grace period, or restored if they are desired again. A missing copy is restored from another disk, and leftover
+ * temporary files are removed. It runs at startup, after each configuration change, after damage and on a timer. Each
+ * removal is one critical section with its check of the configuration.
  */
 import { join } from "node:path";
 import { DiskError, type Disk } from "./disk/disk.ts";
@@ -60,7 +60,7 @@ export function createReconciler(deps: Deps): Reconciler {
         cleaned.add(disk);
       } catch (error) {
         cleaned.delete(disk);
-        deps.log("a disk could not be reconciled; it is tried again", { disk: disk.path, error: String(error) });
+        deps.log("cannot reconcile a disk; will retry", { disk: disk.path, error: String(error) });
       }
     }
     await repairCopies(deps, () => closed);
@@ -93,12 +93,12 @@ export function createReconciler(deps: Deps): Reconciler {
 }
 
 async function reconcileDisk(deps: Deps, disk: Disk, inTrashSince: Map<string, number>, first: boolean): Promise<void> {
-  if (await hasLostFolders(disk)) disk.eject("another disk is in its place");
+  if (await hasLostFolders(disk)) disk.eject("the disk was replaced");
   const hasReturned = disk.failure() !== undefined;
   if (hasReturned) {
     await disk.tryAgain();
     await deps.diskReturned(disk);
-    deps.log("a disk is well again", { disk: disk.path });
+    deps.log("disk recovered", { disk: disk.path });
   }
   await deps.store.settle(disk);
   await removeLeftovers(deps, disk, first || hasReturned);
@@ -143,7 +143,7 @@ async function trashUnwanted({ gate, locks, wanted, log }: Deps, disk: Disk, sha
         await fs.rename(join(disk.artifacts, sha256), join(disk.trash, sha256));
         await fs.syncFolder(disk.artifacts);
       });
-      log("an unwanted artifact went to the trash", { sha256, disk: disk.path });
+      log("moved an artifact that is no longer desired to the trash", { sha256, disk: disk.path });
     }),
   );
 }
@@ -185,7 +185,7 @@ async function repairCopies(deps: Deps, stopped: () => boolean): Promise<void> {
       try {
         await repair(deps, sha256, from, to);
       } catch (error) {
-        log("a copy could not be repaired from its sibling; it is tried again", { sha256, error: String(error) });
+        log("cannot repair a copy from another disk; will retry", { sha256, error: String(error) });
       }
     }
   }
@@ -205,7 +205,7 @@ async function repair(
       }),
     );
     onRepaired(sha256, to.path);
-    log("a copy was repaired from its sibling", { sha256, from: from.path, to: to.path });
+    log("repaired a copy from another disk", { sha256, from: from.path, to: to.path });
   } finally {
     await upload.discard();
   }

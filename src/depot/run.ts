@@ -1,4 +1,4 @@
-/** A depot as a program: disks, node and both listeners from its settings. */
+/** Starts a depot from its settings: disks, node and listeners. */
 import { readFile } from "node:fs/promises";
 import type { FastifyInstance } from "fastify";
 import { openRotatingSecret, REREAD_MS, secretValues, type SecretValues } from "../domain/config/rotation.ts";
@@ -125,7 +125,7 @@ const openToken = (listener: Listener, log: Log) =>
 async function tokensOf({ tokenFile }: Listener): Promise<SecretValues> {
   const tokens = secretValues((await readSecretFile(tokenFile)).toString("utf8"), tokenFile);
   if (tokens.some((token) => token.length < 16))
-    throw failure("config_invalid", { issues: `${tokenFile}: a token has at least 16 characters` });
+    throw failure("config_invalid", { issues: `${tokenFile}: a token must have at least 16 characters` });
   return tokens;
 }
 

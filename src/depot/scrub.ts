@@ -1,8 +1,7 @@
 /**
- * Reads copies again before somebody needs them: sizes daily, all bytes weekly (design "Depots"). A copy with wrong bytes
- * is put aside on the spot; the reconciler then takes the sibling's, and where there is none the list says that this node
- * lacks it, so that the server sends another. It is bounded in speed, goes on where it was after a restart, and takes
- * nothing away that is right.
+ * Checks stored copies before they are needed: sizes daily, checksums weekly. A corrupt copy is quarantined at once.
+ * The reconciler then restores it from another disk, or the server sees it missing and sends it again. A scrub is
+ * rate-limited and resumes after a restart.
  */
 import { join } from "node:path";
 import { z } from "zod";
@@ -116,7 +115,7 @@ class Scrubber implements Scrub {
     const { sleep, lookEveryMs, log } = this.deps;
     while (!this.stop.signal.aborted) {
       await this.turn().catch((error: unknown) => {
-        if (!this.stop.signal.aborted) log("a scrub failed; it is tried again", { error: String(error) });
+        if (!this.stop.signal.aborted) log("scrub failed; will retry", { error: String(error) });
       });
       this.isAtWork = false;
       if (this.asked !== undefined) continue;
@@ -162,7 +161,7 @@ class Scrubber implements Scrub {
     const isWhole = this.progress.checked === this.progress.of;
     if (isWhole) this.history = ended(this.history, this.deps.nowMs());
     await save(this.deps, this.history);
-    this.deps.log(isWhole ? "a scrub ended" : "a scrub was interrupted", { kind, ...this.progress, found: this.found });
+    this.deps.log(isWhole ? "scrub finished" : "scrub interrupted", { kind, ...this.progress, found: this.found });
   }
 }
 
@@ -185,7 +184,8 @@ async function checkCopies(
       ...(kind === "deep" && { pace: (bytes: number) => pace(bytes, signal) }),
     });
     found[result]++;
-    if (result !== "right") log("a scrub found a copy that is not right", { sha256, disk: disk.path, result });
+    if (result !== "right")
+      log("scrub found a corrupt, missing or unreadable copy", { sha256, disk: disk.path, result });
     lacking ||= result !== "right";
   }
   if (lacking) onMissing();
@@ -216,6 +216,5 @@ async function save({ store, log }: Deps, history: ScrubHistory): Promise<void> 
     store.healthy().map((disk) => replaceFile(disk, SCRUB_FILE, { v: 1, ...history })),
   );
   for (const result of results)
-    if (result.status === "rejected")
-      log("how far the scrub is could not be written", { error: String(result.reason) });
+    if (result.status === "rejected") log("cannot save the scrub's progress", { error: String(result.reason) });
 }

@@ -1,6 +1,6 @@
 /**
- * What a depot and its callers say to each other (contract's five calls and the depot read call; paths and status codes
- * of the original, design/depot-anchors 1.1). Every write carries the generation and, in `X-Epoch`, the installation.
+ * The protocol between a depot and its callers. Every write carries the generation and, in `X-Epoch`, the
+ * installation.
  */
 import { createHash } from "node:crypto";
 import { z } from "zod";
@@ -48,8 +48,14 @@ export const configBody = z
     /** What was held and is dropped on purpose. Names that are not held do no harm. */
     released: z.array(digest).max(100_000).optional(),
   })
-  .refine(({ artifacts, held = [] }) => isSubset(held, artifacts), "`held` names an artifact that is not wanted")
-  .refine((c) => c.sizes === undefined || c.sizes.length === c.artifacts.length, "one size per artifact");
+  .refine(
+    ({ artifacts, held = [] }) => isSubset(held, artifacts),
+    "`held` lists an artifact that is not in `artifacts`",
+  )
+  .refine(
+    (c) => c.sizes === undefined || c.sizes.length === c.artifacts.length,
+    "`sizes` must have one entry per artifact",
+  );
 /** The short form: "you have this already" (answered 428 when the node does not). */
 export const confirmBody = z.strictObject({
   epoch,

@@ -1,7 +1,4 @@
-/**
- * Time as the host program uses it. Waits are measured by the monotonic clock, whatever happens to the wall clock;
- * the wall clock only labels what people read.
- */
+/** The updater's clock. Waits use the monotonic clock; the wall clock is only for timestamps. */
 import { readFileSync } from "node:fs";
 import { hrtime } from "node:process";
 import { setTimeout as delay } from "node:timers/promises";

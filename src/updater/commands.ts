@@ -1,4 +1,4 @@
-/** The commands of myriarch-updater. Exit codes: 0 done, 1 refused or failed, 2 used wrongly or not able to run. */
+/** The commands of myriarch-updater. Exit codes: 0 success, 1 refused or failed, 2 usage error or unable to run. */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -41,12 +41,12 @@ const DEFAULT_CONFIG =
 
 const HELP = `
 Exit codes:
-  0  done; the host is as it should be
-  1  refused or failed: the configuration is wrong, a repair failed, a signature is refused, status could not read a part
-  2  used wrongly or not able to run; one line says what to fix
+  0  Success
+  1  Failure: invalid configuration, failed repair, rejected signature, or status could not read a file
+  2  Usage error, or the command could not run; the message says what to fix
   3  prepare-supervisor only: no collector is installed yet
 
-\`run\` says {"ready":true} on standard output when it has repaired the host and connects, and logs to standard error.`;
+\`run\` logs to standard error. It prints {"ready":true} to standard output after recovery, as it starts to connect.`;
 
 type Options = { config: string; json?: boolean; dryRun?: boolean; root: string };
 type Action = (file: string, options: Options) => Promise<number>;
@@ -68,54 +68,62 @@ export async function runCommand(context: CommandContext): Promise<number> {
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (!(error instanceof CannotStart)) throw error;
-    complain(`cannot ${context.argv[0] === "run" ? "start" : "do this"}: ${error.message}`);
+    complain(`cannot ${context.argv[0] === "run" ? "start" : "run this command"}: ${error.message}`);
     return 2;
   }
 }
 
 function createProgram(context: CommandContext, ended: (code: number) => void): Command {
   const program = new Command("myriarch-updater")
-    .description("Installs collector versions on this host: downloads, verifies, swaps, checks health, rolls back.")
+    .description("Install collector versions on this host: download, verify, switch, check health and roll back.")
     .version(context.version)
-    .option("--licences", "print the licence texts of what this executable holds")
-    .showHelpAfterError("(myriarch-updater --help lists commands and exit codes)")
+    .option("--licences", "Print the licenses of the software in this executable")
+    .showHelpAfterError("(Run myriarch-updater --help for commands and exit codes.)")
     .addHelpText("after", HELP)
     .exitOverride();
   const command = (name: string, description: string, action: Action): Command =>
     program
       .command(name)
       .description(description)
-      .option("--config <file>", "configuration file (YAML)", DEFAULT_CONFIG)
+      .option("--config <file>", "Configuration file (YAML)", DEFAULT_CONFIG)
       .action(async (options: Options) => ended(await action(resolve(options.config), options)));
   addEnrollCommand(program, { ...context, say, complain, ended });
-  command("run", "connect to the server and carry out its offers", async (file) => await runForever(file, context));
-  command("check-config", "check the configuration file", checkConfig);
-  command("status", "show what is active, on disk and going on, and the last attempt", showStatus).option(
+  command(
+    "run",
+    "Connect to the server and install the versions it offers",
+    async (file) => await runForever(file, context),
+  );
+  command("check-config", "Validate the configuration file", checkConfig);
+  command("status", "Show the connection, the installed versions and the last update", showStatus).option(
     "--json",
-    "as JSON",
+    "Print JSON",
   );
   command(
     "recover",
-    "repair a host whose update was cut off, then exit",
+    "Repair the host after an interrupted update, then exit",
     async (file) => await recoverNow(file, context),
   );
   command(
     "install-service",
-    "write the systemd unit or make the Windows task",
+    "Write the systemd unit, or create the Windows scheduled task",
     async (file, options) => await install(file, options, context),
   )
-    .option("--dry-run", "only show what would be written")
-    .option("--root <folder>", "write below this folder instead of /, for an image that is made elsewhere", "");
-  command("prepare-supervisor", "adapt the supervisor's configuration to its version (run by its unit)", prepare);
+    .option("--dry-run", "Print the files without writing them")
+    .option("--root <folder>", "Write under this directory instead of /, for example to build an image", "");
+  command(
+    "prepare-supervisor",
+    "Adapt the supervisor's configuration to its version (run by its systemd unit)",
+    prepare,
+  );
   program
     .command("verify-bundle")
-    .description("judge a Sigstore bundle by the rules that updates are judged by (its own --help)");
+    .description("Verify a Sigstore bundle with the rules used for updates (see verify-bundle --help)");
   return program;
 }
 
 function showLicences({ licences }: CommandContext): number {
   if (licences === undefined) {
-    complain("only the executable carries the licence texts; here they lie in node_modules");
+    complain("Only the built executable includes the licenses. In a source checkout, see node_modules.");
     return 2;
   }
   say(licences());
@@ -129,7 +137,7 @@ async function load(file: string, lookAtFiles = false): Promise<UpdaterSettings 
     text = await readFile(file, "utf8");
   } catch (error) {
     throw new CannotStart(
-      `${file} cannot be read (${String((error as NodeJS.ErrnoException).code)}); name the configuration with --config`,
+      `${file} cannot be read (${String((error as NodeJS.ErrnoException).code)}); pass the configuration file with --config`,
     );
   }
   const read = parseUpdaterConfig(text, file);
@@ -175,7 +183,7 @@ async function runForever(file: string, context: CommandContext): Promise<number
   // options of Node go before a script; the one-file executable has its own inside
   const options = script.length > 0 ? process.execArgv : [];
   if (handOverFirstProcess([program, ...options, ...script, ...context.argv]) === "no_shell")
-    complain("warning: there is no /bin/sh here, so ended processes that lost their parent stay as zombies");
+    complain("warning: /bin/sh is missing, so orphaned processes cannot be reaped and will remain as zombies");
   const settings = await load(file);
   if (settings === undefined) return 1;
   // in a container nobody hangs up: whoever sends it means a service that reloads

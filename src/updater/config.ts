@@ -1,6 +1,6 @@
 /**
- * Configuration of the host program: one strict YAML file, checked as a whole before anything starts. What the server may
- * make this host do is decided here: allowed URLs, version floor, downgrade rule, signer identity.
+ * The updater's configuration: one strict YAML file, validated before anything starts. It limits what the server can
+ * make this host do: allowed URLs, minimum version, downgrades and signer identity.
  */
 import { z } from "zod";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
@@ -17,18 +17,18 @@ const DEFAULTS = CONTRACT_DEFAULTS;
 const isAbsent = (value: unknown): boolean => value === undefined || value === null || value === "";
 /** A text that must be there; whoever leaves it out is told what belongs there. */
 const needed = (what: string) =>
-  z.string({ error: ({ input }) => `${isAbsent(input) ? "is missing" : "must be a text"}: ${what}` }).min(1, {
+  z.string({ error: ({ input }) => `${isAbsent(input) ? "is missing" : "must be a string"}: ${what}` }).min(1, {
     error: `is missing: ${what}`,
   });
-const anyText = z.string({ error: "must be a text; what looks like a number or a list needs quotes" });
-const text = anyText.min(1, { error: "must not be empty; leave the key out instead" });
+const anyText = z.string({ error: "must be a string; quote values that look like a number or a list" });
+const text = anyText.min(1, { error: "must not be empty; omit the key instead" });
 const flag = z.boolean({ error: "must be true or false" });
-const count = z.int({ error: "must be a whole number, at least 1" }).min(1, { error: "must be at least 1" });
+const count = z.int({ error: "must be an integer, at least 1" }).min(1, { error: "must be at least 1" });
 
 /** Every key of the file; what has keys below it is a section. */
 export const updaterSchema = z.strictObject({
   server: z.strictObject({
-    endpoint: needed("where the server listens for agents, for example wss://fleet.example.com/v1/opamp"),
+    endpoint: needed("the server's OpAMP endpoint, for example wss://fleet.example.com/v1/opamp"),
     token: text.optional(),
     tokenFile: text.optional(),
     tls: z
@@ -41,8 +41,8 @@ export const updaterSchema = z.strictObject({
   }),
   /** Overrides the host name that is reported: it must be the one that the supervisor reports. */
   hostName: text.optional(),
-  stateDir: needed("the updater's own folder, for example /var/lib/myriarch-updater"),
-  installDir: needed("the folder of collector versions, for example /opt/otelcol"),
+  stateDir: needed("the updater's state directory, for example /var/lib/myriarch-updater"),
+  installDir: needed("the directory for collector versions, for example /opt/otelcol"),
   binary: anyText
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]*$/, "must be a plain file name, for example otelcol-contrib")
     .default("otelcol-contrib"),
@@ -57,7 +57,7 @@ export const updaterSchema = z.strictObject({
       })
       .min(1)
       .optional(),
-    storageDir: needed("the storage folder in the supervisor's own configuration (storage.directory)"),
+    storageDir: needed("the value of storage.directory in the supervisor's configuration"),
     healthUrl: anyText.optional(),
     user: anyText.regex(/^[A-Za-z_][A-Za-z0-9_.-]*\$?$/, "must be an account name, for example otelcol").optional(),
     environmentFile: text.optional(),
@@ -151,14 +151,14 @@ function checkServer({ server }: ConfigFile, report: Report): void {
   if (url === undefined || !["ws:", "wss:"].includes(url.protocol))
     report(["server", "endpoint"], "must be a ws:// or wss:// URL, for example wss://fleet.example.com/v1/opamp");
   else if (url.username !== "" || url.password !== "")
-    report(["server", "endpoint"], "must not carry credentials; use server.tokenFile");
+    report(["server", "endpoint"], "must not contain credentials; use server.tokenFile");
   if (server.token !== undefined && server.tokenFile !== undefined)
-    report(["server", "token"], "give server.token or server.tokenFile, not both; the file is the safer one");
+    report(["server", "token"], "set server.token or server.tokenFile, not both; the file is safer");
   const { certFile, keyFile } = server.tls ?? {};
   if ((certFile === undefined) !== (keyFile === undefined))
-    report(["server", "tls"], "certFile and keyFile belong together: give both, or neither");
+    report(["server", "tls"], "set both certFile and keyFile, or neither");
   if (server.token === undefined && server.tokenFile === undefined && certFile === undefined)
-    report(["server"], "a credential is needed: tokenFile, token, or tls.certFile with tls.keyFile");
+    report(["server"], "a credential is required: tokenFile, token, or tls.certFile with tls.keyFile");
 }
 
 /** A service starts in another folder than the person who tries the file: a relative path would be another place. */
@@ -176,12 +176,12 @@ function checkSupervisor({ supervisor, collector }: ConfigFile, report: Report):
   if (supervisor.manager === "process" && supervisor.command === undefined)
     report(
       ["supervisor", "command"],
-      "is needed by manager process: program and arguments, for example [/usr/bin/opampsupervisor, --config, FILE]",
+      "is required with manager process: program and arguments, for example [/usr/bin/opampsupervisor, --config, FILE]",
     );
   if (supervisor.manager !== "process" && supervisor.service === undefined)
     report(
       ["supervisor", "service"],
-      `is needed by manager ${supervisor.manager}: the name of the supervisor's service, for example opampsupervisor`,
+      `is required with manager ${supervisor.manager}: the name of the supervisor's service, for example opampsupervisor`,
     );
   for (const [path, url] of [
     [["supervisor", "healthUrl"], supervisor.healthUrl],
@@ -190,12 +190,11 @@ function checkSupervisor({ supervisor, collector }: ConfigFile, report: Report):
     if (url !== undefined && !(URL.canParse(url) && ["http:", "https:"].includes(new URL(url).protocol)))
       report([...path], "must be an http or https URL, for example http://127.0.0.1:13133/");
   for (const key of ["stateReadInterval", "stopTimeout"] as const)
-    if (supervisor[key] === 0)
-      report(["supervisor", key], "must be more than 0; leave the key out to have its default");
+    if (supervisor[key] === 0) report(["supervisor", key], "must be greater than 0; omit the key to use the default");
   if (collector.healthUrl === undefined)
     report(
       ["collector", "healthUrl"],
-      "without it a running supervisor counts as healthy, whether its collector runs or not",
+      "is not set, so a running supervisor counts as healthy even if its collector is down",
       "warning",
     );
 }
@@ -216,15 +215,15 @@ function checkUpdate({ update }: ConfigFile, report: Report): void {
     "failedRetryBackoff",
     "maxArchiveBytes",
   ] as const)
-    if (update[key] === 0) report(["update", key], "must be more than 0; leave the key out to have its default");
+    if (update[key] === 0) report(["update", key], "must be greater than 0; omit the key to use the default");
   const leastS = (update.healthInterval * (update.healthSuccesses - 1)) / 1_000;
   if (update.healthTimeout < leastS * 1_000)
     report(
       ["update", "healthTimeout"],
-      `is too short for healthSuccesses checks at healthInterval: write at least ${leastS}s, or lower one of them`,
+      `is too short for healthSuccesses checks at healthInterval; set at least ${leastS}s, or lower one of those`,
     );
   if (!update.requireSignature)
-    report(["update", "requireSignature"], "is off: archives without any signature are installed", "warning");
+    report(["update", "requireSignature"], "is false, so unsigned archives are installed", "warning");
   checkTuf(update, report);
 }
 
@@ -233,11 +232,11 @@ function checkTuf({ trustedRootFile, tufMirrorUrl, tufRootFile }: ConfigFile["up
   const verdict = judgePrefix(tufMirrorUrl);
   if (!verdict.allowed) return report(["update", "tufMirrorUrl"], verdict.because);
   if (other && tufRootFile === "")
-    report(["update", "tufRootFile"], "must name the first root.json of the repository at update.tufMirrorUrl");
+    report(["update", "tufRootFile"], "must point to the initial root.json of the repository at update.tufMirrorUrl");
   if (trustedRootFile !== "" && (other || tufRootFile !== ""))
     report(
       ["update", other ? "tufMirrorUrl" : "tufRootFile"],
-      "is not used, because update.trustedRootFile names the root; remove one of them",
+      "is ignored because update.trustedRootFile is set; remove one of the two",
       "warning",
     );
 }
@@ -248,16 +247,16 @@ function checkContainer({ container, supervisor, update, installDir }: ConfigFil
   if (supervisor.manager !== "process")
     report(
       ["supervisor", "manager"],
-      "must be process in a container (section container): no service manager runs there",
+      "must be process when the container section is present: a container has no service manager",
     );
   if (update.activation !== "symlink")
-    report(["update", "activation"], "must be symlink in a container (section container); leave the key out");
+    report(["update", "activation"], "must be symlink when the container section is present; omit the key");
   const { imageDir } = container;
   if (imageDir === undefined) return;
   if (!imageDir.startsWith("/")) report(["container", "imageDir"], "must be an absolute path, for example /opt/image");
   if (`${imageDir}/`.startsWith(`${installDir}/`) || `${installDir}/`.startsWith(`${imageDir}/`))
     report(
       ["container", "imageDir"],
-      "must lie apart from installDir: the image's collector stays in the image, installDir is on the volume",
+      "must not overlap installDir: the image's collector stays in the image, and installDir is on the volume",
     );
 }

@@ -1,4 +1,4 @@
-/** The program while it runs: prepare, repair, supervise, connect; and the way out in the reverse order. */
+/** The updater's life cycle: prepare, recover, supervise, connect; and shutdown in reverse order. */
 import { randomBytes } from "node:crypto";
 import { openFailedHashes } from "./install/failed-hashes.ts";
 import { systemClock } from "./clock.ts";
@@ -93,7 +93,9 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
   const { lock, host, state, backoff, mending, rootKeeper, container, noToken } = await open(options);
   try {
     // beside everything else: a host without its root still recovers, and runs what it has
-    rootKeeper?.keepFresh(signal).catch((error: unknown) => log.error({ error: String(error) }, "no root by TUF"));
+    rootKeeper
+      ?.keepFresh(signal)
+      .catch((error: unknown) => log.error({ error: String(error) }, "cannot fetch the trusted root through TUF"));
     const recovered = await recover({ host, state, backoff, signal, ...container });
     if (recovered.repair !== "none") log.warn({ ...recovered }, "recovered");
     if (noToken !== undefined) throw noToken;
@@ -129,7 +131,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
     await watching;
   } catch (error) {
     if (!signal.aborted && !(error instanceof SystemShutdown)) throw error;
-    log.info({ reason: String(signal.reason ?? error) }, "stopped before the start was complete");
+    log.info({ reason: String(signal.reason ?? error) }, "stopped during startup");
   } finally {
     await host.service.close();
     await lock.release();
@@ -140,7 +142,7 @@ export async function run(options: RunOptions, signal: AbortSignal, ready: () =>
     try {
       await host.service.start();
     } catch (error) {
-      log.error({ error: String(error) }, "the supervisor does not start");
+      log.error({ error: String(error) }, "cannot start the supervisor");
     }
   }
 }

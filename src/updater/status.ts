@@ -1,6 +1,6 @@
 /**
- * What `status` shows: read from disk, whether the updater runs or not. Nothing is repaired or moved aside, and what this
- * account may not read is named instead of being shown as absent.
+ * The `status` command. It reads from disk, so it works whether or not the updater is running. It changes nothing,
+ * and reports files that this account cannot read as unreadable instead of absent.
  */
 import { join } from "node:path";
 import { JOURNAL_FILE } from "./recovery/attempt-journal.ts";
@@ -97,44 +97,47 @@ async function readJson(path: string): Promise<unknown> {
 
 export function describeStatus(status: HostStatus): string {
   const { updater, active, versions, journal, notBefore, unreadable } = status;
-  const unknown = unreadable.length > 0 ? "none that this account can read" : "none";
-  const by = active?.marker === true ? `installed from ${active.source}` : "put there by hand: no signed way back";
+  const unknown = unreadable.length > 0 ? "none visible to this account" : "none";
+  const by =
+    active?.marker === true ? `installed from ${active.source}` : "installed manually, not from a signed archive";
   return [
-    `updater:      ${updater === null ? (unreadable.length > 0 ? "unknown" : "does not run") : `runs (process ${updater.pid})`}`,
+    `updater:      ${updater === null ? (unreadable.length > 0 ? "unknown" : "not running") : `running (process ${updater.pid})`}`,
     `server:       ${describeConnection(status)}`,
     active === null ? `active:       ${unknown}` : `active:       v${active.version} (${by})`,
     ...describeRestarts(status.runtime?.collectorRestarts ?? []),
     `on disk:      ${versions.map((version) => `v${version}`).join(", ") || unknown}`,
     `journal:      ${describeJournal(journal, updater !== null, unknown)}`,
     `last attempt: ${describeAttempt(status.lastAttempt, unknown)}`,
-    ...notBefore.map((it) => `not before:   ${it.notBefore} archive ${it.contentHash.slice(0, 12)}… (${it.cause})`),
-    ...unreadable.map((path) => `unreadable:   ${path}; ask as root, or as the account of the updater`),
+    ...notBefore.map(
+      (it) => `retry after:  ${when(it.notBefore)} for archive ${it.contentHash.slice(0, 12)}… (${it.cause})`,
+    ),
+    ...unreadable.map((path) => `unreadable:   ${path}; run as root or as the updater's account`),
   ].join("\n");
 }
 
 function describeConnection({ runtime, updater, unreadable }: HostStatus): string {
   if (runtime === null) return updater === null && unreadable.length === 0 ? "not connected" : "unknown";
-  if (runtime.connected) return `connected since ${runtime.since}`;
-  return `not connected since ${runtime.since}${runtime.connectionError === "" ? "" : `: ${runtime.connectionError}`}`;
+  if (runtime.connected) return `connected since ${when(runtime.since)}`;
+  return `not connected since ${when(runtime.since)}${runtime.connectionError === "" ? "" : `: ${runtime.connectionError}`}`;
 }
 
 const describeRestarts = (times: readonly string[]): string[] =>
   times.length === 0
     ? []
-    : [`restarts:     ${times.length} unexpected in the last hour, the latest at ${times.at(-1)}`];
+    : [`restarts:     ${times.length} unexpected in the last hour, the latest at ${when(times.at(-1) ?? "")}`];
 
 function describeJournal(journal: unknown, runs: boolean, absent: string): string {
   if (journal === null) return absent;
-  if (runs) return "open: an update or a repair is going on";
-  return "open: an update was cut off; the next start, or `recover`, repairs it";
+  if (runs) return "open: an update or repair is in progress";
+  return "open: an update was interrupted; start the updater or run `myriarch-updater recover` to repair the host";
 }
 
 function describeAttempt(lastAttempt: unknown, absent: string): string {
   if (lastAttempt === null) return absent;
-  if (typeof lastAttempt !== "object") return "its file is unreadable; the next start moves it aside";
+  if (typeof lastAttempt !== "object") return "unreadable; the updater quarantines the file at its next start";
   const attempt = lastAttempt as { status?: string; version?: string; error?: string; statusNanos?: string };
   const at = /^\d{1,19}$/.test(attempt.statusNanos ?? "")
-    ? ` at ${new Date(Number(BigInt(attempt.statusNanos ?? "0") / 1_000_000n)).toISOString()}`
+    ? ` at ${when(new Date(Number(BigInt(attempt.statusNanos ?? "0") / 1_000_000n)).toISOString())}`
     : "";
   return `v${attempt.version} ${attempt.status}${at}${attempt.error ? `: ${attempt.error}` : ""}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Builds the host program's parts from its settings. What only an attempt needs (HTTP client, verifier) is loaded by the
- * first one: the program waits most of its life, on hosts whose memory is not ours.
+ * Builds the updater's parts from its settings. The HTTP client and the verifier are loaded by the first attempt, so
+ * that an idle updater uses little of the host's memory.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

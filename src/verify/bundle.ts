@@ -48,7 +48,7 @@ export function readBundle(json: string): MessageBundle {
   const [first] = tlogEntries;
   if (first === undefined) throw failure("bundle_no_log_entry", undefined);
   if (tlogEntries.length > MAX_LOG_ENTRIES)
-    throw failure("bundle_oversized", { what: "log entries", max: MAX_LOG_ENTRIES });
+    throw failure("bundle_oversized", { what: "transparency log entries", max: MAX_LOG_ENTRIES });
   if ((timestampVerificationData?.rfc3161Timestamps.length ?? 0) > MAX_TIMESTAMPS)
     throw failure("bundle_oversized", { what: "timestamps", max: MAX_TIMESTAMPS });
   const certificate = readCertificate(leaf.rawBytes);
@@ -62,7 +62,7 @@ function parse(json: string): Bundle {
   try {
     value = JSON.parse(json);
   } catch (error) {
-    throw failure("bundle_malformed", { message: "it is not JSON" }, error);
+    throw failure("bundle_malformed", { message: "it is not valid JSON" }, error);
   }
   const mediaType = typeof value === "object" && value !== null && "mediaType" in value ? value.mediaType : undefined;
   if (!MEDIA_TYPES.includes(mediaType)) throw failure("bundle_malformed", { message: "its media type is unknown" });
@@ -70,7 +70,7 @@ function parse(json: string): Bundle {
     return bundleFromJSON(value);
   } catch (error) {
     const fields = error instanceof ValidationError ? (error.fields ?? []) : [];
-    const message = fields.length > 0 ? `${fields.join(", ")} is missing or unusable` : "a part of it cannot be read";
+    const message = fields.length > 0 ? `${fields.join(", ")} is missing or invalid` : "part of it cannot be parsed";
     throw failure("bundle_malformed", { message: printable(message) }, error);
   }
 }

@@ -25,7 +25,7 @@ export function readCertificate(raw: Uint8Array): SigningCertificate {
     if (!whole.equals(der)) throw new Error("trailing bytes");
     certificate = { der, publicKey, parsed: X509Certificate.parse(der) };
   } catch (error) {
-    throw failure("bundle_malformed", { message: "the certificate cannot be read" }, error);
+    throw failure("bundle_malformed", { message: "the certificate cannot be parsed" }, error);
   }
   const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
   if (asymmetricKeyType !== "ec" || asymmetricKeyDetails?.namedCurve !== "prime256v1")

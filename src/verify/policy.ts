@@ -1,6 +1,6 @@
 /**
- * What a signature must prove: whose identity, issued by whom, under which root of trust.
- * A root is judged once when it is read; a root that lacks a part would silently weaken every later verdict.
+ * What a signature must prove: the identity, its issuer and the root of trust. A root is validated when it is read,
+ * because an incomplete root would silently weaken every later verification.
  */
 import { readFile, stat } from "node:fs/promises";
 import { TrustedRoot } from "@sigstore/protobuf-specs";
@@ -66,9 +66,9 @@ function gapsOf(root: TrustedRoot): string[] {
   const logs = [...root.tlogs, ...root.ctlogs];
   return [
     ...(ROOT_MEDIA_TYPES.includes(root.mediaType) ? [] : ["its media type is unknown"]),
-    ...(root.certificateAuthorities.length > 0 ? [] : ["it names no certificate authority"]),
-    ...(root.tlogs.length > 0 ? [] : ["it names no transparency log"]),
-    ...(root.ctlogs.length > 0 ? [] : ["it names no certificate transparency log"]),
+    ...(root.certificateAuthorities.length > 0 ? [] : ["it has no certificate authority"]),
+    ...(root.tlogs.length > 0 ? [] : ["it has no transparency log"]),
+    ...(root.ctlogs.length > 0 ? [] : ["it has no certificate transparency log"]),
     ...(logs.every((log) => log.publicKey?.validFor?.start !== undefined) ? [] : ["a log key has no validity start"]),
   ];
 }

@@ -1,4 +1,4 @@
-/** How old a trusted root file may become before people are told. On its own: those who only warn load no verifier. */
+/** Warns about an old trusted root file. It is a separate module so that warning does not load the verifier. */
 import { stat } from "node:fs/promises";
 
 const DAY_MS = 86_400_000;
@@ -12,8 +12,8 @@ export async function oldRootWarning(file: string, nowMs: number): Promise<strin
   try {
     const days = Math.floor((nowMs - (await stat(file)).mtimeMs) / DAY_MS);
     if (days <= OLD_ROOT_DAYS) return undefined;
-    return `${file} is ${days} days old; logs and their keys change: replace it by the current trusted root`;
+    return `${file} is ${days} days old; Sigstore rotates its logs and keys, so replace it with the current trusted root`;
   } catch (error) {
-    return `${file} cannot be read (${(error as NodeJS.ErrnoException).code ?? "unknown"}); signed archives are refused until it can`;
+    return `${file} cannot be read (${(error as NodeJS.ErrnoException).code ?? "unknown"}); signed archives are rejected without it`;
   }
 }

@@ -86,7 +86,7 @@ function judgeBundle(json: string, artifact: ArtifactSignature): SignatureVerdic
     return applyRules(json, artifact);
   } catch (error) {
     if (isFailure(error)) throw error;
-    throw failure("bundle_malformed", { message: "a part of it cannot be read" }, error);
+    throw failure("bundle_malformed", { message: "part of it cannot be parsed" }, error);
   }
 }
 
@@ -184,7 +184,7 @@ function observedTimes({ timestamps }: SignedEntity): string[] {
 
 function untrusted(error: unknown) {
   if (!(error instanceof VerificationError))
-    return failure("bundle_untrusted", { message: "a part of it cannot be read" }, error);
+    return failure("bundle_untrusted", { message: "part of it cannot be parsed" }, error);
   if (error.message.startsWith("expected 1 SCTs")) return failure("bundle_no_certificate_timestamp", undefined, error);
   if (error.message.startsWith("expected 1 timestamps")) return failure("bundle_no_timestamp", undefined, error);
   return failure("bundle_untrusted", { message: printable(error.message) }, error);

@@ -1,8 +1,7 @@
 /**
- * The trusted root from a Sigstore TUF repository (contract, "Signature verification": when no trusted root file is
- * named). The cache is asked first: nothing is requested until its metadata expires, and a repository that is away does
- * no harm before that. What the cache holds is verified again at each use, except its `root.json`, which is where trust
- * begins: hence the folder belongs to this account alone.
+ * Fetches the trusted root from a Sigstore TUF repository when no trusted root file is set. The cache is used until
+ * its metadata expires, so the repository may be unreachable until then. Cached files are verified at each use,
+ * except `root.json`, the trust anchor. That is why only this account may write to the folder.
  */
 import { chmod, mkdir, stat } from "node:fs/promises";
 import { DEFAULT_MIRROR_URL, getTrustedRoot, TUFError } from "@sigstore/tuf";
@@ -66,7 +65,7 @@ async function prepareCache(folder: string): Promise<void> {
   const { uid, mode } = await stat(folder);
   if (uid !== process.getuid?.() || (mode & 0o022) !== 0)
     throw failure("trusted_root_unreadable", {
-      message: `the TUF cache ${folder} could be written by another account; remove it, it is made anew`,
+      message: `the TUF cache ${folder} is writable by another account; remove it, and it will be recreated`,
     });
   if ((mode & 0o077) !== 0) await chmod(folder, 0o700);
 }
@@ -88,18 +87,18 @@ const FOLDER_TROUBLE = /\b(EACCES|EPERM|EROFS|ENOTDIR|EISDIR|EEXIST|ENOSPC|EDQUO
 
 function explain(error: unknown, { mirrorUrl, rootFile, cacheFolder }: TufSource): string {
   const { path, code } = error as NodeJS.ErrnoException;
-  if (rootFile !== undefined && path === rootFile) return `the first root ${rootFile} cannot be read (${code})`;
+  if (rootFile !== undefined && path === rootFile) return `the initial TUF root ${rootFile} cannot be read (${code})`;
   const chain = chainOf(error);
   const trouble = FOLDER_TROUBLE.exec(chain)?.[1];
   if (trouble !== undefined)
-    return `the TUF cache ${cacheFolder} cannot be used (${trouble}); it must be a folder that this account may write`;
+    return `the TUF cache ${cacheFolder} cannot be used (${trouble}); it must be a directory that this account can write to`;
   if (error instanceof TUFError && error.code === "TUF_INIT_CACHE_ERROR")
-    return `no first root is known for ${mirrorUrl}; name its root.json in tufRootFile`;
-  if (/expired/i.test(chain)) return `what ${mirrorUrl} says has expired; is the clock of this host right?`;
+    return `no initial TUF root is known for ${mirrorUrl}; set tufRootFile to its root.json`;
+  if (/expired/i.test(chain)) return `the TUF metadata from ${mirrorUrl} has expired; check this host's clock`;
   if (error instanceof TUFError && /fetch failed|Failed to download|Timeout|aborted/i.test(chain))
-    return `${mirrorUrl} cannot be reached and the cache does not suffice; allow it, or name a trustedRootFile`;
-  if (error instanceof TUFError) return `${mirrorUrl} is not the repository that its first root names`;
-  return `the first root for ${mirrorUrl} cannot be used; it must be the repository's root.json`;
+    return `${mirrorUrl} cannot be reached and the cache is empty or outdated; allow access to it, or set trustedRootFile`;
+  if (error instanceof TUFError) return `the metadata from ${mirrorUrl} does not match its initial TUF root`;
+  return `the initial TUF root for ${mirrorUrl} is invalid; it must be the repository's root.json`;
 }
 
 const REFRESH_MS = 24 * 3_600_000;
@@ -135,8 +134,9 @@ export function createRootKeeper(source: TufSource, { clock, log }: KeeperDeps):
         try {
           await refresh();
         } catch (error) {
-          const kept = last === undefined ? "signed archives are refused until it is" : "the last one stays in use";
-          log.warn({ reason: (error as Error).message }, `the trusted root was not refreshed; ${kept}`);
+          const kept =
+            last === undefined ? "signed archives are rejected until a refresh succeeds" : "keeping the previous one";
+          log.warn({ reason: (error as Error).message }, `cannot refresh the trusted root; ${kept}`);
         }
         try {
           await clock.sleep(REFRESH_MS, signal);

@@ -1,7 +1,7 @@
 /**
- * The command `verify-bundle`: one verdict by the code that hosts and server run, for people and conformance suites.
- * Exit 0: verified. Exit 1: refused, one line says by which rule. Exit 2: there is no verdict, because an argument is
- * missing or a file cannot be read.
+ * The `verify-bundle` command: runs the verification that hosts and server use, for users and conformance suites.
+ * Exit 0: verified. Exit 1: refused, with the failed rule. Exit 2: not checked, because of a usage error or an
+ * unreadable file.
  */
 import { constants } from "node:fs";
 import { access, mkdtemp, readFile, rm } from "node:fs/promises";
@@ -51,7 +51,7 @@ export async function runVerifyBundle(
       lines.out(`refused (${error.code}): ${error.message}`);
       return 1;
     }
-    lines.err(`no verdict: ${error instanceof Error ? error.message : "an unknown error occurred"}`);
+    lines.err(`cannot verify: ${error instanceof Error ? error.message : "unknown error"}`);
     return 2;
   }
 }
@@ -71,8 +71,8 @@ async function answer(question: Question): Promise<string> {
     version: question.version,
     required: true,
   });
-  if (verdict.kind === "unsigned") throw new Unanswerable("an absent signature was accepted"); // `required` excludes it
-  return `verified: sha256:${sha256Hex} signed by ${verdict.identity} at ${verdict.signedAt.join(", ")}, log index ${verdict.logIndex}`;
+  if (verdict.kind === "unsigned") throw new Unanswerable("a missing signature was accepted"); // `required` excludes it
+  return `verified: sha256:${sha256Hex} signed by ${verdict.identity} at ${verdict.signedAt.map(when).join(", ")}, log index ${verdict.logIndex}`;
 }
 
 /** A root file, or without one what the TUF repository says now: nothing is kept between two runs. */
@@ -86,7 +86,9 @@ async function trustFor(root: Question["root"]): Promise<TrustMaterial> {
   try {
     return await fetchTrustedRoot({ ...root, cacheFolder });
   } catch (error) {
-    throw new Unanswerable(isFailure(error) ? error.message : "no root by TUF", { cause: error });
+    throw new Unanswerable(isFailure(error) ? error.message : "cannot fetch the trusted root through TUF", {
+      cause: error,
+    });
   } finally {
     await rm(cacheFolder, { recursive: true, force: true });
   }
@@ -110,7 +112,7 @@ function readQuestion(argv: readonly string[]): Question {
   });
   const [artifact, ...rest] = positionals;
   if (artifact === undefined || rest.length > 0)
-    throw new Unanswerable(`name one file or digest; usage: ${VERIFY_BUNDLE_USAGE}`);
+    throw new Unanswerable(`pass exactly one file or digest; usage: ${VERIFY_BUNDLE_USAGE}`);
   return {
     bundle: need(values.bundle, "--bundle"),
     identity: identityRule(values.identity, values["identity-regexp"]),
@@ -124,12 +126,12 @@ function readQuestion(argv: readonly string[]): Question {
 function identityRule(exact: string | undefined, pattern: string | undefined): IdentityRule {
   if (exact !== undefined && pattern === undefined) return { exact };
   if (pattern !== undefined && exact === undefined) return { pattern };
-  throw new Unanswerable(`give either --identity or --identity-regexp; usage: ${VERIFY_BUNDLE_USAGE}`);
+  throw new Unanswerable(`pass either --identity or --identity-regexp; usage: ${VERIFY_BUNDLE_USAGE}`);
 }
 
 function rootOf(file: string | undefined, mirrorUrl: string | undefined, rootFile: string | undefined) {
   if (file !== undefined && (mirrorUrl ?? rootFile) !== undefined)
-    throw new Unanswerable(`give either --trusted-root or --tuf-mirror; usage: ${VERIFY_BUNDLE_USAGE}`);
+    throw new Unanswerable(`pass either --trusted-root or --tuf-mirror; usage: ${VERIFY_BUNDLE_USAGE}`);
   if (file !== undefined) return { file: need(file, "--trusted-root") };
   if (mirrorUrl === undefined) return { mirrorUrl: CONTRACT_DEFAULTS.tufMirrorUrl, rootFile };
   if (!judgePrefix(mirrorUrl).allowed) throw new Unanswerable("--tuf-mirror must be an http or https URL");
@@ -145,7 +147,8 @@ function need(value: string | undefined, option: string): string {
 async function digestOf(artifact: string): Promise<string> {
   if (!artifact.startsWith("sha256:")) return reading(artifact, hashFile(artifact));
   const hex = artifact.slice("sha256:".length);
-  if (!/^[0-9a-f]{64}$/i.test(hex)) throw new Unanswerable("a digest is sha256: and 64 hexadecimal characters");
+  if (!/^[0-9a-f]{64}$/i.test(hex))
+    throw new Unanswerable("a digest must be sha256: followed by 64 hexadecimal characters");
   return hex.toLowerCase();
 }
 

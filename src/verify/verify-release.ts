@@ -1,4 +1,4 @@
-/** An archive of a release against the server's signing policy: the same judgement for what is fetched and what is uploaded. */
+/** Verifies a release archive against the server's signing policy, for downloads and uploads alike. */
 import { failure } from "../domain/errors.ts";
 import { loadTrustedRoot } from "./policy.ts";
 import { readSignature, verifyArtifactSignature } from "./signature.ts";

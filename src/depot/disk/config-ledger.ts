@@ -1,6 +1,6 @@
 /**
- * The node's configuration on its disks: one file on each, the highest generation that can be read wins; beside it the
- * epoch of the installation, and what is held, so that both are known when the configuration is lost.
+ * Stores the depot's configuration, one file per disk; the highest readable generation wins. The installation's epoch
+ * and the pins are in separate files, so that both survive the loss of the configuration.
  */
 import { join } from "node:path";
 import { z } from "zod";
@@ -127,7 +127,7 @@ async function readDisk(disk: Disk): Promise<OnDisk> {
 
 function parseEntry(text: string): LedgerEntry {
   const { v: _, ...read } = entry.parse(JSON.parse(text));
-  if (setDigest(read.artifacts) !== read.digest) throw new Error("the list is not the one that was written");
+  if (setDigest(read.artifacts) !== read.digest) throw new Error("the artifact list does not match its checksum");
   return read;
 }
 

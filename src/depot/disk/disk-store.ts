@@ -1,7 +1,7 @@
 /**
- * The content-addressed files of all disks. What it promises: a name in `artifacts/` hashes to itself at the moment it
- * appears; a copy it reports is durable; wrong bytes found by a reader are put aside on the spot; a disk that lacks what
- * its sibling has gets it from there. It knows nothing of configurations: who calls it holds the digest's lock.
+ * The content-addressed files on all disks. A file in `artifacts/` matches its name when it appears, and a reported
+ * copy is durable. A corrupt copy is quarantined as soon as a reader finds it, and a missing one is restored from
+ * another disk. The store knows nothing of configurations; the caller holds the digest's lock.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -68,7 +68,7 @@ export function createDiskStore(disks: readonly Disk[], locks: Locks, log: Log):
     unsure.has(disk, sha256) ? Promise.resolve(undefined) : statOn(disk, sha256);
   const quarantine: Quarantine = async (sha256, disk) => {
     if ((await skipFailing(putAside(locks, sha256, disk))) !== true) return;
-    log("a copy had wrong bytes and was put aside", { sha256, disk: disk.path });
+    log("checksum mismatch; quarantined the copy", { sha256, disk: disk.path });
     damaged(sha256, disk.path);
   };
   const begin = (on: readonly Disk[]): Promise<Upload> => beginUpload(on, beingWritten);
@@ -177,7 +177,7 @@ async function commit(
   const results = await Promise.allSettled(
     prepared.map(async ({ disk, temp }) => {
       try {
-        await disk.run("give its name", async (fs) => {
+        await disk.run("rename", async (fs) => {
           await fs.rename(temp, nameOn(disk, sha256));
           await fs.syncFolder(disk.artifacts);
         });
@@ -191,14 +191,14 @@ async function commit(
   const durable = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
   if (durable.length > 0) return durable;
   const cause = results.find((result) => result.status === "rejected")?.reason as Error | undefined;
-  throw failure("depot_io", { message: cause?.message ?? "no disk was prepared" }, cause);
+  throw failure("depot_io", { message: cause?.message ?? "no disk has a verified copy to commit" }, cause);
 }
 
 /** Reads it once more under the lock: a writer may have replaced it with right bytes meanwhile. */
 const putAside = (locks: Locks, sha256: string, disk: Disk): Promise<boolean> =>
   locks.hold(sha256, async () => {
     if ((await digestOnDisk(disk, nameOn(disk, sha256))) === sha256) return false;
-    await disk.run("put aside", async (fs) => {
+    await disk.run("quarantine", async (fs) => {
       await fs.rename(nameOn(disk, sha256), join(disk.quarantine, `${sha256}.${randomUUID()}`));
       await fs.syncFolder(disk.artifacts);
     });
@@ -241,9 +241,9 @@ const readerOf = (disk: Disk, sha256: string, size: number | undefined, quaranti
     }
     if (whole && hash.digest("hex") !== sha256) {
       await quarantine(sha256, disk);
-      throw new DiskError(disk.path, "read", new Error(`${sha256} has wrong bytes`));
+      throw new DiskError(disk.path, "read", new Error(`checksum mismatch for ${sha256}`));
     }
-    if (left !== undefined && left > 0) throw new DiskError(disk.path, "read", new Error(`${sha256} ends early`));
+    if (left !== undefined && left > 0) throw new DiskError(disk.path, "read", new Error(`${sha256} is truncated`));
     if (kept !== undefined) yield kept;
   };
 

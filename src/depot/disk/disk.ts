@@ -1,7 +1,7 @@
 /**
- * One disk of a depot: `artifacts/<sha256>` (what counts), `tmp/` (being written), `trash/` (unwanted, in its grace time),
- * `quarantine/` (wrong bytes). An operation that fails with more than "no room", or does not end in time, ejects the
- * disk: it takes no part until the reconciler has tried it again.
+ * One disk of a depot: `artifacts/<sha256>`, `tmp/` (being written), `trash/` (no longer desired, in its grace
+ * period) and `quarantine/` (corrupt). An I/O error other than "disk full", or a timeout, ejects the disk until the
+ * reconciler has probed it again.
  */
 import { join } from "node:path";
 import type { DepotFile, DepotFs } from "./files.ts";
@@ -31,7 +31,7 @@ const HARMLESS = new Set(["ENOSPC", "EDQUOT", "ENOENT", "EEXIST"]);
 
 /** A disk that has not been tried yet: call `tryAgain` first. */
 export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailure: (error: Error) => void): Disk {
-  let failed: string | undefined = "not tried yet";
+  let failed: string | undefined = "not checked yet";
   let hanging = 0;
   const folders = ["artifacts", "tmp", "trash", "quarantine"].map((name) => join(path, name));
   const [artifacts = "", tmp = "", trash = "", quarantine = ""] = folders;
@@ -45,7 +45,7 @@ export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailu
         hanging++;
         const ended = (): void => void hanging--;
         operation.then((opened) => (ended(), closeLate(opened)), ended);
-        reject(new DiskError(path, what, new Error(`did not end within ${timeoutMs} ms`)));
+        reject(new DiskError(path, what, new Error(`timed out after ${timeoutMs} ms`)));
       }, timeoutMs);
     });
     try {
@@ -76,9 +76,9 @@ export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailu
       }
     },
     tryAgain: async () => {
-      if (hanging > 0) throw new DiskError(path, "try again", new Error(`${hanging} operations still hang`));
+      if (hanging > 0) throw new DiskError(path, "probe", new Error(`operations still hanging: ${hanging}`));
       try {
-        await bounded("make folders", () => probe(fs, folders, join(tmp, ".probe")));
+        await bounded("create directories", () => probe(fs, folders, join(tmp, ".probe")));
         // A process that was killed between rename and fsync has left a configuration that can be read and may not last.
         await bounded("sync", () => fs.syncFolder(path));
       } catch (error) {

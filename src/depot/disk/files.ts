@@ -1,4 +1,4 @@
-/** The file system as a depot uses it: a port, so that tests can make any operation fail, stall or lie. */
+/** The depot's file system interface. Tests use it to make any operation fail, stall or return wrong data. */
 import { constants } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, stat, statfs, unlink } from "node:fs/promises";
 

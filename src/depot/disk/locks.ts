@@ -1,7 +1,6 @@
 /**
- * Two locks make "re-check and change" one critical section (design/artifacts, "Depots"; invariants 7, 8, 13):
- * a gate that whoever changes files passes together and whoever changes the configuration passes alone, and one mutex
- * per digest between writers, readers that quarantine, and the reconciler.
+ * Two locks make "check again, then change" one critical section. The gate is shared by file changes and exclusive
+ * for configuration changes. One mutex per digest serializes writers, quarantining readers and the reconciler.
  */
 type Release = () => void;
 

@@ -1,4 +1,4 @@
-/** What was written before a source gave up or a put was cut, kept a while for the next one. */
+/** Keeps the data of interrupted transfers for a while, so that the next transfer can resume. */
 import { failure } from "../../domain/errors.ts";
 import type { Upload } from "../transfer/upload.ts";
 

@@ -1,4 +1,4 @@
-/** Reading files of a disk in bounded pieces, each its own operation, so that a large file is no hung disk. */
+/** Reads files in chunks, one disk operation each, so that a large file does not look like a hung disk. */
 import { createHash } from "node:crypto";
 import type { Disk } from "./disk.ts";
 

@@ -1,4 +1,4 @@
-/** Replaces a small JSON file of a disk as a whole: temporary name, fsync, rename, fsync of the folder. */
+/** Replaces a small JSON file atomically: temporary name, fsync, rename, fsync of the folder. */
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { Disk } from "./disk.ts";

@@ -1,4 +1,4 @@
-/** The control listener of a depot: the five calls of the contract, and what we add to them. */
+/** The control listener of a depot: configuration, listing, transfers, status and scrubs. */
 import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { z } from "zod";

@@ -1,6 +1,5 @@
 /**
- * What both listeners of a depot have in common: each has a token of its own, ends what is idle, and gives every refusal
- * a code of the catalogue.
+ * What both listeners of a depot share: token authentication, an idle timeout, and an error code for every refusal.
  */
 import { createHash, timingSafeEqual } from "node:crypto";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
@@ -61,13 +60,13 @@ function asFailure(error: unknown, log: Log): Failure {
   if (statusCode === 413) return failure("payload_too_large", { maxBytes: MAX_JSON_BYTES });
   if (statusCode === 415) return failure("unsupported_media_type", { want: "application/json or octet-stream" });
   if (statusCode !== undefined && statusCode < 500) return failure("invalid_request", { message: message ?? "" });
-  log("a request failed", { error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+  log("request failed", { error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   return failure("internal", undefined, error);
 }
 
 export function digestOf(request: FastifyRequest): string {
   const { sha256 } = request.params as { sha256: string };
-  if (!isDigest(sha256)) throw failure("invalid_request", { message: "an artifact is named by its SHA-256" });
+  if (!isDigest(sha256)) throw failure("invalid_request", { message: "the artifact ID must be a SHA-256 digest" });
   return sha256;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The read listener: content by digest, whole or a range; never changed, so the digest is its ETag. Downloads for hosts
- * go first: they wait for no bandwidth, and copies for other nodes take at most three of four places.
+ * The read listener: serves content by digest, in full or as a range. Content never changes, so the digest is its
+ * ETag. Downloads for hosts have priority: they do not wait for bandwidth, and replication takes at most three of
+ * four slots.
  */
 import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
@@ -57,7 +58,7 @@ const NEVER = new AbortController().signal;
 /** Takes a place until the answer is over, however it ends; the signal says when it is. */
 async function placeOf(reply: FastifyReply, enter: (gone: AbortSignal) => Promise<() => void>): Promise<AbortSignal> {
   const gone = new AbortController();
-  reply.raw.once("close", () => gone.abort(new Error("the reader is gone")));
+  reply.raw.once("close", () => gone.abort(new Error("the client disconnected")));
   const leave = await enter(gone.signal);
   gone.signal.addEventListener("abort", leave, { once: true });
   if (gone.signal.aborted) leave();
@@ -99,7 +100,8 @@ async function* outgoing(
       const givenMs = monotonicMs();
       yield slice;
       const next = flowed(flow, monotonicMs() - givenMs, slice.length, floor);
-      if (next === undefined) throw new Error(`the reader takes less than ${floor.minBytes} bytes in its time`);
+      if (next === undefined)
+        throw new Error(`the client read less than ${floor.minBytes} bytes in ${floor.windowMs / 1_000} s`);
       flow = next;
     }
   }
@@ -110,6 +112,6 @@ function classOf(request: FastifyRequest): TransferClass {
   const said = request.headers[CLASS_HEADER] ?? "replicate";
   const known = TRANSFER_CLASSES.find((it) => it === said);
   if (known === undefined)
-    throw failure("invalid_request", { message: `${CLASS_HEADER} is one of ${TRANSFER_CLASSES.join(", ")}` });
+    throw failure("invalid_request", { message: `${CLASS_HEADER} must be one of ${TRANSFER_CLASSES.join(", ")}` });
   return known;
 }

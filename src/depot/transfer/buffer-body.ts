@@ -1,6 +1,6 @@
 /**
- * A request forgets what it has received and not yet given away when its connection is cut. Taken over at once, those
- * bytes still count, and the next put need not send them again.
+ * A request drops its buffered bytes when its connection breaks. Reading them at once keeps them, so that the next
+ * put does not have to send them again.
  */
 import { PassThrough, type Readable } from "node:stream";
 
@@ -26,7 +26,7 @@ export function bufferBody(body: Readable): Caught {
   body.on("close", () => stop(new Error("the connection was closed")));
   bytes.on("close", () => body.destroy()); // nobody wants the rest
   if (body.errored !== null || (body.destroyed && !body.readableEnded))
-    stop(body.errored ?? new Error("cut before it began"));
+    stop(body.errored ?? new Error("the connection closed before the transfer began"));
   else body.pipe(bytes);
   return { bytes, cut: () => cut };
 }

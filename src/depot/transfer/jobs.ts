@@ -1,4 +1,4 @@
-/** The transfers that somebody may ask about: all that run, and a bounded number of those that ended. */
+/** The transfers that can be queried: all running ones, and a limited number of finished ones. */
 import type { Job } from "../wire.ts";
 
 const KEPT_JOBS = 1_000;

@@ -1,4 +1,4 @@
-/** What went through a node since it started. */
+/** Counts the bytes that a depot has received and sent since it started. */
 import { TRANSFER_CLASSES } from "../../domain/depot/token-bucket.ts";
 
 /** `controller`: put by the control plane; `depot`: copied from another node; the others are whom it was sent to. */

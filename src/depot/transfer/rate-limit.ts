@@ -1,4 +1,4 @@
-/** Bounds how fast something goes: a token bucket that is waited for. */
+/** Limits bandwidth with a token bucket. */
 import { setTimeout } from "node:timers/promises";
 import { charge, newBucket, sliceOf, take } from "../../domain/depot/token-bucket.ts";
 

@@ -1,4 +1,4 @@
-/** Bytes of a source or a sender on their way into an upload: at our pace, not below theirs, until the end or a cut. */
+/** Streams bytes from a source or a sender into an upload, within our bandwidth limit and above a minimum rate. */
 import type { Readable } from "node:stream";
 import { failure, type Failure } from "../../domain/errors.ts";
 import { flowed, NO_TRICKLE, type Floor } from "../../domain/depot/trickle.ts";
@@ -90,7 +90,7 @@ async function* arriving(body: Readable, { pace, floor, monotonicMs, signal }: D
   for await (const piece of body as AsyncIterable<Buffer>) {
     const next = flowed(flow, monotonicMs() - askedMs, piece.length, floor);
     if (next === undefined)
-      throw new Error(`it sends less than ${floor.minBytes} bytes in ${floor.windowMs / 1_000} s`);
+      throw new Error(`the peer sent less than ${floor.minBytes} bytes in ${floor.windowMs / 1_000} s`);
     flow = next;
     await pace(piece.length, signal);
     yield piece;
@@ -104,6 +104,6 @@ async function ownDisks(work: Promise<void>): Promise<void> {
   try {
     await work;
   } catch (error) {
-    throw new OwnFailure("a disk of ours failed", { cause: error });
+    throw new OwnFailure("a local disk failed", { cause: error });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * One transfer per digest at a time: who asks for the same meanwhile joins it (invariant 26). Each is a job with a
- * terminal state that can be waited for; a bounded number of ended ones is remembered.
+ * Allows one transfer per digest at a time; a second request joins the first. Each transfer is a job that callers can
+ * wait for. A limited number of finished jobs is kept.
  */
 import { randomUUID } from "node:crypto";
 import { failure, isFailure } from "../../domain/errors.ts";
@@ -45,7 +45,7 @@ export function createFlights({ slots, datasets, log }: Options): Flights {
     const known = isFailure(error) ? error : failure("internal", undefined, error);
     counts.failed++;
     Object.assign(job, { state: "failed", code: known.code, message: known.message });
-    log("a transfer failed", { sha256: job.sha256, code: known.code, error: String(error) });
+    log("transfer failed", { sha256: job.sha256, code: known.code, error: String(error) });
   };
   return {
     running: (sha256) => flights.get(sha256),

@@ -1,4 +1,4 @@
-/** A bounded number at a time, a bounded number that waits a bounded time, and a clear no to everybody else. */
+/** A semaphore with a bounded queue and a bounded wait. Callers beyond those are refused. */
 import { failure } from "../../domain/errors.ts";
 
 export type Slots = {

@@ -1,7 +1,4 @@
-/**
- * Artifacts on their way in. A copy that was cut goes on where it was, from any source. Whether the artifact may land is
- * asked again at the moment it would.
- */
+/** Incoming transfers. An interrupted copy resumes from any source. Admission is checked again at commit. */
 import type { Readable } from "node:stream";
 import { FLOOR, type Floor } from "../../domain/depot/trickle.ts";
 import { bufferBody, type Caught } from "./buffer-body.ts";

@@ -1,6 +1,7 @@
 /**
- * One artifact being written to all healthy disks at once: random temporary names, digest and length counted while
- * writing, every copy read back before it may get its name. A disk that fails, fills or stalls leaves, the others go on.
+ * Writes one artifact to all healthy disks at once, under random temporary names. Digest and length are computed
+ * while writing, and each copy is read back before it is renamed. A disk that fails, fills up or stalls drops out,
+ * and the others continue.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -101,7 +102,7 @@ async function openParts(disks: readonly Disk[], temps: readonly string[], error
 async function readBack(disk: Disk, temp: string, sha256: string): Promise<void> {
   const read = await digestOnDisk(disk, temp);
   if (read === sha256) return;
-  const reason = `it was given ${sha256} and gave back ${read}`;
+  const reason = `checksum mismatch on read-back: wrote ${sha256}, read ${read}`;
   disk.eject(reason);
   throw new DiskError(disk.path, "read back", new Error(reason));
 }

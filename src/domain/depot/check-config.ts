@@ -1,12 +1,12 @@
 /**
- * May this configuration replace the one that a node holds? (contract, "Sled Agent implementation";
- * design/artifacts, "Depots"; depot-anchors, invariants 3, 4, 9, 16, 17.)
+ * Decides whether a configuration may replace a depot's current one.
  *
- * - The same again changes nothing. Another set needs a higher generation; a lower one is refused.
- * - A configuration of another installation is refused, never compared by number.
- * - An unreadable configuration is an error state, never "no configuration": the node then takes one of its own epoch,
- *   and deletes nothing before the next higher generation. So does a node that has files and no configuration.
- * - Only a node without any file may get its first configuration without knowing its epoch.
+ * Repeating a configuration changes nothing. A different set needs a higher generation, and a lower one is refused,
+ * as is a configuration of another installation.
+ *
+ * An unreadable configuration is an error, not the same as having none: the depot then accepts one of its own epoch
+ * and deletes nothing until the next higher generation. So does a depot that has files but no configuration. Only an
+ * empty depot accepts a first configuration without knowing its epoch.
  */
 import type { DetailOf } from "../errors.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The artifact configuration of the depots (contract, artifact-replication): which digests a node keeps, at which
- * generation, of which installation. `sizes` go along with the list (same order) and are no part of its identity.
+ * The artifact configuration of the depots: which digests a node keeps, at which generation, for which installation.
+ * `sizes` has the same order as the list and is not part of its identity.
  */
 export type DepotConfig = {
   epoch: string;

@@ -1,6 +1,6 @@
 /**
- * What a node has, in two bits per artifact of its configuration, in the order of the configuration (design/artifacts,
- * "Depots"): 500 bytes for 2,000 artifacts, where the list with digests has 138 kB.
+ * A depot's inventory as two bits per artifact, in the order of its configuration: 500 bytes for 2,000 artifacts,
+ * where the list of digests takes 138 kB.
  */
 export const COPIES = ["none", "some", "all"] as const;
 /** On how many of the node's disks that are well the artifact is. */

@@ -1,4 +1,4 @@
-/** Why copies are missing on a depot, and what happens next by itself or by whom. Pure; texts are for people. */
+/** Explains why copies are missing on a depot and what happens next. */
 
 /** An idle server asks its nodes this often (workflow `artifact-replication`, its watchdog). */
 export const EXECUTION_EVERY_MS = 5 * 60_000;
@@ -49,34 +49,39 @@ export function explainNode(node: NodeFacts, time: (ms: number) => string): Node
 }
 
 function nodeSentence({ nodeId, state, lacks, ...node }: NodeFacts, time: (ms: number) => string): string {
-  const number = lacks === 0 ? "lacks nothing" : `lacks ${lacks} ${lacks === 1 ? "artifact" : "artifacts"}`;
-  if (node.answeredAtMs === null && node.error === null) return `${nodeId} was not asked yet`;
+  const number = lacks === 0 ? "has every artifact" : `is missing ${lacks} ${lacks === 1 ? "artifact" : "artifacts"}`;
+  if (node.answeredAtMs === null && node.error === null) return `${nodeId} has not been contacted yet`;
   if (!node.answering) {
     const since = node.unansweredSinceMs === null ? "" : ` since ${time(node.unansweredSinceMs)}`;
-    return `${nodeId} does not answer${since} (${node.error ?? "no reason known"}); what it has counts for nothing until it does`;
+    return `${nodeId} is unreachable${since} (${node.error ?? "unknown reason"}); its copies do not count until it is back`;
   }
-  if (state === "draining") return `${nodeId} drains: it serves on, gets nothing new, and ${number}`;
-  return `${nodeId} answers and ${number}`;
+  if (state === "draining")
+    return `${nodeId} is draining and ${number}; it still serves downloads but receives nothing new`;
+  return `${nodeId} is online and ${number}`;
 }
 
 function whyMissing({ disks, elsewhere, staged, work, bytes }: MissingCopy, { freeBytes }: NodeFacts): string {
-  const where = disks > 0 ? `it is on ${disks} of its disks only` : "it is not there";
-  if (disks === 0 && elsewhere + staged === 0) return `${where}, and nobody within reach has it`;
+  const where = disks > 0 ? `on only ${disks} of this depot's disks` : "not on this depot";
+  if (disks === 0 && elsewhere + staged === 0) return `${where}, and no reachable depot or server has a copy`;
   if (work?.state === "failed")
-    return `${where}; the last transfer failed after ${work.tries} tries: ${work.error ?? "?"}`;
-  if (freeBytes !== null && freeBytes < bytes) return `${where}; its fullest disk has no room for it`;
+    return (
+      `${where}; the last transfer failed after ${work.tries} ` +
+      `${work.tries === 1 ? "try" : "tries"}: ${work.error ?? "unknown reason"}`
+    );
+  if (freeBytes !== null && freeBytes < bytes) return `${where}; the depot's fullest disk does not have enough space`;
   return where;
 }
 
 function whatNext(copy: MissingCopy, node: NodeFacts, time: (ms: number) => string): string {
-  if (!node.answering) return "it is asked again every few seconds, and gets it when it answers";
-  if (copy.disks > 0) return "it copies it from its other disk by itself, within minutes";
-  if (node.state === "draining") return "nothing: a node that drains gets nothing new";
-  if (copy.elsewhere + copy.staged === 0) return "it is fetched again from the source; what was uploaded, upload again";
+  if (!node.answering) return "the depot is polled every few seconds and receives the artifact when it is back";
+  if (copy.disks > 0) return "the depot copies it from another of its disks automatically, within minutes";
+  if (node.state === "draining") return "no action: a draining depot receives nothing new";
+  if (copy.elsewhere + copy.staged === 0)
+    return "the server downloads it again from the source; if it was uploaded, upload it again";
   if (node.freeBytes !== null && node.freeBytes < copy.bytes)
-    return "make room on its disks, or unpin what nobody needs";
-  if (copy.work?.state === "pending" && node.execution?.running === true) return "it is being transferred now";
+    return "free up space on the depot's disks, or unpin artifacts that are no longer needed";
+  if (copy.work?.state === "pending" && node.execution?.running === true) return "the transfer is in progress";
   const at = node.execution?.endedAtMs;
-  if (node.execution?.running === true || at === null || at === undefined) return "the next execution sends it";
-  return `the next execution sends it, at ${time(at + EXECUTION_EVERY_MS)} at the latest`;
+  if (node.execution?.running === true || at === null || at === undefined) return "the next replication run sends it";
+  return `the next replication run sends it, by ${time(at + EXECUTION_EVERY_MS)}`;
 }

@@ -1,7 +1,6 @@
 /**
- * When a depot may leave (design/artifacts, "Replication": a drained depot serves on and leaves when everything it has is
- * safe elsewhere): each wanted artifact that it has lies on `minCopies` other nodes, or on all others that answer, and on
- * one at least. Nodes that drain themselves are no "elsewhere".
+ * Decides when a draining depot may be removed: each desired artifact on it must be on `minCopies` other depots, or
+ * on all other reachable ones, and on at least one. Other draining depots do not count.
  */
 export type Held = {
   sha256: string;

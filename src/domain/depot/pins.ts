@@ -1,8 +1,8 @@
 /**
- * Artifacts that must not go: pinned, or in use somewhere (depot-anchors, invariant 15). The control plane marks them as
- * held in the configuration that it sends; a node remembers the marks beside its configuration, so that they outlive the
- * loss of it. Whoever wants to drop a held artifact says so on purpose: either a configuration of an earlier generation
- * still names it and does not hold it any more, or the one that drops it lists it in `released`.
+ * Artifacts that must not be deleted, because they are pinned or in use. The server marks them as `held` in the
+ * configuration, and a depot stores the marks separately, so that they survive the loss of the configuration. To drop
+ * one, either an earlier generation lists it without the mark, or the configuration that drops it lists it in
+ * `released`.
  */
 export type Pins = {
   /** Generation that said so last. */

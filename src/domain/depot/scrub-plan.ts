@@ -1,6 +1,6 @@
 /**
- * When a depot reads its copies again (design "Depots": light daily, deep weekly). Light compares sizes, deep reads all
- * bytes, so a deep scrub is a light one as well.
+ * Schedules scrubs. A light scrub compares sizes (daily by default). A deep one reads all bytes (weekly by default),
+ * so it counts as a light one too.
  */
 export const SCRUB_KINDS = ["light", "deep"] as const;
 export type ScrubKind = (typeof SCRUB_KINDS)[number];

@@ -1,7 +1,7 @@
 /**
- * How much a depot sends and takes in a time (depot-anchors 4, "Bandwidth"; figure 9: over 10 s within 5 % of the cap, no
- * second above 1.5 times it). Who takes waits for its turn. Who goes first takes at once and is charged: the others then
- * get what is left, and are pushed back by a second at most, so that they never stand still.
+ * A depot's bandwidth limit: within 5% of the cap over 10 s, and never above 1.5 times the cap in one second.
+ * Ordinary transfers wait for their turn. Priority transfers go at once and are charged afterwards, which delays the
+ * others by at most a second.
  */
 export const TRANSFER_CLASSES = ["install", "replicate"] as const;
 /** Downloads of hosts go first; copies for other nodes wait. */

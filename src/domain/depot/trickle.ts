@@ -1,6 +1,6 @@
 /**
- * A peer that sends or takes so little that it only holds its place. Silence is another matter: that is the idle time of
- * the connection. Only time spent waiting for the peer counts, never our own disks or caps.
+ * Detects a peer so slow that it only occupies a slot. Complete silence is covered by the idle timeout. Only time
+ * spent waiting for the peer counts, not our own disks or limits.
  */
 export type Floor = { windowMs: number; minBytes: number };
 /** About 2 KiB per second: a link that is slower than this moves no artifact within a day. */

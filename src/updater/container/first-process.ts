@@ -1,7 +1,6 @@
 /**
- * Process 1 of a container has a duty that Node cannot do: to wait for processes that lost their parent. What ends unwaited
- * stays as a zombie and holds a process id until the container ends. So where the updater finds itself to be process 1 it
- * starts over below a shell of some lines, which takes its place (exec) and does wait for everybody (ADR 0010).
+ * Process 1 of a container must reap orphaned processes, which Node cannot do. When the updater is process 1, it
+ * execs a small shell script that runs the updater as its child and reaps the orphans (ADR 0010).
  */
 import { accessSync, constants } from "node:fs";
 

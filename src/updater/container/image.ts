@@ -1,4 +1,4 @@
-/** The collector that a container's image brings: its bytes, and the version it says it is. */
+/** Reads the hash and the version of the collector in a container image. */
 import { join } from "node:path";
 import type { Collector } from "../../domain/update/image-seed.ts";
 import { StepError } from "../../domain/update/step-error.ts";
@@ -19,7 +19,7 @@ export async function readImage(deps: ImageDeps): Promise<Collector> {
   const path = imageBinary(deps);
   const binarySha256 = await host.files.hash(path);
   if (binarySha256 === undefined)
-    throw new StepError("preflight", `the image has no collector at ${path}; container.imageDir names its folder`);
+    throw new StepError("preflight", `the image has no collector at ${path}; check container.imageDir`);
   const known = await memory.of(binarySha256);
   if (known !== undefined) return { version: known.version, binarySha256 };
   const collector = { version: await askVersion(path, host), binarySha256 };
@@ -36,8 +36,8 @@ async function askVersion(path: string, { clock, log }: HostDeps): Promise<strin
   );
   const version = versionIn(result.output);
   if (result.code === 0 && version !== undefined) return version;
-  log.error({ ...result }, "the image's collector does not say its version");
-  throw new StepError("preflight", `${path} --version names no version like 0.161.0`);
+  log.error({ ...result }, "the image's collector did not print its version");
+  throw new StepError("preflight", `${path} --version did not print a version like 0.161.0`);
 }
 
 /** The first word that is a version, without `v`: `otelcol-contrib version 0.161.0`. */

@@ -1,4 +1,4 @@
-/** What a container does beyond a host at its start: the volume is seeded from the image. */
+/** Container mode: at startup, the volume is seeded from the image. */
 import type { UpdaterSettings } from "../config.ts";
 import type { HostDeps } from "../install/install.ts";
 import type { RecoverDeps } from "../recovery/recover.ts";

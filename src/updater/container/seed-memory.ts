@@ -1,6 +1,6 @@
 /**
- * What a volume remembers of the collectors that images brought: which version a binary says it is, and whether it ran
- * here. Keyed by the SHA-256 of the binary: the tag of an image and the time of a file say nothing about its bytes.
+ * Records on the volume the version of each image's collector, and whether it ran here. Keyed by the SHA-256 of the
+ * binary, because neither an image tag nor a file time identifies its contents.
  */
 import { z } from "zod";
 import type { Collector, SeedHistory } from "../../domain/update/image-seed.ts";

@@ -1,7 +1,7 @@
 /**
- * Takes the collector of the image when `decideSeed` says so, by the same journal, markers and health check as an attempt:
- * killed at any moment, the next start brings the volume to the old or the new version. A seed that does not become
- * healthy is taken back and remembered by its bytes.
+ * Activates the image's collector when `decideSeed` says so, with the same journal, markers and health check as an
+ * attempt. After a kill at any point, the next start brings the volume to the old or the new version. A seed that
+ * does not become healthy is rolled back and remembered by its hash.
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
@@ -39,7 +39,7 @@ export async function seedFromImage(deps: SeedDeps, signal: AbortSignal): Promis
     const { minimumVersion } = host.policy;
     const history = known?.history ?? "new";
     const decision = decideSeed({ image, active, precedence: deps.precedence, minimumVersion, history });
-    host.log.info({ image: image.version, active: active?.version, ...decision }, "the image's collector was judged");
+    host.log.info({ image: image.version, active: active?.version, ...decision }, "evaluated the image's collector");
     if (decision.do === "seed") return { imageVersion: image.version, seeding: await seed(image, deps, signal) };
     if (active?.binarySha256 === image.binarySha256 && history !== "ran") await memory.note(image, "ran");
     return { imageVersion: image.version, seeding: { do: "kept", because: decision.because } };
@@ -87,7 +87,7 @@ async function seed(image: Collector, deps: SeedDeps, signal: AbortSignal): Prom
       await undo(image, before, deps);
       return { do: "failed", error: message, restored: true };
     }
-    host.log.error({ error: String(error) }, "tidying up after the seed failed"); // the next start looks again
+    host.log.error({ error: String(error) }, "cleanup after seeding failed"); // the next start looks again
   }
   await memory.note(image, "ran");
   return { do: "seeded", version: image.version };
@@ -101,7 +101,7 @@ async function stage(image: Collector, deps: SeedDeps): Promise<StagedBinary> {
   await files.makeFolder(folder);
   await files.copyDurably(imageBinary(deps), binaryPath, 0o755);
   if ((await files.hash(binaryPath)) !== image.binarySha256)
-    throw new StepError("install", "the copy of the image's collector differs from the image");
+    throw new StepError("install", "the copied collector does not match the one in the image");
   const { timeoutMs, ...more } = checks;
   await preflight({ binaryPath, version: image.version, ...more }, clock, log, timeoutMs);
   // the image is what the operator chose to run: its bytes need no signature, only to be the ones that were tried
@@ -132,9 +132,9 @@ async function takeBack(image: Collector, cause: string, deps: SeedDeps, signal:
   } catch (error) {
     signal.throwIfAborted();
     const { message } = asStepError(error, "rolling_back");
-    host.log.error({ version: previous.version, error: message }, "the way back failed; the next start tries again");
+    host.log.error({ version: previous.version, error: message }, "rollback failed; retrying at the next start");
     return { do: "failed", error: `${cause}; rollback to v${previous.version} failed: ${message}`, restored: false };
   }
-  host.log.warn({ version: previous.version, cause }, "the image's collector was taken back");
+  host.log.warn({ version: previous.version, cause }, "rolled back the image's collector");
   return { do: "failed", error: `${cause}; rolled back to v${previous.version}`, restored: true };
 }

@@ -1,6 +1,6 @@
 /**
- * The supervisor's output in a container: to the container's log and to the log file. On a host it goes to the file alone,
- * because a pipe would end with the updater while the supervisor lives on; in a container nothing outlives the updater.
+ * Copies the supervisor's output to the container's log and to the log file. On a host the output goes only to the
+ * file, because a pipe would close with the updater while the supervisor keeps running.
  */
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, renameSync, statSync } from "node:fs";
@@ -35,7 +35,7 @@ export function followOutput({ logFile, maxBytes, log, stdout, stderr }: OutputS
       failing = false;
     } catch (error) {
       size = undefined; // looked up again: a rename or half of the chunk may have happened
-      if (!failing) log.warn({ file: logFile, error: String(error) }, "the supervisor's log cannot be written");
+      if (!failing) log.warn({ file: logFile, error: String(error) }, "cannot write the supervisor's log");
       failing = true;
     }
   };

@@ -1,4 +1,7 @@
-/** The calls that change a file system, one system call each: what durable files are made of, and where a process can die. */
+/**
+ * File system changes, one system call each. Durable writes are built from these, and a process can die between any
+ * two.
+ */
 import { mkdir, open, rename, rmdir, symlink, unlink } from "node:fs/promises";
 import type { Perform } from "./effect.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The file system as the host program uses it. What "durably" promises: after the call returns, a power cut leaves the new
- * state; during the call, it leaves the old or the new one, never a mixture (write, fsync, rename, fsync of the folder).
+ * The updater's file operations. A "durable" operation survives a power failure once it has returned, and until then
+ * leaves either the old or the new state (write, fsync, rename, fsync of the folder).
  */
 import { createHash, randomBytes } from "node:crypto";
 import { constants, createReadStream } from "node:fs";

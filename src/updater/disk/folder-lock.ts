@@ -1,7 +1,7 @@
 /**
- * The one lock of a state folder: two updaters on one host would undo each other's work. The file names a process by id and
- * start time; beside it the holder listens on a socket, which the system closes with the process, however that ends. So a
- * holder is seen from another container on the same volume, too, where its id means nothing.
+ * Locks the state folder, because two updaters on one host would undo each other's work. The lock file names a
+ * process by id and start time. The owner also listens on a socket next to it, which the kernel closes when the
+ * process dies, so that the owner is visible from another container on the same volume.
  */
 import { once } from "node:events";
 import { open, readFile, rm } from "node:fs/promises";
@@ -44,10 +44,10 @@ async function create(path: string, mine: string, files: Files): Promise<void> {
     if (await createOnce(path, mine, files)) return;
     const held = await readFile(path, "utf8").catch(() => "");
     const owner = await aliveOwner(path, held);
-    if (owner !== undefined) throw new CannotStart(`another updater (${nameOf(owner)}) uses ${dirname(path)}`);
+    if (owner !== undefined) throw new CannotStart(`another updater (${nameOf(owner)}) is using ${dirname(path)}`);
     await takeAway(path, held, files);
   }
-  throw new CannotStart(`the lock ${path} cannot be taken`);
+  throw new CannotStart(`cannot acquire the lock ${path}`);
 }
 
 /** The process that holds the lock of a state folder, of those that live. Throws when the folder cannot be read. */
@@ -62,7 +62,7 @@ export async function lockOwner(folder: string): Promise<number | undefined> {
 }
 
 const nameOf = ({ pid, elsewhere }: Owner): string =>
-  elsewhere ? `process ${pid} of another container` : `process ${pid}`;
+  elsewhere ? `process ${pid} in another container` : `process ${pid}`;
 
 async function createOnce(path: string, content: string, files: Files): Promise<boolean> {
   try {
@@ -76,7 +76,7 @@ async function createOnce(path: string, content: string, files: Files): Promise<
   } catch (error) {
     const code = String((error as NodeJS.ErrnoException).code);
     if (code === "EEXIST") return false;
-    throw new CannotStart(`the lock ${path} cannot be written (${code}); see to its disk`);
+    throw new CannotStart(`the lock ${path} cannot be written (${code}); check its disk`);
   }
 }
 

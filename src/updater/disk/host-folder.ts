@@ -1,7 +1,4 @@
-/**
- * The updater's own folders: made when missing, refused when another account could write into them; and who else can read
- * or write the file with the token.
- */
+/** Creates the updater's folders, and checks who can write to them and who can access the token file. */
 import { mkdir, stat } from "node:fs/promises";
 
 /** Something a person must mend before the program can start. */
@@ -14,13 +11,13 @@ export async function prepareFolder(path: string, mode: 0o700 | 0o755): Promise<
   try {
     await mkdir(path, { recursive: true, mode });
   } catch (error) {
-    throw new CannotStart(`the folder ${path} cannot be made (${String((error as NodeJS.ErrnoException).code)})`);
+    throw new CannotStart(`the directory ${path} cannot be created (${String((error as NodeJS.ErrnoException).code)})`);
   }
   if (process.platform === "win32") return; // access lists are the installer's there
   const found = await stat(path);
-  if (found.uid !== process.getuid?.()) throw new CannotStart(`the folder ${path} belongs to another account`);
+  if (found.uid !== process.getuid?.()) throw new CannotStart(`the directory ${path} is owned by another account`);
   if ((found.mode & 0o022) !== 0)
-    throw new CannotStart(`the folder ${path} is writable by others (chmod ${mode.toString(8)})`);
+    throw new CannotStart(`the directory ${path} is writable by others (run chmod ${mode.toString(8)} on it)`);
 }
 
 /** What is wrong with the file that holds the token; the texts name setting and path, never the content. */
@@ -37,6 +34,6 @@ export async function tokenFileWarnings(
   return [
     ...((found.mode & 0o022) === 0 ? [] : [`${setting}: ${path} is writable by group or others`]),
     ...((found.mode & 0o004) === 0 ? [] : [`${setting}: ${path} is readable by others`]),
-    ...(others ? [`${setting}: ${path} belongs to an account other than root and our own`] : []),
+    ...(others ? [`${setting}: ${path} is owned by an account other than root or the updater's`] : []),
   ];
 }

@@ -135,7 +135,7 @@ export class Layout {
     const { files } = this;
     const { installDir, activation } = this.settings;
     if ((await files.hash(this.versionBinary(version))) === undefined)
-      throw new StepError("install", `v${version} is not on the disk`);
+      throw new StepError("install", `v${version} is not on disk`);
     if (activation === "copy") return await this.activateCopy(version);
     const [target, current] = [join("versions", version), join(installDir, "current")];
     // a way back that changes nothing needs no space on a disk that may have none

@@ -1,4 +1,4 @@
-/** One JSON file of the state folder: written durably, read with suspicion. */
+/** One JSON file in the state folder: written durably, validated when read. */
 import { join } from "node:path";
 import type { z } from "zod";
 import { TEMPORARY, type Files } from "./files.ts";
@@ -23,11 +23,11 @@ export async function readState<S extends z.ZodType>(
   if (text === undefined) return { state: "absent" };
   const value = parse(text, schema);
   if (value !== undefined) return { state: "ok", value };
-  log.warn({ file: path, movedTo: `${path}${BROKEN}` }, "a state file is unreadable and was moved aside");
+  log.warn({ file: path, movedTo: `${path}${BROKEN}` }, "quarantining an unreadable state file");
   try {
     await files.rename(path, `${path}${BROKEN}`);
   } catch (error) {
-    log.error({ file: path, error: String(error) }, "it could not be moved aside");
+    log.error({ file: path, error: String(error) }, "cannot quarantine the state file");
   }
   return { state: "broken" };
 }
@@ -50,7 +50,7 @@ export async function sweepState({ folder, files, log }: StateFolder): Promise<v
     try {
       await files.remove(join(folder, name));
     } catch (error) {
-      log.warn({ file: join(folder, name), error: String(error) }, "a leftover could not be removed");
+      log.warn({ file: join(folder, name), error: String(error) }, "cannot remove a leftover temporary file");
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What the host program remembers: who it is, its last attempt, what it answered to the last offer, and which contents
- * failed lately. A file that is lost costs its memory, never the start; what a full disk does not take is kept in memory.
+ * The updater's stored state: its identity, its last attempt and its answer to the last offer. A lost file never
+ * prevents a start. State that a full disk rejects is kept in memory.
  */
 import { z } from "zod";
 import { STEPS } from "../../domain/brand.ts";
@@ -73,7 +73,7 @@ export function createState(folder: StateFolder, clock: Clock, random: (bytes: n
       await writeState(folder, name, value);
       if (unsaved.get(name) === value) unsaved.delete(name);
     } catch (error) {
-      folder.log.error({ file: name, error: String(error) }, "a state file could not be written; it is kept in memory");
+      folder.log.error({ file: name, error: String(error) }, "cannot write a state file; keeping it in memory");
     }
   }
   async function read<S extends z.ZodType>(name: string, schema: S): Promise<StateRead<z.output<S>>> {

@@ -28,18 +28,18 @@ type Context = EnrollContext & {
 export function addEnrollCommand(program: Command, context: Context): void {
   program
     .command("enroll")
-    .description("check this host, configure and start the supervisor and the updater, and wait until it is connected")
-    .requiredOption("--server <url>", "the server's public URL, for example https://fleet.example.com")
+    .description("Check this host, set up the supervisor and the updater, and wait until the updater connects")
+    .requiredOption("--server <url>", "Public URL of the server, for example https://fleet.example.com")
     .option(
       "--token-file <file>",
-      `file with the enrollment token, or - for standard input; default: $${TOKEN_VARIABLE}`,
+      `File with the enrollment token, or - for standard input (default: $${TOKEN_VARIABLE})`,
     )
     .option("--ca-file <file>", "CA of the server's certificate (PEM), if it is not in the system's store")
-    .option("--trusted-root <file>", "Sigstore trusted root; default: the public one")
-    .option("--adopt", "take over the collector that upstream's otelcol-contrib package runs")
-    .addOption(new Option("--transport <name>", "the supervisor's transport").choices(["websocket", "http"]))
+    .option("--trusted-root <file>", "Sigstore trusted root (default: the public one)")
+    .option("--adopt", "Take over the collector that upstream's otelcol-contrib package runs")
+    .addOption(new Option("--transport <name>", "OpAMP transport of the supervisor").choices(["websocket", "http"]))
     .addOption(
-      new Option("--timeout <duration>", "how long to wait for the collector's health, and for the connection")
+      new Option("--timeout <duration>", "How long to wait for the collector's health, and for the connection")
         .argParser(readTimeout)
         .default(60_000, "60s"),
     )
@@ -81,7 +81,7 @@ export function serverOrigin(value: string): string {
 
 function readTimeout(value: string): number {
   const { data = 0 } = durationMs.safeParse(value);
-  if (data <= 0) throw new InvalidArgumentError("Write a duration such as 90s or 5m.");
+  if (data <= 0) throw new InvalidArgumentError("Use a duration such as 90s or 5m.");
   return data;
 }
 

@@ -51,7 +51,9 @@ export async function enroll(request: EnrollRequest, context: EnrollContext): Pr
   }
   say(`This host is connected to ${request.server}.`);
   if (plan.collectorVersion === undefined && plan.adoption === undefined)
-    say("It gets its collector when a fleet with a version selects it. To follow that, run: myriarch-updater status");
+    say(
+      "A collector is installed once a fleet with a version selects this host. To check progress, run: myriarch-updater status",
+    );
 }
 
 async function apply(run: Run): Promise<void> {

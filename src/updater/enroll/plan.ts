@@ -122,7 +122,7 @@ async function planConfiguration(request: EnrollRequest): Promise<Pick<Plan, "se
   if (settingIn(contentOf("supervisor"), ["agent", "executable"]) !== stable)
     throw new Refused(
       runs === undefined
-        ? `${PATHS.updater} has folders of its own. Write ${PATHS.supervisor} to run ${stable}.`
+        ? `${PATHS.updater} uses custom directories. Create ${PATHS.supervisor} with agent.executable set to ${stable}.`
         : foreign,
     );
   return {
@@ -174,7 +174,9 @@ async function planTrust({ ca, trustedRootFile }: EnrollRequest, { update }: Upd
   const files = ca === undefined ? [] : [{ path: CA_PATH, content: ca, mode: 0o644 }];
   const path = update.trustedRootFile;
   if (path === "" && trustedRootFile !== undefined)
-    throw new Refused(`${PATHS.updater} gets its root by TUF. Set update.trustedRootFile, or drop --trusted-root.`);
+    throw new Refused(
+      `${PATHS.updater} fetches the trusted root through TUF. Set update.trustedRootFile, or omit --trusted-root.`,
+    );
   if (path === "") return files;
   if (trustedRootFile === undefined && path === TRUSTED_ROOT_PATH && !existsSync(path))
     return [...files, { path, content: publicTrustedRoot(), mode: 0o644 }];
@@ -185,7 +187,7 @@ async function planTrust({ ca, trustedRootFile }: EnrollRequest, { update }: Upd
 
 async function checkServer({ token, ca }: EnrollRequest, { server }: UpdaterSettings): Promise<void> {
   if (ca !== undefined && !holdsOnlyCertificates(ca))
-    throw new Refused("--ca-file must hold certificates in PEM format, and no private key.");
+    throw new Refused("--ca-file must contain certificates in PEM format, and no private key.");
   const read = async (path: string | undefined) => (path === undefined ? undefined : await readFile(path));
   const { caFile, certFile, keyFile } = server.tls ?? {};
   const tls = { ca: ca ?? (await read(caFile)), cert: await read(certFile), key: await read(keyFile) };

@@ -24,7 +24,7 @@ function statusProblem(endpoint: string, status: number): string {
     return `${endpoint} rejected the token (401). Use an enrollment token that is neither expired nor revoked.`;
   if (status === 429) return `${endpoint} has seen too many invalid tokens from this address (429). Check the token.`;
   if (status >= 500) return `${endpoint} is unavailable (${status}). Try again later.`;
-  return `${endpoint} answered ${status} instead of opening a WebSocket. Check --server, and any proxy in between.`;
+  return `${endpoint} returned ${status} instead of opening a WebSocket. Check --server, and any proxy in between.`;
 }
 
 function connectionProblem(endpoint: string, { code = "", message }: NodeJS.ErrnoException): string {

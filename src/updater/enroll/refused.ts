@@ -1,4 +1,4 @@
-/** Enrollment cannot go on. Each line of the message names a cause and what to do about it. */
+/** Enrollment cannot continue. Each line of the message gives a cause and what to do about it. */
 export class Refused extends Error {
   override readonly name = "Refused";
 }

@@ -1,4 +1,4 @@
-/** Whether somebody else holds a port that the supervisor or its new collector will open. */
+/** Checks whether another process holds a port that the supervisor or its new collector will open. */
 import { METRICS_PORT, type ListeningPort } from "../../domain/update/listening-ports.ts";
 import { holderText, type PortHolder } from "./ports.ts";
 import type { HostProcess } from "./processes.ts";
@@ -27,7 +27,10 @@ export function findPortConflict(facts: PortFacts): string | undefined {
   for (const port of wanted) {
     const stranger = facts.holders.find((it) => !facts.isOurs(it.process) && meets(port, it));
     if (stranger !== undefined)
-      return `${holderText(stranger)}, which is no collector of this installation; the configuration opens it (${port.what}): end that process, or give one of the two another port`;
+      return (
+        `${holderText(stranger)}, which is not a managed collector; the configuration needs that port ` +
+        `(${port.what}): stop that process, or move one of the two to another port`
+      );
   }
   return told ? undefined : judgeFirstStart(facts);
 }
@@ -46,5 +49,9 @@ function judgeFirstStart({ holders, processes, supervisorPid, isOurs }: PortFact
     (it) => it.port === METRICS_PORT && it.on !== "other" && !isOurs(it.process) && !wasThere(it.process),
   );
   if (stranger === undefined) return undefined;
-  return `${holderText(stranger)}, which is no collector of this installation; a supervisor's first start of its collector needs that port: end that process, give it another port, or give the supervisor's agent.args --set=service.telemetry.metrics.level=none`;
+  return (
+    `${holderText(stranger)}, which is not a managed collector; the supervisor needs that port ` +
+    "when it first starts the collector: stop that process, move it to another port, or add " +
+    "--set=service.telemetry.metrics.level=none to the supervisor's agent.args"
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * Who listens on the ports of this machine. Who holds one that the supervisor or its collector needs keeps them from
- * starting, often with an error that names something else.
+ * Finds the processes that listen on this machine's ports. A port conflict keeps the supervisor or the collector from
+ * starting, often with a misleading error.
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { basename } from "node:path";

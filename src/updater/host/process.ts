@@ -1,7 +1,7 @@
 /**
- * Runs the supervisor as a child of the host program (containers, tests, hosts without a service manager): clean stop by
- * SIGINT, restart with backoff when it ends by itself, output to a log file. The child has a session of its own, so that
- * Ctrl-C on a terminal reaches us alone and the order of stopping stays ours.
+ * Runs the supervisor as a child of the updater (containers, tests, hosts without a service manager). It is stopped
+ * with SIGINT, restarted with backoff when it exits, and logs to a file. The child has its own session, so that
+ * Ctrl-C reaches only the updater, which controls the shutdown order.
  */
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -69,7 +69,7 @@ class ProcessManager implements ServiceManager {
     const [program = ""] = this.options.command;
     if (!program.includes("/")) return; // found on PATH by whoever starts it; a wrong name fails at our own start
     const found = await stat(program).catch(() => undefined);
-    if (found?.isFile() !== true) throw new StepError("install", "the supervisor's program does not exist");
+    if (found?.isFile() !== true) throw new StepError("install", "the program in supervisor.command does not exist");
   }
 
   async isRunning(): Promise<boolean> {
@@ -152,7 +152,7 @@ class ProcessManager implements ServiceManager {
         return started;
       });
     } catch (error) {
-      throw new StepError("install", `the supervisor does not start (${codeOf(error)})`, error);
+      throw new StepError("install", `cannot start the supervisor (${codeOf(error)})`, error);
     } finally {
       await log.close();
     }
@@ -170,7 +170,7 @@ class ProcessManager implements ServiceManager {
     this.child = undefined;
     const { clock, log, logFile } = this.options;
     if (clock.monotonicMs() - startedAt > SETTLED_MS) this.backoffMs = FIRST_RESTART_MS;
-    log.warn({ ...exit, waitMs: this.backoffMs, see: logFile }, "the supervisor ended by itself; starting it again");
+    log.warn({ ...exit, waitMs: this.backoffMs, see: logFile }, "the supervisor exited; restarting it");
     this.scheduleRestart();
   }
 
@@ -181,7 +181,7 @@ class ProcessManager implements ServiceManager {
     this.backoffMs = nextDelayMs(waitMs, LONGEST_RESTART_MS);
     this.startAgain(waitMs, restart.signal).catch((error: unknown) => {
       if (restart.signal.aborted) return;
-      this.options.log.error({ error: String(error) }, "the supervisor could not be started again");
+      this.options.log.error({ error: String(error) }, "cannot restart the supervisor");
       this.scheduleRestart();
     });
   }
@@ -196,7 +196,7 @@ class ProcessManager implements ServiceManager {
   }
 
   private cancelRestart(): void {
-    this.restart?.abort(new Error("a start or stop was asked for"));
+    this.restart?.abort(new Error("a start or stop was requested"));
     this.restart = undefined;
   }
 
@@ -209,7 +209,7 @@ class ProcessManager implements ServiceManager {
     await this.perform("signal", "SIGINT supervisor", async () => child.kill("SIGINT"));
     const late = this.options.clock.sleep(this.options.stopTimeoutMs, cut.signal).then(
       async () => {
-        this.options.log.warn({ pid: child.pid }, "the supervisor does not end on SIGINT; killing it");
+        this.options.log.warn({ pid: child.pid }, "the supervisor did not exit on SIGINT; killing it");
         await this.perform("signal", "SIGKILL supervisor", async () => child.kill("SIGKILL"));
       },
       () => undefined, // it ended in time

@@ -1,7 +1,7 @@
 /**
- * Processes of this host, seen from outside. Stopping the supervisor is not enough: on SIGTERM, or when it was killed, its
- * collector lives on, holds the ports, and the next start fails. Leftovers are found by process tree and by the path they
- * run from, and ended by pid; a pid counts only together with its start time, since ids are used again.
+ * Lists and stops this host's processes. Stopping the supervisor is not enough: after SIGTERM or a kill, its
+ * collector keeps running and holds the ports. Leftovers are found by process tree and executable path. A pid counts
+ * only together with its start time, because pids are reused.
  */
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
@@ -143,7 +143,7 @@ export async function endLeftovers({
     if (left.length === 0) return;
     const meant = left.filter((it) => only === "all" || isSupervisor(it));
     for (const { pid, args } of meant) {
-      log.warn({ pid, program: args[0], signal }, "ending a leftover process");
+      log.warn({ pid, program: args[0], signal }, "stopping a leftover process");
       await perform("signal", `${signal} leftover`, async () => signalPid(pid, signal));
     }
     const deadline = clock.monotonicMs() + (meant.length > 0 ? waitMs : 0);
@@ -153,7 +153,10 @@ export async function endLeftovers({
     }
   }
   if (left.length > 0)
-    throw new StepError("install", `process ${left.map(({ pid }) => pid).join(", ")} of the supervisor does not end`);
+    throw new StepError(
+      "install",
+      `cannot stop leftover process ${left.map(({ pid }) => pid).join(", ")} of the supervisor or its collector`,
+    );
 }
 
 /** A process that is gone already is what was wanted. */

@@ -1,4 +1,4 @@
-/** Runs a program to its end, bounded in time and output, in a group of its own so that nothing of it stays behind. */
+/** Runs a program with limits on time and output, in its own process group so that none of its children survive. */
 import { spawn } from "node:child_process";
 import type { Clock } from "../clock.ts";
 

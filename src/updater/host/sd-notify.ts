@@ -1,7 +1,6 @@
 /**
- * What systemd is told: ready, stopping, alive. Node opens no datagram sockets of the local kind, so the program
- * `systemd-notify` says it, which comes with systemd. As root it sends in the name of its parent, which is us: the unit's
- * `NotifyAccess=main` holds, and no child of ours can speak for us. A message costs some milliseconds.
+ * Notifies systemd: ready, stopping, watchdog. Node cannot open Unix datagram sockets, so this runs `systemd-notify`.
+ * As root, that program sends on behalf of its parent, so `NotifyAccess=main` works and excludes our other children.
  */
 import type { Clock } from "../clock.ts";
 import type { Log } from "./service.ts";
@@ -42,7 +41,7 @@ export function takeNotifier(env: NodeJS.ProcessEnv, run: typeof runProgram, clo
       );
       if (code !== 0) log.warn({ code, output: output.trim() }, `systemd-notify ${message} failed`);
     } catch (error) {
-      log.warn({ error: String(error) }, `systemd was not told ${message}; the program systemd-notify is needed`);
+      log.warn({ error: String(error) }, `cannot send ${message} to systemd; check that systemd-notify is installed`);
     }
   };
   const watchdogMs = Number(period) / 1_000;
@@ -66,7 +65,7 @@ export async function feedWatchdog(
   while (!signal.aborted) {
     const hangs = isHanging();
     if (!hangs) await notifier.alive();
-    else if (!told) log.error({}, "the attempt hangs: its step is past every limit; systemd will restart us");
+    else if (!told) log.error({}, "the update step has exceeded every timeout; systemd will restart the updater");
     told = hangs;
     try {
       await clock.sleep(notifier.watchdogMs / FEEDS_PER_PERIOD, signal);

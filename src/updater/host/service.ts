@@ -1,4 +1,4 @@
-/** The supervisor's service, as the host program needs it: one port, one implementation per way to run a service. */
+/** The interface to the supervisor's service, with one implementation per service manager. */
 export type ServiceAccount = {
   /** Undefined where the system has no such ids, or they are not known. */
   uid: number | undefined;

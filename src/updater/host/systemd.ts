@@ -1,7 +1,6 @@
 /**
- * The supervisor as a systemd service. Everything goes through `systemctl` and `journalctl`; `run` is the one outside thing,
- * so that tests assert command lines. The supervisor stops its collector on SIGINT only: a unit whose KillSignal is another
- * one gets SIGINT first, and its time, since the stop's own signal would end the supervisor in the middle of that.
+ * Controls the supervisor as a systemd service, through `systemctl` and `journalctl`. The supervisor stops its
+ * collector only on SIGINT, so a unit with another KillSignal first gets SIGINT and time to finish.
  */
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
@@ -46,7 +45,7 @@ class Systemctl {
     const { service, stopTimeoutMs } = this.options;
     const { code, timedOut } = await this.call([verb, service], stopTimeoutMs + QUERY_MS);
     if (code === 0) return;
-    const how = timedOut ? "does not return" : `exits with ${code}`;
+    const how = timedOut ? "timed out" : `exited with code ${code}`;
     throw new StepError("install", `systemctl ${verb} ${service} ${how}; see journalctl -u ${service}`);
   }
 
@@ -93,7 +92,8 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
   return {
     checkExists: async () => {
       const state = (await systemctl.show("LoadState")).get("LoadState");
-      if (state !== "loaded") throw new StepError("install", `there is no service ${service} (${state || "unknown"})`);
+      if (state !== "loaded")
+        throw new StepError("install", `the service ${service} is not loaded (${state || "unknown"})`);
     },
     isRunning: async () => (await systemctl.show("ActiveState")).get("ActiveState") === "active",
     hasFailed: async () => {

@@ -1,7 +1,4 @@
-/**
- * Processes and listeners of a Windows host, by PowerShell: what other programs print there is in the language of the
- * system. `run` is the one outside thing.
- */
+/** Lists processes and listeners on Windows through PowerShell, because the output of other tools is localized. */
 import { StepError } from "../../domain/update/step-error.ts";
 import type { PortHolder } from "./ports.ts";
 import type { HostProcess } from "./processes.ts";
@@ -40,7 +37,7 @@ function reachOf(address: string): PortHolder["on"] {
 
 async function rows(run: RunCommand, script: string, what: string): Promise<string[][]> {
   const { code, output } = await run("powershell.exe", [...POWERSHELL, script], QUERY_MS);
-  if (code !== 0) throw new StepError("install", `the ${what} cannot be listed (PowerShell: ${code})`);
+  if (code !== 0) throw new StepError("install", `cannot list the ${what} (PowerShell exit code ${code})`);
   return output.split(/\r?\n/).map((line) => line.split("\t"));
 }
 

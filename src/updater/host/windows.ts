@@ -1,6 +1,6 @@
 /**
- * The supervisor as a Windows service, through `sc.exe` and PowerShell. A running executable is locked there, so the stop
- * waits until the processes that run from the installation are gone. `run` is the one outside thing.
+ * Controls the supervisor as a Windows service, through `sc.exe` and PowerShell. Windows locks a running executable,
+ * so a stop waits until no process runs from the installation.
  */
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
@@ -39,7 +39,7 @@ export function createWindowsManager({
     const deadline = clock.monotonicMs() + stopTimeoutMs;
     while (!(await reached())) {
       if (clock.monotonicMs() > deadline)
-        throw new StepError("install", `the service ${service} is not ${what} in time; see the event log`);
+        throw new StepError("install", `timed out waiting for the service ${service} to be ${what}; see the event log`);
       await clock.sleep(LOOK_EVERY_MS); // the service control manager offers no wait
     }
   }
@@ -52,14 +52,14 @@ export function createWindowsManager({
     const args = ["-NoProfile", "-NonInteractive", "-Command", script];
     const { code, output } = await run("powershell.exe", args, QUERY_MS);
     if (code !== 0)
-      throw new StepError("install", `the processes of ${service} cannot be listed (PowerShell: ${code})`);
+      throw new StepError("install", `cannot list the processes of ${service} (PowerShell exit code ${code})`);
     // whole lines only: a number in a warning is no process to end
     return output.split(/\r?\n/).filter((line) => /^\d+$/.test(line) && line !== String(process.pid));
   }
 
   return {
     checkExists: async () => {
-      if ((await state()) === "ABSENT") throw new StepError("install", `there is no service ${service}`);
+      if ((await state()) === "ABSENT") throw new StepError("install", `the service ${service} does not exist`);
     },
     isRunning: async () => (await state()) === "RUNNING",
     hasFailed: async () => {
@@ -69,13 +69,13 @@ export function createWindowsManager({
     start: async () => {
       const { code } = await sc("start");
       if (code !== 0 && code !== ALREADY_RUNNING)
-        throw new StepError("install", `sc.exe start ${service} exits with ${code}; see the event log`);
+        throw new StepError("install", `sc.exe start ${service} exited with code ${code}; see the event log`);
       await until("running", async () => (await state()) === "RUNNING");
     },
     stop: async () => {
       const { code } = await sc("stop");
       if (code !== 0 && code !== NOT_ACTIVE)
-        throw new StepError("install", `sc.exe stop ${service} exits with ${code}; see the event log`);
+        throw new StepError("install", `sc.exe stop ${service} exited with code ${code}; see the event log`);
       await until("stopped", async () => (await state()) === "STOPPED");
       for (const pid of await leftovers()) await run("taskkill.exe", ["/F", "/T", "/PID", pid], QUERY_MS);
       await until("gone", async () => (await leftovers()).length === 0);

@@ -1,6 +1,6 @@
 /**
- * The attempt that runs: where it is, its report, and the one switch that takes it back. Every change is stored and told
- * before the next step begins. A report that cannot be stored (full disk) never keeps the host from being mended.
+ * Tracks the running attempt: its current step, its report and its withdrawal. Each change is stored and reported
+ * before the next step begins. A report that cannot be stored (full disk) never blocks the repair of the host.
  */
 import {
   beginAttempt,
@@ -78,7 +78,10 @@ export class AttemptTracker {
   async stepFailed(error: unknown): Promise<void> {
     const running = this.running();
     const cause = asStepError(error, running.step);
-    this.deps.log.error({ step: running.step, error: cause.message, cause: describe(cause.cause) }, "the step failed");
+    this.deps.log.error(
+      { step: running.step, error: cause.message, cause: describe(cause.cause) },
+      "update step failed",
+    );
     await this.move(stepFailed(running, cause.message, this.versions), cause.message);
   }
 
@@ -98,7 +101,7 @@ export class AttemptTracker {
     try {
       await this.deps.store(this.report);
     } catch (error) {
-      this.deps.log.error({ error: String(error) }, "the attempt could not be stored");
+      this.deps.log.error({ error: String(error) }, "cannot store the attempt");
     }
     this.deps.changed(this.report);
   }

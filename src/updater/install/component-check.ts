@@ -1,7 +1,4 @@
-/**
- * Whether the new collector has every component that it will be asked for: those of the effective configuration, and those
- * without which the supervisor cannot run a collector at all.
- */
+/** Checks that the new collector has the components that the effective configuration and the supervisor need. */
 import { parse } from "yaml";
 import { lackingComponents, needsOf } from "../../domain/agents/config-needs.ts";
 import { parseComponentList } from "../../domain/gitops/component-list.ts";
@@ -27,10 +24,13 @@ export async function missingComponents(effectiveConfig: string, run: RunBinary,
   const components = await componentsOf(run, log);
   if (components === undefined) return [];
   const missing = lackingComponents(SUPERVISOR_NEEDS, components);
-  if (missing.length > 0) throw lacks(missing, "no supervisor can run it");
+  if (missing.length > 0) throw lacks(missing, "the supervisor cannot run a collector without it");
   const wished = lackingComponents(SUPERVISOR_WANTS, components);
   if (wished.length > 0)
-    log.warn({ missing: wished }, "preflight: without these a supervisor starts the new collector only sometimes");
+    log.warn(
+      { missing: wished },
+      "preflight: the new collector lacks components that the supervisor sometimes needs to start it",
+    );
   return lackingComponents(await needs(effectiveConfig, log), components);
 }
 
@@ -42,7 +42,10 @@ async function componentsOf(run: RunBinary, log: Log): Promise<Map<string, strin
   const { code, output } = await run("components", { args: ["components"], timeoutMs: TIMEOUT_MS, keep });
   const read = code === 0 && output.length < MAX_LIST_BYTES ? parseComponentList(output) : undefined;
   if (read?.ok === true) return new Map(Object.entries(read.list));
-  log.info({ code, bytes: output.length, problem: read?.message }, "preflight: the components cannot be read");
+  log.info(
+    { code, bytes: output.length, problem: read?.message },
+    "preflight: cannot read the collector's component list",
+  );
   return undefined;
 }
 

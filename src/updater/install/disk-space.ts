@@ -1,6 +1,6 @@
 /**
- * Whether the disk takes what an update writes, asked before it is written: the archive on the file system of the state
- * folder, the unpacked collector on that of the installation. They may be two, or one that must take both.
+ * Checks for disk space before an update writes: for the archive in the state folder, and for the unpacked collector
+ * in the installation. The two may share a file system.
  */
 import type { Step } from "../../domain/brand.ts";
 import { diskFull } from "../../domain/update/step-error.ts";
@@ -14,7 +14,7 @@ export async function requireRoom(files: Free, folder: string, bytes: number, wh
   const free = await files.freeBytes(folder);
   if (bytes <= free) return;
   const disk = `the file system mounted at ${await mountPointOf(folder)}`;
-  throw diskFull(step, `${folder} has no room for ${what}: ${bytes} bytes are needed, ${free} are free on ${disk}`);
+  throw diskFull(step, `not enough space in ${folder} for ${what}: ${bytes} bytes needed, ${free} free on ${disk}`);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Downloads an archive into the spool folder, hashed while it is written. A cut download goes on where it was (`Range`
- * with `If-Range`); a server that ignores the range, or whose file changed, makes it start over. Limits: size, idle time
- * and tries without progress, never the whole time, because archives are large. Nothing of it is trusted yet.
+ * Downloads an archive into the spool folder and hashes it on the way. An interrupted download resumes (`Range` with
+ * `If-Range`), or starts over if the server ignores the range or its file changed. Size, idle time and retries
+ * without progress are limited; total time is not, because archives are large. The result is not yet verified.
  */
 import { dirname } from "node:path";
 import { Agent, request, type Dispatcher } from "undici";
@@ -113,7 +113,7 @@ class Transfer {
       const verdict = await this.take(answer);
       if (verdict === "complete" || verdict === "waited") return verdict === "complete";
       if (verdict === "partial" && this.madeProgress()) return false;
-      cause = `answer ${answer.statusCode}`;
+      cause = `HTTP ${answer.statusCode}`;
       isAway = answer.statusCode >= 500; // what a proxy says in its place
     } catch (error) {
       if (error instanceof StepError || isLocal(error)) throw error;
@@ -125,8 +125,8 @@ class Transfer {
     const tries = ++this.fruitless[isAway ? "away" : "cut"];
     const reason = reasonOf(cause);
     if (tries > (isAway ? MAX_AWAY : MAX_FRUITLESS))
-      throw new StepError("download", `the download was cut: ${reason}`, cause);
-    this.deps.log.info({ bytes: this.spool.bytes, reason }, "the download was cut; it goes on from here");
+      throw new StepError("download", `the download was interrupted too many times: ${reason}`, cause);
+    this.deps.log.info({ bytes: this.spool.bytes, reason }, "download interrupted; resuming");
     await this.wait(backoffDelayMs(tries - 1, { firstMs: FIRST_WAIT_MS, maxMs: LONGEST_WAIT_MS }));
     return false;
   }
@@ -150,7 +150,7 @@ class Transfer {
       const location = answer.headers["location"];
       if (answer.statusCode < 300 || answer.statusCode > 399 || typeof location !== "string") return answer;
       await drop(answer);
-      if (!URL.canParse(location, url)) throw new StepError("download", "a redirect leads to no URL");
+      if (!URL.canParse(location, url)) throw new StepError("download", "the server redirected to an invalid URL");
       // a relative location is resolved first; a `..` in it must not hide in the resolution
       const target = /^[a-z][a-z0-9+.-]*:/i.test(location) ? location : new URL(location, url).href;
       const verdict = judgeRedirect(url, target, hop, allowedUrlPrefixes);
@@ -202,7 +202,7 @@ class Transfer {
     if ((statusCode === 401 || statusCode === 403) && JSON.stringify(this.download.headers()) !== this.sentHeaders)
       return "waited"; // a fresh token came while the old one was on its way
     if (statusCode >= 500) return "again";
-    throw new StepError("download", `the server answers ${statusCode}`);
+    throw new StepError("download", `the server returned HTTP ${statusCode}`);
   }
 
   /** Whether a partial answer begins where we are. */
@@ -258,7 +258,7 @@ class Transfer {
 
   private async putOff(statusCode: number, retryAfter: string | string[] | undefined): Promise<"waited"> {
     if (++this.throttled > MAX_THROTTLED)
-      throw new StepError("download", `the server put us off too often (${statusCode})`);
+      throw new StepError("download", `the server asked to retry later too many times (HTTP ${statusCode})`);
     const text = String(retryAfter ?? "");
     const asked = /^\d+$/.test(text)
       ? Number(text) * 1_000
@@ -277,7 +277,8 @@ class Transfer {
   }
 }
 
-const tooLarge = (maxBytes: number) => new StepError("download", `the archive is larger than ${maxBytes} bytes`);
+const tooLarge = (maxBytes: number) =>
+  new StepError("download", `the archive is larger than ${maxBytes} bytes (update.maxArchiveBytes)`);
 
 /** A refused answer's body is not read on; reading a little lets the connection be used again. */
 async function drop(answer: Answer): Promise<void> {

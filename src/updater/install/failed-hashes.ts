@@ -1,7 +1,6 @@
 /**
- * Contents that failed lately, by hash (contract: `failedRetryBackoff`). Counted by the monotonic clock: whatever happens
- * to the wall clock, a wait is neither skipped nor longer than configured. Across a restart within the same boot the
- * clock goes on; across a reboot the remainder that was stored last counts.
+ * Archives that failed recently, by hash (`update.failedRetryBackoff`). The backoff runs on the monotonic clock, so a
+ * change of the wall clock neither skips nor extends it. After a reboot, the last stored remainder applies.
  */
 import { z } from "zod";
 import type { Clock } from "../clock.ts";
@@ -43,7 +42,7 @@ export async function openFailedHashes(folder: StateFolder, clock: Clock, length
     try {
       await write();
     } catch (error) {
-      folder.log.error({ error: String(error) }, "the contents that failed could not be stored");
+      folder.log.error({ error: String(error) }, "cannot store the retry backoff");
     }
   }
   async function write(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Whether the host is healthy (contract, "Health check"): the supervisor's service runs, its health endpoint answers 200,
- * and the collector's health endpoint answers 200, several times in a row and with the same collector process.
+ * The health check: the supervisor's service is running, and the health endpoints of the supervisor and the collector
+ * return 200, several times in a row with the same collector process.
  */
 import { crashLoopOf, hasOutlivedLastRun, runningId } from "../../domain/update/collector-runs.ts";
 import { StepError } from "../../domain/update/step-error.ts";
@@ -49,7 +49,7 @@ export async function waitHealthy(settings: HealthSettings, deps: HealthDeps, wa
     if (problem !== undefined) await throwIfShuttingDown(deps);
     if (await stability.record(problem === undefined, settings.successes)) return;
     if (problem !== undefined) note = (await deps.mending?.look()) ?? note;
-    const reason = [problem ?? "too few checks", note].filter(Boolean).join("; ");
+    const reason = [problem ?? "too few consecutive successful checks", note].filter(Boolean).join("; ");
     const left = deadline - clock.monotonicMs();
     if (left <= 0 || (problem !== undefined && left < settings.intervalMs))
       throw new StepError("health", `not healthy within ${settings.timeoutMs / 1_000} s: ${reason}`);
@@ -98,7 +98,7 @@ class Stability {
 
 /** What is wrong now; undefined when nothing is. */
 export async function checkOnce(settings: HealthSettings, deps: HealthDeps): Promise<string | undefined> {
-  if (!(await deps.isServiceRunning())) return "the supervisor's service does not run";
+  if (!(await deps.isServiceRunning())) return "the supervisor's service is not running";
   return (await probeEndpoints(settings, deps, (status) => status === 200))?.problem;
 }
 
@@ -145,8 +145,8 @@ async function probeEndpoints(
   ] as const) {
     if (url === undefined) continue;
     const failure = await statusOf(url, timeoutMs).then(
-      (status) => (accepts(status) ? undefined : `answers ${status}`),
-      (error: NodeJS.ErrnoException) => `does not answer (${error.code ?? "no reason"})`,
+      (status) => (accepts(status) ? undefined : `returned ${status}`),
+      (error: NodeJS.ErrnoException) => `is unreachable (${error.code ?? "unknown reason"})`,
     );
     if (failure !== undefined)
       return { name, address: new URL(url).host, problem: `the ${name}'s health endpoint ${failure}` };

@@ -1,6 +1,6 @@
 /**
- * One attempt, in the order of the updater protocol ("Host-side install behaviour"). Each step hands on a receipt that only
- * it can issue, so that nothing unverified can reach `swap`, the only step that touches the running system.
+ * One attempt, in the order of the updater protocol. Each step returns a branded value that only it can create, so
+ * that nothing unverified can reach `swap`, the only step that touches the running system.
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
@@ -99,7 +99,7 @@ async function checkPolicy(offer: Offer, host: HostDeps): Promise<AllowedOffer> 
   if (!url.allowed) throw new StepError("policy_refused", url.because);
   await host.service.checkExists();
   if (!/^[0-9a-f]{64}$/.test(offer.contentHash))
-    throw new StepError("verification", "the offer carries no SHA-256 of the archive");
+    throw new StepError("verification", "the offer has no SHA-256 checksum for the archive");
   if (offer.config !== undefined) requireUsableConfig(offer.config);
   return { version: normalizeVersion(offer.versionText), offer, active } as AllowedOffer;
 }
@@ -117,7 +117,7 @@ async function requireSettled(version: string, { journal }: HostDeps): Promise<v
   if ((await journal.read()).state !== "none")
     throw new StepError(
       "install",
-      `v${version} is active, but its own update failed and could not be taken back; restart the updater to repair the host`,
+      `v${version} is active, but its update failed and was not rolled back; restart the updater to repair the host`,
     );
 }
 
@@ -146,7 +146,10 @@ async function verify(
   host: HostDeps,
 ): Promise<VerifiedArchive> {
   if (archive.sha256 !== offer.contentHash)
-    throw new StepError("verification", `the archive is ${archive.sha256}, the offer says ${offer.contentHash}`);
+    throw new StepError(
+      "verification",
+      `checksum mismatch: the archive has SHA-256 ${archive.sha256}, but the offer expects ${offer.contentHash}`,
+    );
   await host.verifySignature(offer.signature, archive.sha256, version);
   return archive as VerifiedArchive;
 }
@@ -177,7 +180,8 @@ async function stage(
     timeoutMs,
   );
   const binarySha256 = await files.hash(join(folder, binary));
-  if (binarySha256 === undefined) throw new StepError("preflight", "the binary removed itself while it was tried");
+  if (binarySha256 === undefined)
+    throw new StepError("preflight", "the binary disappeared during the preflight checks");
   return { folder, version, archiveSha256: archive.sha256, binarySha256, source: "package", config } as StagedBinary;
 }
 
@@ -193,7 +197,7 @@ async function holdsBinary(staged: StagedBinary, host: HostDeps): Promise<boolea
   if (active.binarySha256 !== staged.binarySha256)
     throw new StepError(
       "install",
-      `v${staged.version} is active with other bytes and is never overwritten while it runs`,
+      `v${staged.version} is already active with a different binary; the active version is never overwritten`,
     );
   await writeMarker(files, layout.versionFolder(active.version), {
     version: active.version,

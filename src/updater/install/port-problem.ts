@@ -1,4 +1,4 @@
-/** Who holds a port that supervisor or new collector will open; looked up before the supervisor is stopped. */
+/** Looks for port conflicts before the supervisor is stopped. */
 import { parse } from "yaml";
 import { listeningPorts, METRICS_PORT, type ListeningPort } from "../../domain/update/listening-ports.ts";
 import { readForeignFile } from "../disk/files.ts";

@@ -1,7 +1,7 @@
 /**
- * Runs the new collector before anything on the host changes: it must start, name the expected version, have the
- * components that it will need, and accept the configuration that it will get. Its output stays in the host's log. And the
- * supervisor must be able to start again once it was stopped.
+ * Tests the new collector before anything on the host changes. It must run, print the expected version, have the
+ * required components and accept its configuration. The supervisor must also be able to restart. The collector's
+ * output stays in the host's log.
  */
 import { StepError } from "../../domain/update/step-error.ts";
 import { validationCause, type ValidationCause } from "../../domain/update/validation-cause.ts";
@@ -50,35 +50,36 @@ export async function preflight(it: Preflight, clock: Clock, log: Log, timeoutMs
   if (unsupported !== undefined) throw new StepError("preflight", unsupported);
   await checkLastRemoteConfig(it.lastRemoteConfig);
   const problem = await it.portProblem?.(it.effectiveConfig);
-  if (problem !== undefined) throw new StepError("preflight", `the supervisor could not start again: ${problem}`);
+  if (problem !== undefined) throw new StepError("preflight", `the supervisor would fail to restart: ${problem}`);
   const unlisted = it.effectiveConfig === undefined ? [] : await missingComponents(it.effectiveConfig, run, log);
   requireAccepted(await validate(it, start, log), unlisted, log);
 }
 
-const REMEDY = "offer a build that has them, or remove them from the configuration";
+const REMEDY = "use a build that includes them, or remove them from the configuration";
 
 /** The list of components omits deprecated names that still work, so it decides only where `validate` was not run. */
 function requireAccepted(verdict: Verdict, unlisted: readonly string[], log: Log): void {
   if (verdict === "accepted" && unlisted.length > 0)
-    log.info({ missing: unlisted }, "preflight: not listed, but the collector understands them");
+    log.info({ missing: unlisted }, "preflight: the collector accepts components that it does not list");
   if (verdict === "not_run" && unlisted.length > 0) throw lacks(unlisted, REMEDY);
   if (typeof verdict === "string") return;
   if (verdict.unknown.length > 0) throw lacks(verdict.unknown, REMEDY);
   const cause = verdict.summary === undefined ? "" : `: ${verdict.summary}`;
   throw new StepError(
     "preflight",
-    `validate refuses the effective configuration (${verdict.how})${cause}; the updater's log on the host has its output`,
+    "the new collector rejects the effective configuration (validate: " +
+      `${verdict.how})${cause}; see the updater's log on the host for its output`,
   );
 }
 
 async function checkVersion(version: string, run: RunBinary, log: Log, timeoutMs: number): Promise<void> {
   const result = await run("--version", { args: ["--version"], timeoutMs });
   log.info({ ...result }, "preflight: --version");
-  if (result.timedOut) throw new StepError("preflight", `--version does not end within ${timeoutMs / 1_000} s`);
+  if (result.timedOut) throw new StepError("preflight", `--version timed out after ${timeoutMs / 1_000} s`);
   if (result.code !== 0)
-    throw new StepError("preflight", `--version exits with ${ending(result)}; see the updater's log`);
+    throw new StepError("preflight", `--version exited with ${ending(result)}; see the updater's log`);
   if (!namesVersion(result.output, version))
-    throw new StepError("preflight", `the binary does not name version ${version}; see the updater's log`);
+    throw new StepError("preflight", `the binary does not report version ${version}; see the updater's log`);
 }
 
 /** Whether an output has the version as a word of its own, with or without `v`. */
@@ -92,7 +93,7 @@ async function checkLastRemoteConfig(path: string): Promise<void> {
   if (problem === undefined) return;
   throw new StepError(
     "preflight",
-    `the supervisor could not start again: its saved remote configuration ${problem}; repair or remove ${path}`,
+    `the supervisor would fail to restart: its saved remote configuration ${problem}; repair or remove ${path}`,
   );
 }
 
@@ -117,7 +118,11 @@ async function validate(it: Preflight, start: Run, log: Log): Promise<Verdict> {
   const { args: extra = [] } = launch;
   const isFaithful = launch.environment !== undefined && canActAs(launch);
   if (!isFaithful && hasForeignProviders(bytes.toString("utf8"))) {
-    log.info({}, "preflight: validate skipped: providers");
+    log.info(
+      {},
+      "preflight: skipped validate: the configuration uses providers other than env, " +
+        "and the supervisor's account or environment is unavailable",
+    );
     return "not_run";
   }
   const args = ["validate", "--config", effectiveConfig, ...(canActAs(launch) ? extra : [])];

@@ -1,4 +1,4 @@
-/** Runs one attempt to its end: install, or the way back, and what both leave behind. Never throws for a failed update. */
+/** Runs one attempt to its end: install, rollback if needed, and cleanup. Never throws for a failed update. */
 import type { UpdateAttempt } from "../../domain/update/health-report.ts";
 import { normalizeVersion } from "../../domain/update/version.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
@@ -27,7 +27,7 @@ export async function runAttempt(offer: Offer, tracker: AttemptTracker, host: Ho
   } catch (error) {
     if (tracker.attempt.kind === "ended") {
       // the update itself is done: what failed was tidying up, and the journal makes the next start look again
-      host.log.error({ error: String(error) }, "tidying up after the update failed");
+      host.log.error({ error: String(error) }, "cleanup after the update failed");
     } else {
       const wasStopped = tracker.supervisorStopped;
       if (wasStopped) await throwIfShuttingDown(host.health.deps, error);
@@ -45,8 +45,7 @@ async function goBack(tracker: AttemptTracker, host: HostDeps): Promise<void> {
   await discard(host); // the archive's space may be needed to restore the configuration
   try {
     const found = await host.journal.read();
-    if (found.state !== "open" || found.entry.previous === null)
-      throw new Error("the journal names no previous version");
+    if (found.state !== "open" || found.entry.previous === null) throw new Error("the journal has no previous version");
     const cause = tracker.attempt.kind === "running" ? (tracker.attempt.cause ?? "") : "";
     await rollBack({ ...found.entry, previous: found.entry.previous, cause }, host);
   } catch (error) {
@@ -68,7 +67,7 @@ async function undoUnused(before: Before, tracker: AttemptTracker, host: HostDep
     else await host.journal.clear();
     if (normalizeVersion(version) === version && !before.versions.includes(version)) await host.layout.drop(version);
   } catch (error) {
-    host.log.warn({ error: String(error) }, "what the attempt had prepared could not be taken away");
+    host.log.warn({ error: String(error) }, "cannot remove the files of the failed attempt");
   }
 }
 
@@ -79,6 +78,6 @@ export async function discard({ files, layout, handover, spoolDir, log }: HostDe
     await layout.sweep();
     await handover.sweep();
   } catch (error) {
-    log.warn({ error: String(error) }, "spool or staging could not be removed");
+    log.warn({ error: String(error) }, "cannot remove the spool or staging directory");
   }
 }

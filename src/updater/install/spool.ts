@@ -1,6 +1,6 @@
 /**
- * Takes a download in: hashed while it is written, in blocks, because each write is a way to another thread and back and
- * the pieces of a network are small. A block is hashed while the one before it is on its way to the disk.
+ * Writes and hashes a download in large blocks, because network chunks are small and each write crosses threads. A
+ * block is hashed while it is being written.
  */
 import { createHash, type Hash } from "node:crypto";
 import type { OutputFile } from "../disk/files.ts";

@@ -1,6 +1,6 @@
 /**
- * The swap and the way back. The supervisor is stopped only for the swap; from then on nothing is cancelled until the host
- * is consistent again, and the journal covers hard kills.
+ * The swap and the rollback. The supervisor is stopped only for the swap. From then on nothing is canceled until the
+ * host is consistent again, and the journal covers hard kills.
  */
 import type { AttemptTracker } from "./attempt-tracker.ts";
 import type { JournalEntry } from "../recovery/attempt-journal.ts";
@@ -66,9 +66,9 @@ export async function finish(host: HostDeps): Promise<void> {
   const { layout, limits, log } = host;
   try {
     const removed = await layout.prune(limits.keepVersions);
-    if (removed.length > 0) log.info({ removed }, "old versions removed");
+    if (removed.length > 0) log.info({ removed }, "removed old versions");
   } catch (error) {
-    log.warn({ error: String(error) }, "old versions could not be removed");
+    log.warn({ error: String(error) }, "cannot remove old versions");
   }
   await clearJournal(host);
 }
@@ -78,7 +78,7 @@ export async function clearJournal({ journal, handover, log }: HostDeps): Promis
     await handover.discardBackup();
     await journal.clear();
   } catch (error) {
-    log.error({ error: String(error) }, "the journal could not be removed; the next start looks again");
+    log.error({ error: String(error) }, "cannot remove the journal; the next start checks the host again");
   }
 }
 
@@ -97,7 +97,7 @@ export async function startWhatIsThere({ service, log }: HostDeps): Promise<void
   try {
     await service.start();
   } catch (error) {
-    log.error({ error: String(error) }, "the supervisor does not start");
+    log.error({ error: String(error) }, "cannot start the supervisor");
   }
 }
 
@@ -115,7 +115,7 @@ export async function rollBack(
     await journal.write({ ...entry, phase: "rolling_back" });
   } catch (error) {
     // a full disk: the entry of the swap still stands and leads back as well
-    log.error({ error: String(error) }, "the journal could not be written; rolling back without");
+    log.error({ error: String(error) }, "cannot update the journal; rolling back anyway");
   }
   try {
     await service.stop();
@@ -141,6 +141,6 @@ export async function undoFirstInstall(host: HostDeps): Promise<void> {
     await host.handover.restore("");
     await clearJournal(host);
   } catch (error) {
-    host.log.error({ error: String(error) }, "the failed first install could not be removed");
+    host.log.error({ error: String(error) }, "cannot remove the failed first install");
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Takes the collector out of a verified archive (decisions, "Archive"). Only the binary in the archive's root is written;
- * an archive that tries anything else with links, devices, climbing or absolute paths, or two such binaries, is refused
- * whole. Sizes are bounded while unpacking: a small archive can hold a very large file.
+ * Extracts the collector from a verified archive. Only the binary in the archive's root is written. An archive with
+ * links, devices, `..` or absolute paths, or two such binaries is rejected. Sizes are limited while unpacking,
+ * because a small archive can contain a very large file.
  */
 import { createReadStream } from "node:fs";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ export async function unpack({ archive, binary, folder, maxBytes, copies = 1 }: 
   const entries = extract();
   // destroying with the error makes the loop below throw it
   source.on("error", (error) => entries.destroy(error));
-  gunzip.on("error", (error) => entries.destroy(refuse(`it is no gzip stream (${error.message})`)));
+  gunzip.on("error", (error) => entries.destroy(refuse(`it is not a gzip stream (${error.message})`)));
   let total = 0;
   gunzip.on("data", (chunk: Buffer) => {
     total += chunk.byteLength;
@@ -45,23 +45,23 @@ export async function unpack({ archive, binary, folder, maxBytes, copies = 1 }: 
         entry.resume();
         continue;
       }
-      if (found) throw refuse(`it holds ${binary} twice`);
+      if (found) throw refuse(`it contains ${binary} twice`);
       found = true;
       await requireRoom(files, folder, (entry.header.size ?? 0) * copies, "the unpacked collector", "verifying");
       await write(entry, join(folder, binary), files);
     }
   } catch (error) {
-    throw error instanceof StepError || isSystemError(error) ? error : refuse("it is no valid tar archive", error);
+    throw error instanceof StepError || isSystemError(error) ? error : refuse("it is not a valid tar archive", error);
   } finally {
     source.destroy();
     gunzip.destroy();
     entries.destroy();
   }
-  if (!found) throw refuse(`it does not hold ${binary} in its root`);
+  if (!found) throw refuse(`it does not contain ${binary} in its root`);
 }
 
 const refuse = (because: string, cause?: unknown) =>
-  new StepError("verification", `the archive is refused: ${because}`, cause);
+  new StepError("verification", `the archive was rejected: ${because}`, cause);
 
 const isSystemError = (error: unknown): boolean => typeof (error as NodeJS.ErrnoException).syscall === "string";
 
@@ -69,11 +69,11 @@ const isSystemError = (error: unknown): boolean => typeof (error as NodeJS.Errno
 function judgeEntry({ name, type }: Header): void {
   const shown = JSON.stringify(name.slice(0, 100));
   if (type !== "file" && type !== "contiguous-file" && type !== "directory")
-    throw refuse(`${shown} is a ${type ?? "thing of unknown kind"}`);
+    throw refuse(`${shown} is a ${type ?? "file of unknown type"}`);
   const elements = name.split(/[/\\]/);
   if (/^([/\\]|[A-Za-z]:)/.test(name)) throw refuse(`${shown} is an absolute path`);
-  if (elements.includes("..")) throw refuse(`${shown} climbs`);
-  if (name.includes("\0")) throw refuse(`${shown} is no path`);
+  if (elements.includes("..")) throw refuse(`${shown} contains ".."`);
+  if (name.includes("\0")) throw refuse(`${shown} is not a valid path`);
 }
 
 /** Name of a file in the root; undefined for everything else. `./name` is the root. */

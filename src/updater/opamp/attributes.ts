@@ -1,4 +1,4 @@
-/** What the updater says of itself (contract, "Identity and attributes"). */
+/** The attributes that the updater reports about itself. */
 import { hostname } from "node:os";
 import { basename, join } from "node:path";
 import { BRAND } from "../../domain/brand.ts";

@@ -1,4 +1,4 @@
-/** An offered set as it is judged, and the answer to it as it is remembered. */
+/** The stored answer to an offered set of packages. */
 import type { UpdateAttempt } from "../../domain/update/health-report.ts";
 import type { OfferedSet } from "../../domain/update/offer.ts";
 import { boundedText, failureClassOf } from "../../domain/update/step-error.ts";

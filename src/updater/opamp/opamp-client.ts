@@ -1,6 +1,6 @@
 /**
- * The updater towards its server: takes offers one at a time, runs the attempts and keeps health and package statuses
- * current. What to do with an offer is decided in `domain/update/offer.ts`.
+ * The updater's OpAMP side: takes offers one at a time, runs the attempts and reports health and package statuses.
+ * `domain/update/offer.ts` decides what to do with an offer.
  */
 import { BRAND, UPDATER_CAPABILITIES } from "../../domain/brand.ts";
 import { decideOffer, type OfferDecision, type OfferedPackage, type OfferedSet } from "../../domain/update/offer.ts";
@@ -195,7 +195,7 @@ export class Updater {
       if (!this.stopping.signal.aborted) await this.follow(offer);
     });
     this.turn = mine.catch((error: unknown) => {
-      this.deps.host.log.error({ error: String(error) }, "an offer could not be handled");
+      this.deps.host.log.error({ error: String(error) }, "cannot process an offer");
     });
     await this.turn;
   }
@@ -348,7 +348,7 @@ export class Updater {
     try {
       await this.deps.state.storePackages(memory);
     } catch (error) {
-      this.deps.host.log.error({ error: String(error) }, "the package statuses could not be stored");
+      this.deps.host.log.error({ error: String(error) }, "cannot store the package statuses");
     }
     this.client.update(["health", "packageStatuses"]);
   }

@@ -1,6 +1,6 @@
 /**
- * What a start needs to know after a hard kill: written before the supervisor is stopped, removed when the host is
- * consistent again. While it exists, the host may be anywhere between the two versions that it names.
+ * The journal that lets the updater recover after a hard kill. It is written before the supervisor is stopped and
+ * removed once the host is consistent again. While it exists, the host may be anywhere between its two versions.
  */
 import { join } from "node:path";
 import { z } from "zod";

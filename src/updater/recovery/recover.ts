@@ -1,7 +1,6 @@
 /**
- * What a start does after a hard kill (contract, "Rollback and recovery"): from what the journal says and what the bytes on
- * disk are to the repair, by one table. Afterwards the host is on exactly one version, healthy, and the journal is gone;
- * or both failed, the journal stays and the next start tries again.
+ * Recovery after a hard kill. One table maps the journal and the binary on disk to a repair. Afterwards either the
+ * host is healthy on one version and the journal is gone, or the repair failed and the next start retries it.
  */
 import { asStepError } from "../../domain/update/step-error.ts";
 import type { JournalEntry } from "./attempt-journal.ts";
@@ -44,7 +43,7 @@ export async function recover(deps: RecoverDeps): Promise<Recovered> {
   await discard(host);
   const lost = await host.layout.lostMarkers();
   if (lost.length > 0)
-    host.log.warn({ lost }, "install markers are unreadable; these versions count as put there by hand");
+    host.log.warn({ lost }, "unreadable install markers; treating these versions as manually installed");
   const journal = await host.journal.read();
   const active = await host.layout.active();
   const entry =

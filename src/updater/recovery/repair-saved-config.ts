@@ -1,6 +1,6 @@
 /**
- * Moves a saved remote configuration aside on which the supervisor does not start, or runs no collector. It is kept beside
- * its place, under a name that says when; what the supervisor's own files say runs until the server sends one again.
+ * Quarantines a saved remote configuration that keeps the supervisor from starting or from running a collector. The
+ * file is renamed in place with a timestamp. The supervisor's local configuration applies until the server sends one.
  */
 import { lstat } from "node:fs/promises";
 import type { Clock } from "../clock.ts";
@@ -46,8 +46,9 @@ export class SavedConfigRepair {
   /** What was done since `begin`, for whoever reads an attempt's error. */
   get note(): string | undefined {
     if (this.moved === undefined) return undefined;
-    if (this.putBack) return "the supervisor cannot load its configuration, with or without the saved remote one";
-    return `the supervisor could not read its saved remote configuration, now ${this.moved.to}`;
+    if (this.putBack)
+      return "the supervisor cannot load its configuration, with or without the saved remote configuration";
+    return `the supervisor could not read its saved remote configuration, which was moved to ${this.moved.to}`;
   }
 
   /** Does what is due. True when it did something, or waits for the next look to do it. Throws what files and service throw. */
@@ -97,7 +98,7 @@ export class SavedConfigRepair {
     await files.rename(savedConfig, to);
     this.moved = { to, because };
     this.suspect = undefined;
-    log.warn({ movedTo: to, because }, "the supervisor cannot use its saved remote configuration: moved aside");
+    log.warn({ movedTo: to, because }, "quarantined a saved remote configuration that the supervisor cannot use");
   }
 
   /** It was not the one: without it the supervisor says the same. */
@@ -107,10 +108,7 @@ export class SavedConfigRepair {
     if ((await readSavedConfig(savedConfig)).state !== "absent") return false;
     await files.rename(this.moved.to, savedConfig);
     this.putBack = true;
-    log.error(
-      {},
-      "the supervisor cannot load its own configuration files; its saved remote configuration is back in place",
-    );
+    log.error({}, "the supervisor cannot load its local configuration files; restored its saved remote configuration");
     return true;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What keeps a supervisor from coming up, and what the host program may do about it: move a saved configuration aside that
- * the supervisor cannot read, end a collector of this installation that nobody owns, or say which stranger holds a port.
+ * Repairs a supervisor that does not start: quarantines a saved configuration that it cannot read, stops an orphaned
+ * collector, or names the unknown process that holds a port.
  */
 import { asStepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
@@ -83,7 +83,7 @@ export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
         return await mend();
       } catch (error) {
         // the wait goes on: the host may become healthy by itself, and the attempt's own error is the one that counts
-        log.error({ error: String(error) }, "what keeps the supervisor from starting could not be mended");
+        log.error({ error: String(error) }, "supervisor startup repair failed");
         return asStepError(error, "restarting").message;
       }
     },
@@ -91,7 +91,7 @@ export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
       try {
         return await mendAtRest();
       } catch (error) {
-        log.error({ error: String(error) }, "what keeps the supervisor from starting could not be mended");
+        log.error({ error: String(error) }, "supervisor startup repair failed");
         return false;
       }
     },
@@ -125,5 +125,5 @@ async function strangerProblem(said: string, deps: StartMendingDeps): Promise<st
     ({ port, on, process }: PortHolder) => ports.has(port) && on !== "other" && !deps.isCollector(process),
   );
   if (strangers.length === 0) return undefined;
-  return `${strangers.map(holderText).join(", ")}, which is no collector of this installation`;
+  return `${strangers.map(holderText).join(", ")}, which is not a managed collector`;
 }

@@ -1,6 +1,6 @@
 /**
- * Looks after a supervisor that does not come up while nothing is going on: after a start of the host, or when it ended by
- * itself. What may be done is decided in `startup-repair.ts`; never beside an attempt, which stops and starts it, too.
+ * Watches for a supervisor that fails to start while the updater is idle, after a boot or a crash. It never runs
+ * during an attempt, which stops and starts the supervisor too.
  */
 import type { Clock } from "../clock.ts";
 import type { StartupRepair } from "./startup-repair.ts";

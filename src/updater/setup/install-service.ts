@@ -37,9 +37,10 @@ async function installUnit({ settings, configFile, program, dryRun, root, say }:
   await prepareFolder(`${root}${settings.stateDir}`, 0o700);
   await prepareFolder(`${root}${settings.installDir}`, 0o755);
   for (const file of files) await write({ ...file, path: `${root}${file.path}` });
-  for (const { path } of files) say(`wrote ${root}${path}`);
-  say(`now run:\n  systemctl daemon-reload\n  systemctl enable --now ${SERVICE}.service`);
-  if (files.length > 1) say("the supervisor's drop-ins apply after the reload; it needs no restart");
+  for (const { path } of files) say(`Wrote ${root}${path}`);
+  say(`Now run:\n  systemctl daemon-reload\n  systemctl enable --now ${SERVICE}.service`);
+  if (files.length > 1)
+    say("The supervisor's drop-ins apply after the reload. The supervisor does not need a restart.");
 }
 
 async function installTask({ settings, configFile, program, dryRun, say }: ServiceRequest): Promise<void> {
@@ -53,7 +54,7 @@ async function installTask({ settings, configFile, program, dryRun, say }: Servi
   for (const [tool = "", ...args] of commands)
     if ((await runProgram({ file: tool, args, timeoutMs: COMMAND_MS }, systemClock)).code !== 0)
       throw new CannotStart(`${tool} ${args[0]} failed; run this as administrator`);
-  say(`the task ${SERVICE} runs now and at every start of the system`);
+  say(`The task ${SERVICE} is running and will start at every boot.`);
 }
 
 async function write({ path, text }: ServiceFile): Promise<void> {
@@ -62,6 +63,8 @@ async function write({ path, text }: ServiceFile): Promise<void> {
     await writeFile(path, text, { mode: 0o644 });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    throw new CannotStart(`${path} cannot be written (${String(code)}); run this as root, or look with --dry-run`);
+    throw new CannotStart(
+      `${path} cannot be written (${String(code)}); run this as root, or preview the files with --dry-run`,
+    );
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What the configuration names outside of itself and `check-config` looks at: files, the supervisor's program and account.
- * They may be absent on the machine where a file is checked, so these are warnings; each says what its absence leads to.
+ * Checks the files, the supervisor program and the account that the configuration refers to, for `check-config`.
+ * Problems are only warnings, because the check may run on another machine. Each warning states the consequence.
  */
 import { access, constants, readFile } from "node:fs/promises";
 import type { UpdaterSettings } from "../config.ts";
@@ -10,7 +10,7 @@ import { ROOT_FILE_SETTING, rootFileWarnings } from "./trusted-root-file.ts";
 
 export type NamedFileWarning = { path: readonly string[]; message: string };
 
-const NO_START = "the updater does not start without it";
+const NO_START = "the updater cannot start without it";
 
 /** Read by the updater itself, with what happens when one cannot be read. */
 const READ: readonly (readonly [path: string, consequence: string])[] = [
@@ -18,8 +18,8 @@ const READ: readonly (readonly [path: string, consequence: string])[] = [
   ["server.tls.caFile", NO_START],
   ["server.tls.certFile", NO_START],
   ["server.tls.keyFile", NO_START],
-  ["supervisor.environmentFile", "the supervisor is not started without it"],
-  ["update.tufRootFile", "signed archives are refused until it can"],
+  ["supervisor.environmentFile", "the supervisor cannot start without it"],
+  ["update.tufRootFile", "signed archives are rejected without it"],
 ];
 
 /** In the order of the file's sections; texts name the path, never a content. */
@@ -46,7 +46,7 @@ async function tokenWarnings({ server: { tokenFile } }: UpdaterSettings): Promis
   const texts = await tokenFileWarnings(path.join("."), tokenFile);
   const messages = texts.map((text) => text.replace(`${path.join(".")}: `, ""));
   if ((await readFile(tokenFile, "utf8")).trim() === "")
-    messages.push(`${tokenFile} is empty; the server lets nobody in without a token`);
+    messages.push(`${tokenFile} is empty; the server rejects connections without a token`);
   return messages.map((message) => ({ path, message }));
 }
 
@@ -78,7 +78,7 @@ async function supervisorWarnings({ supervisor }: UpdaterSettings): Promise<Name
   if (!runs)
     found.push({
       path: ["supervisor", "command"],
-      message: `${program} is not there or cannot be run; no supervisor runs until it can`,
+      message: `${program} is missing or not executable, so the supervisor cannot start`,
     });
   const isKnown =
     user === undefined ||
@@ -89,7 +89,7 @@ async function supervisorWarnings({ supervisor }: UpdaterSettings): Promise<Name
   if (!isKnown)
     found.push({
       path: ["supervisor", "user"],
-      message: `there is no account ${user}; no supervisor runs until there is`,
+      message: `the account ${user} does not exist, so the supervisor cannot start`,
     });
   return found;
 }

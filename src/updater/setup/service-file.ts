@@ -1,4 +1,4 @@
-/** What `install-service` puts on a host: the systemd unit with the supervisor's drop-in, or the task of Windows. */
+/** The files that `install-service` writes: the systemd unit and the supervisor's drop-ins, or the Windows task. */
 import { win32 } from "node:path";
 import type { UpdaterSettings } from "../config.ts";
 
@@ -33,30 +33,30 @@ export function systemdUnit(settings: UpdaterSettings, program: readonly string[
   // the supervisor's storage too: a saved configuration that it cannot read is moved aside there; it need not exist yet
   const writable = [quoted(stateDir), quoted(installDir), quoted(`-${supervisor.storageDir}`)].join(" ");
   const seconds = wholeUpdateSeconds(settings);
-  const text = `# Written by "myriarch-updater install-service"; changes belong into a drop-in (systemctl edit ${SERVICE}).
+  const text = `# Written by "myriarch-updater install-service"; put your changes in a drop-in (systemctl edit ${SERVICE}).
 [Unit]
 Description=Myriarch updater: installs collector versions on this host
 Wants=network-online.target
 After=network-online.target
-# It is tried again however often it ends: without it this host stays on its version.
+# Never stop restarting: without the updater, this host cannot change its collector version.
 StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-# systemd-notify, run by us as root, speaks in our name; nothing else in our group may.
+# The updater runs systemd-notify as root, which sends on its behalf. Other processes in the unit may not notify.
 NotifyAccess=main
 ExecStart=${command}
 Restart=always
 RestartSec=5
 WatchdogSec=${WATCHDOG_S}
-# A start may have to repair a host, a stop may have to finish or take back an update: one swap and the way back.
+# Long enough for one update and its rollback: a start may repair the host, and a stop waits for a running update.
 TimeoutStartSec=${seconds}
 TimeoutStopSec=${seconds}
-# The signal reaches the updater alone, which stops its own children in their order.
+# Signal only the updater, which stops its children in the right order.
 KillMode=mixed
 KillSignal=SIGTERM
 UMask=0022
-# The heaps of threads that one update needs are never given back: two, not eight for each core (glibc).
+# Limits memory use: glibc creates up to eight malloc arenas per core during an update and never releases them.
 Environment=MALLOC_ARENA_MAX=2
 
 ${isParent ? HARDENED_AS_PARENT : HARDENED}
@@ -81,21 +81,21 @@ RestrictSUIDSGID=true
 RestrictRealtime=true
 LockPersonality=true`;
 
-const HARDENED = `# Not possible, and why:
-#   User=                    it restarts a service of the system and runs checks under the supervisor's account
-#   CapabilityBoundingSet=   who may start any service of the system has every right by that
-#   MemoryDenyWriteExecute=  the runtime makes machine code while it runs
-#   SystemCallFilter=        the new collector is tried inside this unit, and what it calls is not ours to know
-#   ProcSubset=, ProtectProc=  it must see the processes of the supervisor's account to end leftovers
+const HARDENED = `# Hardening options that cannot be used:
+#   User=                    the updater restarts a system service and runs checks as the supervisor's account
+#   CapabilityBoundingSet=   a process that can start any system service already has every privilege
+#   MemoryDenyWriteExecute=  Node.js compiles code at run time
+#   SystemCallFilter=        the new collector is tested inside this unit, and its system calls are unknown
+#   ProcSubset=, ProtectProc=  the updater must see the supervisor's processes to stop leftovers
 NoNewPrivileges=true
 PrivateDevices=true
 RestrictNamespaces=true
 ProtectHome=read-only
 ${ALWAYS}`;
 
-const HARDENED_AS_PARENT = `# Supervisor and collector run inside this unit (manager: process), so that what they need counts too. Left out for them:
-# NoNewPrivileges (file capabilities of a collector), PrivateDevices, RestrictNamespaces, ProtectHome (what it reads).
-# Other folders that a collector writes to belong into a drop-in with ReadWritePaths=.
+const HARDENED_AS_PARENT = `# The supervisor and the collector run inside this unit (manager: process), so these options are omitted:
+# NoNewPrivileges (the collector's file capabilities), PrivateDevices, RestrictNamespaces, ProtectHome (files it reads).
+# If the collector writes to other directories, add them to ReadWritePaths= in a drop-in.
 ${ALWAYS}`;
 
 /** For the supervisor's service; undefined when it is no service of systemd. Beside what an enrolment wrote there. */

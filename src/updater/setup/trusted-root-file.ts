@@ -1,4 +1,4 @@
-/** What people are told of the trusted root file, by `check-config` and at the start. */
+/** Warnings about the trusted root file, for `check-config` and at startup. */
 import { oldRootWarning } from "../../verify/root-age.ts";
 import type { UpdaterSettings } from "../config.ts";
 
