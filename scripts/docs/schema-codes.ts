@@ -40,28 +40,31 @@ const fleet = "selector: {}\npriority: 1\nblueprint: base";
 
 export const CODE_NOTES: Record<IssueCode, CodeNote> = {
   invalid_yaml: whole(
-    "The file cannot be read as YAML 1.2: its syntax, a key that is given twice, an unknown tag, a `%YAML 1.1` directive, an alias without anchor, bytes that are not UTF-8, or more than 128 levels of nesting.",
+    "The file is not valid YAML 1.2: a syntax error, a duplicate key, an unknown tag, a `%YAML 1.1` directive, " +
+      "an alias without an anchor, bytes that are not UTF-8, or more than 128 levels of nesting.",
     object("Fleet", "example", `${fleet}\npriority: 2`),
   ),
   invalid_api_version: whole(
-    "`apiVersion` is something else than the one version that there is.",
+    "`apiVersion` is not the supported version.",
     object("Fleet", "example", fleet).replace("v1alpha1", "v1"),
   ),
-  unknown_kind: whole("`kind` is none of the five kinds.", object("Flet", "example", fleet)),
-  invalid_name: whole("`metadata.name` is no DNS label.", object("Fleet", "Linux_Hosts", fleet)),
-  missing_field: inSpec("A required field is absent or empty.", "Fleet", "blueprint: base"),
+  unknown_kind: whole("`kind` is not one of the five kinds.", object("Flet", "example", fleet)),
+  invalid_name: whole("`metadata.name` is not a DNS label.", object("Fleet", "Linux_Hosts", fleet)),
+  missing_field: inSpec("A required field is missing or empty.", "Fleet", "blueprint: base"),
   unknown_field: inSpec(
-    "A field that the kind does not know. Only the free-form areas take any key.",
+    "The kind has no such field. Only free-form maps accept any key.",
     "Fleet",
     "selector: {}\npriority: 1\nblueprnt: base\nblueprint: base",
   ),
   invalid_value: inSpec(
-    "A value of the wrong type or form, or one that contradicts another field: a duration without unit, a version with `v`, a window that ends when it starts, a default that does not fit its declaration, an integer beyond 2^53.",
+    "A value has the wrong type or format, or contradicts another field. Examples: a " +
+      "duration without a unit, a version with `v`, a window that ends when it starts, a " +
+      "default that violates its declaration, an integer above 2^53.",
     "RolloutPolicy",
     'healthWait: "90"',
   ),
   version_not_quoted: inSpec(
-    "YAML read a version as a number, and `0.160` is then `0.16`.",
+    "YAML read a version as a number, which turns `0.160` into `0.16`.",
     "Fleet",
     `${fleet}\nversion: {target: 0.160}`,
   ),
@@ -70,12 +73,12 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
     `${object("Fleet", "example", fleet)}---\n${object("Fleet", "example", fleet)}`,
   ),
   duplicate_entry: inSpec(
-    "A host has two entries, in one or in several Inventory objects. Host names compare without case.",
+    "A host has two entries, in one Inventory object or across several. Host names are case-insensitive.",
     "Inventory",
     "entries:\n  - host: web-01\n  - host: WEB-01",
   ),
   unknown_reference: inSpec(
-    "A field names an object that is not in this revision.",
+    "A field refers to an object that is not in this revision.",
     "Fleet",
     "selector: {}\npriority: 1\nblueprint: bsae",
   ),
@@ -85,35 +88,36 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
     "extends: example",
   ),
   unknown_parameter: inSpec(
-    "A fleet or an inventory entry sets a parameter, or a template reads one, that no blueprint of the chain declares.",
+    "A fleet, an inventory entry or a template uses a parameter that no blueprint in the chain declares.",
     "Fleet",
     `${fleet}\nparameters: {helthPort: 1}`,
   ),
   missing_parameter: inSpec(
-    "A required parameter without default is set neither by the fleet nor by the inventory.",
+    "Neither the fleet nor the inventory sets a required parameter that has no default.",
     "Fleet",
     "selector: {}\npriority: 1\nblueprint: needy",
   ),
   template_error: inSpec(
-    "A template does not compile, reads something that does not exist, or fails for a sample agent.",
+    "A template has a syntax error, reads an undefined variable, or fails to render for a sample agent.",
     "Blueprint",
     'extends: base\nconfig:\n  exporters:\n    debug: {verbosity: "{{ agnet.hostName }}"}',
   ),
   invalid_selector: inSpec(
-    "A selector's operator and values do not fit.",
+    "A selector's `values` do not suit its operator.",
     "Fleet",
     "selector:\n  matchExpressions: [{key: tier, operator: In}]\nblueprint: base",
   ),
   invalid_config: {
     means:
-      "A rendered configuration is not usable: no map, no pipeline, a pipeline that is empty or names a component that is not defined, a connector that joins nothing. With `--components` also a component that the collector does not have.",
+      "A rendered configuration is invalid: it is not a map, has no pipeline, has a pipeline that is " +
+      "empty or uses an undefined component, or has a connector that is used on only one side. With " +
+      "`--components`, also a component that the collector does not have.",
     file: "blueprints/example.yaml",
     content: `${object("Blueprint", "example", "extends: base\nconfig:\n  service: {pipelines: {metrics: {processors: [batch]}}}")}---\n${object("Fleet", "example", "selector: {}\npriority: 9\nblueprint: example")}`,
     shown: "# spec of a Blueprint\nextends: base\nconfig:\n  service: {pipelines: {metrics: {processors: [batch]}}}",
   },
   not_regular_file: {
-    means:
-      "The repository holds a symbolic link, a submodule or another special entry at or below the configured path.",
+    means: "The repository has a symbolic link, a submodule or another special entry at or under the configured path.",
     file: "fleets/example.yaml",
     content: "all.yaml",
     shown: "ln -s all.yaml fleets/example.yaml",
@@ -126,14 +130,14 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
     shown: "# a file of more than 4 MiB",
   },
   too_many_files: {
-    means: "There are more YAML files than `gitops.maxFiles` (2000). Nothing of the revision is read.",
+    means: "There are more YAML files than `gitops.maxFiles` (2000). No file of the revision is read.",
     file: "fleets/example.yaml",
     content: object("Fleet", "example", fleet),
     shown: "# one file more than gitops.maxFiles, here 3",
     limits: { maxFiles: 3 },
   },
   repository_too_large: {
-    means: "All YAML files together are larger than `gitops.maxYamlBytes` (64 MiB). Nothing of the revision is read.",
+    means: "The YAML files total more than `gitops.maxYamlBytes` (64 MiB). No file of the revision is read.",
     file: "fleets/example.yaml",
     content: object("Fleet", "example", fleet),
     shown: "# one byte more than gitops.maxYamlBytes, here 500",
@@ -148,31 +152,37 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
   },
   time_budget_exceeded: {
     means:
-      "Parsing took more than 10 s for one file, or parsing and validating more than `gitops.validationTimeout` (180 s) for the revision, or more memory than a validation may use.",
+      "Parsing one file took more than 10 s, validating the revision took more than " +
+      "`gitops.validationTimeout` (180 s), or validation exceeded its memory limit.",
     said: "error time_budget_exceeded at the file that was being read",
   },
   sync_failed: {
     means:
-      "The repository could not be fetched or read: unreachable, refused, a branch or path that does not exist, a missing object, no YAML file at all. Only the server says this; the snapshot in force stays.",
-    said: "the state of the sync is error, and the issue says what Git answered",
+      "The repository could not be fetched or read: it is unreachable, access was denied, the " +
+      "branch or path does not exist, an object is missing, or there is no YAML file. Only " +
+      "the server reports this. The previous snapshot stays applied.",
+    said: "the sync state is error, and the issue includes Git's message",
   },
   ambiguous_fleet: inSpec(
-    "Two fleets of the same priority match one sample agent. The name that sorts first gets it.",
+    "Two fleets with the same priority match one sample agent. The name that sorts first wins.",
     "Fleet",
     "selector: {}\nblueprint: base",
   ),
   no_sample_agent: inSpec(
-    "No sample agent matches the fleet, so nobody has seen its configuration rendered.",
+    "No sample agent matches the fleet, so validation did not render its configuration.",
     "Fleet",
     "selector: {matchLabels: {tier: edge}}\nblueprint: base",
   ),
   secret_not_allowed: inSpec(
-    "The server's `executors.secrets` does not let the executor use the secret that it names, or not at this URL. The revision applies; the executor cannot be used and its rollouts wait. `myrctl validate` does not know the server's configuration and never says this.",
+    "The server's `executors.secrets` does not allow the executor's secret, or does not allow it for this " +
+      "URL. The revision is applied, but the executor cannot be used and its rollouts wait. `myrctl " +
+      "validate` never reports this, because it does not know the server's configuration.",
     "Executor",
     "type: webhook\nwebhook: {url: https://deploy.example.com/, secretEnv: HOOK_SECRET}",
   ),
   unknown_section: inSpec(
-    "A key at the top of a configuration that the upstream collector does not know: it would refuse to start. A slip in the name of a section is `invalid_config`.",
+    "A configuration has a top-level key that the upstream collector does not support, so the " +
+      "collector would not start. A misspelled section name is `invalid_config` instead.",
     "Blueprint",
     "extends: base\nconfig:\n  dashboards: {home: x}",
   ),

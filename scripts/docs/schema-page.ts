@@ -25,7 +25,7 @@ export function schemaPage(): string {
   };
   return readFileSync(TEXT, "utf8").replaceAll(/<!-- made: ([\w-]+) -->/g, (_, name: string) => {
     const make = made[name];
-    if (make === undefined) throw new Error(`schema-page.txt asks for ${name}, which nobody makes`);
+    if (make === undefined) throw new Error(`schema-page.txt has an unknown placeholder: ${name}`);
     return make();
   });
 }

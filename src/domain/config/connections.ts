@@ -24,7 +24,10 @@ export function checkTelemetry({ telemetry, server }: ServerFile, report: Report
     );
   const port = workerMetricsListen?.port ?? 0;
   if (port !== 0 && [metricsListen.port, server.listen.port].includes(port))
-    report(["telemetry", "workerMetricsListen"], `the API process listens on port ${port}: choose another one`);
+    report(
+      ["telemetry", "workerMetricsListen"],
+      `the API process already listens on port ${port}: choose another port`,
+    );
 }
 
 const isBaseUrl = (url: URL | null): boolean =>

@@ -12,12 +12,14 @@ export function judgeExecutorSecrets({ mode, executors }: ServerFile): Problem[]
     const problem = (path: string[], message: string, severity: Problem["severity"] = "error"): Problem[] => [
       { path, message, severity },
     ];
-    const named = (env === undefined) === (file === undefined) ? problem(at, "give exactly one of env, file") : [];
+    const named = (env === undefined) === (file === undefined) ? problem(at, "set exactly one of env, file") : [];
     const prefixes = urlPrefixes.flatMap((prefix, n) => {
       const verdict = judgePrefix(prefix);
       if (!verdict.allowed) return problem([...at, "urlPrefixes", String(n)], verdict.because);
       const isPlain = mode === "production" && new URL(prefix).protocol === "http:";
-      return isPlain ? problem([...at, "urlPrefixes", String(n)], "the secret is sent in plain http", "warning") : [];
+      return isPlain
+        ? problem([...at, "urlPrefixes", String(n)], "the secret would be sent unencrypted over http", "warning")
+        : [];
     });
     return [...named, ...prefixes];
   });

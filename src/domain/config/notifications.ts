@@ -1,4 +1,4 @@
-/** `notifications[]`: where notifications are sent, what each receiver gets, and where its secrets are. */
+/** `notifications[]`: the receivers of notifications, their events and their secrets. */
 import { z } from "zod";
 import { EVENT_KINDS, type NotificationKind } from "../notify/kinds.ts";
 import { closest } from "./closest.ts";
@@ -11,8 +11,8 @@ const address = z.string().regex(ADDRESS, "must be one e-mail address, for examp
 const event = z.string().superRefine((name, context) => {
   if ((EVENT_KINDS as readonly string[]).includes(name)) return;
   const near = closest(name, EVENT_KINDS);
-  const what = near === undefined ? `one of ${EVENT_KINDS.join(", ")}` : `did you mean ${near}?`;
-  context.addIssue({ code: "custom", message: `no such event: ${what}` });
+  const what = near === undefined ? `must be one of ${EVENT_KINDS.join(", ")}` : `did you mean ${near}?`;
+  context.addIssue({ code: "custom", message: `unknown event: ${what}` });
 });
 
 /** One shape for all types, so that an unknown key is found where it stands; which belong to which type is judged below. */
@@ -21,7 +21,7 @@ export const notificationTargets = z
     z.strictObject({
       name: z
         .string()
-        .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, "must be a name of a-z, 0-9 and -, at most 63 long"),
+        .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, "must consist of a-z, 0-9 and -, at most 63 characters"),
       type: z.enum(["webhook", "slack", "email"]),
       events: z.array(event).min(1).optional(),
       url: text.optional(),
@@ -83,10 +83,10 @@ export function judgeNotificationTargets(mode: "production" | "development", tar
     });
     const foreign = (Object.keys(it) as Key[])
       .filter((key) => it[key] !== undefined && !OF_ALL.includes(key) && !OF_TYPE[it.type].includes(key))
-      .map((key) => problem(key, `does not belong to type ${it.type}`));
+      .map((key) => problem(key, `is not valid for type ${it.type}`));
     const isTwice = targets.slice(0, index).some(({ name }) => name === it.name);
     return [
-      ...(isTwice ? [problem("name", "another target has this name")] : []),
+      ...(isTwice ? [problem("name", "another receiver has this name")] : []),
       ...foreign,
       ...(it.type === "email" ? judgeEmail(it, mode, problem) : judgeUrl(it, mode, problem)),
     ];
@@ -96,7 +96,7 @@ export function judgeNotificationTargets(mode: "production" | "development", tar
 type Report = (key: string | null, message: string, severity?: Problem["severity"]) => Problem;
 const given = (it: Written, keys: readonly Key[]): Key[] => keys.filter((key) => it[key] !== undefined);
 const exactlyOne = (it: Written, keys: readonly Key[], report: Report): Problem[] =>
-  given(it, keys).length === 1 ? [] : [report(null, `give exactly one of ${keys.join(", ")}`)];
+  given(it, keys).length === 1 ? [] : [report(null, `set exactly one of ${keys.join(", ")}`)];
 
 function judgeUrl(it: Written, mode: "production" | "development", report: Report): Problem[] {
   const problems = exactlyOne(it, URL_KEYS, report);
@@ -105,8 +105,11 @@ function judgeUrl(it: Written, mode: "production" | "development", report: Repor
   const because = judgeTargetUrl(it.url);
   if (because !== undefined) return [...problems, report("url", because)];
   if (it.type === "slack")
-    problems.push(report("url", "whoever reads this file can write to the channel: use urlFile or urlEnv", "warning"));
-  if (mode === "production" && it.url.startsWith("http:")) problems.push(report("url", "is plain http", "warning"));
+    problems.push(
+      report("url", "anyone who can read this file can post to the channel: use urlFile or urlEnv", "warning"),
+    );
+  if (mode === "production" && it.url.startsWith("http:"))
+    problems.push(report("url", "uses unencrypted http", "warning"));
   return problems;
 }
 
@@ -114,13 +117,19 @@ function judgeEmail(it: Written, mode: "production" | "development", report: Rep
   const missing = (["host", "from", "to"] as const).filter((key) => it[key] === undefined);
   const passwords = given(it, PASSWORD_KEYS).length;
   return [
-    ...missing.map((key) => report(null, `type email needs ${key}`)),
-    ...(passwords > 1 ? [report(null, "give only one of passwordFile, passwordEnv")] : []),
+    ...missing.map((key) => report(null, `type email requires ${key}`)),
+    ...(passwords > 1 ? [report(null, "set only one of passwordFile, passwordEnv")] : []),
     ...((it.username === undefined) === (passwords === 0)
       ? []
-      : [report(null, "a login needs username and one of passwordFile, passwordEnv")]),
+      : [report(null, "authentication requires username and one of passwordFile, passwordEnv")]),
     ...(it.security === "none" && mode === "production"
-      ? [report("security", it.username === undefined ? "mail goes in clear" : "the password goes in clear", "warning")]
+      ? [
+          report(
+            "security",
+            it.username === undefined ? "mail is sent unencrypted" : "the password is sent unencrypted",
+            "warning",
+          ),
+        ]
       : []),
   ];
 }
@@ -129,8 +138,8 @@ function judgeEmail(it: Written, mode: "production" | "development", report: Rep
 export function judgeTargetUrl(value: string): string | undefined {
   const url = URL.parse(value);
   if (url === null || !["http:", "https:"].includes(url.protocol)) return "must be an absolute http or https URL";
-  if (url.username !== "" || url.password !== "") return "must hold no user and no password";
-  return url.hash === "" ? undefined : "must have no fragment";
+  if (url.username !== "" || url.password !== "") return "must not contain a user name or password";
+  return url.hash === "" ? undefined : "must not have a fragment";
 }
 
 const PORTS = { tls: 465, starttls: 587, none: 25 } as const;

@@ -24,11 +24,11 @@ export function judgeOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">): Ju
   const { issuer, clientId, clientSecretFile, clientSecretEnv } = it;
   if (issuer === undefined) {
     if (clientId !== undefined || clientSecretFile !== undefined || clientSecretEnv !== undefined)
-      error([], "needs issuer: the URL of the identity provider");
+      error([], "requires issuer: the URL of the identity provider");
     if (it.requiredForTwoPerson)
-      error(["requiredForTwoPerson"], "needs auth.oidc.issuer: without it nobody could approve a two_person wave");
+      error(["requiredForTwoPerson"], "requires auth.oidc.issuer: without it, no user could approve a two_person wave");
     if (!apiTokens) {
-      const message = "nobody can use the API or the page: there is no sign-in by OIDC either";
+      const message = "API tokens are disabled and OIDC is not configured, so no user can access the API or the web UI";
       judged.push({ path: ["auth", "apiTokens"], message, severity: "warning" });
     }
     return judged;
@@ -36,15 +36,15 @@ export function judgeOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">): Ju
   const url = URL.parse(issuer);
   if (url === null || !["https:", "http:"].includes(url.protocol)) error(["issuer"], "must be an absolute https URL");
   else if (url.username + url.password + url.search + url.hash !== "")
-    error(["issuer"], "must have no query, fragment or credentials");
+    error(["issuer"], "must not have a query, fragment or credentials");
   else if (url.protocol === "http:" && mode === "production")
-    error(["issuer"], "plain http needs mode: development; in production write https");
-  if (clientId === undefined) error([], "needs clientId: what the provider calls this server");
+    error(["issuer"], "http requires mode: development; use https in production");
+  if (clientId === undefined) error([], "requires clientId: this server's client ID at the identity provider");
   if (clientSecretFile !== undefined && clientSecretEnv !== undefined)
-    error(["clientSecretFile"], "give only one of clientSecretFile, clientSecretEnv");
-  if (!it.scopes.includes("openid")) error(["scopes"], "must have openid");
+    error(["clientSecretFile"], "set only one of clientSecretFile, clientSecretEnv");
+  if (!it.scopes.includes("openid")) error(["scopes"], "must include openid");
   if (ROLES.every((role) => it.roles[role].length === 0))
-    error(["roles"], "gives nobody a role: name groups for viewer, operator or admin");
+    error(["roles"], "grants no roles: list groups under viewer, operator or admin");
   return judged;
 }
 

@@ -18,7 +18,7 @@ export const currentOf = <T extends string | readonly unknown[]>(it: Current<T>)
 /** The key that signs and encrypts now. */
 export function keyInUse(keys: Keys): Uint8Array {
   const [key] = currentOf(keys);
-  if (key === undefined) throw new TypeError("signing and sealing need a key");
+  if (key === undefined) throw new TypeError("signing and encryption require a key");
   return key;
 }
 
@@ -34,7 +34,7 @@ export function secretValues(text: string, where: string): SecretValues {
 
 const malformed = (where: string): Error =>
   failure("config_invalid", {
-    issues: `${where}: write the value in use on the first line, and "accept: VALUE" on each further line`,
+    issues: `${where}: put the current value on the first line, and "accept: VALUE" on each further line`,
   });
 
 export type RotatingSecret = {

@@ -1,4 +1,4 @@
-/** A secret in a configuration: where to read it, hardly ever the value itself. */
+/** A reference to a secret in a configuration: a file, an environment variable or, rarely, the value itself. */
 import { failure } from "../errors.ts";
 
 export type Secret = { kind: "file"; path: string } | { kind: "env"; name: string } | { kind: "inline"; value: string };

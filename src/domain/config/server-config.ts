@@ -120,7 +120,11 @@ function overridesFrom(env: Env): { overrides: Overrides; issues: ConfigIssue[] 
     else if (looksLikeOverride(name) && !OTHER_VARIABLES.has(name)) {
       const near = closest(name, Array.from(paths.keys()));
       const found = { severity: "warning", file: `environment ${name}`, line: 0, column: 0, path: "" } as const;
-      issues.push({ ...found, message: "no key has this name", ...(near && { hint: `did you mean ${near}?` }) });
+      issues.push({
+        ...found,
+        message: "does not match any configuration key",
+        ...(near && { hint: `did you mean ${near}?` }),
+      });
     }
   }
   return { overrides, issues };
@@ -166,7 +170,7 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
   const refused = refusedPattern(it.artifacts.certificateIdentityRegexp);
   if (refused !== undefined) report(["artifacts", "certificateIdentityRegexp"], refused);
   for (const [name, key] of POSITIVE)
-    if ((it[name] as Record<string, unknown>)[key] === 0) report([name, key], "must be longer than 0");
+    if ((it[name] as Record<string, unknown>)[key] === 0) report([name, key], "must be greater than 0");
   if (it.agents.offlineAfter <= it.agents.heartbeatInterval)
     report(["agents", "offlineAfter"], "must be longer than agents.heartbeatInterval");
   return issues;
@@ -177,20 +181,20 @@ function checkUrls(it: ServerFile, report: Report): void {
   const publicUrl = readUrl(it.server.publicUrl, ["http:", "https:"]);
   if (publicUrl === undefined) report(["server", "publicUrl"], "must be an absolute http or https URL");
   else {
-    if (extras(publicUrl))
-      report(["server", "publicUrl"], "must have no path but /, no query, fragment or credentials");
+    if (extras(publicUrl)) report(["server", "publicUrl"], "must not have a path, query, fragment or credentials");
     if (production && publicUrl.protocol === "http:")
-      report(["server", "publicUrl"], "plain http needs mode: development; in production write https");
+      report(["server", "publicUrl"], "http requires mode: development; use https in production");
   }
   it.artifacts.agentBaseUrls.forEach((value, index) => {
     const at = ["artifacts", "agentBaseUrls"];
     const url = readUrl(value, ["http:", "https:"]);
     if (url === undefined) return report(at, `entry ${index + 1} must be an absolute http or https URL`);
     if (!production) return;
-    if (extras(url)) report(at, `entry ${index + 1} must have no path but /, no query, fragment or credentials`);
+    if (extras(url)) report(at, `entry ${index + 1} must not have a path, query, fragment or credentials`);
     if (url.protocol === "https:") return;
-    if (it.artifacts.allowInsecureAgentBaseUrls) report(at, `entry ${index + 1} is plain http`, "warning");
-    else report(at, `entry ${index + 1} is plain http: this needs artifacts.allowInsecureAgentBaseUrls: true`);
+    if (it.artifacts.allowInsecureAgentBaseUrls) report(at, `entry ${index + 1} uses unencrypted http`, "warning");
+    else
+      report(at, `entry ${index + 1} uses unencrypted http, which requires artifacts.allowInsecureAgentBaseUrls: true`);
   });
   const source = readUrl(it.artifacts.sourceBaseUrl, ["http:", "https:", "file:"]);
   if (source === undefined || source.username !== "" || source.search !== "" || source.hash !== "")
@@ -214,7 +218,7 @@ function checkGit(it: ServerFile, report: Report): void {
     if (problem !== undefined) report(["gitops", key], problem);
   const parsed = readUrl(url, ["http:", "git:"]);
   if (it.mode === "production" && (parsed?.protocol === "http:" || parsed?.protocol === "git:"))
-    report(["gitops", "url"], "is not encrypted: this needs mode: development");
+    report(["gitops", "url"], "is not encrypted, which requires mode: development");
 }
 
 const SECRETS = [
@@ -229,21 +233,29 @@ function checkSecrets(it: ServerFile, report: Report, overrides: Overrides): voi
   for (const { path, of, key, required } of SECRETS) {
     const holder = (of(it) ?? {}) as Record<string, unknown>;
     const given = [key, `${key}File`, `${key}Env`].filter((name) => holder[name] !== undefined);
-    if (given.length > 1) report([...path], `give only one of ${given.join(", ")}`);
-    if (given.length === 0 && required) report([path[0]], `needs ${key}File or ${key}Env`);
+    if (given.length > 1) report([...path], `set only one of ${given.join(", ")}`);
+    if (given.length === 0 && required) report([path[0]], `requires ${key}File or ${key}Env`);
   }
   if (it.gitops.webhookSecret !== undefined)
-    report(["gitops", "webhookSecret"], "an inline secret can be read by whoever reads this file", "warning");
+    report(
+      ["gitops", "webhookSecret"],
+      "anyone who can read this file can read the secret: use webhookSecretFile or webhookSecretEnv",
+      "warning",
+    );
   const { url, urlFile } = it.database;
   const isOverridden = overrides.has("database.url");
-  if (url === undefined && urlFile === undefined) report(["database"], "needs url, urlFile, or DATABASE_URL");
+  if (url === undefined && urlFile === undefined) report(["database"], "requires url, urlFile, or DATABASE_URL");
   // The environment wins over the file, also over the other spelling of the same key.
   if (url !== undefined && urlFile !== undefined && !isOverridden)
-    report(["database", "url"], "give only one of url, urlFile");
+    report(["database", "url"], "set only one of url, urlFile");
   const parsed = url === undefined ? undefined : readUrl(url, ["postgres:", "postgresql:"]);
   if (url !== undefined && parsed === undefined) report(["database", "url"], "must be a postgres:// URL");
   if (parsed !== undefined && parsed.password !== "" && !isOverridden)
-    report(["database", "url"], "holds a password that whoever reads this file can read: use urlFile", "warning");
+    report(
+      ["database", "url"],
+      "contains a password, visible to anyone who can read this file: use urlFile",
+      "warning",
+    );
 }
 
 const readUrl = (value: string, protocols: string[]): URL | undefined => {

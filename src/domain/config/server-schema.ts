@@ -1,4 +1,6 @@
-/** The keys of myriarchd's configuration file with their defaults. Rules over more than one key stand in server-config.ts. */
+/**
+ * The keys of myriarchd's configuration file and their defaults. Rules that span several keys are in server-config.ts.
+ */
 import { z } from "zod";
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import { notificationTargets } from "./notifications.ts";
@@ -16,7 +18,7 @@ const listen = z.string().transform((value, context) => {
   if (match === null || port > 65_535) {
     context.addIssue({
       code: "custom",
-      message: "not an address to listen on: write host:port, for example 127.0.0.1:8080",
+      message: "must be host:port, for example 127.0.0.1:8080",
     });
     return z.NEVER;
   }
@@ -26,7 +28,7 @@ const listen = z.string().transform((value, context) => {
 /** Addresses whose word about who is behind them is believed: one, a network, or a name for the usual ones. */
 const proxies = z.union(
   [z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6(), z.enum(["loopback", "linklocal", "uniquelocal"])],
-  "not an address or network: write for example 10.0.0.7, 10.0.0.0/8, fd00::/8, loopback or uniquelocal",
+  "must be an address or network, for example 10.0.0.7, 10.0.0.0/8, fd00::/8, loopback or uniquelocal",
 );
 
 /** A section may be left out when every key in it has a default. */

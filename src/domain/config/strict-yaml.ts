@@ -38,7 +38,7 @@ export function readStrictYaml<S extends z.ZodObject>(
 ): StrictResult<z.output<S>> {
   const lines = linesOf(text);
   if (text.length > MAX_BYTES)
-    return { ok: false, issues: [issue(file, { line: 1, col: 1 }, "", `larger than ${MAX_BYTES} bytes`)] };
+    return { ok: false, issues: [issue(file, { line: 1, col: 1 }, "", `the file is larger than ${MAX_BYTES} bytes`)] };
   const document = parseDocument(text, { version: "1.2", merge: false, uniqueKeys: true });
   const broken = document.errors.map((error) =>
     issue(file, lines.linePos(error.pos[0]), "", error.message.split("\n")[0]?.replace(/ at line .*$/, "") ?? ""),
@@ -46,7 +46,7 @@ export function readStrictYaml<S extends z.ZodObject>(
   if (broken.length > 0) return { ok: false, issues: broken };
   const root = document.contents;
   if (root !== null && !isMap(root) && !(isScalar(root) && root.value === null))
-    return { ok: false, issues: [issue(file, { line: 1, col: 1 }, "", "the file must be one mapping of keys")] };
+    return { ok: false, issues: [issue(file, { line: 1, col: 1 }, "", "the file must contain one YAML mapping")] };
 
   const locate: Locate = (path) => {
     const override = overrides.get(path.join("."));
@@ -100,8 +100,7 @@ const explain =
 function remedy(it: z.core.$ZodIssue): string {
   if (it.code === "invalid_type" && it.message.endsWith("received undefined")) return "a value is required";
   if (it.code === "invalid_type" && it.message.startsWith("Invalid input: ")) {
-    if (it.expected === "object")
-      return "must be a section: keys below it, each further in; an empty one is written {}";
+    if (it.expected === "object") return "must be a mapping: indent its keys below it, or write {} for an empty one";
     if (it.expected === "array") return "must be a list, for example [one, two]";
   }
   if (it.code === "invalid_value" && it.message.startsWith("Invalid ")) return `must be one of ${it.values.join(", ")}`;

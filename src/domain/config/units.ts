@@ -3,8 +3,8 @@ import { z } from "zod";
 import { parseDuration } from "../gitops/duration.ts";
 
 const DAY_MS = 86_400_000;
-const NO_DURATION = "not a duration: write for example 90s, 5m, 1h30m or 30d";
-const NO_SIZE = "not a size: write for example 64MiB";
+const NO_DURATION = "must be a duration, for example 90s, 5m, 1h30m or 30d";
+const NO_SIZE = "must be a size, for example 64MiB";
 
 /** `90s`, `1h30m`, `30d`, or `0` → whole milliseconds. Days are ours: configuration speaks of retention, policies do not. */
 export const durationMs = z.union([z.string(), z.number()], { error: NO_DURATION }).transform((value, context) => {

@@ -1,4 +1,4 @@
-/** What the decisions on fleets know of one collector. */
+/** The facts about one collector that fleet decisions use. */
 export type FleetAgent = {
   uid: string;
   hostName: string;

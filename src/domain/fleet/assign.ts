@@ -1,4 +1,4 @@
-/** Which agent belongs to which fleet (gitops-schema, Fleet and Inventory). */
+/** Assigns agents to fleets. */
 import type { Fleet } from "../gitops/kinds.ts";
 import type { InventoryEntry } from "../gitops/kinds/inventory.ts";
 import { compareText } from "../gitops/parse/plain-json.ts";
@@ -43,7 +43,7 @@ export function identifier(snapshot: Objects, agents: readonly FleetAgent[]): (a
     if (entry === undefined || !isPinned(entry, agent)) return identity(agent, undefined);
     const others = (claims.get(fold(entry.host)) ?? []).filter((uid) => uid !== agent.uid);
     if (others.length === 0 || agent.live === false) return identity(agent, entry);
-    return identity(agent, undefined, `${others.join(", ")} claims the host name ${agent.hostName} too`);
+    return identity(agent, undefined, `the host name ${agent.hostName} is also claimed by ${others.join(", ")}`);
   };
 }
 
@@ -121,7 +121,7 @@ function assign(find: (labels: Labels) => Fleet[], { labels, conflict }: Identit
   const [first, ...rest] = find(labels);
   if (first === undefined) return { fleet: null, reason: `no fleet's selector matches${because}`, tiedWith: [] };
   const tiedWith = rest.filter((fleet) => fleet.spec.priority === first.spec.priority).map((fleet) => fleet.name);
-  const tie = tiedWith.length === 0 ? "" : `, before ${tiedWith.join(", ")} of the same priority`;
+  const tie = tiedWith.length === 0 ? "" : `, and wins by name over ${tiedWith.join(", ")} with the same priority`;
   return {
     fleet: first.name,
     reason: `selector matches with priority ${first.spec.priority}${tie}${because}`,

@@ -1,9 +1,8 @@
 /**
- * Is this a configuration that a collector can start with? Checked before anything is offered (gitops-schema, Blueprint):
- * a map, each pipeline names only components that are defined, none is empty, a connector joins two pipelines. Beyond
- * that only what every collector refuses while it reads its configuration, whatever components it was built with.
- * Where the collector is told to fetch a part itself (`${file:/etc/otel/exporters.yaml}`) nobody here knows what it holds,
- * so nothing is said of it.
+ * Checks that a collector can start with a configuration, before it is offered: it is a map, each pipeline uses only
+ * defined components, no pipeline is empty, and each connector joins two pipelines. Beyond that, only what every
+ * collector rejects regardless of its components. Parts that the collector loads itself
+ * (`${file:/etc/otel/exporters.yaml}`) are not checked.
  */
 import { decodeKey, isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { closest } from "../config/closest.ts";
@@ -11,13 +10,13 @@ import { judgeComponentName, judgePipelineName } from "./component-name.ts";
 
 export type ConfigProblem = { path: string[]; message: string; hint?: string };
 
-const NULL_HINT = "a null removes what an earlier layer defines: write {} for a component without settings";
+const NULL_HINT = "null removes a component that an earlier layer defines; use {} for a component without settings";
 
 /** Everything that is wrong with a rendered configuration. */
 export function judgeCollectorConfig(config: Plain): ConfigProblem[] {
-  if (!isPlainMap(config)) return [{ path: [], message: "renders to something that is not a map" }];
+  if (!isPlainMap(config)) return [{ path: [], message: "the rendered configuration is not a map" }];
   if (Object.keys(config).length === 0) {
-    return [{ path: [], message: "renders to an empty configuration, which would stop the collector" }];
+    return [{ path: [], message: "the rendered configuration is empty, which would stop the collector" }];
   }
   const shape = [...judgeTopLevel(config), ...[...SECTIONS, "service"].flatMap((key) => mustBeMap(config, key, [key]))];
   if (shape.some(({ path }) => path[0] !== undefined && Object.hasOwn(config, path[0]) && isSection(path[0]))) {
@@ -54,7 +53,7 @@ function judgeTopLevel(config: PlainMap): ConfigProblem[] {
     if (isSection(key)) return [];
     const near = closest(key, COLLECTOR_SECTIONS);
     if (near === undefined) return [];
-    const message = `${key} is no section of a collector configuration`;
+    const message = `${key} is not a section of a collector configuration`;
     return [{ path: [key], message, hint: `did you mean ${near}?` }];
   });
 }
@@ -64,8 +63,8 @@ function judgeKeys(map: PlainMap, known: readonly string[], path: string[]): Con
   return Object.keys(map).flatMap((key) => {
     if (known.includes(key)) return [];
     const near = closest(key, known);
-    const hint = near === undefined ? `only ${known.join(", ")} can stand here` : `did you mean ${near}?`;
-    return [{ path: [...path, key], message: "the collector knows no such key", hint }];
+    const hint = near === undefined ? `valid keys are ${known.join(", ")}` : `did you mean ${near}?`;
+    return [{ path: [...path, key], message: "the collector does not support this key", hint }];
   });
 }
 
@@ -128,7 +127,7 @@ function judgePipeline(config: PlainMap, name: string, pipeline: Plain): ConfigP
   }
   const { ids } = namesOf(pipeline, "processors");
   for (const id of new Set(ids.filter((id, index) => ids.indexOf(id) !== index))) {
-    problems.push({ path: [...path, "processors"], message: `the processor ${id} stands twice in one pipeline` });
+    problems.push({ path: [...path, "processors"], message: `the processor ${id} appears twice in one pipeline` });
   }
   return problems;
 }
@@ -154,7 +153,7 @@ function judgeList(config: PlainMap, map: PlainMap, key: string, path: string[],
   if (!Array.isArray(value)) return [{ path, message: "must be a list of component names" }];
   const { ids } = namesOf(map, key);
   const isClean = value.every((id) => typeof id === "string");
-  const problems: ConfigProblem[] = isClean ? [] : [{ path, message: "must hold component names only" }];
+  const problems: ConfigProblem[] = isClean ? [] : [{ path, message: "must contain only component names" }];
   return [...problems, ...ids.flatMap((id) => judgeDefined(config, path, id, sections))];
 }
 

@@ -1,4 +1,4 @@
-/** Names that a collector's configuration gives: `type` or `type/name`, and pipelines, whose type is a signal. */
+/** Validates component names (`type` or `type/name`) and pipeline names, whose type is a signal. */
 import { closest } from "../config/closest.ts";
 
 type Refused = { message: string; hint?: string };
@@ -14,9 +14,9 @@ export function judgeComponentName(id: string): Refused | undefined {
   if (TYPE.test(type) && (name === undefined || NAME.test(name))) return undefined;
   const isComputed = ["{{", "{%", "${"].some((opening) => id.includes(opening));
   const hint = isComputed
-    ? "keys are neither templates nor references: write the name out"
-    : "write type or type/name, for example otlp/gateway";
-  return { message: `${id} is not a component name`, hint };
+    ? "templates and references are not expanded in keys; use a literal name"
+    : "use type or type/name, for example otlp/gateway";
+  return { message: `${id} is not a valid component name`, hint };
 }
 
 /** Why no collector takes `id` as the name of a pipeline, or undefined. */
@@ -24,11 +24,12 @@ export function judgePipelineName(id: string): Refused | undefined {
   const { type, name } = partsOf(id);
   if (!SIGNALS.includes(type)) {
     const near = closest(type, SIGNALS);
-    const hint = near === undefined ? `a pipeline is one of ${SIGNALS.join(", ")}` : `did you mean ${near}?`;
-    return { message: `${id} is not a pipeline name`, hint };
+    const hint =
+      near === undefined ? `a pipeline's type must be one of ${SIGNALS.join(", ")}` : `did you mean ${near}?`;
+    return { message: `${id} is not a valid pipeline name`, hint };
   }
   if (name === undefined || NAME.test(name)) return undefined;
-  return { message: `${id} is not a pipeline name`, hint: `write ${type} or ${type}/name` };
+  return { message: `${id} is not a valid pipeline name`, hint: `use ${type} or ${type}/name` };
 }
 
 function partsOf(id: string): { type: string; name: string | undefined } {

@@ -1,4 +1,6 @@
-/** Which components a rendered configuration defines: `receivers: {otlp/eu: …}` is the component `otlp` (gitops-schema, Blueprint). */
+/**
+ * Lists the components that a rendered configuration defines: `receivers: {otlp/eu: …}` is the component `otlp`.
+ */
 import type { Blueprint } from "../gitops/kinds.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import type { Path } from "../gitops/parse/yaml-convert.ts";

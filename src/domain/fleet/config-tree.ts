@@ -1,8 +1,7 @@
 /**
- * A collector configuration before it is rendered: data whose string scalars may be templates, and the rules by which
- * layers merge (gitops-schema, "Merge order"). Maps merge deep, lists replace; `null` removes a key that an earlier layer
- * has set and is a value where there is nothing to remove (`cpu:` below `scrapers:`). Fragments append to the component
- * lists under `service`.
+ * A collector configuration before rendering, whose strings may be templates, and the rules for merging layers. Maps
+ * merge deeply and lists replace. `null` removes a key that an earlier layer set, and is otherwise a value (`cpu:`
+ * under `scrapers:`). Fragments append to the component lists under `service`.
  */
 import { isPlainMap, samePlain, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { mapOf, type Path } from "../gitops/parse/yaml-convert.ts";

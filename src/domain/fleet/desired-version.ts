@@ -1,4 +1,4 @@
-/** Which collector version a fleet should run: what Git says, and inside its frame what a person chose. */
+/** The desired collector version of a fleet: Git's target, or a user's choice within the allowed range. */
 import { chosenIn, type Choice } from "../choice/choice.ts";
 import type { Fleet } from "../gitops/kinds.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The bytes of a configuration: one YAML document emitted from data, keys in one order, and written so that a YAML 1.1
- * and a 1.2 reader see the same (decisions, Git). Other bytes can brick a supervisor at its next restart.
+ * Serializes a configuration as one YAML document with sorted keys, such that YAML 1.1 and 1.2 parsers read the same
+ * data. Anything else can keep a supervisor from starting at its next restart.
  */
 import { Document, Pair, Scalar, YAMLMap, YAMLSeq, type Node } from "yaml";
 import {

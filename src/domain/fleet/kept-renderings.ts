@@ -1,4 +1,4 @@
-/** What is likely to be asked for again, bounded by its size. */
+/** A size-bounded cache of renderings. */
 
 export type Kept<T> = {
   get(key: string): T | undefined;

@@ -72,7 +72,12 @@ export function renderText(
   const recipe = recipeOf(snapshot, fleet.spec.blueprint);
   if (recipe === undefined) {
     return {
-      problems: [{ code: "unknown_reference", message: `the blueprint ${fleet.spec.blueprint} is not usable` }],
+      problems: [
+        {
+          code: "unknown_reference",
+          message: `the blueprint ${fleet.spec.blueprint} is missing or its extends chain is invalid`,
+        },
+      ],
     };
   }
   const { values, problems } = parametersFor(recipe.declarations, fleet, identity);
@@ -123,7 +128,7 @@ function renderOnce(recipe: Recipe, scope: Record<string, unknown>, applies: rea
     if (size.isSpent()) return null;
     const value = renderLeaf(leaf, scope, problems);
     size.add(value);
-    if (size.isSpent()) refuseTemplate(leaf.origin, `with this ${TOO_LARGE}`, problems);
+    if (size.isSpent()) refuseTemplate(leaf.origin, `with this value, ${TOO_LARGE}`, problems);
     return value;
   });
   const outcome = problems.length > 0 ? { problems } : finish(recipe, config);
@@ -179,6 +184,6 @@ function finish(recipe: Recipe, config: Plain): RenderedText {
   if (problems.length > 0) return { problems };
   const text = emitYaml(config as PlainMap);
   if (text !== undefined) return { text, components: componentsOf(config) };
-  const message = "cannot be written so that YAML 1.1 and 1.2 readers see the same";
+  const message = "the configuration cannot be serialized so that YAML 1.1 and 1.2 parsers read the same data";
   return { problems: [{ code: "invalid_config", message, origin }] };
 }

@@ -1,4 +1,4 @@
-/** What templates can see (gitops-schema, Blueprint): no clock, no chance, no environment. */
+/** The variables that templates can read. There is no clock, randomness or environment. */
 import type { Fleet } from "../gitops/kinds.ts";
 import type { Parameter } from "../gitops/kinds/blueprint.ts";
 import { judgeParameter } from "../gitops/parameter-values.ts";
@@ -29,7 +29,7 @@ export function parametersFor(
     const value = valueOf(identity.entry?.parameters, name) ?? valueOf(fleet.spec.parameters, name) ?? declared.default;
     if (value === undefined) {
       if (declared.required !== true) continue;
-      problems.push({ code: "missing_parameter", name, message: `the parameter ${name} is required and not set` });
+      problems.push({ code: "missing_parameter", name, message: `the parameter ${name} is required but not set` });
     } else {
       const message = judgeParameter(declared, value);
       if (message !== undefined)

@@ -1,4 +1,4 @@
-/** Does a selector fit a set of labels? Every label and every expression must. */
+/** Matches a selector against labels. Every label and every expression must match. */
 import type { Selector } from "../gitops/kinds/fields.ts";
 
 type Labels = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 /**
- * Hosts that came back as somebody else (decisions, "Waves and targets": superseded): an agent that is away, and a live one
- * of the same host name, credential and service that was first seen after it was last heard. What is planned for the old
- * UID can never be done; should it come back after all, it is a host like any other again.
+ * Finds hosts that came back under a new instance UID: an offline agent, and an online one with the same host name,
+ * credential and service that was first seen afterwards. Work planned for the old UID is superseded. If the old UID
+ * does come back, it is treated like any other host.
  */
 export type Presence = {
   uid: string;

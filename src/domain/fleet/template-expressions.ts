@@ -1,6 +1,6 @@
 /**
- * Expressions of templates that Liquid accepts and reads as something else: it passes over what it cannot combine, so
- * `agent.os eq "linux"` would be true for every agent, and a comparison without its right side always false.
+ * Rejects expressions that Liquid accepts but misreads. Liquid skips what it cannot combine, so `agent.os eq "linux"`
+ * would be true for every agent, and a comparison without a right side always false.
  */
 import { TypeGuards, Value, type Template } from "liquidjs";
 
@@ -36,10 +36,10 @@ function orderProblem(tokens: readonly Token[]): string | undefined {
     const text = token.getText();
     if (TypeGuards.isOperatorToken(token)) {
       const isUnary = token.operator === "not";
-      if (isUnary !== wantsValue) return `${text} stands where ${wantsValue ? "a value" : "an operator"} is needed`;
+      if (isUnary !== wantsValue) return `expected ${wantsValue ? "a value" : "an operator"}, found ${text}`;
       wantsValue = true;
     } else {
-      if (!wantsValue) return `no operator stands between ${before?.getText()} and ${text}`;
+      if (!wantsValue) return `missing operator between ${before?.getText()} and ${text}`;
       const inner = "initial" in token ? orderProblem((token as unknown as Value).initial.postfix) : undefined;
       if (inner !== undefined) return inner;
       wantsValue = false;

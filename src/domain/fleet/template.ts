@@ -1,6 +1,6 @@
 /**
- * Templates in string scalars: Liquid with strict variables and its limits on (gitops-schema, Blueprint). No clock, no
- * chance, no files: filters and tags that could bring them in do not exist here, so the same scope gives the same text.
+ * Templates in strings: Liquid with strict variables and limits. Filters and tags that use the clock, randomness or
+ * files are removed, so the same scope always gives the same text.
  */
 import { analyzeSync, Context, Liquid, LiquidError, Output, type Template } from "liquidjs";
 import type { Plain } from "../gitops/parse/plain-json.ts";
@@ -85,7 +85,7 @@ function bounded(text: unknown): string {
 /** Compiles a fragment's `when`: true when the expression is, with an absent attribute counting as false. */
 export function compileCondition(text: string): { reads: Compiled["reads"]; holds: (scope: object) => boolean } {
   if (hasTemplate(text) || /[%}]\}/.test(text)) {
-    throw new TemplateError('is an expression without braces, for example agent.os == "linux"');
+    throw new TemplateError('must be an expression without braces, for example agent.os == "linux"');
   }
   const compiled = compileTemplate(`{% if ${text} %}true{% endif %}`);
   return { reads: compiled.reads, holds: (scope) => compiled.render(scope) === "true" };
@@ -113,7 +113,7 @@ function strictEngine(keepOutputType: boolean): Liquid {
 /** A list or map inside a text would silently become something else. Counted, so that captures cannot double for ever. */
 function textOf(this: { context: Context }, value: unknown): string {
   if (typeof value === "object" && value !== null) {
-    throw new TemplateError("a list or map cannot stand inside a text; let the scalar be exactly one {{ … }}");
+    throw new TemplateError("a list or map cannot be part of a string; make the whole value a single {{ … }}");
   }
   if (typeof value === "number" && !Number.isFinite(value)) throw new TemplateError(NOT_FINITE);
   const text = typeof value === "string" || typeof value === "number" || typeof value === "boolean" ? `${value}` : "";
@@ -121,7 +121,7 @@ function textOf(this: { context: Context }, value: unknown): string {
   return text;
 }
 
-const NOT_FINITE = "is not a finite number (text in arithmetic, or a division by zero)";
+const NOT_FINITE = "is not a finite number (arithmetic on a string, or a division by zero)";
 
 function guard<T>(work: () => T): T {
   try {
@@ -148,7 +148,7 @@ function toPlain(value: unknown): Plain {
     throw new TemplateError(NOT_FINITE);
   }
   if (Array.isArray(value) || typeof value === "object") return value as Plain;
-  throw new TemplateError("has no value; give one with | default: …");
+  throw new TemplateError("has no value; add | default: …");
 }
 
 /**

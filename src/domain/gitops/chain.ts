@@ -1,4 +1,4 @@
-/** A blueprint with its ancestors: `extends` names one parent, at most 8 deep, never itself (gitops-schema, Blueprint). */
+/** A blueprint and its ancestors. `extends` names one parent; a chain has at most 8 blueprints and no cycle. */
 import type { Blueprint } from "./kinds.ts";
 import type { Parameter } from "./kinds/blueprint.ts";
 import { findObject, type Objects } from "./snapshot.ts";

@@ -1,4 +1,4 @@
-/** What a new snapshot changes: an object is its kind and name, wherever its file lies (decisions, Git). */
+/** Compares two snapshots. An object is identified by its kind and name, not by its file. */
 import type { GitObject } from "./kinds.ts";
 import { canonicalJson, compareText } from "./parse/plain-json.ts";
 

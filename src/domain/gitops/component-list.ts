@@ -33,7 +33,7 @@ export function parseComponentList(text: string): ComponentListResult {
   if (error !== undefined) return refuse(`it is not valid YAML: ${error.message.split("\n")[0] ?? ""}`);
   const data: unknown = document.toJS();
   if (!isPlainMap(data)) return refuse("it is not a map");
-  if (!COMPONENT_SECTIONS.some((name) => Object.hasOwn(data, name))) return refuse("it has none of these sections");
+  if (!COMPONENT_SECTIONS.some((name) => Object.hasOwn(data, name))) return refuse("it has no component sections");
   const list: [ComponentSection, string[]][] = [];
   for (const name of COMPONENT_SECTIONS) {
     const parsed = section.safeParse(Object.hasOwn(data, name) ? data[name] : undefined);
@@ -45,7 +45,7 @@ export function parseComponentList(text: string): ComponentListResult {
 
 const refuse = (problem: string): ComponentListResult => ({
   ok: false,
-  message: `${problem}; expected is what \`otelcol components\` prints: ${COMPONENT_SECTIONS.join(", ")}, each a list`,
+  message: `${problem}; expected the output of \`otelcol components\`, with lists of ${COMPONENT_SECTIONS.join(", ")}`,
 });
 
 /** What of a rendered configuration the list does not have, at the place in the blueprint that defines it. */

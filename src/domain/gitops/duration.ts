@@ -1,4 +1,4 @@
-/** Durations as Go writes them: `90s`, `5m`, `1h30m`, `250ms` (gitops-schema, Envelope). */
+/** Durations in Go syntax: `90s`, `5m`, `1h30m`, `250ms`. */
 const UNITS_MS: Record<string, number> = {
   h: 3_600_000,
   m: 60_000,

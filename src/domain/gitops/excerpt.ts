@@ -1,4 +1,4 @@
-/** The lines of a file around an issue, as a page shows them. Whatever looks like a secret is masked: pages are not the repository. */
+/** The lines around an issue, for the web UI. Anything that looks like a secret is masked. */
 import { isHeadersKey, isSecretKey, MASK, maskInText } from "../agents/redact-config.ts";
 
 /** `first`: number of the first line, from 1. */

@@ -1,37 +1,39 @@
-/**
- * What git says when it fails, as a message that says what to do: people read it as the reason of `sync_failed`, and few
- * know git's texts (they are those of `LC_ALL=C`).
- */
+/** Turns git's error messages (with `LC_ALL=C`) into advice, shown as the reason of `sync_failed`. */
 
 /** The first that fits counts: the more special before the more general. */
 const ADVICE: readonly [RegExp, string][] = [
   [
     /remote host identification has changed|host key for .* has changed/i,
-    "the server shows another SSH host key than gitops.credentials.knownHostsFile has: ask its operator, then replace the line",
+    "the Git server's SSH host key differs from the one in gitops.credentials.knownHostsFile: " +
+      "confirm the new key with the server's administrator, then replace the line",
   ],
   [
     /host key verification failed|no .* host key is known/i,
-    "the server's SSH host key is not in gitops.credentials.knownHostsFile: add it (ssh-keyscan, compared with what its operator says)",
+    "the Git server's SSH host key is not in gitops.credentials.knownHostsFile: add it " +
+      "with ssh-keyscan, and confirm it with the server's administrator",
   ],
   [
     /unprotected private key|bad permissions|load key .*(?:invalid format|error in libcrypto|permission denied|no such file)|identity file .* not accessible|no such identity/i,
-    "the key of gitops.credentials.sshKeyFile cannot be used: a private key without passphrase that only this account may read (mode 0600)",
+    "the key in gitops.credentials.sshKeyFile cannot be used: it must be a private key " +
+      "without a passphrase, readable only by this account (mode 0600)",
   ],
   [
     /permission denied \(|too many authentication failures/i,
-    "the server does not accept the key of gitops.credentials.sshKeyFile: register its public key there, reading is enough",
+    "the Git server rejected the key in gitops.credentials.sshKeyFile: register its public key there, with read access",
   ],
   [
     /authentication failed|could not read (?:username|password)|returned error: 40[13]|invalid username or (?:password|token)/i,
-    "the server does not accept the credential: check gitops.credentials.tokenFile and that the token may read the repository",
+    "the Git server rejected the credential: check " +
+      "gitops.credentials.tokenFile, and that the token has read access to the " +
+      "repository",
   ],
   [
     /certificate|unable to get local issuer/i,
-    "the server's certificate is not trusted: name its CA in SSL_CERT_FILE or GIT_SSL_CAINFO of the worker's environment",
+    "the Git server's certificate is not trusted: set SSL_CERT_FILE or GIT_SSL_CAINFO to its CA in the worker's environment",
   ],
   [
     /returned error: 30\d|update url base from redirection|redirect/i,
-    "the server redirects, and a credential is sent to its own address only: write the final URL into gitops.url",
+    "the Git server redirects, and credentials are never sent across a redirect: set gitops.url to the final URL",
   ],
   [
     /no space left on device|disk quota exceeded|file too large/i,
@@ -39,20 +41,24 @@ const ADVICE: readonly [RegExp, string][] = [
   ],
   [
     /find remote ref|remote branch .* not found/i,
-    "there is no such branch, or the repository is empty: push a commit or correct gitops.branch",
+    "the branch does not exist, or the repository is empty: push a commit or correct gitops.branch",
   ],
   [
     /not our ref|remote error: upload-pack|missing necessary objects/i,
-    "the repository is damaged, or was rewritten while it was read: the next poll tries again; if it stays, run git fsck there",
+    "the repository is corrupt, or was rewritten during the fetch: the next poll " +
+      "retries; if the error persists, run git fsck on the repository",
   ],
-  [/dubious ownership/i, "the repository belongs to another account than the worker's: change one of them"],
+  [
+    /dubious ownership/i,
+    "the repository is owned by an account other than the worker's: change its owner or the worker's account",
+  ],
   [
     /repository .*not found|does not appear to be a git repository|not a git repository|returned error: 404|no such file or directory/i,
-    "there is no repository at gitops.url, or the credential may not see it",
+    "there is no repository at gitops.url, or the credential has no access to it",
   ],
   [
     /could not resolve|couldn't connect|failed to connect|connection (?:refused|timed out|reset|closed)|network is unreachable|no route to host|no answer within|operation too slow|early eof|hung up|unexpected disconnect|remote end closed|empty reply|broken pipe|bad pack header|unexpected eof|invalid index-pack output|premature end|incomplete|transfer closed|curl (?:18|56)|terminated|gnutls recv error|ssl_read|ssl_error_syscall/i,
-    "the server does not answer, or the connection breaks: check the network; the next poll tries again",
+    "the Git server is unreachable, or the connection was interrupted: check the network; the next poll retries",
   ],
 ];
 

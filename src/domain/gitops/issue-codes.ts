@@ -1,46 +1,55 @@
 /**
- * The one catalogue of what can be wrong with a revision. A code is permanent (CI systems and pages key on it);
- * `todo` says what to do; `myrctl validate` prints it.
+ * The catalog of validation issues. Codes are permanent, because CI systems and the web UI depend on them. `todo` is
+ * the advice that `myrctl validate` prints.
  */
 type Entry = { severity: "error" | "warning"; todo: string };
 
 export const ISSUE_CODES = {
-  invalid_yaml: { severity: "error", todo: "Make the file valid YAML 1.2: one value per key, known tags, plain keys." },
-  invalid_api_version: { severity: "error", todo: "Write `apiVersion: myriarch.dev/v1alpha1`, exactly." },
+  invalid_yaml: { severity: "error", todo: "Make the file valid YAML 1.2, with unique scalar keys and standard tags." },
+  invalid_api_version: { severity: "error", todo: "Set `apiVersion: myriarch.dev/v1alpha1`." },
   unknown_kind: { severity: "error", todo: "Use one of Fleet, Blueprint, RolloutPolicy, Executor, Inventory." },
-  invalid_name: { severity: "error", todo: "Name it with lower-case letters, digits and -, at most 63 characters." },
-  missing_field: { severity: "error", todo: "Add the field; the schema page says what it means." },
+  invalid_name: { severity: "error", todo: "Use lower-case letters, digits and -, at most 63 characters." },
+  missing_field: { severity: "error", todo: "Add the field; the schema reference describes it." },
   unknown_field: { severity: "error", todo: "Remove the field or correct its spelling." },
-  invalid_value: { severity: "error", todo: "Write a value of the stated form." },
-  version_not_quoted: { severity: "error", todo: "Put the version in quotes, so that YAML does not read a number." },
+  invalid_value: { severity: "error", todo: "Correct the value as the message describes." },
+  version_not_quoted: { severity: "error", todo: "Quote the version, so that YAML does not read it as a number." },
   duplicate_object: { severity: "error", todo: "Rename or remove one of the two objects." },
   duplicate_entry: { severity: "error", todo: "Keep one inventory entry for the host." },
-  unknown_reference: { severity: "error", todo: "Name an object that exists in this revision." },
+  unknown_reference: { severity: "error", todo: "Refer to an object that exists in this revision." },
   extends_cycle: {
     severity: "error",
-    todo: "Break the chain: a blueprint may not extend itself, nor more than 8 deep.",
+    todo: "Remove the cycle, or shorten the extends chain to at most 8 blueprints.",
   },
   unknown_parameter: { severity: "error", todo: "Declare the parameter in the blueprint or remove it." },
   missing_parameter: { severity: "error", todo: "Set the required parameter in the fleet or in the inventory." },
-  template_error: { severity: "error", todo: "Correct the template; the message says where Liquid stopped." },
+  template_error: { severity: "error", todo: "Correct the template as the message describes." },
   invalid_selector: { severity: "error", todo: "Correct the selector; `{}` matches every collector." },
-  invalid_config: { severity: "error", todo: "Correct the blueprint so that it renders to a usable configuration." },
-  not_regular_file: { severity: "error", todo: "Replace the link or special entry by a regular file." },
-  file_too_large: { severity: "error", todo: "Split the file: 4 MiB at most." },
+  invalid_config: {
+    severity: "error",
+    todo: "Correct the blueprint so that it renders a valid collector configuration.",
+  },
+  not_regular_file: { severity: "error", todo: "Replace the link or special entry with a regular file." },
+  file_too_large: { severity: "error", todo: "Split the file; the limit is 4 MiB." },
   too_many_files: { severity: "error", todo: "Put several objects in one file, or raise gitops.maxFiles." },
   repository_too_large: { severity: "error", todo: "Remove files that are not needed, or raise gitops.maxYamlBytes." },
-  alias_bomb: { severity: "error", todo: "Expand fewer aliases: a file may grow to 1,000,000 nodes." },
-  time_budget_exceeded: { severity: "error", todo: "Make the file or revision simpler, or raise the time budget." },
-  sync_failed: { severity: "error", todo: "Make the repository reachable and complete; the next poll tries again." },
+  alias_bomb: { severity: "error", todo: "Use fewer aliases: a file may expand to at most 1,000,000 nodes." },
+  time_budget_exceeded: {
+    severity: "error",
+    todo: "Simplify the file or the revision, or raise gitops.validationTimeout.",
+  },
+  sync_failed: {
+    severity: "error",
+    todo: "Check that the repository is reachable and has the configured branch and path; the next poll retries.",
+  },
   ambiguous_fleet: { severity: "warning", todo: "Give one of the two fleets a higher priority." },
   no_sample_agent: { severity: "warning", todo: "Add a sample agent that the fleet matches to samples/agents." },
   secret_not_allowed: {
     severity: "warning",
-    todo: "Let the server's executors.secrets allow the name, or use another.",
+    todo: "Allow the secret in the server's executors.secrets, or use one that is allowed.",
   },
   unknown_section: {
     severity: "warning",
-    todo: "Remove the section, or move what it holds to where the collector reads it; keep it if your distribution knows it.",
+    todo: "Remove the section, or move its contents to a valid one. Keep it if your distribution supports it.",
   },
   plaintext_secret: { severity: "warning", todo: "Refer to the secret as ${env:NAME} or ${file:/path}." },
 } as const satisfies Record<string, Entry>;

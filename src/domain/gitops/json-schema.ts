@@ -1,8 +1,7 @@
 /**
- * JSON Schema of the repository's objects for editors and other tools, made from the very definitions that validate
- * (gitops-schema: nothing is typed twice). Draft-07, which the YAML language server understands. What a schema cannot say
- * (references, durations that are too long, zones that do not exist) is left to validation: a schema never refuses what
- * validation accepts.
+ * The JSON Schema of the repository's objects, for editors, generated from the definitions that validate. It uses
+ * draft-07, which the YAML language server supports. Rules that a schema cannot express (references, overlong
+ * durations, unknown time zones) are left to validation; a schema never rejects what validation accepts.
  */
 import { z } from "zod";
 import { BRAND } from "../brand.ts";
@@ -58,7 +57,7 @@ function keywordForReaders(keyword: string, value: unknown): [string, unknown][]
 
 const DATA = new Set(["default", "examples", "const", "enum", "required"]);
 
-const API_VERSION = { const: BRAND.apiVersion, description: `Exactly ${BRAND.apiVersion}.` };
+const API_VERSION = { const: BRAND.apiVersion, description: `Must be ${BRAND.apiVersion}.` };
 
 function kindSchema(kind: Kind): JsonSchema {
   const spec = plainSchema(SPECS[kind]);

@@ -1,4 +1,4 @@
-/** The kinds of objects that a repository holds, and their envelope (contract, "The object envelope"). */
+/** The kinds of objects in a repository, and their envelope. */
 import { z } from "zod";
 import { blueprintSpec } from "./kinds/blueprint.ts";
 import { executorSpec } from "./kinds/executor.ts";
@@ -23,20 +23,21 @@ export const metadata = z
   .strictObject({
     name: z
       .string()
-      .regex(NAME, "must be lower-case letters, digits and -, 1 to 63 characters, no - at either end")
+      .regex(NAME, "must be 1 to 63 lower-case letters, digits and -, and must not start or end with -")
       .meta({
         description:
-          "Unique per kind. A DNS label: lower-case letters, digits and `-`, 1 to 63 characters, no `-` at either end.",
+          "Name of the object, unique per kind. A DNS label: 1 to 63 lower-case " +
+          "letters, digits and `-`, not starting or ending with `-`.",
         examples: ["linux-hosts"],
       }),
-    description: z.string().optional().meta({ description: "For readers." }),
+    description: z.string().optional().meta({ description: "Free-text description of the object." }),
     labels: labels.optional().meta({
       description:
-        "Free text, by name. Those of a fleet can be read by templates as `.fleet.labels`; they are not used for matching.",
+        "Free-text labels. Templates can read a fleet's labels as `.fleet.labels`. Selectors do not use them.",
       examples: [{ team: "edge-ops" }],
     }),
   })
-  .meta({ description: "What the object is called." });
+  .meta({ description: "The object's name, description and labels." });
 export type Metadata = z.infer<typeof metadata>;
 
 export type SpecOf<K extends Kind> = z.output<(typeof SPECS)[K]>;

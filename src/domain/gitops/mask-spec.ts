@@ -1,4 +1,4 @@
-/** A specification as pages may show it: values that look like secrets are masked, references to secrets are not. */
+/** A spec for display: values that look like secrets are masked, references to secrets are not. */
 import { isHeadersKey, isSecretKey, MASK, maskDefaults, maskInText } from "../agents/redact-config.ts";
 
 /** Resolved on the host, or by a template: it names a secret and is none. */

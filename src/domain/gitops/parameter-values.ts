@@ -1,4 +1,4 @@
-/** Values of blueprint parameters: do they fit their declaration? (gitops-schema, Blueprint) */
+/** Validates parameter values against their declarations. */
 import { RE2JS, RE2JSSyntaxException } from "re2js";
 import type { Parameter } from "./kinds/blueprint.ts";
 import { canonicalJson, isPlainMap, samePlain } from "./parse/plain-json.ts";
@@ -28,11 +28,11 @@ export function judgeDeclaration(declared: Parameter): { path: string[]; message
   if (declared.pattern !== undefined) {
     const message = patternProblem(declared.pattern);
     if (message !== undefined) return [{ path: ["pattern"], message }];
-    if (declared.type !== "string") found.push({ path: ["pattern"], message: "a pattern needs type string" });
+    if (declared.type !== "string") found.push({ path: ["pattern"], message: "pattern requires type string" });
   }
   for (const bound of ["minimum", "maximum"] as const) {
     if (declared[bound] !== undefined && declared.type !== "integer" && declared.type !== "number") {
-      found.push({ path: [bound], message: `a ${bound} needs type integer or number` });
+      found.push({ path: [bound], message: `${bound} requires type integer or number` });
     }
   }
   if (declared.default !== undefined) {
@@ -72,7 +72,7 @@ function patternProblem(pattern: string): string | undefined {
     patternOf(pattern);
     return undefined;
   } catch (error) {
-    if (error instanceof RE2JSSyntaxException) return `not a regular expression: ${error.message}`;
+    if (error instanceof RE2JSSyntaxException) return `invalid regular expression: ${error.message}`;
     throw error;
   }
 }

@@ -1,4 +1,4 @@
-/** Which files of a repository are read, by name and mode alone (contract, "Repository layout" and "Rules"). */
+/** Selects the repository files to read, by name and mode alone. */
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import { ISSUE_CODES, type Issue, type IssueCode } from "./issue-codes.ts";
 import { compareText } from "./parse/plain-json.ts";
@@ -36,15 +36,19 @@ export function selectFiles(entries: readonly RepositoryEntry[], limits: Limits)
   const yaml = regular.filter(({ path }) => isObjectFile(path) || isSampleFile(path));
   const total = yaml.reduce((sum, { size }) => sum + size, 0);
   if (yaml.length > limits.maxFiles) {
-    refuse("too_many_files", "", `${yaml.length} YAML files, at most ${limits.maxFiles} are read`);
+    refuse("too_many_files", "", `the repository has ${yaml.length} YAML files; the limit is ${limits.maxFiles}`);
   }
   if (total > limits.maxYamlBytes) {
-    refuse("repository_too_large", "", `${total} bytes of YAML, at most ${limits.maxYamlBytes} are read`);
+    refuse(
+      "repository_too_large",
+      "",
+      `the repository has ${total} bytes of YAML; the limit is ${limits.maxYamlBytes}`,
+    );
   }
   if (yaml.length > limits.maxFiles || total > limits.maxYamlBytes) return { objects: [], samples: [], issues };
   const small = yaml.filter(({ path, size }) => {
     if (size > limits.maxFileBytes)
-      refuse("file_too_large", path, `${size} bytes, at most ${limits.maxFileBytes} are read`);
+      refuse("file_too_large", path, `the file has ${size} bytes; the limit is ${limits.maxFileBytes}`);
     return size <= limits.maxFileBytes;
   });
   const paths = small.map(({ path }) => path);
@@ -52,7 +56,10 @@ export function selectFiles(entries: readonly RepositoryEntry[], limits: Limits)
 }
 
 const REGULAR = new Set(["100644", "100755"]);
-const NOT_REGULAR: Record<string, string> = { "120000": "a symbolic link", "160000": "a submodule" };
+const NOT_REGULAR: Record<string, string> = {
+  "120000": "symbolic links are not allowed",
+  "160000": "submodules are not allowed",
+};
 
 /** As in a shell, `*.yaml` does not match a name that begins with a dot; folders that begin with one are left out. */
 export function isObjectFile(path: string): boolean {

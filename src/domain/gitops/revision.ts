@@ -1,4 +1,4 @@
-/** A revision while it is checked: the objects that stand for themselves, and the names of those that do not. */
+/** A revision under validation: its valid objects, and the names of the invalid ones. */
 import { closest } from "../config/closest.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Kind, ObjectOf } from "./kinds.ts";

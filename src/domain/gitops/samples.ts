@@ -1,6 +1,6 @@
 /**
- * Sample agents (`samples/agents/*.yaml`): every fleet is rendered for every sample that it matches, so that a revision
- * that would not render is refused before any agent meets it (contract, "How a revision is read and applied").
+ * Renders every fleet for every matching sample agent (`samples/agents/*.yaml`), so that a revision that fails to
+ * render is rejected before it reaches a real agent.
  */
 import { identifier, type Identity } from "../fleet/assign.ts";
 import { recipeOf } from "../fleet/blueprint.ts";
@@ -113,7 +113,9 @@ function findTies(revision: Revision, identified: readonly { sample: Sample; ide
       // the same object twice has its own issue
       if (other.object.name === first.object.name) continue;
       const key = `${first.object.name} ${other.object.name}`;
-      const message = `sample ${sample.name} matches the fleet ${first.object.name} (${first.file}:${first.document.line}) with the same priority, which gets it by name`;
+      const message =
+        `sample ${sample.name} also matches the fleet ${first.object.name} ` +
+        `(${first.file}:${first.document.line}), which has the same priority and wins by name`;
       const finding: Finding = { code: "ambiguous_fleet", path: ["spec", "priority"], at: "key", message };
       if (!issues.has(key)) issues.set(key, report(other, finding));
     }

@@ -1,4 +1,4 @@
-/** A count or a share of targets: `3` or `"10%"` (gitops-schema, Envelope). */
+/** A count or a percentage of targets: `3` or `"10%"`. */
 export type Share = { count: number } | { percent: number };
 
 const PERCENT = /^(\d{1,3}(?:\.\d{1,3})?)%$/;

@@ -1,10 +1,10 @@
-/** What Git says, as one value: every object of the revision that was applied last. */
+/** A snapshot: every object of the last applied revision. */
 import { type Fleet, type GitObject, type Inventory, type Kind, type ObjectOf, type RolloutPolicy } from "./kinds.ts";
 import { rolloutPolicySpec } from "./kinds/rollout-policy.ts";
 import { canonicalJson } from "./parse/plain-json.ts";
 
 export type Snapshot = { commit: string; generation: number; author: string; subject: string; objects: GitObject[] };
-/** What the decisions on fleets need of a snapshot: a revision that is being validated has no generation yet. */
+/** The part of a snapshot that fleet decisions need. A revision under validation has no generation yet. */
 export type Objects = Pick<Snapshot, "objects">;
 
 export const objectsOf = <K extends Kind>(snapshot: Objects, kind: K): ObjectOf<K>[] =>

@@ -1,6 +1,6 @@
 /**
- * The state of the sync as a value, and what each event makes of it. Nothing is `ok` that is not applied; a refused or
- * unreadable revision keeps the snapshot before in force (contract, "How a revision is read and applied").
+ * The sync state and its transitions. The state is `ok` only when the head is applied. After an invalid or unreadable
+ * revision, the previous snapshot stays applied.
  */
 export type SyncState = {
   state: "never" | "ok" | "error";
@@ -49,7 +49,7 @@ const refused = (commit: string, said: string | null, errors?: number) => ({
       : `${REFUSED} ${commit.slice(0, 12)} has ${count(errors)}${BEFORE_STAYS}`,
 });
 const REFUSED = "the revision";
-const BEFORE_STAYS = "; the snapshot before stays in force";
+const BEFORE_STAYS = "; the previous snapshot stays applied";
 
 /** What is wrong, for whoever says himself what is in force. */
 export const withoutKept = (errorMessage: string): string => errorMessage.replace(BEFORE_STAYS, "");

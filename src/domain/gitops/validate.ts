@@ -1,7 +1,7 @@
 /**
- * Judges a whole revision: every issue at once, with file, line and column. The server and `myrctl validate` run this very
- * code, so a merge request that passes CI is accepted (contract, "How a revision is read and applied"). Two stages: each
- * file by itself (file-reading.ts; in any thread, from a cache), then all of them together.
+ * Validates a whole revision and reports every issue with file, line and column. The server and `myrctl validate` run
+ * this same code, so a merge request that passes CI is accepted. There are two stages: each file alone
+ * (file-reading.ts, in any thread and cached), then all files together.
  */
 import type { ComponentList } from "./component-list.ts";
 import { checkDeclarations, checkFleetParameters, checkInventory } from "./checks/check-parameters.ts";

@@ -1,4 +1,4 @@
-/** Does a delivery prove that it comes from the forge? (decisions, Webhook) */
+/** Authenticates a webhook delivery from GitHub or GitLab. */
 
 export type Verdict = "accepted" | "refused";
 /** Header values as they came: a header sent twice has two. */

@@ -1,4 +1,4 @@
-/** Parameters: declarations that make sense, values that fit them, required ones that are set. */
+/** Validates parameter declarations and values, and checks that required parameters are set. */
 import { closest } from "../../config/closest.ts";
 import { chainOf, declarationsOf } from "../chain.ts";
 import type { Issue } from "../issue-codes.ts";
@@ -54,7 +54,7 @@ function checkRequired(
   return [...declared].flatMap(([name, declaration]) => {
     const isSet = (located.object.spec.parameters[name] ?? null) !== null || given.has(name);
     if (declaration.required !== true || isSet) return [];
-    const message = `the parameter ${name} of ${located.object.spec.blueprint} is required and not set`;
+    const message = `the parameter ${name} of ${located.object.spec.blueprint} is required but not set`;
     return [report(located, { code: "missing_parameter", path: ["spec", "parameters"], at: "key", message })];
   });
 }
@@ -73,7 +73,7 @@ export function checkInventory(revision: Revision, readDirectly: ReadonlySet<str
         first.set(host, () => `${located.file}:${located.document.valueAt(path).line}`);
         return checkEntry(located, index, declarations, readDirectly);
       }
-      const message = `the host ${entry.host} has an entry here and in ${before()}`;
+      const message = `the host ${entry.host} already has an entry in ${before()}`;
       const twice = report(located, { code: "duplicate_entry", path, at: "value", message });
       return [twice, ...checkEntry(located, index, declarations, readDirectly)];
     }),

@@ -1,4 +1,4 @@
-/** Policies that can never act: `finishInWindow` with windows too short for any target (gitops-schema, RolloutPolicy). */
+/** Finds policies that could never start a target: `finishInWindow` with windows that are too short. */
 import { durationMs } from "../duration.ts";
 import type { Issue } from "../issue-codes.ts";
 import type { RolloutPolicy } from "../kinds.ts";
@@ -17,7 +17,7 @@ export function checkPolicies(revision: Revision): Issue[] {
     const needMinutes = Math.ceil((durationMs(healthWait) + FIRST_ESTIMATE_MS) / 60_000);
     const haveMinutes = longestMinutes(maintenanceWindows);
     if (haveMinutes >= needMinutes) return [];
-    const message = `a target takes about ${needMinutes} minutes, the longest window has ${haveMinutes}: none would start`;
+    const message = `no target would ever start: one takes about ${needMinutes} minutes, but the longest window is ${haveMinutes} minutes`;
     return [report(located, { code: "invalid_value", path: ["spec", "finishInWindow"], at: "value", message })];
   });
 }

@@ -1,4 +1,4 @@
-/** References between objects: names that exist, chains that end, names that are given once. */
+/** Checks references between objects: missing objects, `extends` cycles and duplicate names. */
 import { chainOf, MAX_CHAIN } from "../chain.ts";
 import type { Issue } from "../issue-codes.ts";
 import { KINDS, type Kind } from "../kinds.ts";
@@ -20,7 +20,7 @@ export function findDuplicates(sources: readonly Source[]): Issue[] {
       return [];
     }
     const at = before.document.valueAt(["metadata", "name"]);
-    const message = `${kind} ${name} is defined here and in ${before.file}:${at.line}`;
+    const message = `${kind} ${name} is already defined in ${before.file}:${at.line}`;
     return [report(source, { code: "duplicate_object", path: ["metadata", "name"], at: "value", message })];
   });
 }
@@ -49,7 +49,7 @@ function check(
   builtIn?: string,
 ): Issue[] {
   if (name === undefined || name === builtIn || revision.declared.has(`${kind}/${name}`)) return [];
-  const message = `no ${kind} is named ${name}`;
+  const message = `${kind} ${name} does not exist`;
   return [report(source, { code: "unknown_reference", path, at: "value", message, ...hintFor(revision, kind, name) })];
 }
 
@@ -77,5 +77,5 @@ function circleText(members: readonly string[], name: string, seen: Set<string>)
 
 const lengthText = (revision: Revision, parent: string | undefined): string | undefined =>
   parent !== undefined && chainOf(revision, parent).ok
-    ? `the chain is longer than ${MAX_CHAIN} blueprints: ${parent} ends one of ${MAX_CHAIN} already`
+    ? `the extends chain is longer than ${MAX_CHAIN} blueprints: the chain of ${parent} already has ${MAX_CHAIN}`
     : undefined;

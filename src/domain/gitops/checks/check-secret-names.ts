@@ -1,7 +1,7 @@
 /**
- * May an executor use the secret that it names? Only the server's configuration decides (`executors.secrets`), and only
- * below the URL prefixes that it gives: Git names a secret, it must not choose where the secret is sent (contract, "No
- * secrets in Git"). A warning: CI cannot know the configuration of the server.
+ * Checks that an executor may use the secret that it names. Only the server's `executors.secrets` decides, and only
+ * for its URL prefixes: Git may name a secret but must not choose where it is sent. This is a warning, because CI
+ * does not know the server's configuration.
  */
 import { judgePrefix } from "../../update/allowed-url.ts";
 import type { Issue } from "../issue-codes.ts";
@@ -58,7 +58,7 @@ function isAtOrBelow(text: string, prefix: string): boolean {
 function whyRefused(use: Use, rules: SecretRules): string {
   const what = `${use.kind === "env" ? "the environment variable" : "the file"} ${use.name}`;
   return rulesOf(use, rules).length > 0
-    ? `${what} may not be sent to ${new URL(use.url).origin}: it is below none of its urlPrefixes; the executor cannot be used`
+    ? `${what} may not be sent to ${new URL(use.url).origin}: the URL matches none of its urlPrefixes; the executor cannot be used`
     : `the server's configuration does not allow ${what}; the executor cannot be used`;
 }
 

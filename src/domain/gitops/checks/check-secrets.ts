@@ -1,4 +1,4 @@
-/** Secrets that stand in Git in plain text: a warning, because only the author knows (contract, "No secrets in Git"). */
+/** Finds plain-text secrets in Git. This is a warning, because only the author can be sure. */
 import type { Issue } from "../issue-codes.ts";
 import { isPlainMap, type Plain } from "../parse/plain-json.ts";
 import type { Located } from "../parse/read-objects.ts";
@@ -56,8 +56,8 @@ function scan(located: Located, path: Path, value: Plain): Issue[] {
     if (typeof member !== "string") return scan(located, at, member);
     if (member === "" || !SECRET_KEY.test(snakeCase(key)) || REFERENCE.test(member)) return [];
     const hint = forCollectors(located, path)
-      ? "write ${env:NAME} or ${file:/path}; the collector resolves it on the host"
-      : "let the executor's own side hold it; Git only names secrets";
+      ? "use ${env:NAME} or ${file:/path}; the collector resolves it on the host"
+      : "store the secret in the executor's own system; Git should only refer to secrets";
     const message = `${key} looks like a secret in plain text`;
     return [report(located, { code: "plaintext_secret", path: at, at: "key", message, hint })];
   });

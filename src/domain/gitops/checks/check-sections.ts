@@ -1,6 +1,6 @@
 /**
- * Sections of a blueprint that the upstream collector does not know. It refuses a configuration that has one; a distribution of
- * somebody else may know more, so this is a warning. A slip in the name of a known one is an error of what renders.
+ * Finds top-level sections that the upstream collector rejects. This is a warning, because another distribution may
+ * support them. A misspelled known section is an error of the rendered configuration.
  */
 import { closest } from "../../config/closest.ts";
 import { COLLECTOR_SECTIONS } from "../../fleet/collector-config.ts";
@@ -20,8 +20,8 @@ export const checkSections = ({ located }: Revision): Issue[] =>
     const places: [Path, Plain][] = [[["spec", "config"], object.spec.config], ...fragments];
     return places.flatMap(([path, config]) =>
       unknownIn(config).map((key) => {
-        const message = `${String(decodeKey(key))} is no section of a collector configuration`;
-        const hint = `the collector knows ${COLLECTOR_SECTIONS.join(", ")}`;
+        const message = `${String(decodeKey(key))} is not a section of a collector configuration`;
+        const hint = `valid sections are ${COLLECTOR_SECTIONS.join(", ")}`;
         return report(one, { code: "unknown_section", path: [...path, key], at: "key", message, hint });
       }),
     );

@@ -1,4 +1,4 @@
-/** Templates that can be judged without an agent: do they compile, and does what they read exist? */
+/** Template checks that need no agent: syntax, unknown variables and undeclared parameters. */
 import { closest } from "../../config/closest.ts";
 import { templatesOf, type Condition } from "../../fleet/blueprint.ts";
 import type { Leaf } from "../../fleet/config-tree.ts";
@@ -56,7 +56,9 @@ function rootHint(root: string): { hint: string } {
   if (GO_ACTIONS.has(root))
     return { hint: "templates are Liquid: {% if … %} … {% endif %}, {% for … %} … {% endfor %}" };
   const near = closest(root, Object.keys(SCOPE));
-  return { hint: near === undefined ? `there are ${Object.keys(SCOPE).join(", ")}` : `did you mean ${near}?` };
+  return {
+    hint: near === undefined ? `valid variables are ${Object.keys(SCOPE).join(", ")}` : `did you mean ${near}?`,
+  };
 }
 
 /** `parameters.x` must be declared in the chain of whichever blueprint is used; an ancestor may read what heirs declare. */

@@ -1,4 +1,4 @@
-/** kind: Blueprint — a configuration template (gitops-schema, Blueprint). */
+/** kind: Blueprint, a template of the collector configuration. */
 import { z } from "zod";
 import { freeForm, reference } from "./fields.ts";
 
@@ -8,16 +8,19 @@ export const parameter = z
   .strictObject({
     type: z
       .enum(["string", "integer", "number", "boolean", "list", "map"])
-      .meta({ description: "What a value must be. A template that is exactly one `{{ … }}` keeps this type." }),
+      .meta({ description: "Type of the value. A template that is a single `{{ … }}` keeps this type." }),
     required: z
       .boolean()
       .optional()
-      .meta({ description: "Whether fleet or inventory must give a value when there is no `default`." }),
+      .meta({ description: "Whether the fleet or the inventory must set a value when there is no `default`." }),
     default: z
       .unknown()
       .optional()
-      .meta({ description: "The value when neither fleet nor inventory gives one. It must fit the declaration." }),
-    enum: z.array(z.unknown()).min(1).optional().meta({ description: "The only values that are allowed." }),
+      .meta({
+        description:
+          "Value to use when neither the fleet nor the inventory sets one. It must satisfy this declaration.",
+      }),
+    enum: z.array(z.unknown()).min(1).optional().meta({ description: "Allowed values." }),
     pattern: z
       .string()
       .optional()
@@ -25,9 +28,9 @@ export const parameter = z
         description: "A regular expression (RE2) that must match somewhere in the value; only for type `string`.",
         examples: ["^[a-z0-9-]+$"],
       }),
-    minimum: z.number().optional().meta({ description: "The least value; only for types `integer` and `number`." }),
-    maximum: z.number().optional().meta({ description: "The greatest value; only for types `integer` and `number`." }),
-    description: z.string().optional().meta({ description: "For readers: what the parameter is for." }),
+    minimum: z.number().optional().meta({ description: "Minimum value; only for types `integer` and `number`." }),
+    maximum: z.number().optional().meta({ description: "Maximum value; only for types `integer` and `number`." }),
+    description: z.string().optional().meta({ description: "Free-text description of the parameter." }),
   })
   .meta({ description: "The declaration of one parameter." });
 export type Parameter = z.infer<typeof parameter>;
@@ -37,44 +40,55 @@ const fragment = z
     name: z
       .string()
       .min(1)
-      .meta({ description: "For readers and messages.", examples: ["host-metrics"] }),
+      .meta({ description: "Name of the fragment, to identify it for readers.", examples: ["host-metrics"] }),
     when: z
       .string()
       .min(1)
       .optional()
       .meta({
         description:
-          "A template expression without braces. The fragment is merged when it is true; an attribute that the agent lacks counts as false. Absent: always.",
+          "A template expression without braces. The fragment is merged when it is true; a " +
+          "missing attribute counts as false. If omitted, the fragment always applies.",
         examples: ['agent.os == "linux"', 'inventory.labels.tier == "edge"'],
       }),
     config: freeForm.meta({
       description:
-        "Free-form collector configuration, merged over what came before. Component lists below `service` are appended to without duplicates, other lists are replaced, `null` removes a key.",
+        "Free-form collector configuration, merged over the earlier layers. Component lists under `service` are " +
+        "appended to without duplicates, other lists are replaced, and `null` removes a key.",
     }),
   })
-  .meta({ description: "A part of the configuration that only some agents get." });
+  .meta({ description: "A part of the configuration that can be limited to some agents." });
 
 export const blueprintSpec = z
   .strictObject({
     extends: reference.optional().meta({
       description:
-        "The parent blueprint. Its configuration, fragments and parameters come first. At most 8 in a chain.",
+        "The parent blueprint. Its configuration, fragments and parameters are applied first. A chain can have at most 8 blueprints.",
       examples: ["base"],
     }),
     parameters: z
-      .record(z.string().regex(PARAMETER_NAME, "must be letters, digits and _, not beginning with a digit"), parameter)
+      .record(
+        z.string().regex(PARAMETER_NAME, "must be at most 64 letters, digits and _, and must not start with a digit"),
+        parameter,
+      )
       .default({})
       .meta({
         description:
-          "Declared parameters by name (letters, digits and `_`, not beginning with a digit, at most 64 characters). Templates read them as `parameters.<name>`.",
+          "Parameter declarations by name (at most 64 letters, digits and `_`, not " +
+          "starting with a digit). Templates read them as `parameters.<name>`.",
       }),
     config: freeForm.default({}).meta({
       description:
-        "Free-form collector configuration; every string in it is a template, map keys are not. Merged over the parent's: maps merge deep, lists are replaced, `null` removes a key. `${env:X}` and `${file:/x}` pass through untouched.",
+        "Free-form collector configuration. Every string value is a template; map keys are not. " +
+        "It is merged over the parent's: maps merge deeply, lists are replaced, and `null` " +
+        "removes a key. `${env:X}` and `${file:/x}` pass through unchanged.",
     }),
     fragments: z
       .array(fragment)
       .default([])
-      .meta({ description: "Merged after all `config` of the chain, ancestors' fragments first, in this order." }),
+      .meta({
+        description:
+          "Fragments, merged in this order after every `config` in the chain. The ancestors' fragments come first.",
+      }),
   })
   .meta({ description: "A template of the collector configuration." });

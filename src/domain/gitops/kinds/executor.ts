@@ -1,4 +1,4 @@
-/** kind: Executor — who hands a release over to the host (gitops-schema, Executor). Secrets are names only. */
+/** kind: Executor, which delivers a release to a host. Secrets are referred to by name only. */
 import { z } from "zod";
 import { duration, exactlyOne, freeForm, ifThen, refuse } from "./fields.ts";
 
@@ -15,34 +15,35 @@ const url = z
 const envName = z
   .string()
   .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, "must be the name of an environment variable: letters, digits and _");
-const fileName = z.string().regex(/^[^\r\n\t]+$/, "must be the name of a file");
+const fileName = z.string().regex(/^[^\r\n\t]+$/, "must be a file path");
 
 const awx = z
   .strictObject({
-    url: url.meta({ description: "Address of AWX, without `/api`.", examples: ["https://awx.example.com"] }),
+    url: url.meta({ description: "Base URL of AWX, without `/api`.", examples: ["https://awx.example.com"] }),
     jobTemplate: z
-      .union([z.int().positive(), z.string().min(1)], { error: "must be the id or the name of a job template" })
+      .union([z.int().positive(), z.string().min(1)], { error: "must be the ID or the name of a job template" })
       .meta({
-        description: "Id or name of the job template that installs the release.",
+        description: "ID or name of the job template that installs the release.",
         examples: ["install-otelcol", 42],
       }),
     tokenFile: fileName.optional().meta({
-      description: "Name of the file on the server that holds the token. Exactly one of `tokenFile` and `tokenEnv`.",
+      description:
+        "Path of the file on the server that contains the token. Set exactly one of `tokenFile` and `tokenEnv`.",
     }),
     tokenEnv: envName.optional().meta({
-      description: "Name of the server's environment variable that holds the token.",
+      description: "Name of the server's environment variable that contains the token.",
       examples: ["AWX_TOKEN"],
     }),
     extraVars: freeForm
       .default({})
-      .meta({ description: "Free-form variables for the job, beside those that the server sets." }),
-    verifyTls: z.boolean().default(true).meta({ description: "Whether the certificate of AWX is checked." }),
-    pollInterval: duration.optional().meta({ description: "How often the state of a job is asked for." }),
-    timeout: duration.optional().meta({ description: "How long a job may take." }),
+      .meta({ description: "Free-form variables for the job, in addition to those that the server sets." }),
+    verifyTls: z.boolean().default(true).meta({ description: "Whether to verify the TLS certificate of AWX." }),
+    pollInterval: duration.optional().meta({ description: "How often to poll the job's status." }),
+    timeout: duration.optional().meta({ description: "Timeout for a job." }),
   })
   .superRefine((at, context) => {
     if ((at.tokenFile === undefined) === (at.tokenEnv === undefined)) {
-      context.addIssue(refuse("invalid_value", "give exactly one of tokenFile and tokenEnv"));
+      context.addIssue(refuse("invalid_value", "set exactly one of tokenFile and tokenEnv"));
     }
   })
   .meta({
@@ -52,24 +53,30 @@ const awx = z
 
 const webhook = z
   .strictObject({
-    url: url.meta({ description: "Where the request goes (POST).", examples: ["https://deploy.example.com/otelcol"] }),
+    url: url.meta({
+      description: "URL that receives the POST request.",
+      examples: ["https://deploy.example.com/otelcol"],
+    }),
     secretEnv: envName.optional().meta({
       description:
-        "Name of the server's environment variable with the key of the signature (HMAC-SHA256). Exactly one of `secretEnv` and `secretFile`.",
+        "Name of the server's environment variable that contains the signing key " +
+        "(HMAC-SHA256). Set exactly one of `secretEnv` and `secretFile`.",
       examples: ["DEPLOY_HOOK_SECRET"],
     }),
-    secretFile: fileName.optional().meta({ description: "Name of the file on the server that holds the key." }),
-    timeout: duration.optional().meta({ description: "How long one request may take." }),
+    secretFile: fileName
+      .optional()
+      .meta({ description: "Path of the file on the server that contains the signing key." }),
+    timeout: duration.optional().meta({ description: "Timeout for one request." }),
     retries: z
       .int()
       .min(0)
       .max(20)
       .optional()
-      .meta({ description: "How often a failed request is sent again, at most 20." }),
+      .meta({ description: "Number of retries for a failed request, at most 20." }),
   })
   .superRefine((at, context) => {
     if ((at.secretFile === undefined) === (at.secretEnv === undefined)) {
-      context.addIssue(refuse("invalid_value", "give exactly one of secretFile and secretEnv"));
+      context.addIssue(refuse("invalid_value", "set exactly one of secretFile and secretEnv"));
     }
   })
   .meta({
@@ -94,7 +101,8 @@ export const executorSpec = z
   .strictObject({
     type: z.enum(["updater", "awx", "webhook"]).meta({
       description:
-        "`updater`: a package offer to the updater beside the collector, built in. `awx`: a job of AWX. `webhook`: a signed request.",
+        "`updater` (built in) offers a package to the updater on the host. `awx` " +
+        "launches an AWX job. `webhook` sends a signed request.",
     }),
     awx: awx.optional(),
     webhook: webhook.optional(),
@@ -105,13 +113,14 @@ export const executorSpec = z
         context.addIssue({ ...refuse("missing_field", `${section} is missing`), path: [section] });
       }
       if (at.type !== section && at[section] !== undefined) {
-        const message = `${section} does not belong to an executor of type ${at.type}`;
+        const message = `${section} is not valid for an executor of type ${at.type}`;
         context.addIssue({ ...refuse("invalid_value", message), path: [section] });
       }
     }
   })
   .meta({
     description:
-      "Who hands a release over to a host. Success is decided by what the collector itself reports. Secrets are named, never written.",
+      "Delivers a release to a host. The collector's own report decides whether the update " +
+      "succeeded. Secrets are referred to by name and never stored in Git.",
     allOf: SECTION_RULES,
   });

@@ -48,15 +48,15 @@ export const duration = z
 const SHARE = /^(?:\d{1,7}|\d{1,3}(?:\.\d{1,3})?%)$/;
 export const share = z
   .union([z.int().min(0), z.string().meta({ pattern: SHARE.source })], {
-    error: 'must be a whole number or a percentage such as "10%"',
+    error: 'must be an integer or a percentage such as "10%"',
   })
-  .refine((value) => parseShare(value) !== undefined, 'must be a whole number or a percentage such as "10%"')
+  .refine((value) => parseShare(value) !== undefined, 'must be an integer or a percentage such as "10%"')
   .meta({ title: "count or share", examples: [3, "10%"] });
 
 /** Exact releases as semver.org writes them, without build metadata. */
 const VERSION =
   /^(?:0|[1-9]\d*)\.(?:0|[1-9]\d*)\.(?:0|[1-9]\d*)(?:-(?:0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*)(?:\.(?:0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*))*)?$/;
-/** An exact release in semver, without `v` (decisions, Host): `0.162`, `v0.162.0` and ` 0.162.0` are malformed. */
+/** An exact semver release without `v`: `0.162`, `v0.162.0` and ` 0.162.0` are malformed. */
 export const versionText = z
   .string()
   .refine((text) => parseSemver(text)?.raw === text && !/^v|\+/.test(text), "must be an exact version such as 0.162.0")
@@ -73,12 +73,15 @@ const expression = z
       .min(1)
       .meta({ description: "Name of the label.", examples: ["tier"] }),
     operator: z.enum(["In", "NotIn", "Exists", "DoesNotExist"]).meta({
-      description: "`In` and `NotIn` compare with `values`; an agent without the label is `NotIn`.",
+      description: "`In` and `NotIn` compare the label with `values`. An agent without the label matches `NotIn`.",
     }),
     values: z
       .array(z.string())
       .optional()
-      .meta({ description: "For `In` and `NotIn`, at least one; for the others none.", examples: [["edge", "lab"]] }),
+      .meta({
+        description: "Required for `In` and `NotIn`, with at least one entry. Not allowed for the other operators.",
+        examples: [["edge", "lab"]],
+      }),
   })
   .superRefine((at, context) => {
     const takesValues = at.operator === "In" || at.operator === "NotIn";
@@ -104,7 +107,10 @@ export const selector = z
     matchLabels: labels
       .optional()
       .meta({ description: "Labels that the agent must have, with these values.", examples: [{ tier: "edge" }] }),
-    matchExpressions: z.array(expression).optional().meta({ description: "Conditions that must all hold." }),
+    matchExpressions: z.array(expression).optional().meta({ description: "Conditions that must all be true." }),
   })
-  .meta({ title: "selector", description: "Which agents: every label and every condition must fit. `{}` fits all." });
+  .meta({
+    title: "selector",
+    description: "Selects agents. Every label and every condition must match. `{}` matches all agents.",
+  });
 export type Selector = z.infer<typeof selector>;

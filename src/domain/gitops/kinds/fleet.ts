@@ -1,4 +1,4 @@
-/** kind: Fleet — which agents get which blueprint and which collector version (gitops-schema, Fleet). */
+/** kind: Fleet, which assigns a blueprint and a collector version to a set of agents. */
 import { parse, satisfies, validRange } from "semver";
 import { z } from "zod";
 import { exactlyOne, freeForm, reference, refuse, selector, versionText } from "./fields.ts";
@@ -12,7 +12,7 @@ const choice = z
       .optional()
       .meta({
         description:
-          "Versions that may be chosen, in npm syntax. Pre-releases are never in it. Exactly one of `range` and `list`.",
+          "Allowed versions, as an npm range. A range never includes pre-releases. Set exactly one of `range` and `list`.",
         examples: [">=0.160.0 <0.170.0", "0.162.x"],
       }),
     list: z
@@ -20,24 +20,25 @@ const choice = z
       .min(1)
       .optional()
       .meta({
-        description: "The versions that may be chosen, one by one; pre-releases too.",
+        description: "Allowed versions, as a list. It may include pre-releases.",
         examples: [["0.161.0", "0.162.0"]],
       }),
     default: versionText.meta({
-      description: "The version as long as nobody has chosen one; inside `range` or `list`.",
+      description: "Version to use until a user chooses one. It must be in `range` or `list`.",
     }),
   })
   .superRefine((at, context) => {
     if ((at.range === undefined) === (at.list === undefined)) {
-      context.addIssue(refuse("invalid_value", "give exactly one of range and list"));
+      context.addIssue(refuse("invalid_value", "set exactly one of range and list"));
     } else if (isReadable(at) && !isAllowedChoice(at, at.default)) {
-      const outside = `${at.default} lies outside of what the choice allows`;
+      const outside = `${at.default} is not in the allowed range or list`;
       context.addIssue({ ...refuse("invalid_value", outside), path: ["default"] });
     }
   })
   .meta({
     description:
-      "Instead of `target`: people choose the version in the web page or by the API, with a reason, and only inside this frame. A choice that Git no longer allows is dropped.",
+      "Alternative to `target`: users choose one of the allowed versions in the web UI or through " +
+      "the API, and give a reason. A choice that Git no longer allows is dropped.",
     ...exactlyOne("range", "list"),
   });
 
@@ -53,36 +54,41 @@ export const isAllowedChoice = (choice: { range?: string | undefined; list?: str
 const version = z
   .strictObject({
     distribution: z.string().min(1).default("otelcol-contrib").meta({
-      description: "A collector whose `service.name` differs is not offered the version (`wrong_distribution`).",
+      description:
+        "Collector distribution. A collector with a different `service.name` is not offered the version (`wrong_distribution`).",
     }),
     target: versionText.optional().meta({
-      description: "The version that the fleet runs. Exactly one of `target` and `choice`.",
+      description: "Desired collector version. Set exactly one of `target` and `choice`.",
       examples: ["0.162.0"],
     }),
     choice: choice.optional(),
-    allowDowngrade: z.boolean().default(false).meta({
-      description:
-        "Whether a host may be taken to a version below the one that it runs. Without it only the one step back to the version before the last successful update is made; another host is left out with `downgrade_not_allowed`.",
-    }),
+    allowDowngrade: z
+      .boolean()
+      .default(false)
+      .meta({
+        description:
+          "Whether hosts may be downgraded. If false, a host may only return to the version that it ran before " +
+          "its last successful update; other downgrades are refused with `downgrade_not_allowed`.",
+      }),
   })
   .superRefine((at, context) => {
     if (at.target !== undefined && at.choice !== undefined) {
-      context.addIssue(refuse("invalid_value", "give either target or choice, not both"));
+      context.addIssue(refuse("invalid_value", "set either target or choice, not both"));
     }
     if (at.target === undefined && at.choice === undefined) {
-      const hint = "without a version the fleet manages configuration only: leave `version` out";
+      const hint = "to manage only the configuration, omit `version`";
       context.addIssue(refuse("missing_field", "target (or choice) is missing", hint));
     }
   })
   .meta({
-    description: "The collector version. Absent: the fleet manages configuration only.",
+    description: "The collector version. If omitted, the fleet manages only the configuration.",
     ...exactlyOne("target", "choice"),
   });
 
 const update = z
   .strictObject({
     executor: reference.optional().meta({
-      description: "The Executor that hands a release over. Absent: the built-in `updater`.",
+      description: "The Executor that delivers releases. Defaults to the built-in `updater`.",
       examples: ["updater"],
     }),
     params: freeForm.default({}).meta({ description: "Free-form values for the executor." }),
@@ -94,25 +100,32 @@ export const fleetSpec = z
   .strictObject({
     selector: selector.meta({
       description:
-        "Which collectors belong to the fleet. `{}` matches every one. Labels of the inventory count over those of the enrollment token, these over attributes that the agent reports; labels of the fleet itself play no part.",
+        "Selects the fleet's collectors. `{}` matches all. Precedence of labels, highest first: " +
+        "inventory, enrollment token, reported attributes. The fleet's own labels are not used.",
       examples: [{}, { matchLabels: { tier: "edge" } }],
     }),
-    priority: z.int().default(0).meta({
-      description:
-        "Of several fleets that match, the highest gets the agent; of a tie, the name that sorts first (warning `ambiguous_fleet`).",
-    }),
+    priority: z
+      .int()
+      .default(0)
+      .meta({
+        description:
+          "If several fleets match an agent, the highest priority wins. In a tie, the " +
+          "name that sorts first wins (warning `ambiguous_fleet`).",
+      }),
     blueprint: reference.meta({
       description: "The Blueprint that the agents' configuration is rendered from.",
       examples: ["base"],
     }),
     parameters: freeForm.default({}).meta({
-      description: "Free-form values for the blueprint's parameters, over its defaults and under the inventory's.",
+      description:
+        "Values for the blueprint's parameters. They override the blueprint's defaults, and inventory parameters override them.",
     }),
     version: version.optional(),
     rolloutPolicy: reference.optional().meta({
       description:
-        "The RolloutPolicy of changes. Absent: the built-in `default` (one wave, 10% at once, pause at 10% failed).",
+        "The RolloutPolicy for changes to this fleet. Defaults to `default`, which is " +
+        "built in: one wave, 10% at a time, pause when more than 10% fail.",
     }),
     update,
   })
-  .meta({ description: "Which collectors get which configuration and which version." });
+  .meta({ description: "Assigns a configuration and a version to a set of collectors." });

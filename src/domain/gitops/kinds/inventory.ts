@@ -1,4 +1,4 @@
-/** kind: Inventory — what Git knows of hosts (gitops-schema, Inventory). Host names compare without case. */
+/** kind: Inventory, with labels and parameters for individual hosts. Host names are case-insensitive. */
 import { z } from "zod";
 import { freeForm, labels } from "./fields.ts";
 
@@ -10,7 +10,8 @@ const entry = z
       .max(253)
       .meta({
         description:
-          "The host name that the agent reports (`host.name`), compared without case. One entry per host in all Inventory objects together.",
+          "The host name that the agent reports (`host.name`), case-insensitive. A " +
+          "host can have only one entry across all Inventory objects.",
         examples: ["edge-fra-01"],
       }),
     /** Any 16 bytes: OpAMP recommends UUIDv7 and forbids no other. */
@@ -19,7 +20,8 @@ const entry = z
       .optional()
       .meta({
         description:
-          "Pins the entry to this agent. Without a pin the entry goes to whoever reports the host name; a name that two live agents report gives neither the entry.",
+          "Pins the entry to this agent. An unpinned entry applies to any agent that reports the " +
+          "host name. If two online agents report that name, it applies to neither.",
       }),
     credential: z
       .string()
@@ -31,20 +33,24 @@ const entry = z
       }),
     labels: labels.default({}).meta({
       description:
-        "Labels of the host. Selectors see them over labels of the credential and attributes that it reports.",
+        "Labels of the host. In selectors, they override the credential's labels and the agent's reported attributes.",
       examples: [{ site: "fra", tier: "edge" }],
     }),
     parameters: freeForm.default({}).meta({
       description:
-        "Free-form values for this host, over those of its fleet. A name must be declared by a blueprint or be read as `inventory.parameters.<name>`.",
+        "Parameter values for this host, which override the fleet's. Each name must be " +
+        "declared by a blueprint or read as `inventory.parameters.<name>`.",
     }),
     expected: z.boolean().default(false).meta({
-      description: "Whether the host is shown as *missing* as long as it has never connected.",
+      description: "Whether to show the host as *missing* until it first connects.",
     }),
   })
-  .meta({ description: "What Git knows of one host." });
+  .meta({ description: "Labels and parameters for one host." });
 export type InventoryEntry = z.infer<typeof entry>;
 
 export const inventorySpec = z
   .strictObject({ entries: z.array(entry).default([]).meta({ description: "One entry per host." }) })
-  .meta({ description: "What Git knows of hosts: labels, parameters, which agent they are." });
+  .meta({
+    description:
+      "Defines labels and parameters for individual hosts, and optionally pins them to an agent or a credential.",
+  });

@@ -1,4 +1,4 @@
-/** kind: RolloutPolicy — waves, thresholds and windows (gitops-schema, RolloutPolicy). Absent fields get the defaults. */
+/** kind: RolloutPolicy, with waves, thresholds and windows. */
 import { DateTime, IANAZone } from "luxon";
 import { z } from "zod";
 import { periodInstants } from "../freeze-period.ts";
@@ -18,24 +18,30 @@ const wave = z
       .string()
       .min(1)
       .max(63)
-      .meta({ description: "Unique in the policy.", examples: ["canary"] }),
+      .meta({ description: "Name of the wave, unique in the policy.", examples: ["canary"] }),
     upTo: share.optional().meta({
       description:
-        "How many targets are done when the wave ends, cumulative over the rollout, rounded up. With `selector` a share of the targets that match (absent: all of them). A wave needs `upTo`, `selector` or both.",
+        "Number of targets that are done when the wave ends, cumulative over the rollout " +
+        "and rounded up. With `selector`, it is a share of the matching targets and " +
+        "defaults to all of them. A wave needs `upTo`, `selector` or both.",
       examples: [1, "10%", "50%"],
     }),
-    selector: selector.optional().meta({ description: "The wave takes only targets that match." }),
-    approval: z.enum(["none", "required", "two_person"]).default("none").meta({
-      description:
-        "Whether the wave waits until one person, or two different ones, approve it. An empty wave passes its approval to the next wave that has hosts.",
-    }),
+    selector: selector.optional().meta({ description: "Limits the wave to matching targets." }),
+    approval: z
+      .enum(["none", "required", "two_person"])
+      .default("none")
+      .meta({
+        description:
+          "Whether the wave waits for approval by one user (`required`) or two different users " +
+          "(`two_person`). An empty wave passes its approval to the next wave that has hosts.",
+      }),
     bake: duration.optional().meta({
       description:
-        "How long the next wave waits after this one has ended. An empty wave passes its bake to the next wave that has hosts.",
+        "Time to wait after this wave before the next one starts. An empty wave passes its bake time to the next wave that has hosts.",
     }),
   })
   .meta({
-    description: "A part of the targets. Whatever the waves leave forms a last one, `rest`.",
+    description: "A group of targets that are updated together. Targets that no wave takes form a last wave, `rest`.",
     anyOf: [{ required: ["upTo"] }, { required: ["selector"] }],
   });
 
@@ -44,7 +50,7 @@ const timezone = z
   .regex(ZONE, { error: "must be UTC or an IANA name such as Europe/Berlin", abort: true })
   .refine((name) => IANAZone.isValidZone(name), "must be UTC or an IANA name such as Europe/Berlin")
   .meta({
-    description: "`UTC` or an IANA name with `/`; no offset, no abbreviation.",
+    description: "`UTC` or an IANA time zone name with `/`. Offsets and abbreviations are not allowed.",
     examples: ["Europe/Berlin", "UTC"],
   });
 
@@ -57,22 +63,24 @@ const window = z
     start: z
       .string()
       .regex(CLOCK, "must be a time such as 22:00")
-      .meta({ description: "When it opens, by the wall clock of the zone.", examples: ["22:00"] }),
+      .meta({ description: "Local time at which the window opens.", examples: ["22:00"] }),
     end: z
       .string()
       .regex(CLOCK_END, "must be a time such as 04:00, or 24:00")
       .meta({
-        description: "When it closes; not after `start`: on the next day. `24:00` is the end of the day.",
+        description:
+          "Local time at which the window closes. A time before `start` means the next day. `24:00` is the end of the day.",
         examples: ["04:00", "24:00"],
       }),
     timezone,
   })
   .superRefine((at, context) => {
-    if (at.start === at.end) context.addIssue(refuse("invalid_value", "start and end are the same"));
+    if (at.start === at.end) context.addIssue(refuse("invalid_value", "start and end must differ"));
   })
   .meta({
     description:
-      "A time in which offers are made. A start that daylight saving skips moves to the end of the gap; an hour that exists twice is open twice.",
+      "A recurring period in which updates may start. If daylight saving time skips the start, the " +
+      "window opens at the end of the gap. An hour that repeats is open both times.",
   });
 
 const localTime = z
@@ -81,7 +89,7 @@ const localTime = z
     error: "must be a date such as 2026-12-24 or a local time such as 2026-12-24T18:00, without seconds or an offset",
     abort: true,
   })
-  .refine((text) => DateTime.fromISO(text, { zone: "utc" }).isValid, "is not a day of the calendar");
+  .refine((text) => DateTime.fromISO(text, { zone: "utc" }).isValid, "is not a valid date");
 
 const freeze = z
   .strictObject({
@@ -98,7 +106,7 @@ const freeze = z
       .string()
       .min(1)
       .max(200)
-      .meta({ description: "Shown on the rollouts that wait.", examples: ["Year-end change freeze"] }),
+      .meta({ description: "Reason for the freeze, shown on waiting rollouts.", examples: ["Year-end change freeze"] }),
   })
   .superRefine((period, context) => {
     // A field that is invalid has its own issue, and gives NaN here.
@@ -109,28 +117,47 @@ const freeze = z
 
 const failureThreshold = z
   .strictObject({
-    wave: share.optional().meta({ description: "Of the targets in play when the wave began.", examples: ["10%", 0] }),
-    rollout: share.optional().meta({ description: "Of the targets in play when the rollout began.", examples: ["5%"] }),
+    wave: share
+      .optional()
+      .meta({
+        description: "Failures allowed per wave. A percentage refers to the wave's eligible targets when it started.",
+        examples: ["10%", 0],
+      }),
+    rollout: share
+      .optional()
+      .meta({
+        description:
+          "Failures allowed in the whole rollout. A percentage refers to its eligible targets when it started.",
+        examples: ["5%"],
+      }),
   })
   .default({ wave: "10%" })
   .meta({
     description:
-      "How many failures are allowed, rounded down: `20%` of 10 stops at the third, `0` at the first. A failure is checked against each that is given.",
+      "Number of failures allowed, rounded down: `20%` of 10 targets stops at the third " +
+      "failure, and `0` at the first. Each limit that is set applies.",
   });
 
 const offline = z
   .strictObject({
-    action: z.enum(["skip", "wait"]).default("skip").meta({
-      description:
-        "`skip`: after `after` the wave ends without targets that are not connected; they are updated when they come back. If no host of the wave is updated and healthy, the rollout pauses instead. `wait`: the wave waits for them.",
-    }),
+    action: z
+      .enum(["skip", "wait"])
+      .default("skip")
+      .meta({
+        description:
+          "`skip`: once `after` has passed, the wave ends without its offline targets, which are " +
+          "updated when they reconnect. If no host in the wave is updated and healthy, the " +
+          "rollout pauses instead. `wait`: the wave waits for offline targets.",
+      }),
     after: duration.optional().meta({
-      description: "For `skip` 1h when absent. For `wait`: when the rollout pauses; absent: it waits for ever.",
+      description:
+        "With `skip`: time to wait before skipping, 1h by default. With `wait`: time " +
+        "until the rollout pauses; by default it waits indefinitely.",
     }),
   })
   .transform((at) => (at.action === "skip" && at.after === undefined ? { ...at, after: "1h" } : at))
   .prefault({ action: "skip", after: "1h" })
-  .meta({ description: "What happens with targets that are not connected." });
+  .meta({ description: "How to handle offline targets." });
 
 export const rolloutPolicySpec = z
   .strictObject({
@@ -138,52 +165,73 @@ export const rolloutPolicySpec = z
       .array(wave)
       .max(50)
       .default([])
-      .meta({ description: "In order, at most 50. None: one wave over all targets." }),
+      .meta({ description: "Waves in order, at most 50. If empty, all targets form one wave." }),
     maxConcurrent: share
       .default("10%")
-      .meta({ description: "How many targets may be in flight at once, at least 1; a share is one of the fleet." }),
+      .meta({
+        description:
+          "Maximum number of targets that update at the same time, at least 1. A percentage refers to the fleet's size.",
+      }),
     healthWait: duration
       .default("2m")
-      .meta({ description: "How long the collector must report the target version and stay healthy without a break." }),
+      .meta({
+        description: "How long the collector must report the target version and stay healthy without interruption.",
+      }),
     targetTimeout: duration.default("30m").meta({
       description:
-        "How long a target may go without progress: a new step, a growing download or an announced wait starts it again.",
+        "How long a target may go without progress. A new step, download progress or a wait that the host announces resets the timer.",
     }),
-    targetMaxTime: duration
-      .optional()
-      .meta({ description: "How long a target may take altogether. Absent: no bound." }),
+    targetMaxTime: duration.optional().meta({ description: "Limit on a target's total time. Unlimited by default." }),
     failureThreshold,
     onThreshold: z
       .enum(["pause", "abort", "rollback"])
       .default("pause")
-      .meta({ description: "What happens when more fail than allowed." }),
+      .meta({ description: "What to do when failures exceed `failureThreshold`." }),
     offline,
-    onNewChange: z.enum(["supersede", "queue"]).default("supersede").meta({
-      description:
-        "What a newer change of the fleet does to a running rollout: replace it, or wait until it ends (only the newest waits). A revert to the last known good state never waits.",
-    }),
-    maintenanceWindows: z.array(window).default([]).meta({
-      description:
-        "Outside of all windows no new offer is made, except for rollbacks, reverts and first configurations; targets that have begun finish. Windows that overlap merge. None: always open.",
-    }),
-    freezes: z.array(freeze).max(100).optional().meta({
-      description:
-        "Periods in which no new update starts, such as holidays; at most 100. Unlike the other fields, they also apply to running rollouts. Rollbacks, reverts and first configurations still pass.",
-    }),
-    finishInWindow: z.boolean().default(false).meta({
-      description:
-        "Whether a target starts only if it is expected to finish in the window (90th percentile of this rollout, at first `healthWait` and 5 minutes).",
-    }),
-    spacing: duration.optional().meta({ description: "The least time between two offers." }),
+    onNewChange: z
+      .enum(["supersede", "queue"])
+      .default("supersede")
+      .meta({
+        description:
+          "What a newer change to the fleet does to a running rollout: `supersede` replaces it, and `queue` waits " +
+          "until it ends (only the newest change is queued). A revert to the last known good state never waits.",
+      }),
+    maintenanceWindows: z
+      .array(window)
+      .default([])
+      .meta({
+        description:
+          "Updates start only inside these windows, except for rollbacks, reverts and first configurations. Targets " +
+          "that have started finish. Overlapping windows are merged. If empty, updates may start at any time.",
+      }),
+    freezes: z
+      .array(freeze)
+      .max(100)
+      .optional()
+      .meta({
+        description:
+          "Periods in which no new update starts, such as holidays; at most 100. Unlike the other fields, they " +
+          "also apply to running rollouts. Rollbacks, reverts and first configurations are exempt.",
+      }),
+    finishInWindow: z
+      .boolean()
+      .default(false)
+      .meta({
+        description:
+          "Whether to start a target only if it is expected to finish before the window closes. The estimate is " +
+          "the 90th percentile of this rollout's targets, initially `healthWait` plus 5 minutes.",
+      }),
+    spacing: duration.optional().meta({ description: "Minimum time between two offers." }),
     approvalTimeout: duration.optional().meta({
-      description: "When it runs out before an approval, the rollout pauses; it never goes on by itself.",
+      description:
+        "How long to wait for an approval before the rollout pauses. A wave is never approved automatically.",
     }),
   })
   .superRefine((at, context) => {
     const names = at.waves.map((wave) => wave.name);
     at.waves.forEach((wave, k) => {
       if (names.indexOf(wave.name) < k) {
-        const message = `a wave before has the name ${wave.name} too`;
+        const message = `an earlier wave is also named ${wave.name}`;
         context.addIssue({ ...refuse("invalid_value", message), path: ["waves", k, "name"] });
       }
       if (wave.upTo === undefined && wave.selector === undefined) {
@@ -195,7 +243,9 @@ export const rolloutPolicySpec = z
       context.addIssue({ ...refuse("invalid_value", "must be at least 1"), path: ["maxConcurrent"] });
     }
   })
-  .meta({ description: "How a change reaches the hosts of a fleet: waves, thresholds, windows." });
+  .meta({
+    description: "Controls how a change reaches a fleet's hosts: waves, failure thresholds and maintenance windows.",
+  });
 
 /** A cap of nothing would never offer: `0`, `"0%"`, `"0.0%"`, `"00"`. */
 function isNothing(text: string | number): boolean {

@@ -1,4 +1,4 @@
-/** `samples/agents/*.yaml`: agents for validation only, no objects (gitops-schema, "samples/agents"). */
+/** `samples/agents/*.yaml`: sample agents, used only for validation. They are not objects. */
 import { z } from "zod";
 import { labels } from "./fields.ts";
 
@@ -13,7 +13,8 @@ export const sampleAgent = z
       .default({})
       .meta({
         description:
-          "What the agent would report of itself: `host.name`, `os.type`, `host.arch`, `service.name`, `service.version`, `service.instance.id` (its UID) and any other attribute.",
+          "Attributes that the agent would report: `host.name`, `os.type`, `host.arch`, " +
+          "`service.name`, `service.version`, `service.instance.id` (its UID) and any others.",
         examples: [{ "host.name": "web-01", "os.type": "linux", "service.name": "otelcol-contrib" }],
       }),
     tokenLabels: labels

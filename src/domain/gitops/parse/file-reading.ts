@@ -1,7 +1,7 @@
 /**
- * The first stage of validation: one file by itself, as plain data. A reading depends on nothing but the path and the
- * bytes, so it can be made in any thread and kept by blob id (decisions, YAML). Where its fields stand is not part of it:
- * `reopen` reads the file once more when something has to be reported there.
+ * The first stage of validation: reads one file as plain data. The result depends only on the path and the bytes, so
+ * it can be computed in any thread and cached by blob id. It has no field positions: `reopen` parses the file again
+ * when an issue needs one.
  */
 import type { Issue } from "../issue-codes.ts";
 import type { GitObject } from "../kinds.ts";

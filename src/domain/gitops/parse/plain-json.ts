@@ -1,7 +1,7 @@
 /**
- * Data of the free-form areas (collector configuration, parameters) as plain JSON, so that it can lie in a row and be
- * compared. JSON knows only text keys; YAML also has `22:` and `true:`, and a key must stay what it is (decisions,
- * YAML). A key that is not text is kept as `=` and its JSON; a text key that begins with `=` gets one more.
+ * The free-form data (collector configuration, parameters) as plain JSON, so that it can be stored and compared. JSON
+ * has only string keys, but YAML also has `22:` and `true:`, whose type must be kept. A non-string key is stored as
+ * `=` followed by its JSON, and a string key that starts with `=` gets a second one.
  */
 export type Plain = null | boolean | number | string | Plain[] | PlainMap;
 export type PlainMap = { [key: string]: Plain };

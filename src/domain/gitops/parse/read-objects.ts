@@ -1,4 +1,4 @@
-/** From the documents of a file to objects: the envelope, the kind, the spec; every issue with its place. */
+/** Turns a file's documents into objects, checking envelope, kind and spec. Every issue has a position. */
 import { BRAND } from "../../brand.ts";
 import { closest } from "../../config/closest.ts";
 import { ISSUE_CODES, type Issue } from "../issue-codes.ts";

@@ -1,4 +1,4 @@
-/** From one document of `samples/agents/*.yaml` to a sample agent (gitops-schema, samples). */
+/** Turns one document of `samples/agents/*.yaml` into a sample agent. */
 import type { FleetAgent } from "../../fleet/agent.ts";
 import type { Issue } from "../issue-codes.ts";
 import { sampleAgent } from "../kinds/sample-agent.ts";
@@ -14,8 +14,8 @@ const NOT_A_SAMPLE: Finding = {
   code: "unknown_field",
   path: ["apiVersion"],
   at: "key",
-  message: "only sample agents are read here, this is an object of the repository",
-  hint: "move it to another folder than samples",
+  message: "this is a repository object, but samples/agents may contain only sample agents",
+  hint: "move it out of samples/",
 };
 
 /** Reads one sample document. */

@@ -1,4 +1,4 @@
-/** What a schema finds, in the words of the issue catalogue: unknown fields with a hint, missing ones, wrong values. */
+/** Maps schema errors to issue codes: unknown fields (with a hint), missing fields and invalid values. */
 import { z } from "zod";
 import { closest } from "../../config/closest.ts";
 import type { IssueCode } from "../issue-codes.ts";
@@ -50,8 +50,8 @@ function explain(issue: z.core.$ZodIssue, schema: z.ZodType, data: Plain, above:
     return [{ code, path: full, at: "value", message: issue.message, ...(hint === undefined ? {} : { hint }) }];
   }
   if (isVersion(full) && typeof value === "number") {
-    const message = `${last(full)} is a number for YAML, which drops digits`;
-    const hint = 'write it in quotes with all three parts, as in "0.162.0"';
+    const message = `YAML reads ${last(full)} as a number, which drops digits`;
+    const hint = 'quote it and use all three parts, as in "0.162.0"';
     return [{ code: "version_not_quoted", path: full, at: "value", message, hint }];
   }
   if (full.join(".") === "metadata.name" && typeof value === "string") {
@@ -78,7 +78,7 @@ function nameHint(name: string): { hint?: string } {
 
 /** What the author of a form that other systems allow means. */
 function hintOf(path: Path, value: unknown): { hint?: string } {
-  if (path.join(".") === "spec.version") return { hint: 'write version: {target: "0.162.0"}' };
+  if (path.join(".") === "spec.version") return { hint: 'use version: {target: "0.162.0"}' };
   if (last(path) === "timezone" && typeof value === "string") {
     const near = closest(value, Intl.supportedValuesOf("timeZone"));
     return near === undefined ? {} : { hint: `did you mean ${near}?` };
@@ -91,7 +91,7 @@ const isRefusal = (params: unknown): params is { issueCode: IssueCode; hint?: st
   typeof params === "object" && params !== null && "issueCode" in params;
 
 const hintFor = (path: Path): { hint?: string } =>
-  path.join(".") === "spec.selector" ? { hint: "a selector that matches every collector is written {}" } : {};
+  path.join(".") === "spec.selector" ? { hint: "use {} to match every collector" } : {};
 
 function unknownField(schema: z.ZodType, path: Path, key: string, above: Path): Finding {
   const near = nearest(key, knownKeys(schema, path));

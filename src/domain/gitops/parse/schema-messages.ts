@@ -1,4 +1,4 @@
-/** Why a value does not fit its schema, in the author's words: what it must be, what it is, what to write instead. */
+/** Messages for values that do not match their schema: what is expected, what was found, and how to fix it. */
 import type { z } from "zod";
 import { closest } from "../../config/closest.ts";
 import { typeName } from "../parameter-values.ts";
@@ -44,7 +44,7 @@ function unitHint(message: string, value: unknown): { hint?: string } {
   if (!message.startsWith("must be a duration")) return {};
   const [, number, unit] = /^(\d+)(d?)$/.exec(String(value)) ?? [];
   if (number === undefined) return {};
-  return { hint: unit === "d" ? `write ${Number(number) * 24}h` : `write the unit too: ${number}s` };
+  return { hint: unit === "d" ? `use ${Number(number) * 24}h` : `add a unit: ${number}s` };
 }
 
 /** The known name that was misspelt, else the only one that was abbreviated or spelt out: `int`, `Monday`. */
@@ -74,12 +74,12 @@ function describeType(
     if (refusal !== undefined) return { message: refusal, ...unitHint(refusal, value) };
     return { message, hint: `quote it: "${value}"` };
   }
-  if (expected === "boolean") return { message, hint: "write true or false, without quotes" };
+  if (expected === "boolean") return { message, hint: "use true or false, without quotes" };
   if (TYPE_NAMES[expected] === "map" && typeof value === "string" && value.includes("\n")) {
-    return { message, hint: "remove the | or > after the key: what follows is YAML, not text" };
+    return { message, hint: "remove the | or > after the key: the value must be YAML, not a string" };
   }
   if (typeof value === "string" && /^-?\d/.test(value) && (expected === "int" || expected === "number")) {
-    return { message, hint: "write it without quotes" };
+    return { message, hint: "remove the quotes" };
   }
   return { message };
 }

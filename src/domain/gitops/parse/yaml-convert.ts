@@ -35,7 +35,7 @@ export type Place = {
 };
 export type SourceDocument = Place & { data: Plain };
 
-/** Nodes of one file after aliases and merges are expanded (decisions, YAML). */
+/** Nodes in one file after aliases and merges are expanded. */
 export const MAX_NODES = 1_000_000;
 const MAX_DEPTH = 128;
 
@@ -167,8 +167,10 @@ function resolveAlias(reader: Reader, name: string, node: unknown, trail: Trail)
   const target = reader.anchors.get(name);
   if (target !== undefined && target !== "open") return target;
   const message =
-    target === "open" ? `*${name} contains itself` : `no anchor &${name} stands before this alias in the same document`;
-  const hint = target === "open" ? {} : { hint: `put text that begins with * in quotes: "*${name}"` };
+    target === "open"
+      ? `the alias *${name} refers to itself`
+      : `the anchor &${name} is not defined before this alias in the same document`;
+  const hint = target === "open" ? {} : { hint: `quote a string that starts with *: "*${name}"` };
   return refuse(reader, trail, { ...broken(reader.at(offsetOf(node)), message), ...hint });
 }
 
@@ -223,11 +225,11 @@ function convertMap(reader: Reader, map: YAMLMap, trail: Trail): Converted {
 
 function refuseTwice(reader: Reader, first: number, pair: Pair, trail: Trail): void {
   const [key = ""] = pathOf(trail).slice(-1);
-  const message = `the key ${keyText(String(key))} stands here and in line ${reader.at(first).line}`;
+  const message = `duplicate key ${keyText(String(key))}, first defined on line ${reader.at(first).line}`;
   refuse(reader, trail, { ...broken(reader.at(offsetOf(pair.key)), message), hint: "keep one of the two" });
 }
 
-/** By definition where assignment would do something else: `__proto__` is an ordinary key here (decisions, YAML). */
+/** Defines the property instead of assigning it, because `__proto__` is an ordinary key here. */
 function setMember(map: PlainMap, key: string, value: Plain): void {
   if (key !== "__proto__") map[key] = value;
   else Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });
@@ -250,7 +252,7 @@ function mergeInto(reader: Reader, merged: Map<string, Member>, pair: Pair, abov
   const at = offsetOf(pair.key);
   for (const source of sources) {
     if (!isPlainMap(source)) {
-      const hint = "name an anchor: `<<: *defaults`";
+      const hint = "refer to an anchor: `<<: *defaults`";
       refuse(reader, trail, { ...broken(reader.at(at), "<< takes a map or a list of maps"), hint });
       continue;
     }
@@ -266,7 +268,7 @@ function mergeInto(reader: Reader, merged: Map<string, Member>, pair: Pair, abov
 function convertKey(reader: Reader, node: unknown, trail: Trail): string | undefined {
   const { value } = convert(reader, node, below(trail, "?"));
   if (value !== null && typeof value === "object") {
-    const message = `a key must be a text or number, not a ${Array.isArray(value) ? "list" : "map"}`;
+    const message = `a key must be a string or number, not a ${Array.isArray(value) ? "list" : "map"}`;
     const hint = Array.isArray(value) ? {} : { hint: TEMPLATE_HINT };
     refuse(reader, trail, { ...broken(reader.at(offsetOf(node)), message), ...hint });
     return undefined;
@@ -291,7 +293,7 @@ function convertScalar(reader: Reader, node: Scalar, trail: Trail): Plain {
   }
   if (typeof value === "string") {
     if (!value.includes("\0") && value.isWellFormed()) return value;
-    return refuseValue("text may not hold NUL or half a surrogate pair", "write it without that character");
+    return refuseValue("a string must not contain NUL or an unpaired surrogate", "remove that character");
   }
   return value === true || value === false ? value : null;
 }

@@ -1,6 +1,6 @@
 /**
- * What the YAML parser says, in words for the author of the file: what is wrong and what to write instead. The parser's own
- * messages name its tokens; authors know lines, quotes and spaces.
+ * Rewrites the YAML parser's messages for the file's author. The parser talks about tokens; authors know lines,
+ * quotes and spaces.
  */
 import { isScalar, visit, type Document, type YAMLError } from "yaml";
 
@@ -37,7 +37,7 @@ export function explainSyntax(error: YAMLError, document: Document, text: string
 
 /** `key: {{ … }}` is a map in a map for YAML. */
 const BARE_TEMPLATE = /(?:^|[:,[-])\s*\{[{%]/;
-export const TEMPLATE_HINT = 'put a value that begins with a template in quotes: "{{ … }}"';
+export const TEMPLATE_HINT = 'quote a value that starts with a template: "{{ … }}"';
 
 const keep: Explain = ({ said }) => ({ message: said.charAt(0).toLowerCase() + said.slice(1) });
 
@@ -60,8 +60,8 @@ const badIndent: Explain = (context) => {
   const flow = /^Flow (map|sequence)/.exec(context.said)?.[1];
   if (flow !== undefined) {
     const [what, open, close] = flow === "map" ? ["map", "{", "}"] : ["list", "[", "]"];
-    const hint = `end it with ${close}, and indent its lines more than its key`;
-    return { message: `the ${what} that ${open} opened is not closed before this line`, hint };
+    const hint = `close it with ${close}, and indent its lines more than its key`;
+    return { message: `the ${what} opened with ${open} is not closed before this line`, hint };
   }
   const what = /sequence/.test(context.said)
     ? "the items of a list"
@@ -69,19 +69,20 @@ const badIndent: Explain = (context) => {
       ? "the keys of a map"
       : undefined;
   if (what === undefined) return keep(context);
-  const hint = "indent it as the lines before, with spaces";
-  return { offset: textStart(context), message: `wrong indentation: ${what} begin in the same column`, hint };
+  const hint = "indent it like the previous lines, with spaces";
+  return { offset: textStart(context), message: `wrong indentation: ${what} must start in the same column`, hint };
 };
 
 const missing: Explain = (context) => {
   const quote = /closing (["'])quote/.exec(context.said)?.[1];
-  if (quote !== undefined) return { message: `the quote that begins here is not closed`, hint: `end it with ${quote}` };
+  if (quote !== undefined)
+    return { message: "the quote that starts here is not closed", hint: `close it with ${quote}` };
   const flow = /must end with a (.)/.exec(context.said)?.[1] ?? /Expected .* to end with (.)/i.exec(context.said)?.[1];
-  if (flow !== undefined) return { message: `${flow} is missing: what it closes has no end` };
+  if (flow !== undefined) return { message: `missing closing ${flow}` };
   if (!/Implicit map keys/.test(context.said)) return keep(context);
   const [, key, value] = /^\s*(?:- )?([^\s:]+):(\S+)/.exec(context.line) ?? [];
-  const hint = key === undefined ? "write `key: value`" : `write a space after the colon: ${key}: ${value}`;
-  return { message: "this line has no `: ` and belongs to no value", hint };
+  const hint = key === undefined ? "use `key: value`" : `add a space after the colon: ${key}: ${value}`;
+  return { message: "this line has no `: ` and is not part of a value", hint };
 };
 
 /** `a: b: c` in one line; or, far more often, a line that is indented as if it went on with the value before it. */
@@ -91,24 +92,24 @@ const innerMap: Explain = ({ text, offset, line, said }) => {
   const below =
     lineEnd === -1 || /:\s|:$/.test(rest) ? null : /^[ \t]*\S[^\n]*:(?=\s|$)/m.exec(text.slice(lineEnd + 1));
   if (below === null) {
-    const hint = "put text with a colon in quotes, or begin the inner map in a line of its own";
-    return { message: "a value may not hold another `key: value` in the same line", hint };
+    const hint = "quote a string that contains a colon, or start the nested map on a new line";
+    return { message: "a value cannot contain another `key: value` on the same line", hint };
   }
   const place = textStart({ text, offset: lineEnd + 1 + below.index, line, said });
-  const hint = "begin it in the column of the key that it follows";
-  return { offset: place, message: "wrong indentation: the value in the line before is complete", hint };
+  const hint = "align it with the previous key";
+  return { offset: place, message: "wrong indentation: the key on the previous line already has a value", hint };
 };
 
 const badStart: Explain = ({ text, offset }) => {
   const char = text.charAt(offset);
-  return { message: `plain text cannot begin with ${char}`, hint: `put it in quotes: "${char}…"` };
+  return { message: `an unquoted string cannot start with ${char}`, hint: `quote it: "${char}…"` };
 };
 
 const badTag: Explain = (context) => {
   const tag = /^Unresolved tag: (?:tag:yaml\.org,2002:(.+)|(.+))$/.exec(context.said);
   if (tag === null) return keep(context);
-  const hint = "remove it; YAML 1.2 knows !!str, !!int, !!float, !!bool, !!null, !!seq and !!map";
-  return { message: `the tag ${tag[1] === undefined ? tag[2] : `!!${tag[1]}`} is not known`, hint };
+  const hint = "remove it; the supported tags are !!str, !!int, !!float, !!bool, !!null, !!seq and !!map";
+  return { message: `unknown tag ${tag[1] === undefined ? tag[2] : `!!${tag[1]}`}`, hint };
 };
 
 const BY_CODE: Partial<Record<YAMLError["code"], Explain>> = {
@@ -116,23 +117,23 @@ const BY_CODE: Partial<Record<YAMLError["code"], Explain>> = {
   MISSING_CHAR: missing,
   BAD_SCALAR_START: badStart,
   TAG_RESOLVE_FAILED: badTag,
-  TAB_AS_INDENT: () => ({ message: "a tab stands where the line is indented", hint: "indent with spaces" }),
+  TAB_AS_INDENT: () => ({ message: "tabs are not allowed in indentation", hint: "indent with spaces" }),
   // where exactly depends on the stack: the line is what stays the same
-  RESOURCE_EXHAUSTION: (context) => ({ offset: textStart(context), message: "nested too deeply to be read" }),
+  RESOURCE_EXHAUSTION: (context) => ({ offset: textStart(context), message: "nested too deeply to parse" }),
   MULTILINE_IMPLICIT_KEY: () => ({
-    message: "a key must stand in one line with its `:`",
+    message: "a key and its `:` must be on one line",
     hint: "a `: ` is missing here, or the indentation is wrong",
   }),
   BLOCK_AS_IMPLICIT_KEY: innerMap,
   BAD_DQ_ESCAPE: ({ said }) => {
     const escape = said.replace(/^Invalid escape sequence /, "");
     return {
-      message: `${escape} is no escape of a text in double quotes`,
+      message: `${escape} is not a valid escape in a double-quoted string`,
       hint: `use single quotes, or write \\${escape}`,
     };
   },
   UNEXPECTED_TOKEN: (context) =>
     context.said.endsWith("at node end")
-      ? { message: "the value ended before this text", hint: "put the whole value in quotes" }
+      ? { message: "unexpected text after the value", hint: "quote the whole value" }
       : keep(context),
 };

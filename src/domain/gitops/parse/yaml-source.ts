@@ -1,7 +1,7 @@
 /**
- * YAML text to plain data with positions, by the rules of decisions ("YAML"): 1.2 only, core-schema tags, merge keys
- * (explicit keys win, the first of several merges wins), no duplicate keys, bounded expansion. It reports everything that
- * is wrong and still returns what could be read, so that later checks do not report consequences.
+ * Parses YAML into plain data with positions: YAML 1.2 only, core-schema tags, merge keys (explicit keys win, then
+ * the first merge), no duplicate keys, bounded expansion. It reports every problem and still returns what it could
+ * read, so that later checks do not report follow-on errors.
  */
 import { Composer, isScalar, parseAllDocuments, Parser, type CST, type Document } from "yaml";
 import { linesOf } from "../../yaml-lines.ts";
@@ -106,8 +106,8 @@ function problemsOf(document: Document.Parsed, text: string, at: (offset: number
   });
   const { explicit, version } = document.directives.yaml;
   if (explicit === true && version !== "1.2") {
-    const hint = "remove the %YAML line: YAML 1.2 is what is read without it";
-    const message = `only YAML 1.2 is read, the directive asks for ${version}`;
+    const hint = "remove the %YAML line; YAML 1.2 is the default";
+    const message = `only YAML 1.2 is supported, but the directive specifies ${version}`;
     const place = text.lastIndexOf("%YAML", document.range[0]);
     problems.push({ ...broken(at(place), message), hint });
   }
