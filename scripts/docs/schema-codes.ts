@@ -1,6 +1,6 @@
 /**
- * What docs/reference/schema.md says of each code of an issue: what it means, and a small repository in which it appears. The message
- * on the page is the one that the validator gives for that repository, so that it is never out of date.
+ * The meaning of each issue code for docs/reference/schema.md, with a small repository that triggers it. The page shows
+ * the validator's real message for that repository, so it cannot go out of date.
  */
 import type { IssueCode } from "../../src/domain/gitops/issue-codes.ts";
 import { DEFAULT_LIMITS, type Limits, type RepositoryFile } from "../../src/domain/gitops/repository-files.ts";

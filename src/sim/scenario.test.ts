@@ -60,7 +60,7 @@ describe("a scenario", () => {
     ["groups: [{name: a, hosts: 1}]\nevents: [{at: 1s, do: storm, groups: [b]}]", /unknown group b/],
     ["groups: [{name: a, hosts: 1}]\nevents: [{at: 1s, do: storm, times: 2}]", /must be set together/],
     ["end: 30d\ngroups: [{name: a, hosts: 1}]", /end: must be at most 24 days/],
-    ["- groups", /one mapping/],
+    ["- groups", /one YAML mapping/],
   ])("%s is refused", (text, says) => {
     expect(issuesOf(text).join("\n")).toMatch(says);
   });

@@ -3,6 +3,7 @@
  * and reports files that this account cannot read as unreadable instead of absent.
  */
 import { join } from "node:path";
+import { formatTime } from "../domain/format-time.ts";
 import { JOURNAL_FILE } from "./recovery/attempt-journal.ts";
 import { openFailedHashes } from "./install/failed-hashes.ts";
 import type { Clock } from "./clock.ts";
@@ -109,7 +110,7 @@ export function describeStatus(status: HostStatus): string {
     `journal:      ${describeJournal(journal, updater !== null, unknown)}`,
     `last attempt: ${describeAttempt(status.lastAttempt, unknown)}`,
     ...notBefore.map(
-      (it) => `retry after:  ${when(it.notBefore)} for archive ${it.contentHash.slice(0, 12)}… (${it.cause})`,
+      (it) => `retry after:  ${formatTime(it.notBefore)} for archive ${it.contentHash.slice(0, 12)}… (${it.cause})`,
     ),
     ...unreadable.map((path) => `unreadable:   ${path}; run as root or as the updater's account`),
   ].join("\n");
@@ -117,14 +118,14 @@ export function describeStatus(status: HostStatus): string {
 
 function describeConnection({ runtime, updater, unreadable }: HostStatus): string {
   if (runtime === null) return updater === null && unreadable.length === 0 ? "not connected" : "unknown";
-  if (runtime.connected) return `connected since ${when(runtime.since)}`;
-  return `not connected since ${when(runtime.since)}${runtime.connectionError === "" ? "" : `: ${runtime.connectionError}`}`;
+  if (runtime.connected) return `connected since ${formatTime(runtime.since)}`;
+  return `not connected since ${formatTime(runtime.since)}${runtime.connectionError === "" ? "" : `: ${runtime.connectionError}`}`;
 }
 
 const describeRestarts = (times: readonly string[]): string[] =>
   times.length === 0
     ? []
-    : [`restarts:     ${times.length} unexpected in the last hour, the latest at ${when(times.at(-1) ?? "")}`];
+    : [`restarts:     ${times.length} unexpected in the last hour, the latest at ${formatTime(times.at(-1) ?? "")}`];
 
 function describeJournal(journal: unknown, runs: boolean, absent: string): string {
   if (journal === null) return absent;
@@ -137,7 +138,7 @@ function describeAttempt(lastAttempt: unknown, absent: string): string {
   if (typeof lastAttempt !== "object") return "unreadable; the updater quarantines the file at its next start";
   const attempt = lastAttempt as { status?: string; version?: string; error?: string; statusNanos?: string };
   const at = /^\d{1,19}$/.test(attempt.statusNanos ?? "")
-    ? ` at ${when(new Date(Number(BigInt(attempt.statusNanos ?? "0") / 1_000_000n)).toISOString())}`
+    ? ` at ${formatTime(new Date(Number(BigInt(attempt.statusNanos ?? "0") / 1_000_000n)).toISOString())}`
     : "";
   return `v${attempt.version} ${attempt.status}${at}${attempt.error ? `: ${attempt.error}` : ""}`;
 }

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { TrustMaterial } from "@sigstore/verify";
+import { formatTime } from "../domain/format-time.ts";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { isFailure } from "../domain/errors.ts";
 import { judgePrefix } from "../domain/update/allowed-url.ts";
@@ -72,7 +73,7 @@ async function answer(question: Question): Promise<string> {
     required: true,
   });
   if (verdict.kind === "unsigned") throw new Unanswerable("a missing signature was accepted"); // `required` excludes it
-  return `verified: sha256:${sha256Hex} signed by ${verdict.identity} at ${verdict.signedAt.map(when).join(", ")}, log index ${verdict.logIndex}`;
+  return `verified: sha256:${sha256Hex} signed by ${verdict.identity} at ${verdict.signedAt.map(formatTime).join(", ")}, log index ${verdict.logIndex}`;
 }
 
 /** A root file, or without one what the TUF repository says now: nothing is kept between two runs. */

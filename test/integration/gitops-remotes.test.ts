@@ -162,13 +162,13 @@ describe("repositories on this machine", () => {
     ],
     [
       "the branch is unknown",
-      /no such branch.*correct gitops\.branch/,
+      /branch does not exist.*correct gitops\.branch/,
       () => restart({ branch: "nope" }),
       () => restart({ branch: "main" }),
     ],
     [
       "the branch was deleted",
-      /no such branch/,
+      /branch does not exist/,
       () => execFileSync("git", ["--git-dir", repository.bare, "update-ref", "-d", "refs/heads/main"]),
       () => undefined,
     ],
@@ -193,7 +193,7 @@ describe("repositories on this machine", () => {
     ],
     [
       "an object is missing at the remote",
-      /run git fsck there/,
+      /run git fsck/,
       async () => {
         await push();
         const objects = join(repository.bare, "objects");
@@ -449,13 +449,13 @@ describe.skipIf(noSsh)("over SSH", () => {
   const faults: Fault[] = [
     [
       "another key",
-      /does not accept the key of gitops\.credentials\.sshKeyFile/,
+      /rejected the key in gitops\.credentials\.sshKeyFile/,
       () => writeKey(createSshKey().private),
       () => writeKey(keys.private),
     ],
     [
       "a key that the server forgot",
-      /does not accept the key/,
+      /rejected the key/,
       () => server.allow(createSshKey().public),
       () => server.allow(keys.public),
     ],
@@ -479,10 +479,10 @@ describe.skipIf(noSsh)("over SSH", () => {
       () => rm(file("known_hosts")),
       () => trustServer(),
     ],
-    ["a changed host key", /shows another SSH host key/, () => server.changeHostKey(), () => trustServer()],
+    ["a changed host key", /SSH host key differs/, () => server.changeHostKey(), () => trustServer()],
     [
       "a server that dies in the middle",
-      /connection breaks/,
+      /connection was interrupted/,
       async () => {
         await push();
         server.behave({ kind: "cut", afterBytes: 600 });
@@ -568,13 +568,13 @@ describe.skipIf(noOpenssl)("over HTTPS", () => {
   const faults: Fault[] = [
     [
       "another token",
-      /does not accept the credential: check gitops\.credentials\.tokenFile/,
+      /rejected the credential: check gitops\.credentials\.tokenFile/,
       () => void (token = "wrong-token"),
       () => void (token = PLANTED),
     ],
     [
       "no token",
-      /does not accept the credential/,
+      /rejected the credential/,
       () => restart({ credentials: undefined }),
       () => restart({ credentials: { token: async () => PLANTED } }),
     ],
@@ -586,13 +586,13 @@ describe.skipIf(noOpenssl)("over HTTPS", () => {
     ],
     [
       "a server that refuses",
-      /does not accept the credential/,
+      /rejected the credential/,
       () => server.answer((_, response) => void response.writeHead(403).end()),
       () => server.answer(undefined),
     ],
     [
       "no such repository",
-      /no repository at gitops\.url, or the credential may not see it/,
+      /no repository at gitops\.url, or the credential has no access/,
       () => server.answer((_, response) => void response.writeHead(404).end()),
       () => server.answer(undefined),
     ],
@@ -604,13 +604,13 @@ describe.skipIf(noOpenssl)("over HTTPS", () => {
     ],
     [
       "an authority that nobody trusts",
-      /certificate is not trusted: name its CA in SSL_CERT_FILE/,
+      /certificate is not trusted: set SSL_CERT_FILE/,
       () => vi.stubEnv("SSL_CERT_FILE", undefined),
       () => vi.stubEnv("SSL_CERT_FILE", server.caFile),
     ],
     [
       "a server that dies in the middle",
-      /connection breaks/,
+      /connection was interrupted/,
       async () => {
         await push();
         server.behave({ kind: "cut", afterBytes: 100 });
@@ -644,7 +644,7 @@ describe.skipIf(noOpenssl)("over HTTPS", () => {
     const other = await createHttpsGitServer(repository.bare);
     try {
       await survives(
-        /write the final URL into gitops\.url/,
+        /set gitops\.url to the final URL/,
         () =>
           server.answer(
             (request, response) =>
@@ -666,7 +666,7 @@ test("a plain server that is away, and comes back", async () => {
     await push();
     await sync();
     await survives(
-      /connection breaks/,
+      /connection was interrupted/,
       async () => {
         await push();
         server.behave({ kind: "cut", afterBytes: 600 });

@@ -69,9 +69,9 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
     it("that does not fit is refused before the stop, by what it lacks or says; one that fits is then installed", async () => {
       const before = await host.pair();
       const refusals = [
-        [WITHOUT_BATCH, /^preflight: the new collector lacks processors\/batch: offer a build that has them/],
-        [WITHOUT_OPAMP, /^preflight: the new collector lacks extensions\/opamp: no supervisor can run it/],
-        [MISNAMED, /^preflight: the binary does not name version 0\.154\.0/],
+        [WITHOUT_BATCH, /^preflight: the new collector lacks processors\/batch: use a build that includes them/],
+        [WITHOUT_OPAMP, /^preflight: the new collector lacks extensions\/opamp: the supervisor cannot run a collector/],
+        [MISNAMED, /^preflight: the binary does not report version 0\.154\.0/],
       ] as const;
       for (const [version, error] of refusals) {
         const attempt = await offer(version);
@@ -162,7 +162,7 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
       expect(attempt.status).toBe("failed");
       expect(attempt.error).toMatch(
         new RegExp(
-          `^preflight: the supervisor could not start again: port ${METRICS_PORT} is held by process ${stranger.pid} `,
+          `^preflight: the supervisor would fail to restart: port ${METRICS_PORT} is held by process ${stranger.pid} `,
         ),
       );
       expect(await host.pair()).toEqual(before);

@@ -119,9 +119,9 @@ describe("the gate", () => {
   });
   test.each([
     ["https://awx.example.com/a/b", "is not set"],
-    ["https://awx.example.com/b", "below none of its urlPrefixes"],
-    ["https://evil.example.com/a/", "below none of its urlPrefixes"],
-    ["http://awx.example.com/a/", "below none of its urlPrefixes"],
+    ["https://awx.example.com/b", "matches none of its urlPrefixes"],
+    ["https://evil.example.com/a/", "matches none of its urlPrefixes"],
+    ["http://awx.example.com/a/", "matches none of its urlPrefixes"],
   ])("%s: %s", async (url, says) => {
     expect(await gate.whyUnusable(executor(url))).toContain(says);
   });

@@ -1,5 +1,6 @@
 /** A depot's status as it reports it, and as text. */
 import { z } from "zod";
+import { formatTime } from "../format-time.ts";
 import { SCRUB_KINDS } from "./scrub-plan.ts";
 
 const time = z.iso.datetime().nullable();
@@ -71,6 +72,8 @@ export function describeNode(name: string, { config, problem, disks, transfers, 
 }
 
 const FINDINGS_SHOWN = 5;
+
+const when = (iso: string | null): string => (iso === null ? "never" : formatTime(iso));
 
 const describeConfig = ({
   generation,

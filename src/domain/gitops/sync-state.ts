@@ -51,8 +51,12 @@ const refused = (commit: string, said: string | null, errors?: number) => ({
 const REFUSED = "the revision";
 const BEFORE_STAYS = "; the previous snapshot stays applied";
 
-/** What is wrong, for whoever says himself what is in force. */
-export const withoutKept = (errorMessage: string): string => errorMessage.replace(BEFORE_STAYS, "");
+/** The same suffix in messages that release 0.1.0 stored. */
+const OLD_BEFORE_STAYS = "; the snapshot before stays in force";
+
+/** The error alone, for callers that name the applied revision themselves. */
+export const withoutKept = (errorMessage: string): string =>
+  errorMessage.replace(BEFORE_STAYS, "").replace(OLD_BEFORE_STAYS, "");
 const count = (errors: number | undefined): string =>
   errors === undefined ? "errors" : errors === 1 ? "1 error" : `${errors} errors`;
 

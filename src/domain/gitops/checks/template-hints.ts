@@ -9,13 +9,13 @@ const HINTS: readonly (readonly [RegExp, (name: string) => string])[] = [
     () => "includes are not supported: share values through a parameter or a fragment",
   ],
   [
-    /^no operator stands between (?:if|else|range|with|define|include|template)\b/,
+    /^missing operator between (?:if|else|range|with|define|include|template)\b/,
     () => "templates are Liquid: {% if … %} … {% endif %}, {% for … %} … {% endfor %}",
   ],
   [/^invalid range syntax$/, () => "parentheses are for ranges such as (1..3): write the condition without them"],
   [/^tag "else ?if" not found$/, () => "use {% elsif … %}"],
   [
-    /^expected "\|" before filter$|^no operator stands|^a value is missing|stands where .* is needed$|^invalid value expression/,
+    /^expected "\|" before filter$|^missing operator|^a value is missing|^expected (?:a value|an operator), found|^invalid value expression/,
     () => "operators are ==, !=, <, <=, >, >=, contains, and, or, not; a filter follows |",
   ],
   [/^tag "(.+)" not found$/, () => "tags are if, unless, for, case, assign, capture, raw and comment"],
