@@ -1,4 +1,4 @@
-# One image for every program of the server side; glibc, because the Temporal SDK has native code (no musl build).
+# One image for all server-side programs. It uses glibc, because the Temporal SDK's native code has no musl build.
 FROM node:24-bookworm-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json ./

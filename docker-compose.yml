@@ -10,7 +10,7 @@ x-depot: &depot
   secrets: [depot_control_token, depot_read_token]
   depends_on:
     depot-disks: { condition: service_completed_successfully }
-  healthcheck: # the control listener's health takes no token
+  healthcheck: # this endpoint needs no token
     test: ["CMD", "node", "-e", "fetch('http://127.0.0.1:7701/healthz').then((r)=>process.exit(r.ok?0:1),()=>process.exit(1))"]
     interval: 10s
     timeout: 5s
@@ -18,14 +18,14 @@ x-depot: &depot
 
 x-myriarchd: &myriarchd
   build: .
-  init: true # a fetch that is ended leaves children, and node as process 1 does not collect them
+  init: true # a killed git fetch leaves children, and node as process 1 does not reap them
   restart: unless-stopped
-  stop_grace_period: 30s # activities that run get 10 s; staging is durable, so nothing is lost by a stop
+  stop_grace_period: 30s # running activities get 10 s; staging is durable, so a stop loses nothing
   command: ["src/bin/myriarchd.ts", "--config", "/etc/myriarch/server.yaml"]
   environment:
-    MYRIARCH_SERVER_PUBLIC_URL: ${MYRIARCH_PUBLIC_URL:?names the https address that browsers and hosts use}
+    MYRIARCH_SERVER_PUBLIC_URL: ${MYRIARCH_PUBLIC_URL:?set it to the https address that browsers and hosts use}
     MYRIARCH_SERVER_TRUSTED_PROXIES: ${MYRIARCH_NETWORK:-172.29.87}.10
-    MYRIARCH_GITOPS_URL: ${MYRIARCH_GIT_URL:?names the repository of the fleets}
+    MYRIARCH_GITOPS_URL: ${MYRIARCH_GIT_URL:?set it to the URL of your GitOps repository}
     MYRIARCH_ARTIFACTS_SOURCE_BASE_URL: ${MYRIARCH_RELEASES_URL:-https://github.com/open-telemetry/opentelemetry-collector-releases/releases/download}
     TEMPORAL_ADDRESS: ${MYRIARCH_TEMPORAL_ADDRESS:-temporal:7233}
     TEMPORAL_NAMESPACE: myriarch
@@ -46,7 +46,7 @@ services:
     restart: unless-stopped
     user: nginx
     entrypoint: ["/bin/sh", "/compose/proxy.sh"]
-    stop_signal: SIGTERM # the image's SIGQUIT waits for connections to end, and those of agents never do
+    stop_signal: SIGTERM # the image's SIGQUIT waits for connections to close, and agents' connections never do
     ulimits: { nofile: 65536 }
     environment:
       SCHEME: ${MYRIARCH_PROXY_SCHEME:-https}
@@ -60,7 +60,7 @@ services:
     depends_on:
       myriarchd-1: { condition: service_started }
       myriarchd-2: { condition: service_started }
-    healthcheck: # through to a replica; the certificate is for the public name, not for this address
+    healthcheck: # goes through to a replica; the certificate is for the public name, not for this address
       test: ["CMD", "curl", "-fsS", "--insecure", "${MYRIARCH_PROXY_SCHEME:-https}://127.0.0.1:8443/readyz"]
       interval: 10s
       timeout: 5s
@@ -77,7 +77,7 @@ services:
       POSTGRES_INITDB_ARGS: --encoding=UTF8 --locale=C
     secrets: [postgres_password]
     volumes: ["postgres:/var/lib/postgresql"]
-    healthcheck: # over TCP: the server that initialises a new volume answers on the socket, and then stops
+    healthcheck: # over TCP: the temporary server that initializes a new volume listens only on the socket
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "myriarch"]
       interval: 5s
       timeout: 3s
@@ -105,7 +105,7 @@ services:
       DBNAME: temporal
       VISIBILITY_DBNAME: temporal_visibility
       BIND_ON_IP: 0.0.0.0
-      NUM_HISTORY_SHARDS: "256" # can never be changed afterwards
+      NUM_HISTORY_SHARDS: "256" # cannot be changed later
       DYNAMIC_CONFIG_FILE_PATH: /compose/temporal-dynamic.yaml
     secrets: [postgres_password]
     volumes: ["./deploy/compose/temporal-dynamic.yaml:/compose/temporal-dynamic.yaml:ro"]
@@ -131,7 +131,7 @@ services:
     restart: unless-stopped
     environment:
       TEMPORAL_ADDRESS: temporal:7233
-      TEMPORAL_DISABLE_WRITE_ACTIONS: "true" # audited commands go through our API
+      TEMPORAL_DISABLE_WRITE_ACTIONS: "true" # commands must go through Myriarch's API, which audits them
     ports: ["127.0.0.1:8233:8080"]
     depends_on:
       temporal: { condition: service_healthy }
@@ -184,12 +184,12 @@ volumes:
   myriarchd-2: {}
 
 secrets:
-  postgres_password: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/postgres_password" }
-  database_url: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/database_url" }
-  secrets_key: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/secrets_key" }
-  depot_control_token: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/depot_control_token" }
-  depot_read_token: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/depot_read_token" }
-  webhook_secret: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/webhook_secret" }
-  git_token: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/git_token" }
-  tls_certificate: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/tls_certificate" }
-  tls_key: { file: "${MYRIARCH_SECRETS:?names the folder of the secrets}/tls_key" }
+  postgres_password: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/postgres_password" }
+  database_url: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/database_url" }
+  secrets_key: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/secrets_key" }
+  depot_control_token: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/depot_control_token" }
+  depot_read_token: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/depot_read_token" }
+  webhook_secret: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/webhook_secret" }
+  git_token: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/git_token" }
+  tls_certificate: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/tls_certificate" }
+  tls_key: { file: "${MYRIARCH_SECRETS:?set it to the directory with the secrets}/tls_key" }

@@ -1,7 +1,7 @@
 # Depot 2 of the compose file. Register it with the server once (docs/install.md, "Register the depots").
 nodeId: depot-2
-zone: zone-2 # a different machine, rack or room for each, where there is one
+zone: zone-2 # ideally a separate machine, rack or room for each depot
 disks: [/disks/a, /disks/b]
 control: { listen: "0.0.0.0:7701", tokenFile: /run/secrets/depot_control_token }
 read: { listen: "0.0.0.0:7702", tokenFile: /run/secrets/depot_read_token }
-metrics: { listen: "0.0.0.0:9465" } # takes no token: for the inner network alone
+metrics: { listen: "0.0.0.0:9465" } # no authentication: keep it on the internal network

@@ -64,7 +64,7 @@ async function firstToken(configFile: string, owner: string): Promise<number> {
       console.log(token);
       return 0;
     }
-    console.error("an admin token exists and works: use it to make others, or revoke it first");
+    console.error("a valid admin token already exists: use it to create more, or revoke it first");
     return 1;
   } finally {
     await pool.end();

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs nginx with deploy/proxy/nginx.conf, adapted to the compose file: its replicas and secrets, and an account that
-# may use neither low ports nor system folders. The proxy rules themselves stay in that one file.
+# Runs nginx with deploy/proxy/nginx.conf, adapted to the compose file's replicas and secrets, and to an account that
+# cannot use privileged ports or system directories. The proxy rules stay in that one file.
 set -eu
 work=${TMPDIR:-/tmp}
 
@@ -10,7 +10,7 @@ case $SCHEME in
   *) echo "MYRIARCH_PROXY_SCHEME must be https or http, not \"$SCHEME\"" >&2; exit 78 ;;
 esac
 if [ "$SCHEME" = http ] && [ -z "$BALANCER" ]; then
-  echo "MYRIARCH_PROXY_SCHEME=http needs MYRIARCH_BALANCER: the address or network of the balancer that ends TLS" >&2
+  echo "MYRIARCH_PROXY_SCHEME=http needs MYRIARCH_BALANCER: the address or network of the balancer that terminates TLS" >&2
   exit 78
 fi
 

@@ -1,4 +1,4 @@
-# myriarchd of the compose file. `myriarchd check-config --config FILE` says whether it is valid.
+# Configuration of myriarchd for docker-compose.yml. Validate it with `myriarchd check-config --config FILE`.
 # The addresses of the server, repository, releases and Temporal come from the environment in docker-compose.yml.
 server:
   listen: 0.0.0.0:8080

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Brings both Temporal schemas up to this release. Can be run again: an existing schema is only updated.
+# Creates or upgrades both Temporal schemas. It is safe to run again.
 set -eu
 export SQL_PASSWORD="$(cat /run/secrets/postgres_password)"
 for name in temporal visibility; do

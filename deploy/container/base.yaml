@@ -1,4 +1,4 @@
-# Below whatever the server sends: the endpoint by which the updater knows that the collector is healthy.
+# The server's configuration is merged over this file. The updater polls this endpoint for the collector's health.
 extensions:
   health_check:
     endpoint: 127.0.0.1:13133

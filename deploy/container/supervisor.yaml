@@ -1,4 +1,5 @@
-# Configuration of the upstream supervisor. It does not read a token from a file: ENROLLMENT_TOKEN is its environment.
+# Configuration of the upstream supervisor. It cannot read a token from a file, so set ENROLLMENT_TOKEN in the
+# environment.
 # The updater starts the supervisor with a copy of this file, adapted to the supervisor's version.
 server:
   endpoint: wss://fleet.example.com/v1/opamp

@@ -1,4 +1,4 @@
-# Configuration of the updater in its image. Mount a file of your own over it; docs/reference/updater-configuration.md has every key.
+# Default configuration of the updater. Mount your own over it. All keys: docs/reference/updater-configuration.md
 server:
   endpoint: wss://fleet.example.com/v1/opamp
   tokenFile: /run/secrets/enrollment_token

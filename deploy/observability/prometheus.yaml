@@ -1,5 +1,5 @@
-# Prometheus for the services of docker-compose.yml: put it into their network, with alerts.yaml beside this file.
-# No listener asks for a credential, so none may be reachable from outside.
+# Prometheus for the services in docker-compose.yml. Run it on their network, with alerts.yaml next to this file. The
+# metrics listeners have no authentication, so do not expose them.
 global:
   scrape_interval: 30s
   evaluation_interval: 30s

@@ -1,5 +1,5 @@
-# Machines that were copied with their storage: they start with the instance UIDs of the first one. The server gives
-# those that came later new ones, and the updaters' links follow.
+# Machines cloned with their storage, so they start with the first machine's instance UIDs. The server assigns new UIDs
+# to the later ones, and the updaters' links follow.
 groups:
   - name: image
     hosts: 20

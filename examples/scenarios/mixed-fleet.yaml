@@ -1,6 +1,6 @@
-# A fleet in which things go wrong the way they do: some hosts are slow, some fail, some go away for a while.
+# A fleet with typical problems: some hosts are slow, some fail, and some go offline for a while.
 #   myriarch-sim --server ws://127.0.0.1:8080 --token-file token --scenario mixed-fleet.yaml --report account.json
-# More or fewer hosts: --hosts 10000. The same seed and number of hosts make the same decisions again.
+# Change the size with --hosts 10000. The same seed and number of hosts reproduce the same decisions.
 seed: 7
 hosts: 1000
 connectPerSecond: 80
@@ -44,5 +44,5 @@ groups:
 
 events:
   - { at: 3m, do: offline, groups: [edge], share: 25%, for: 90s }
-  - { at: 6m, do: storm } # every connection is cut in the same moment
+  - { at: 6m, do: storm } # every connection drops at once
   - { at: 8m, every: 2m, times: 5, do: restart, groups: [batch], share: 10% }

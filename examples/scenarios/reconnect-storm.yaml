@@ -1,6 +1,6 @@
-# Whether a server takes its whole fleet back: every connection is cut three times, in the same moment.
+# Tests whether a server recovers its whole fleet: all connections drop at once, three times.
 hosts: 10000
-connectPerSecond: 90 # two connections each: below what a server lets in (agents.acceptRate, 200)
+connectPerSecond: 90 # two connections per host, below the server's limit (agents.acceptRate, 200)
 groups:
   - { name: host, share: 100%, download: hash }
 events:

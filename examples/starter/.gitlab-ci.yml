@@ -1,8 +1,8 @@
-# Judges every merge request and the default branch by the code that the server runs; the merge request shows the issues.
+# Validates every merge request and the default branch with the server's own code. Issues appear in the merge request.
 variables:
-  # Where CI gets myrctl from. It is part of Myriarch and published in no package registry: set both as variables of the
-  # project (Settings > CI/CD > Variables), the URL of a Myriarch clone that CI can read and the tag or full commit that
-  # your server runs.
+  # CI installs myrctl from a Myriarch clone, because it is not in any package registry. Set these two project variables
+  # (Settings > CI/CD > Variables): the URL of a clone that CI can read, and the tag or full commit that your server
+  # runs.
   MYRIARCH_REPOSITORY: ""
   MYRIARCH_REF: ""
   MYRIARCH_DIR: /tmp/myriarch

@@ -193,7 +193,7 @@ describe("a depot", () => {
     });
     type Explanation = { says: string; copies: { why: string; next: string }[]; removal: object };
     expect((await get<Explanation>("/depots/d1/explain")).copies[0]?.next).toMatchInlineSnapshot(
-      `"it is being transferred now"`,
+      `"the transfer is in progress"`,
     );
     const failed = { state: "failed", tries: 3, code: "depot_full", message: "no disk has room" } as const;
     await endWork(api.database.pool, { execution: "e1", nodeId: "d1", sha256: two.sha256 }, failed);

@@ -1,6 +1,6 @@
 # Replace the example addresses. All keys: /usr/share/doc/myriarch-server/reference/configuration.md
 server:
-  listen: 127.0.0.1:8080 # plain HTTP, for a proxy that ends TLS
+  listen: 127.0.0.1:8080 # plain HTTP, for a proxy that terminates TLS
   publicUrl: https://fleet.example.com
   trustedProxies: [loopback]
 secrets:

@@ -1,4 +1,4 @@
-# REST API, pages, webhook, OpAMP and downloads. Keeps nothing: every replica may serve every agent.
+# REST API, web UI, webhook, OpAMP and downloads. Stateless: any replica can serve any agent.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -15,7 +15,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # MYRIARCH_API_PORT and the like would be read as overrides of the configuration
-      shareProcessNamespace: true # previews run git; node, as process 1, does not collect what a killed one leaves
+      shareProcessNamespace: true # previews run git, and node as process 1 does not reap orphaned processes
       terminationGracePeriodSeconds: 45
       securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
       topologySpreadConstraints:
@@ -33,19 +33,19 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: metrics, containerPort: 9464 }
-          startupProbe: # the first start of a release brings the schema up to date before it listens
+          startupProbe: # the first start of a release migrates the database before it listens
             httpGet: { path: /healthz, port: http }
             periodSeconds: 5
             failureThreshold: 60
-          livenessProbe: # not /readyz: a restart does not bring a database back
+          livenessProbe: # not /readyz: a restart does not fix a database outage
             httpGet: { path: /healthz, port: http }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: http }
-            timeoutSeconds: 4 # it answers within two seconds, also without a database
+            timeoutSeconds: 4 # the endpoint responds within two seconds, even without a database
           lifecycle:
-            preStop: # until proxies know that this pod ends, it still takes requests
+            preStop: # keep serving until proxies know that this pod is terminating
               exec: { command: [sleep, "5"] }
           resources:
             requests: { cpu: 250m, memory: 512Mi }

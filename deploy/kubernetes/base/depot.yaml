@@ -1,4 +1,4 @@
-# Three depots on three machines, each with two disks that have a copy of everything.
+# Three depots on three nodes. Each has two disks, and each disk has a copy of every artifact.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,7 +6,7 @@ metadata:
 spec:
   serviceName: myriarch-depot
   replicas: 3
-  podManagementPolicy: Parallel # one that does not start holds no other up
+  podManagementPolicy: Parallel # a pod that fails to start does not block the others
   selector:
     matchLabels: { app.kubernetes.io/name: myriarch-depot }
   template:
@@ -21,7 +21,7 @@ spec:
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch # else each start walks over every copy
+        fsGroupChangePolicy: OnRootMismatch # otherwise every start walks all files
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
@@ -32,7 +32,7 @@ spec:
       containers:
         - name: depot
           image: myriarch
-          # nodeId differs, so each pod has a file of its own, called like the pod
+          # Each pod has its own file, named after the pod, because nodeId differs.
           args: [src/bin/myriarch-depot.ts, --config, /etc/myriarch/$(POD_NAME).yaml]
           env:
             - name: POD_NAME
@@ -84,7 +84,7 @@ metadata:
   name: myriarch-depot
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # the server asks each one by itself how it is
+  publishNotReadyAddresses: true # the server checks each depot's health itself
   selector: { app.kubernetes.io/name: myriarch-depot }
   ports:
     - { name: control, port: 7701, targetPort: control }

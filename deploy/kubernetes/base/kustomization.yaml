@@ -1,9 +1,9 @@
-# The server side: API, workers, depots. PostgreSQL and Temporal are yours. Do not change this folder: lay your own over it,
-# as ../example does. The secrets that the pods name are made by hand (../README.md).
+# The server side: API, workers and depots. You provide PostgreSQL and Temporal. Do not edit this directory; use an
+# overlay like ../example. Create the secrets by hand (../README.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [api.yaml, worker.yaml, depot.yaml, network.yaml]
-# Their names end with a hash of their content: a change replaces the pods, one after the other.
+# The names end with a content hash, so a change triggers a rolling update.
 configMapGenerator:
   - name: myriarch-server
     files: [server.yaml]

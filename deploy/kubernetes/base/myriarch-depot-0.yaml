@@ -1,4 +1,4 @@
-# Read by the pod of this name. The zone that replication uses is the registered one (../README.md).
+# Read by the pod with this name. Replication uses the zone that the depot is registered with (../README.md).
 nodeId: myriarch-depot-0
 disks: [/disks/a/data, /disks/b/data]
 control: { listen: "0.0.0.0:7701", tokenFile: /run/secrets/myriarch-depots/control_token }

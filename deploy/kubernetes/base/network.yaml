@@ -1,4 +1,4 @@
-# Who may connect to what. Where they connect to is not bounded: Git, releases, database and Temporal are yours.
+# Ingress rules. Egress is not restricted, because Git, releases, the database and Temporal differ by installation.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -10,7 +10,7 @@ spec:
   ingress:
     - ports: [{ port: http }]
     - ports: [{ port: metrics }]
-      from: # this namespace, and where Prometheus runs
+      from: # this namespace and Prometheus's
         - podSelector: {}
         - namespaceSelector:
             matchLabels: { kubernetes.io/metadata.name: monitoring }
@@ -45,7 +45,7 @@ spec:
             matchExpressions:
               - { key: app.kubernetes.io/name, operator: In, values: [myriarch-api, myriarch-worker] }
     - ports: [{ port: read }]
-      from: # copies from each other
+      from: # other depots
         - podSelector:
             matchLabels: { app.kubernetes.io/name: myriarch-depot }
     - ports: [{ port: metrics }]

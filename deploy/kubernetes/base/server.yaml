@@ -1,4 +1,4 @@
-# What fits the manifests: ports, folders, mounted secrets. What is yours stands in installation.env.
+# Settings that match the manifests: ports, directories, mounted secrets. Put your own in installation.env.
 server:
   listen: 0.0.0.0:8080
 secrets:
@@ -7,12 +7,12 @@ gitops:
   webhookSecretFile: /run/secrets/myriarch-server/webhook_secret
 artifacts:
   trustedRootFile: /etc/myriarch-trusted-root/trusted_root.json
-  stagingDir: /var/lib/myriarch/staging # the clone lies beside it, on the same volume
+  stagingDir: /var/lib/myriarch/staging # the clone is next to it, on the same volume
 depots:
   controlTokenFile: /run/secrets/myriarch-depots/control_token
   readTokenFile: /run/secrets/myriarch-depots/read_token
 database:
   urlFile: /run/secrets/myriarch-server/database_url
 telemetry:
-  metricsListen: 0.0.0.0:9464 # takes no credential: network.yaml says who reaches it
+  metricsListen: 0.0.0.0:9464 # no authentication: network.yaml restricts access
   workerMetricsListen: 0.0.0.0:9466

@@ -1,4 +1,4 @@
-# Workflows and their activities. A StatefulSet: what is staged belongs to a host name, and has to find it again.
+# Runs workflows and activities. It is a StatefulSet because staged archives are tied to a stable host name.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,8 +6,8 @@ metadata:
 spec:
   serviceName: myriarch-worker
   replicas: 2
-  podManagementPolicy: Parallel # one that does not start holds no other up
-  minReadySeconds: 20 # it has no probe; one that ends at once stops the update here
+  podManagementPolicy: Parallel # a pod that fails to start does not block the others
+  minReadySeconds: 20 # there is no probe; a pod that exits at once stops the rolling update
   selector:
     matchLabels: { app.kubernetes.io/name: myriarch-worker }
   template:
@@ -16,8 +16,9 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # MYRIARCH_API_PORT and the like would be read as overrides of the configuration
-      shareProcessNamespace: true # it runs git; node, as process 1, does not collect what a killed one leaves
-      # artifacts.drainTimeout (30m) and two minutes: it stays until depots have what is staged only here, mostly no time
+      shareProcessNamespace: true # workers run git, and node as process 1 does not reap orphaned processes
+      # artifacts.drainTimeout (30m) plus two minutes, for staged archives to reach the depots. Usually no wait is
+      # needed.
       terminationGracePeriodSeconds: 1920
       securityContext:
         runAsNonRoot: true
@@ -41,7 +42,7 @@ spec:
           ports:
             - { name: metrics, containerPort: 9466 }
           resources:
-            requests: { cpu: 500m, memory: 1Gi } # the largest repository that is allowed takes nearly that to validate
+            requests: { cpu: 500m, memory: 1Gi } # validating the largest allowed repository takes almost this much
           securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           volumeMounts:
             - { name: config, mountPath: /etc/myriarch, readOnly: true }
@@ -69,7 +70,7 @@ spec:
         resources:
           requests: { storage: 20Gi }
 ---
-# Only because a StatefulSet names one: nobody calls a worker.
+# Exists only because a StatefulSet requires a Service. Nothing connects to a worker through it.
 apiVersion: v1
 kind: Service
 metadata:

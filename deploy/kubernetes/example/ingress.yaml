@@ -1,11 +1,12 @@
-# For ingress-nginx. Any proxy will do that ends TLS, passes WebSockets (/v1/opamp) and does not buffer /api/v1/events.
+# For ingress-nginx. Any proxy works if it terminates TLS, passes WebSockets (/v1/opamp) and does not buffer
+# /api/v1/events.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: myriarch
   annotations:
-    nginx.ingress.kubernetes.io/proxy-buffering: "off" # events arrive when they happen, downloads are not kept on its disk
-    nginx.ingress.kubernetes.io/proxy-read-timeout: "300" # agents may be silent for longer than its 60 s
+    nginx.ingress.kubernetes.io/proxy-buffering: "off" # stream events and downloads
+    nginx.ingress.kubernetes.io/proxy-read-timeout: "300" # agents may be idle for longer than the default 60 s
     nginx.ingress.kubernetes.io/proxy-body-size: 96m # a preview may send a whole repository
 spec:
   ingressClassName: nginx

@@ -1,4 +1,4 @@
-# Copy this folder into a repository of your own and change it there.
+# Copy this directory into your own repository and edit it there.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: myriarch

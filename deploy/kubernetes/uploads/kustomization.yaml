@@ -1,4 +1,4 @@
-# For installations that reach no source of releases: an API in each worker's pod takes uploads into the worker's staging.
+# For installations without access to a release source: an API in each worker's pod accepts uploads into its staging.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -3,9 +3,9 @@ apiVersion: myriarch.dev/v1alpha1
 kind: Blueprint
 metadata:
   name: demo
-  description: The base, with the host's own metrics where the inventory asks for them
+  description: The base blueprint, plus host metrics where the inventory enables them
 spec:
-  # everything of `base` comes first; what stands here is merged over it: maps deep, lists as a whole
+  # This blueprint is merged over `base`: maps merge deeply, and lists are replaced.
   extends: base
   config:
     processors:
@@ -17,7 +17,7 @@ spec:
       pipelines:
         metrics:
           processors: [resource, batch]
-  # a fragment is merged only where its condition is true; it adds to the component lists of `service`
+  # A fragment applies only where its condition is true. It appends to the component lists of `service`.
   fragments:
     - name: host-metrics
       when: inventory.labels.metrics == "host"

@@ -16,12 +16,12 @@ spec:
     logPaths:
       type: list
       default: []
-      description: Log files to read; none means that the fragment below is left out
+      description: Log files to read; if empty, the log fragment is skipped
     scrapeInterval:
       type: string
       default: 60s
       enum: [15s, 30s, 60s]
-      description: How often host metrics are read
+      description: How often to collect host metrics
   config:
     receivers:
       hostmetrics:
@@ -41,15 +41,15 @@ spec:
       resource:
         attributes:
           - {key: site, value: "{{ inventory.labels.site }}", action: upsert}
-          # labels of the fleet are for templates (and people); they do not decide who belongs to it
+          # Templates can read the fleet's labels. These labels do not select hosts.
           - {key: team, value: "{{ .fleet.labels.team }}", action: upsert}
     exporters:
-      # null removes what the parent has
+      # null removes a key that the parent defines.
       debug: null
       otlp/gateway:
         endpoint: "{{ parameters.gateway }}"
         headers:
-          # read by the collector from the environment of its service; no secret stands in Git
+          # The collector reads this from its service's environment, so the secret stays out of Git.
           authorization: "Bearer ${env:GATEWAY_TOKEN}"
         sending_queue: {queue_size: 5000}
     service:
@@ -64,7 +64,7 @@ spec:
       config:
         receivers:
           filelog:
-            # a scalar that is exactly one {{ … }} keeps the type of its value: here a list
+            # A value that is a single {{ … }} keeps its type, here a list.
             include: "{{ parameters.logPaths }}"
             start_at: end
             operators:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../.schema/blueprint.schema.json
-# Gateways: take OTLP from the edge, keep the interesting traces, count spans, and send all of it on.
+# Gateways receive OTLP from the edge, count spans, sample traces, and forward the results.
 apiVersion: myriarch.dev/v1alpha1
 kind: Blueprint
 metadata:
@@ -13,7 +13,7 @@ spec:
       default: 10
       minimum: 0
       maximum: 100
-      description: Share of ordinary traces that is kept; failed and slow ones are always kept
+      description: Percentage of ordinary traces to keep; failed and slow ones are always kept
   config:
     receivers:
       otlp:
@@ -26,7 +26,7 @@ spec:
           http:
             endpoint: 0.0.0.0:4318
     connectors:
-      # joins two pipelines: spans are counted before they are sampled
+      # Connects two pipelines, so that spans are counted before they are sampled.
       forward/sampling: {}
       spanmetrics:
         histogram: {explicit: {buckets: [10ms, 100ms, 1s, 10s]}}
@@ -42,7 +42,7 @@ spec:
           - {name: slow, type: latency, latency: {threshold_ms: 2000}}
           - name: some
             type: probabilistic
-            # stays a number, because the scalar is exactly one {{ … }}
+            # This stays a number, because the value is a single {{ … }}.
             probabilistic: {sampling_percentage: "{{ parameters.samplePercent }}"}
     exporters:
       debug: null

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../.schema/executor.schema.json
-# A job of AWX installs the release. Git names the secret, and only its name; whether the server may read it, and send
-# it to this URL, is decided by `executors.secrets` of the server's own configuration.
+# An AWX job installs the release. Git contains only the name of the secret. The server's `executors.secrets` setting
+# decides whether the secret may be read and sent to this URL.
 apiVersion: myriarch.dev/v1alpha1
 kind: Executor
 metadata:
   name: awx
-  description: The job template install-otelcol of AWX
+  description: Runs the AWX job template install-otelcol
 spec:
   type: awx
   awx:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../.schema/executor.schema.json
-# A signed request (HMAC-SHA256) to a deployment system of your own. No fleet uses it here.
+# Sends a signed request (HMAC-SHA256) to your own deployment system. No fleet in this example uses it.
 apiVersion: myriarch.dev/v1alpha1
 kind: Executor
 metadata:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../.schema/fleet.schema.json
-# A fleet says which collectors (selector) get which configuration (blueprint) and which version. This one is the
-# fleet of the demo: its selector takes every collector that no fleet of higher priority takes.
+# A fleet assigns a configuration (blueprint) and a version to a set of collectors (selector). This is the demo fleet.
+# It gets every collector that no fleet with a higher priority selects.
 apiVersion: myriarch.dev/v1alpha1
 kind: Fleet
 metadata:
@@ -12,8 +12,8 @@ spec:
   blueprint: demo
   version:
     distribution: otelcol-contrib
-    # change this line, commit and push: that is a rollout
+    # To start a rollout, change this line, commit and push.
     target: "0.161.0"
-    # the tour goes back to an older release; without this only the one step that a host allows by itself
+    # The tour downgrades to an older release. Without this, a host may only return to its previous version.
     allowDowngrade: true
   rolloutPolicy: demo

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../.schema/fleet.schema.json
-# Edge sites. No host of the demo has the label `tier: edge`, so this fleet stays empty there; a host comes in as soon
-# as inventory, enrollment token or the host itself says so.
+# Edge sites. No demo host has the label `tier: edge`, so this fleet is empty in the demo. A host joins as soon as it
+# gets that label from the inventory, its enrollment token or its own attributes.
 apiVersion: myriarch.dev/v1alpha1
 kind: Fleet
 metadata:
@@ -12,15 +12,15 @@ spec:
     matchLabels: {tier: edge}
     matchExpressions:
       - {key: os.type, operator: In, values: [linux]}
-      # a host that somebody labels `quarantine` falls back to the fleet `demo`
+      # A host with the label `quarantine` falls back to the fleet `demo`.
       - {key: quarantine, operator: DoesNotExist}
-  # of several fleets that match, the one with the highest priority gets the host; the default is 0
+  # If several fleets match a host, the highest priority wins. The default is 0.
   priority: 10
   blueprint: edge
   parameters:
     gateway: gateway.example.com:4317
     logPaths: [/var/log/app/*.log]
   version:
-    # exact, in quotes, without v
+    # An exact version, quoted, without a leading v.
     target: "0.161.0"
   rolloutPolicy: edge

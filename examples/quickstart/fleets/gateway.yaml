@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../.schema/fleet.schema.json
-# Gateways. Here Git gives a frame, and people choose the version inside of it in the web page or by the API (with a
-# reason). `default` holds as long as nobody has chosen.
+# Gateways. Git defines the allowed versions, and users choose one in the web UI or through the API, with a reason.
+# `default` applies until a user chooses.
 apiVersion: myriarch.dev/v1alpha1
 kind: Fleet
 metadata:
@@ -20,7 +20,7 @@ spec:
       range: ">=0.160.0 <0.170.0"
       default: "0.161.0"
   rolloutPolicy: gateway
-  # who hands the release over to the host; without `update` it is the updater beside the collector
+  # How a release is delivered to the host. Without `update`, the built-in updater delivers it.
   update:
     executor: awx
     params: {limit_to: gateways}

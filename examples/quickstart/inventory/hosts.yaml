@@ -3,11 +3,11 @@ apiVersion: myriarch.dev/v1alpha1
 kind: Inventory
 metadata:
   name: hosts
-  description: What Git knows of single hosts; a host needs no entry to belong to a fleet
+  description: Labels and parameters for individual hosts; a host can join a fleet without an entry
 spec:
   entries:
-    # labels here count over those of the enrollment token, and these over what the host reports of itself
+    # Precedence of labels, highest first: inventory, enrollment token, the host's own attributes.
     - host: sim-0001
       labels: {site: lab, metrics: host}
-      # over the fleet's parameters, which are over the blueprint's defaults
+      # These override the fleet's parameters, which override the blueprint's defaults.
       parameters: {healthPort: 13134}

@@ -3,7 +3,7 @@ apiVersion: myriarch.dev/v1alpha1
 kind: RolloutPolicy
 metadata:
   name: at-once
-  description: One wave over the whole fleet, few hosts at a time
+  description: One wave for the whole fleet, a few hosts at a time
 spec:
   maxConcurrent: 5
   healthWait: 2s

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../.schema/rollout-policy.schema.json
-# A policy says how a change reaches the hosts of a fleet. `upTo` is cumulative: first 1 host, then a quarter of all,
-# and whatever is left forms a last wave, `rest`. Times are short here, because a demo should not take an evening.
+# A policy controls how a change reaches a fleet's hosts. `upTo` is cumulative: first 1 host, then a quarter of the
+# fleet. The remaining hosts form a last wave, `rest`. The times are short because this is a demo.
 apiVersion: myriarch.dev/v1alpha1
 kind: RolloutPolicy
 metadata:
   name: demo
-  description: One demo host first, then a quarter of the fleet when somebody approves, then the rest
+  description: One demo host first, then a quarter of the fleet after an approval, then the rest
 spec:
   waves:
     - name: canary
@@ -17,6 +17,6 @@ spec:
   maxConcurrent: "75%"
   healthWait: 2s
   targetTimeout: 3m
-  # no failure is allowed in any wave: the first one pauses the rollout
+  # No failures are allowed: the first one pauses the rollout.
   failureThreshold: {wave: 0}
   onThreshold: pause

@@ -3,7 +3,7 @@ apiVersion: myriarch.dev/v1alpha1
 kind: RolloutPolicy
 metadata:
   name: gateway
-  description: One gateway after the other, and an end at the first failure
+  description: One gateway at a time, stopping at the first failure
 spec:
   waves:
     - name: first
@@ -14,6 +14,6 @@ spec:
   healthWait: 10m
   failureThreshold: {rollout: 0}
   onThreshold: abort
-  # every gateway counts: wait for one that is away, and pause after a day
+  # Every gateway matters: wait for an offline one, and pause after a day.
   offline: {action: wait, after: 24h}
   spacing: 5m

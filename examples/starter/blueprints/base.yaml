@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../.schema/blueprint.schema.json
-# A blueprint is a collector configuration with templates. Every string is one: {{ agent.hostName }}, {{ fleet.name }},
-# {{ parameters.endpoint }}. The collector's own ${env:NAME} passes through untouched: secrets stay on the hosts.
+# A blueprint is a collector configuration in which every string value is a template: {{ agent.hostName }}, {{
+# fleet.name }}, {{ parameters.endpoint }}. ${env:NAME} passes through unchanged, so secrets stay on the hosts.
 apiVersion: myriarch.dev/v1alpha1
 kind: Blueprint
 metadata:
@@ -11,12 +11,12 @@ spec:
     endpoint:
       type: string
       default: https://otlp.example.com
-      description: Where the collectors send to; a fleet or a host may say otherwise
+      description: Where the collectors send data; a fleet or a host can override it
     interval:
       type: string
       default: 60s
       pattern: "^[0-9]+(s|m)$"
-      description: How often host metrics are read
+      description: How often to collect host metrics
   config:
     extensions:
       health_check:
@@ -41,7 +41,7 @@ spec:
       otlphttp:
         endpoint: "{{ parameters.endpoint }}"
         headers:
-          # the collector reads it from the environment of its service
+          # The collector reads this from its service's environment.
           authorization: Bearer ${env:OTLP_TOKEN}
     service:
       extensions: [health_check]
@@ -54,7 +54,7 @@ spec:
           receivers: [otlp]
           processors: [resource, batch]
           exporters: [otlphttp]
-  # merged in order where `when` is true; the component lists of pipelines are appended to
+  # Fragments are merged in order where `when` is true. They append to the component lists of pipelines.
   fragments:
     - name: disks
       when: inventory.labels.disks == "watched"

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../.schema/fleet.schema.json
-# A fleet says which collectors get which blueprint and which version. `myrctl render --fleet linux` shows the result.
+# A fleet assigns a blueprint and a version to a set of collectors. `myrctl render --fleet linux` shows the result.
 apiVersion: myriarch.dev/v1alpha1
 kind: Fleet
 metadata:
@@ -7,7 +7,7 @@ metadata:
   description: Every Linux host
   labels: {team: platform}
 spec:
-  # labels of the inventory, over those of the enrollment token, over what the collector reports of itself
+  # Precedence of labels, highest first: inventory, enrollment token, the collector's own attributes.
   selector:
     matchLabels: {os.type: linux}
   blueprint: base
@@ -15,6 +15,6 @@ spec:
     interval: 30s
   version:
     distribution: otelcol-contrib
-    # a release that your server offers; a change of it is rolled out by the policy below
+    # A release that your server can offer. Changing it starts a rollout under the policy below.
     target: "0.161.0"
   rolloutPolicy: careful

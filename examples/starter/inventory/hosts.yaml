@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../.schema/inventory.schema.json
-# What Git knows of single hosts. A host needs no entry to belong to a fleet; an entry gives it labels and parameters.
+# Labels and parameters for individual hosts. A host can join a fleet without an entry.
 apiVersion: myriarch.dev/v1alpha1
 kind: Inventory
 metadata:

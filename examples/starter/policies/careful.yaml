@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../.schema/rollout-policy.schema.json
-# How a change reaches the hosts of a fleet. `upTo` counts from the start of the rollout: 1, then a tenth of all, then half;
-# what is left follows.
+# Controls how a change reaches a fleet's hosts. `upTo` is cumulative: 1 host, then a tenth of the fleet, then half. The
+# remaining hosts follow in a last wave.
 apiVersion: myriarch.dev/v1alpha1
 kind: RolloutPolicy
 metadata:
   name: careful
-  description: One host, a tenth when somebody approves, half, the rest; on working days in the morning
+  description: One host, a tenth after an approval, half, then the rest; on weekday mornings
 spec:
   waves:
     - {name: canary, upTo: 1, bake: 15m}

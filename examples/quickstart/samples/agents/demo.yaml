@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../.schema/sample-agent.schema.json
-# Sample agents are for validation only. Every fleet is rendered for every sample that it matches, so that a template
-# that would fail on a host fails in CI. This one is a demo host of the quickstart, as it reports itself.
+# Sample agents are used only for validation. Every fleet is rendered for every sample that it matches, so a template
+# that would fail on a host fails in CI instead. This sample has the attributes of a quickstart demo host.
 name: demo-1
 attributes:
   host.name: demo-1

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../.schema/sample-agent.schema.json
-# with log files, by the fleet's parameters
+# Reads the log files from the fleet's parameters.
 name: edge-fra-01
 attributes:
   host.name: edge-fra-01
@@ -8,7 +8,7 @@ attributes:
   service.name: otelcol-contrib
   service.version: 0.160.0
 ---
-# without, by its own; the inventory knows it by its UID
+# Reads no log files: its inventory entry, pinned by UID, overrides the parameter.
 name: edge-fra-02
 attributes:
   host.name: edge-fra-02

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../.schema/sample-agent.schema.json
-# no entry in the inventory: its enrollment token says what it is
+# Has no inventory entry. Its labels come from its enrollment token.
 name: gw-fra-01
 tokenLabels: {tier: gateway, site: fra}
 attributes:

@@ -1,4 +1,4 @@
-# Judges every push and pull request by the code that the server runs; each issue becomes an annotation at its line.
+# Validates every push and pull request with the server's own code. Each issue becomes an annotation on its line.
 name: validate
 on:
   push:
@@ -6,9 +6,9 @@ on:
 permissions:
   contents: read
 env:
-  # Where CI gets myrctl from. It is part of Myriarch and published in no package registry: set two variables of this
-  # repository (Settings > Secrets and variables > Actions > Variables), the URL of a Myriarch clone that CI can read and
-  # the tag or full commit that your server runs.
+  # CI installs myrctl from a Myriarch clone, because it is not in any package registry. Set these two repository
+  # variables (Settings > Secrets and variables > Actions > Variables): the URL of a clone that CI can read, and the tag
+  # or full commit that your server runs.
   MYRIARCH_REPOSITORY: ${{ vars.MYRIARCH_REPOSITORY }}
   MYRIARCH_REF: ${{ vars.MYRIARCH_REF }}
   MYRIARCH_DIR: /tmp/myriarch

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../.schema/sample-agent.schema.json
-# Sample agents are no hosts: every fleet is rendered for those that it matches, so that a mistake shows here and not on
-# a host. One per kind of host that you have is enough.
+# Sample agents are not real hosts. Every fleet is rendered for the samples that it matches, so that mistakes show up in
+# validation instead of on a host. Add one for each kind of host that you have.
 name: web-1
 attributes:
   host.name: web-1
