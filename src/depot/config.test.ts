@@ -32,16 +32,20 @@ describe("the configuration file of a depot", () => {
       `${GOOD}trashGrance: 5m\n`,
       /depot\.yaml:5:1: error: trashGrance: unknown key \(did you mean trashGrace\?\)/,
     ],
-    ["no disk", GOOD.replace(/disks: .*/, "disks: []"), /depot\.yaml:2:\d+: error: disks: needs at least one folder/],
+    [
+      "no disk",
+      GOOD.replace(/disks: .*/, "disks: []"),
+      /depot\.yaml:2:\d+: error: disks: must list at least one directory/,
+    ],
     [
       "a folder twice",
       GOOD.replace("/b]", "/a/]"),
-      /depot\.yaml:2:\d+: error: disks\.1: the same folder is named twice/,
+      /depot\.yaml:2:\d+: error: disks\.1: this directory is listed twice/,
     ],
     [
       "a listener without a port",
       GOOD.replace("127.0.0.1:7801", "localhost"),
-      /depot\.yaml:3:\d+: error: control\.listen: write host:port/,
+      /depot\.yaml:3:\d+: error: control\.listen: must be host:port/,
     ],
     [
       "a missing token",

@@ -1,4 +1,4 @@
-/** What a node does when an operation of a disk, a source or the clock goes wrong (depot-anchors 2.2), where no other test says it. */
+/** What a node does when an operation of a disk, a source or the clock goes wrong, where no other test says it. */
 import { rename, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
@@ -178,7 +178,7 @@ describe("a reader", () => {
       for await (const piece of opened?.read(299_000, 600_000) ?? []) bytes += piece.length;
       return bytes;
     };
-    await expect(read()).rejects.toThrow("ends early");
+    await expect(read()).rejects.toThrow("is truncated");
   });
   test("finds nothing when the file goes between the look and the opening, and the node goes on", async () => {
     const it = await given({ disks: 1 });

@@ -1,4 +1,4 @@
-/** Pinned artifacts and those in use (depot-anchors, invariant 15): no configuration takes them away by mistake. */
+/** Pinned artifacts and those in use: no configuration takes them away by mistake. */
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";

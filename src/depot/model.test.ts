@@ -1,6 +1,6 @@
 /**
- * A small model of one node, one artifact and two controllers, searched breadth-first with every step interleaved
- * (depot-anchors 0.1). It shows that the design holds where tests of the code can only try: re-check and unlink in one
+ * A small model of one node, one artifact and two controllers, searched breadth-first with every step interleaved.
+ * It shows that the design holds where tests of the code can only try: re-check and unlink in one
  * step, and a configuration that outlives a restart. Whether a node takes a configuration is asked of the node's own rule.
  */
 import { expect, test } from "vitest";
@@ -13,7 +13,7 @@ type Controller = {
   staged: number;
   at: "idle" | "planned" | "accepted" | "listed";
   known: number;
-  /** What was staged before it read the configuration (contract: local list first). */
+  /** What was staged before it read the configuration. */
   had: number;
   isPresent: boolean;
 };

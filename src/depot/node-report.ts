@@ -48,7 +48,7 @@ async function quarantinedOn(store: DiskStore): Promise<number> {
   return (await Promise.all(names)).flat().length;
 }
 
-/** One snapshot of the configuration, then the files: it names only what that generation wants (invariant 6). */
+/** One snapshot of the configuration, then the files: it names only what that generation wants. */
 async function listNode(store: DiskStore, { entry, sizes }: InForce): Promise<DepotList> {
   const list: Record<string, number> = {};
   for (const sha256 of entry.artifacts) {

@@ -1,4 +1,4 @@
-/** Random schedules of everything that meets at one node (`test/support/worlds/depot-schedules.ts`), and the fixed one (R1). */
+/** Random schedules of everything that meets at one node (`test/support/worlds/depot-schedules.ts`), and one fixed schedule. */
 import { setTimeout as slowDisk } from "node:timers/promises";
 import { expect, test } from "vitest";
 import {
@@ -33,7 +33,7 @@ test("the same schedules notice a store that checks and unlinks in two steps [D8
 }, 120_000);
 
 /**
- * R1: unlink decided at generation 2, in which nobody wants the artifact; generation 3 wants it again meanwhile; the file
+ * Unlink decided at generation 2, in which nobody wants the artifact; generation 3 wants it again meanwhile; the file
  * is listed; then the unlink happens. Returns what was listed at 3, before and after.
  */
 async function regressionOne(unlocked: boolean): Promise<{ before: string[]; after: string[] }> {

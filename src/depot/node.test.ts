@@ -164,7 +164,7 @@ describe("the configuration", () => {
     await it.node.confirmConfig({ ...rest, digest: setDigest(artifacts) }, [PEER]);
     expect(writes).toHaveLength(before);
   });
-  test("after a pass nothing looks at the disks until the configuration changes (contract: waits for a change) [R24]", async () => {
+  test("after a pass nothing looks at the disks until the configuration changes [R24]", async () => {
     let looks = 0;
     const it = await given({ fault: (operation) => operation === "list" && void (looks += 1) });
     await it.node.putConfig(configOf(5, [A]), []);

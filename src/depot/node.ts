@@ -187,7 +187,7 @@ function assemble(options: NodeOptions) {
   return { state, store, gate, disks, transfers, reconciler, admit, meter, slots, findings };
 }
 
-/** The origin of a registered node; nobody else is ever asked for a copy (invariant 18). */
+/** The origin of a registered node; nobody else is ever asked for a copy. */
 function peerOf(peers: Peers, url: string): string {
   const origin = URL.parse(url)?.origin ?? "(invalid URL)";
   if (!peers.some((peer) => new URL(peer).origin === origin)) throw failure("depot_source_refused", { origin });

@@ -1,5 +1,5 @@
 /**
- * A process or a machine that dies at every single file operation of what a node does (depot-anchors 2.2: write, fsync,
+ * A process or a machine that dies at every single file operation of what a node does (write, fsync,
  * rename, fsync of the folder, unlink, configuration). What was acknowledged is there afterwards; everything else is as
  * before or as after, never something between.
  */

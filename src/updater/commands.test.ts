@@ -222,7 +222,7 @@ describe("commands", () => {
     expect(out).toEqual(mentioning(process.pid));
     expect(out).toEqual(mentioning("v0.162.0", "failed", "2023-11-14T22:13:20.000Z", "download: cut"));
     expect(out.split("\n").find((line) => line.includes("abababababab"))).toMatch(
-      /^(?=.*20\d\d-\S+Z).*preflight: it does not run/,
+      /^(?=.*20\d\d-\S+ \S+ UTC).*preflight: it does not run/,
     );
     await lock.release();
     out = "";

@@ -137,7 +137,7 @@ describe("the updater's configuration", () => {
     const unused = read({ update: mirror });
     expect(unused.ok && unused.warnings.map(formatIssue)).toEqual([
       expect.stringMatching(
-        /^updater\.yaml:\d+:\d+: warning: update\.tufMirrorUrl: is not used, .*remove one of them$/,
+        /^updater\.yaml:\d+:\d+: warning: update\.tufMirrorUrl: is ignored .*remove one of the two$/,
       ),
     ]);
   });

@@ -75,7 +75,7 @@ export const updaterSchema = z.strictObject({
       certificateIdentityRegexp: anyText.default(DEFAULTS.identityPattern),
       certificateOidcIssuer: text.default(DEFAULTS.oidcIssuer),
       trustedRootFile: anyText.default(""),
-      /** Asked for the trusted root when no file is named. Ours: the contract knows the public repository only. */
+      /** Asked for the trusted root when no file is named. Defaults to the public repository. */
       tufMirrorUrl: anyText.default(DEFAULTS.tufMirrorUrl),
       /** The first `root.json` of another mirror. */
       tufRootFile: anyText.default(""),

@@ -1,4 +1,4 @@
-/** The rule for signatures as the configuration makes it (contract, "Signature verification"). */
+/** The rule for signatures as the configuration makes it. */
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

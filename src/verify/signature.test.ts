@@ -321,7 +321,7 @@ describe("verify-bundle", () => {
       expect(await run([...argv, ...tuf, `sha256:${DIGEST}`])).toMatchObject({ code: 0, err: [] });
       await repository.close();
       const gone = await run([...argv, ...tuf, `sha256:${DIGEST}`]);
-      expect(gone).toEqual({ code: 2, out: [], err: [expect.stringMatching(/^no verdict: .*trustedRootFile/)] });
+      expect(gone).toEqual({ code: 2, out: [], err: [expect.stringMatching(/^cannot verify: .*trustedRootFile/)] });
       expect(await caches()).toEqual(before);
     } finally {
       await repository.close();

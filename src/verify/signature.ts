@@ -1,5 +1,5 @@
 /**
- * Judges the signature of an artifact (contract, "Signature verification"). The order of the rules:
+ * Verifies the signature of an artifact. The order of the rules:
  *
  * 1. the text: empty, a Sigstore bundle, or the legacy form that is refused
  * 2. the bundle: a known media type, and well-formed

@@ -78,7 +78,7 @@ describe("a repository that can be reached", () => {
     const broken = join(folder, "broken.json");
     writeFileSync(broken, "{");
     await expect(fetchTrustedRoot({ ...source, rootFile: broken })).rejects.toThrow(
-      refusal(/first root .* root\.json/),
+      refusal(/initial TUF root .* root\.json/),
     );
   });
 });

@@ -62,35 +62,35 @@ test("check-config prints no address that may be a secret", () => {
 });
 
 test.each([
-  [HOOK + HOOK, "error notifications.1.name: another target has this name"],
-  [HOOK.replace(", secretFile: /hook", ""), "error notifications.0: give exactly one of secretFile, secretEnv"],
-  [HOOK.replace("url:", "urlEnv: X, url:"), "error notifications.0: give exactly one of url, urlFile, urlEnv"],
+  [HOOK + HOOK, "error notifications.1.name: another receiver has this name"],
+  [HOOK.replace(", secretFile: /hook", ""), "error notifications.0: set exactly one of secretFile, secretEnv"],
+  [HOOK.replace("url:", "urlEnv: X, url:"), "error notifications.0: set exactly one of url, urlFile, urlEnv"],
   [
     HOOK.replace("https://hooks.example.com/in", "hooks.example.com"),
     "error notifications.0.url: must be an absolute http or https URL",
   ],
-  [HOOK.replace("https://", "https://u:p@"), "error notifications.0.url: must hold no user and no password"],
-  [HOOK.replace("https:", "http:"), "warning notifications.0.url: is plain http"],
+  [HOOK.replace("https://", "https://u:p@"), "error notifications.0.url: must not contain a user name or password"],
+  [HOOK.replace("https:", "http:"), "warning notifications.0.url: uses unencrypted http"],
   [
     HOOK.replace("name: hook", "name: Hook"),
-    "error notifications.0.name: must be a name of a-z, 0-9 and -, at most 63 long",
+    "error notifications.0.name: must consist of a-z, 0-9 and -, at most 63 characters",
   ],
-  [HOOK.replace("type:", "host: x, type:"), "error notifications.0.host: does not belong to type webhook"],
+  [HOOK.replace("type:", "host: x, type:"), "error notifications.0.host: is not valid for type webhook"],
   [HOOK.replace("type: webhook", "type: pager"), "error notifications.0.type: must be one of webhook, slack, email"],
   [
     CHAT.replace("change_held", "change_helt"),
-    "error notifications.0.events.1: no such event: did you mean change_held?",
+    "error notifications.0.events.1: unknown event: did you mean change_held?",
   ],
   [
     CHAT.replace("urlFile: /chat", 'url: "https://hooks.example.com/T0"'),
-    "warning notifications.0.url: whoever reads this file can write to the channel: use urlFile or urlEnv",
+    "warning notifications.0.url: anyone who can read this file can post to the channel: use urlFile or urlEnv",
   ],
-  [MAIL.replace("host: mail.example.com, ", ""), "error notifications.0: type email needs host"],
+  [MAIL.replace("host: mail.example.com, ", ""), "error notifications.0: type email requires host"],
   [
     MAIL.replace("from:", "username: u, from:"),
-    "error notifications.0: a login needs username and one of passwordFile, passwordEnv",
+    "error notifications.0: authentication requires username and one of passwordFile, passwordEnv",
   ],
-  [MAIL.replace("from:", "security: none, from:"), "warning notifications.0.security: mail goes in clear"],
+  [MAIL.replace("from:", "security: none, from:"), "warning notifications.0.security: mail is sent unencrypted"],
   [
     MAIL.replace("[ops@example.com]", '["ops@example.com\\r\\nBcc: x@example.com"]'),
     "error notifications.0.to.0: must be one e-mail address, for example ops@example.com",

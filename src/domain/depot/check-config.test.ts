@@ -27,7 +27,7 @@ test.each<[string, StoredConfig, ProposedConfig, string]>([
   ["the same generation, other set", known(3), next(3, "other"), "depot_generation"],
   ["a newer generation, same set", known(3), next(4), "accept"],
   ["a newer generation, other set", known(3), next(4, "other"), "accept"],
-  // R6: a foreign installation, whatever its number
+  // a foreign installation, whatever its number
   ["a foreign epoch with a higher generation", known(3), next(100, "other", THEIRS), "depot_epoch"],
   ["a foreign epoch with the same generation and set", known(3), next(3, "same", THEIRS), "depot_epoch"],
   [

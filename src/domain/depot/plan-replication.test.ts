@@ -104,15 +104,15 @@ function checkArtifact(plan: ReplicationPlan, artifact: Wanted, all: Answering[]
   const work = plan.work.filter((w) => w.sha256 === artifact.sha256);
   const lost = artifact.heldBy.length === 0 && artifact.stagedAt.length === 0;
   expect(plan.lost.includes(artifact.sha256)).toBe(lost);
-  // afterwards every node has it, each got it once (invariants 19, 26)
+  // afterwards every node has it, each got it once
   const receivers = work.map((w) => w.node);
   expect(new Set(receivers).size).toBe(receivers.length);
   const should = all.filter((n) => n.draining !== true || artifact.heldBy.includes(n.id)).map((n) => n.id);
   if (!lost) expect([...receivers, ...artifact.heldBy].sort()).toEqual(should);
-  // the control plane sends no more than minCopies still lacks (invariant 25)
+  // the control plane sends no more than minCopies still lacks
   const puts = work.filter((w) => w.kind === "put").length;
   expect(puts).toBeLessThanOrEqual(Math.max(0, minCopies - artifact.heldBy.length));
-  // a source has it before it sends it, and sends at most once a wave (invariant 20)
+  // a source has it before it sends it, and sends at most once a wave
   const since = new Map<string, number>(artifact.heldBy.map((id) => [id, -1]));
   const sends = new Map<string, number>();
   for (const w of work) {

@@ -1,6 +1,6 @@
 /**
- * Who gets which artifact in one execution (contract, steps 5 and 6; design/artifacts, "Replication"). Pure: facts in,
- * work out; `choose` is its only chance.
+ * Plans which depot gets which artifact in one replication run. Pure: facts in,
+ * work out; `choose` is its only source of randomness.
  *
  * - Only nodes that answered this execution get work; a node that did not is named, nothing else. One that is being
  *   drained serves what it has and gets nothing.

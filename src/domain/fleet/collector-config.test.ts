@@ -65,7 +65,7 @@ describe("what a collector starts with", () => {
 
 describe("what no collector starts with", () => {
   const refused: [string, string, string[]][] = [
-    ["an empty map (N9)", "{}", [""]],
+    ["an empty map", "{}", [""]],
     ["a list", "[a]", [""]],
     ["text", "text", [""]],
     ["nothing", "", [""]],
@@ -155,7 +155,7 @@ describe("what no collector starts with", () => {
     ["a signal", pipelines("trace: {receivers: [nop], exporters: [nop]}"), "did you mean traces?"],
     ["a component", pipelines("traces: {receivers: [otpl], exporters: [nop]}"), "did you mean otlp?"],
     ["a component that a null removed", pipelines("traces: {receivers: [kafka], exporters: [nop]}"), "write {} for"],
-    ["a template as a key", config({ processors: '{"batch/{{ x }}": {}}' }), "keys are neither templates"],
+    ["a template as a key", config({ processors: '{"batch/{{ x }}": {}}' }), "not expanded in keys"],
   ];
   test.each(hints)("%s that is wrong comes with what to write", (_, text, hint) => {
     expect(judge(text).map((problem) => problem.hint)).toEqual([expect.stringContaining(hint)]);

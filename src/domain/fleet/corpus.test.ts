@@ -78,7 +78,7 @@ const jsYaml =
   (text) =>
     load(text, { schema });
 
-/** Who reads the bytes, and how the file was meant: a repository is read as YAML 1.2 (decisions, YAML). */
+/** Who reads the bytes, and how the file was meant: a repository is read as YAML 1.2. */
 const READERS: [name: string, emitted: Read, source: Read][] = [
   ["yaml 1.1", yaml("1.1"), yaml("1.2")],
   ["yaml 1.2", yaml("1.2"), yaml("1.2")],

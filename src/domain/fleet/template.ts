@@ -20,7 +20,7 @@ const FILTERS = new Set(
   squish strip strip_html strip_newlines sum times to_integer truncate truncatewords uniq unshift upcase uri_escape url_decode
   url_encode cgi_escape where xml_escape`.split(/\s+/),
 );
-/** What templates can read, all of it (gitops-schema, Blueprint). */
+/** What templates can read, all of it. */
 const ROOTS: ReadonlySet<string> = new Set(["fleet", "parameters", "agent", "inventory", "version"]);
 /** The steps and sizes are counted, so every replica cuts at the same place; the time limit is for what they miss. */
 const LIMITS = { parseLimit: 1_000_000, renderLimit: 10_000, memoryLimit: 2_000_000 };

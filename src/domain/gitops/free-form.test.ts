@@ -1,4 +1,4 @@
-/** The six free-form areas take any key; everything around them is strict (contract, "Rules for the repository"). */
+/** The six free-form areas take any key; everything around them is strict. */
 import { describe, expect, test } from "vitest";
 import { DEFAULT_LIMITS, type RepositoryFile } from "./repository-files.ts";
 import { validateRevision, type Verdict } from "./validate.ts";

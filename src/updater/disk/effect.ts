@@ -1,5 +1,5 @@
 /**
- * Whatever the host program changes goes through one function, effect by effect: primitive calls of the file system,
+ * Whatever the updater changes goes through one function, effect by effect: primitive calls of the file system,
  * signals and programs started, stop and start of the service. The program itself simply performs them; tests number them
  * and let the process die, or the call fail, at any one (`test/support/fakes/fault-points.ts`).
  */

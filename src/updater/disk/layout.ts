@@ -1,5 +1,5 @@
 /**
- * Where things lie on a host (contract, "Layout"), and which version is active. The bytes on disk decide: a version file
+ * The directory layout on a host, and which version is active. The bytes on disk decide: a version file
  * or marker only says what they ought to be.
  *
  *   <installDir>/versions/<version>/<binary>          <installDir>/current -> versions/<version>     (activation symlink)

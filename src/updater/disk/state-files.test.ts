@@ -1,4 +1,4 @@
-/** L8, N7: every file that the host program reads at its start, lost in every way a disk loses files. */
+/** Every file that the updater reads at its start, lost in every way a disk loses files. */
 import { readFileSync, unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -101,7 +101,7 @@ describe("a host that was cut off, and a file of it that is only", () => {
       await state.packages();
       const said = host.log.filter(({ level }) => level === "warn").map(({ text }) => text);
       const named =
-        file === INSTALL_MARKER ? /install markers are unreadable.*"0\.161\.0"/ : new RegExp(`unreadable.*/${file}`);
+        file === INSTALL_MARKER ? /unreadable install markers.*"0\.161\.0"/ : new RegExp(`unreadable.*/${file}`);
       expect(
         said.some((text) => named.test(text)),
         said.join("\n"),

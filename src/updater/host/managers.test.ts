@@ -170,10 +170,10 @@ describe("a systemd service", () => {
 
   it("that does not exist, or does not stop, is an install failure that says where to look", async () => {
     await expect(systemd(() => ({ output: "LoadState=not-found\n" })).manager.checkExists()).rejects.toThrow(
-      /^install: there is no service opampsupervisor \(not-found\)/,
+      /^install: the service opampsupervisor is not loaded \(not-found\)/,
     );
     await expect(systemd((line) => (line.includes(" stop ") ? { code: 1 } : {})).manager.stop()).rejects.toThrow(
-      /^install: systemctl stop opampsupervisor exits with 1; see journalctl/,
+      /^install: systemctl stop opampsupervisor exited with code 1; see journalctl/,
     );
   });
 
@@ -279,7 +279,7 @@ describe("a Windows service", () => {
     expect(stopped.lines.at(-1)).toBe(LOOK);
     const refused = windows(() => ({ code: 5 }));
     await expect(refused.manager.stop()).rejects.toThrow(
-      /^install: sc\.exe stop opampsupervisor exits with 5; see the event log/,
+      /^install: sc\.exe stop opampsupervisor exited with code 5; see the event log/,
     );
     const stuck = windows((line) => (line.startsWith("sc.exe query") ? query("STOP_PENDING") : {}));
     await expect(stuck.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
@@ -308,7 +308,7 @@ describe("a Windows service", () => {
     expect(await slow.manager.isRunning()).toBe(true);
     await windows((line) => (line.startsWith("sc.exe start") ? { code: 1056 } : query("RUNNING"))).manager.start();
     await expect(windows(() => ({ code: 1058 })).manager.start()).rejects.toThrow(
-      /^install: sc\.exe start opampsupervisor exits with 1058/,
+      /^install: sc\.exe start opampsupervisor exited with code 1058/,
     );
     const dead = windows((line) => (line.startsWith("sc.exe query") ? query("STOPPED") : {}));
     await expect(dead.manager.start()).rejects.toThrowErrorMatchingInlineSnapshot(
@@ -332,7 +332,7 @@ describe("a Windows service", () => {
 
   it("that is absent is an install failure; one that is there is none; it goes on when the updater ends", async () => {
     await expect(windows(() => ({ code: 1060 })).manager.checkExists()).rejects.toThrow(
-      /^install: there is no service opampsupervisor/,
+      /^install: the service opampsupervisor does not exist/,
     );
     const { lines, manager } = windows(() => query("STOPPED"));
     await manager.checkExists();
@@ -416,7 +416,7 @@ describe("leftovers", () => {
   it("that do not end are named, after SIGINT, SIGTERM and SIGKILL had their time", async () => {
     const immortal = one(2 ** 30, "supervisor"); // no such process: signals reach nobody
     await expect(endLeftovers({ find: async () => [immortal], isSupervisor: () => true, clock, log })).rejects.toThrow(
-      /^install: process 1073741824 .*does not end/,
+      /^install: cannot stop leftover process 1073741824 /,
     );
   });
 

@@ -70,7 +70,7 @@ service: {pipelines: {traces: {receivers: [otlp]}}}`;
   it("held by a stranger is a problem that names both, whoever was there first", () => {
     const problem = judge([on(4317, stranger)], OTLP.replace("ADDRESS", "localhost:4317"));
     expect(problem).toMatch(
-      /^port 4317 is held by process 11 \(python3\), which is no .* opens it \(receivers\/otlp\): /,
+      /^port 4317 is held by process 11 \(python3\), which is not .* needs that port \(receivers\/otlp\): /,
     );
     expect(judge([on(4317, ours)], OTLP.replace("ADDRESS", "localhost:4317"))).toBeUndefined();
   });
@@ -92,7 +92,7 @@ service: {pipelines: {traces: {receivers: [otlp]}}}`;
     expect(judge([on(METRICS_PORT, stranger)], "service: {}")).toBeUndefined();
     const plain = one(10, "/opt/otelcol/current/otelcol-contrib", "--config", "x");
     expect(judge([on(METRICS_PORT, stranger)], "service: {}", [plain])).toContain(
-      "opens it (service.telemetry.metrics)",
+      "needs that port (service.telemetry.metrics)",
     );
   });
 });

@@ -32,7 +32,7 @@ export type ServiceManager = {
   saidSinceStart: () => Promise<string | undefined>;
   /** Undefined while none runs, or where the system does not tell. */
   supervisorPid: () => Promise<number | undefined>;
-  /** The host program ends: what runs as its child is stopped; a service of the system goes on. */
+  /** The updater ends: what runs as its child is stopped; a service of the system goes on. */
   close: () => Promise<void>;
 };
 

@@ -1,4 +1,4 @@
-/** K3: a disk that is full from the n-th write on, for every write of an attempt and of a rollback. */
+/** A disk that is full from the n-th write on, for every write of an attempt and of a rollback. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { spawnSync } from "node:child_process";
 import { tmpdir } from "node:os";

@@ -286,7 +286,7 @@ describe("a stranger on a port that is said to be taken", () => {
     };
     const deps = { clock, isServiceRunning: async () => false, mending: mending(holds(METRICS_PORT)) };
     await expect(waitHealthy(settings, deps)).rejects.toThrow(
-      /^health: not healthy within 60 s: the supervisor's service does not run; port 8888 is held by process 7 \(nginx\)/,
+      /^health: not healthy within 60 s: the supervisor's service is not running; port 8888 is held by process 7 \(nginx\)/,
     );
   });
 });

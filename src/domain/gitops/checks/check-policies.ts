@@ -7,7 +7,7 @@ import { locatedOf, report, type Revision } from "../revision.ts";
 const DAY = 24 * 60;
 const WEEK = 7 * DAY;
 const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
-/** Before a rollout has attempts of its own, one is expected to take its health wait and this (gitops-schema). */
+/** Before a rollout has attempts of its own, one is expected to take its health wait and this. */
 const FIRST_ESTIMATE_MS = 5 * 60_000;
 
 export function checkPolicies(revision: Revision): Issue[] {

@@ -26,7 +26,7 @@ export const exactlyOne = (usual: string, other: string): Record<string, unknown
   else: { required: [usual] },
 });
 
-/** A DNS label (contract, "The object envelope"). */
+/** A DNS label. */
 export const NAME = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 /** A reference to an object by name. */
 export const reference = z

@@ -1,5 +1,5 @@
 /**
- * Cases A5 and B1 to B9 as kinds, the YAML rules of the decisions, and unusual YAML that is right: refusing what is valid is
+ * Edge cases by kind, the YAML rules of the repository, and unusual YAML that is right: refusing what is valid is
  * worse for users than the opposite.
  */
 import { createHash } from "node:crypto";
@@ -53,7 +53,7 @@ const read = (text: string): unknown => {
 };
 const map = (...entries: [unknown, unknown][]): Map<unknown, unknown> => new Map(entries);
 
-describe("A5: an object is its kind and name", () => {
+describe("an object is its kind and name", () => {
   const before = validate(fleet("selector: {}\npriority: 5\nblueprint: base\n")).objects;
   const same: [string, Files][] = [
     ["in another file", { "fleets/eu/y.yml": object("Fleet", "x", "selector: {}\npriority: 5\nblueprint: base\n") }],
@@ -82,7 +82,7 @@ describe("A5: an object is its kind and name", () => {
   });
 });
 
-describe("B1: merge keys", () => {
+describe("merge keys", () => {
   const inStrict: [string, string, object][] = [
     [
       "explicit keys win, before or after",
@@ -152,7 +152,7 @@ describe("B1: merge keys", () => {
   });
 });
 
-describe("B3: a key twice is invalid_yaml at the second one, at each depth and in each spelling", () => {
+describe("a key twice is invalid_yaml at the second one, at each depth and in each spelling", () => {
   const twice: [string, Files, string][] = [
     [
       "of the envelope",
@@ -195,7 +195,7 @@ describe("B3: a key twice is invalid_yaml at the second one, at each depth and i
 const NAMES = ["__proto__", "constructor", "toString", "hasOwnProperty"];
 const whole = (kind: string, spec: string): Files => ({ "x.yaml": object(kind, "x", spec) });
 
-describe("B5: names that every object has by itself are unknown fields", () => {
+describe("names that every object has by itself are unknown fields", () => {
   const places: [string, (field: string) => Files][] = [
     [
       "the envelope",
@@ -335,7 +335,7 @@ describe("B5: names that every object has by itself are unknown fields", () => {
   });
 });
 
-describe("B7: keys that are no text stay what they are", () => {
+describe("keys that are no text stay what they are", () => {
   const keys: [string, unknown][] = [
     ["22", 22],
     ["-1", -1],
@@ -386,7 +386,7 @@ describe("B7: keys that are no text stay what they are", () => {
   });
 });
 
-describe("B9: documents", () => {
+describe("documents", () => {
   const x = object("Fleet", "x", "selector: {}\npriority: 1\nblueprint: base\n");
   const y = x.replace("name: x", "name: y").replace("priority: 1", "priority: 2");
   const layouts: [string, string, string[]][] = [
