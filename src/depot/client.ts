@@ -40,9 +40,9 @@ export type DepotClient = {
   listOf(artifacts: readonly string[]): Promise<ListOf>;
   /** `body` has the bytes from `offset` on, of which `size` is the whole. */
   put(sha256: string, fence: Fence, size: number, body: Readable, offset?: number): Promise<wire.PutAnswer>;
-  /** Bytes that an earlier put, which was cut, left at the node: the next one may go on there. */
+  /** Bytes that an interrupted put left on the depot. The next put can resume there. */
   partial(sha256: string): Promise<number>;
-  /** Resolves once the source answered; the copy goes on as the job. */
+  /** Resolves once the source has responded; the copy continues as a job. */
   copyFromDepot(sha256: string, fence: Fence, depotBaseUrl: string): Promise<{ job: string }>;
   /** Ends a job: what came in so far is kept for the next one. Answers its state. */
   cancel(id: string): Promise<wire.Job>;
@@ -50,7 +50,7 @@ export type DepotClient = {
   suspect(sha256: string): Promise<wire.Suspected>;
   /** The state of a job, waiting up to `waitMs` for its end. */
   job(id: string, waitMs: number, signal?: AbortSignal): Promise<wire.Job>;
-  /** A person says that its files belong to this installation, and which held artifacts may go. */
+  /** An operator confirms that the depot's files belong to this installation, and which pins to release. */
   adopt(epoch: string, released?: readonly string[]): Promise<void>;
   /** Begins a scrub, or joins the one that runs. Answers how things stand. */
   scrub(kind: ScrubKind): Promise<ScrubStatus>;
@@ -145,8 +145,8 @@ export function createDepotReader(options: {
 }
 
 /**
- * Connections serve the requests of one execution, and are not kept until the next one: a node closes idle ones after five
- * seconds, and one that is used in that very moment looks like a node that is away.
+ * Connections are reused within one replication run but not until the next. A depot closes idle connections after
+ * five seconds, and a request at that moment would make it look unreachable.
  */
 const REUSE_MS = 1_000;
 
@@ -215,7 +215,7 @@ async function listOf(base: string, ask: Ask, artifacts: readonly string[]): Pro
 
 /** As long as reading some gigabytes takes. */
 const SUSPECT_MS = 120_000;
-/** A node confirms from memory: one that does not is away, and costs whoever waits for it no more than this. */
+/** A depot confirms from memory, so one that takes longer than this counts as unreachable. */
 const CONFIRM_MS = 4_000;
 
 async function putConfig(
@@ -251,7 +251,7 @@ async function send(url: string, init: Init): Promise<Dispatcher.ResponseData> {
 
 async function readFrom(url: string, init: Init, offset: number): Promise<ReadAnswer> {
   const answer = await send(url, init);
-  answer.body.on("error", () => undefined); // whoever reads hears of it; ending it early must not end the process
+  answer.body.on("error", () => undefined); // the reader sees the error; closing the body early must not crash the process
   const range = /^bytes (\d+)-\d+\/(\d+)$/.exec(String(answer.headers["content-range"] ?? ""));
   const whole = Number(answer.headers["content-length"] ?? Number.NaN);
   const size = answer.statusCode === 206 ? Number(range?.[2]) : whole;

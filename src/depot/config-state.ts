@@ -27,7 +27,7 @@ export class ConfigState {
   #inForce: InForce | undefined;
   #holds: Pins = NO_PINS;
   #hasFiles = false;
-  /** Disks without the configuration in force: killed in the middle, they were full, or it was damaged there. */
+  /** Disks that lack the applied configuration, after a kill, a full disk or damage. */
   #behind = new Set<Disk>();
 
   constructor(disks: readonly Disk[], log: Log) {
@@ -54,8 +54,8 @@ export class ConfigState {
   }
 
   /**
-   * Writes the configuration in force on the disks that lack it: what is acknowledged must not hang on one disk. Those
-   * that cannot take it now are asked again the next time.
+   * Writes the applied configuration to the disks that lack it, so that it does not depend on one disk. Disks that
+   * fail are retried next time.
    */
   async catchUp(): Promise<void> {
     const disks = this.#healthy().filter((disk) => this.#behind.has(disk));
@@ -98,8 +98,8 @@ export class ConfigState {
   }
 
   /**
-   * A person says that the files here belong to this installation: deletions are allowed from now on, and what is
-   * `released` is held no more.
+   * An operator confirms that these files belong to this installation. Deletions are allowed from now on, and the
+   * `released` artifacts are unpinned.
    */
   async adopt(epoch: string, released: readonly string[]): Promise<void> {
     const held = this.#holds.held.filter((sha256) => !released.includes(sha256));

@@ -28,7 +28,7 @@ export const depotSchema = z.strictObject({
   trashGrace: durationMs.prefault("10m"),
   reconcileInterval: durationMs.prefault("60s"),
   diskTimeout: durationMs.prefault("30s"),
-  /** Transfers into this node at a time, and readers of it. As many more wait for their turn, everybody else is told. */
+  /** Concurrent incoming transfers and downloads. The same number may queue; the rest are refused. */
   slots: z.int().min(1).default(16),
   readSlots: z.int().min(4).default(64),
   /** Without a byte in either direction for so long, a connection ends. */

@@ -7,7 +7,10 @@ import type { Finding, FindingKind, FindingsMark } from "../domain/depot/node-st
 
 export type Findings = {
   note(kind: FindingKind, sha256: string, disk: string): void;
-  /** How far it is: told with each list, so that nobody asks for more when there is nothing new. */
+  /**
+   * The current position. It is sent with each listing, so that the server fetches findings only when there are new
+   * ones.
+   */
   mark(): FindingsMark;
   /** Oldest first. */
   recent(): Finding[];

@@ -22,7 +22,7 @@ export async function nodeMetrics(node: DepotNode): Promise<Registry> {
   const registers = [registry];
   const gauge: Define = (name, labelNames, help, values) => {
     const metric = new Gauge({ name, help, labelNames, registers });
-    metric.remove({}); // one without labels begins as a 0 that nobody has said
+    metric.remove({}); // a gauge without labels would otherwise start at 0
     for (const { labels = {}, value } of values) metric.set(labels, value);
   };
   const counter: Define = (name, labelNames, help, values) => {

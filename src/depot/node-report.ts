@@ -19,7 +19,7 @@ export type Report = {
   listBits(digest: string): Promise<DepotBits>;
   /** How it stands, also while no configuration is trusted. Bounded: what runs, never what was. */
   status(): Promise<NodeStatus>;
-  /** Copies that were put aside as wrong. */
+  /** The number of quarantined copies. */
   quarantined(): Promise<number>;
 };
 type Parts = { store: DiskStore; state: ConfigState; transfers: Transfers; scrub: Scrub; findings: Findings };
@@ -58,7 +58,7 @@ async function listNode(store: DiskStore, { entry, sizes }: InForce): Promise<De
   return { epoch: entry.epoch, generation: entry.generation, list, disks: await disksOf(store) };
 }
 
-/** A disk that failed is no reason to send a copy again: `all` is every disk that is well. */
+/** `all` means every healthy disk: a failed disk is no reason to send a copy again. */
 async function bitsOf(store: DiskStore, inForce: InForce, digest: string): Promise<DepotBits> {
   const { artifacts, digest: current, generation } = inForce.entry;
   if (digest !== current) throw failure("depot_set", { sent: digest, current, generation });

@@ -39,16 +39,16 @@ export type DepotNode = Report & {
   job(id: string, waitMs: number): Promise<Job | undefined>;
   /** Ends a job. Undefined when it is not known (any more). */
   cancel(id: string): Job | undefined;
-  /** A reader got wrong bytes: all copies are read, wrong ones put aside and repaired from what is right. */
+  /** After a client's checksum mismatch: verifies all copies, and quarantines and repairs the corrupt ones. */
   suspect(sha256: string): Promise<Suspected>;
   /** The depot read call: content, whatever the configuration says. */
   open(sha256: string): Promise<OpenedArtifact | undefined>;
-  /** A person says that the files here belong to this installation. */
+  /** An operator confirms that these files belong to this installation. */
   adopt(epoch: string, released?: readonly string[]): Promise<void>;
   /** Runs the reconciler now and waits for it. */
   reconcile(): Promise<void>;
   scrub: Scrub;
-  /** What went through it, and what is going on: for its metrics. */
+  /** Traffic and current activity, for metrics. */
   meter: Meter;
   slots: Slots;
   ended: Transfers["ended"];
@@ -187,7 +187,7 @@ function assemble(options: NodeOptions) {
   return { state, store, gate, disks, transfers, reconciler, admit, meter, slots, findings };
 }
 
-/** The origin of a registered node; nobody else is ever asked for a copy. */
+/** The origin of a registered depot. Copies are never fetched from any other address. */
 function peerOf(peers: Peers, url: string): string {
   const origin = URL.parse(url)?.origin ?? "(invalid URL)";
   if (!peers.some((peer) => new URL(peer).origin === origin)) throw failure("depot_source_refused", { origin });
@@ -202,7 +202,7 @@ async function tryDisk(disk: Disk, log: NodeOptions["log"]): Promise<void> {
   }
 }
 
-/** A copy that is wrong is put aside by the look at it; what a sibling has comes from there. */
+/** Checking a corrupt copy quarantines it. The reconciler then restores it from another disk. */
 async function suspect(
   store: DiskStore,
   sha256: string,

@@ -10,7 +10,7 @@ import { artifactNames, type DiskStore } from "./disk/disk-store.ts";
 import type { createGate, createHashLocks } from "./disk/locks.ts";
 import { digestOnDisk } from "./disk/read-chunks.ts";
 
-/** What the configuration in force says; undefined while none is trusted. */
+/** The desired state from the applied configuration; undefined while there is no trusted one. */
 export type Wanted = {
   wants(sha256: string): boolean;
   all(): Iterable<string>;
@@ -121,7 +121,7 @@ async function hasLostFolders(disk: Disk): Promise<boolean> {
 
 const UPLOAD = /^[0-9a-f-]{36}$/;
 
-/** Temporary files that nobody writes: of a crash, of a disk that came late. */
+/** Removes abandoned temporary files, left by a crash or on a disk that came back. */
 async function removeLeftovers({ gate, store }: Deps, disk: Disk, first: boolean): Promise<void> {
   await gate.share(async () => {
     for (const name of await disk.run("list", (fs) => fs.list(disk.tmp))) {

@@ -24,14 +24,14 @@ import type { Wanted } from "./reconciler.ts";
 import { replaceFile } from "./disk/replace-file.ts";
 
 export type Scrub = {
-  /** Begins one now, or lets the one of this kind that runs go on; `deep` takes the place of `light`. */
+  /** Starts a scrub, or continues a running one of this kind. `deep` replaces `light`. */
   begin(kind: ScrubKind): void;
   /** Resolves when nothing runs any more. */
   idle(): Promise<void>;
   status(): ScrubStatus;
   /** Bytes read since the node started. */
   bytes(): number;
-  /** Ends what runs; the next process goes on there. */
+  /** Stops the running scrub. The next process resumes it. */
   close(): Promise<void>;
 };
 export type ScrubOptions = {
@@ -207,7 +207,7 @@ async function loadFrom(disk: Disk): Promise<ScrubHistory | undefined> {
     const { endedAtMs, running } = saved.parse(JSON.parse(bytes.toString("utf8")));
     return { endedAtMs: { light: endedAtMs.light, deep: endedAtMs.deep }, running };
   } catch {
-    return undefined; // damaged, or the disk failed, which the disk itself has told
+    return undefined; // the file is damaged, or the disk failed and has reported that itself
   }
 }
 

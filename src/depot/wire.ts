@@ -81,7 +81,7 @@ export const listAnswer = z.object({
 });
 /** The same in two bits per artifact, in the order of the set that `?digest=` names (`packCopies`, base64). */
 export const bitsAnswer = listAnswer.omit({ list: true }).extend({ bits: z.base64() });
-/** A put whose predecessor was cut goes on after the bytes that `partial` says are there. */
+/** After an interrupted put, the next one resumes at the offset that `partial` reports. */
 export const putQuery = z.object({ offset: z.coerce.number().int().nonnegative().default(0) });
 export const configAnswer = z.object({ epoch, generation, artifacts: z.array(digest) });
 export const partialAnswer = z.object({ bytes: z.int().nonnegative() });
@@ -98,12 +98,12 @@ export const jobAnswer = z.object({
   code: z.string().optional(),
   message: z.string().optional(),
 });
-/** `released`: held artifacts that a person lets go, for a node whose holds nobody can name any more. */
+/** `released`: pins that an operator releases, on a depot whose pins the server no longer knows. */
 export const adoptBody = z.strictObject({ epoch, released: z.array(digest).max(100_000).default([]) });
 export const scrubBody = z.strictObject({ kind: z.enum(SCRUB_KINDS) });
 export const problemAnswer = z.object({ code: z.string(), message: z.string(), detail: z.unknown().optional() });
 
-/** Copies of one artifact on the disks of a node, after all their bytes were read; wrong ones were put aside. */
+/** The result of verifying one artifact's copies on a depot. Corrupt ones were quarantined. */
 export const suspectAnswer = z.object({ right: z.int(), wrong: z.int(), missing: z.int(), unreadable: z.int() });
 
 export type Suspected = z.infer<typeof suspectAnswer>;

@@ -27,7 +27,7 @@ export type CommandContext = {
   program: readonly string[];
   env: NodeJS.ProcessEnv;
   createPorts?: CreatePorts | undefined;
-  /** Aborted when the program is told to end. */
+  /** Aborted on a shutdown signal. */
   signal: AbortSignal;
   /** Licence texts of what the executable holds; undefined when it runs from its source. */
   licences?: (() => string) | undefined;
@@ -186,7 +186,7 @@ async function runForever(file: string, context: CommandContext): Promise<number
     complain("warning: /bin/sh is missing, so orphaned processes cannot be reaped and will remain as zombies");
   const settings = await load(file);
   if (settings === undefined) return 1;
-  // in a container nobody hangs up: whoever sends it means a service that reloads
+  // in a container SIGHUP can only be meant as a reload, so it must not stop the updater
   if (settings.container !== undefined) process.on("SIGHUP", () => undefined);
   await run(runOptions(settings, file, context), context.signal, () => say(JSON.stringify({ ready: true })));
   return 0;

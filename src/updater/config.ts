@@ -15,7 +15,7 @@ const duration = (otherwise: number) => durationMs.default(otherwise);
 const DEFAULTS = CONTRACT_DEFAULTS;
 
 const isAbsent = (value: unknown): boolean => value === undefined || value === null || value === "";
-/** A text that must be there; whoever leaves it out is told what belongs there. */
+/** A required string. The error says what to put there. */
 const needed = (what: string) =>
   z.string({ error: ({ input }) => `${isAbsent(input) ? "is missing" : "must be a string"}: ${what}` }).min(1, {
     error: `is missing: ${what}`,
@@ -241,7 +241,7 @@ function checkTuf({ trustedRootFile, tufMirrorUrl, tufRootFile }: ConfigFile["up
     );
 }
 
-/** In a container nobody else runs the supervisor, and the image must not be what updates are written to. */
+/** In a container the updater runs the supervisor, and updates must not be written into the image. */
 function checkContainer({ container, supervisor, update, installDir }: ConfigFile, report: Report): void {
   if (container === undefined) return;
   if (supervisor.manager !== "process")

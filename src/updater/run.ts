@@ -34,7 +34,7 @@ export type RunOptions = {
   createPorts?: CreatePorts | undefined;
 };
 
-/** Prepares folders and the lock. Throws `CannotStart` with what a person must mend. */
+/** Prepares the folders and the lock. Throws `CannotStart` for a problem that the operator must fix. */
 async function open({ settings, configFile, log, createPorts }: RunOptions) {
   await prepareFolder(settings.stateDir, 0o700);
   await prepareFolder(settings.installDir, 0o755);
@@ -84,8 +84,8 @@ export async function recoverOnce(options: RunOptions, signal: AbortSignal): Pro
 }
 
 /**
- * Runs until `signal` is aborted; `ready` is called once the host is repaired and the connection begins. Throws
- * `CannotStart` with what a person must mend; what a kill had left is repaired by then, unless the folders are in the way.
+ * Runs until `signal` is aborted. `ready` is called after recovery, as the connection starts. Throws `CannotStart`
+ * for a problem that the operator must fix; recovery has run by then, unless the folders are the problem.
  */
 export async function run(options: RunOptions, signal: AbortSignal, ready: () => void): Promise<void> {
   const { settings, version, log } = options;

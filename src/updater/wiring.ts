@@ -200,8 +200,8 @@ function keeperOf({ update, stateDir }: UpdaterSettings, log: Log): RootKeeper |
 }
 
 /**
- * A root file is read at each verification: a missing or broken one fails the attempt, and a mended one counts at once.
- * Where none is named, `byTuf` gives the root.
+ * The root file is read at each verification, so a missing or broken one fails the attempt and a fix applies at
+ * once. Without a file, `byTuf` provides the root.
  */
 export function signatureRule(update: SignatureSettings, byTuf?: Pick<RootKeeper, "trust">): VerifySignature {
   const { trustedRootFile, requireSignature: required } = update;

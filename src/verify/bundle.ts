@@ -76,8 +76,8 @@ function parse(json: string): Bundle {
 }
 
 /**
- * Rule 5. Throws `bundle_entry_mismatch` unless the entry is a hashedrekord (0.0.1 or 0.0.2) that names exactly the
- * signer's certificate: signature and digest alone may have been logged by somebody else.
+ * Rule 5. Throws `bundle_entry_mismatch` unless the entry is a hashedrekord (0.0.1 or 0.0.2) with exactly the
+ * signer's certificate: anyone could have logged the signature and digest alone.
  */
 export function checkLogEntry(entry: TransparencyLogEntry, certificate: SigningCertificate): void {
   let logged: Buffer | undefined;

@@ -12,7 +12,7 @@ export type IdentityRule = { pattern: string } | { exact: string };
 
 export type SigningPolicy = { trust: TrustMaterial; identity: IdentityRule; issuer: string };
 
-/** A root is some 6 kB; whoever names a larger file named the wrong one. */
+/** A root is about 6 kB, so a larger file is the wrong one. */
 const MAX_ROOT_BYTES = 4 * 1024 ** 2;
 const ROOT_MEDIA_TYPES: readonly string[] = [
   "application/vnd.dev.sigstore.trustedroot+json;version=0.1",

@@ -5,8 +5,8 @@ const DAY_MS = 86_400_000;
 const OLD_ROOT_DAYS = 90;
 
 /**
- * Why a trusted root file deserves a look although it can be read, or undefined: keys of the logs rotate, and nobody
- * notices a file that was never replaced until a good signature is refused. A file that cannot be seen gives the reason.
+ * A warning about an old or unreadable trusted root file, or undefined. Log keys rotate, and a stale file
+ * otherwise goes unnoticed until a valid signature is rejected.
  */
 export async function oldRootWarning(file: string, nowMs: number): Promise<string | undefined> {
   try {

@@ -26,8 +26,9 @@ const TIMEOUT_MS = 10_000;
 const RETRY = { retries: 1, minTimeout: 500 };
 
 /**
- * The root as cache and repository have it. Throws `trusted_root_unreadable`, which says what to do: the repository is
- * away and the cache does not suffice, metadata has expired, the cache folder cannot be used, or there is no first root.
+ * The root from the cache or the repository. Throws `trusted_root_unreadable`, with advice, when the repository is
+ * unreachable and the cache is not enough, the metadata has expired, the cache is unusable, or the initial root is
+ * missing.
  */
 export async function fetchTrustedRoot(source: TufSource): Promise<TrustMaterial> {
   try {
@@ -39,7 +40,7 @@ export async function fetchTrustedRoot(source: TufSource): Promise<TrustMaterial
   }
 }
 
-/** The library heals whatever is damaged in the cache but its `root.json`, which only a new beginning mends. */
+/** The library repairs any cached file except `root.json`, which needs a fresh initialization. */
 async function fromTuf({ mirrorUrl, rootFile, cacheFolder, timeoutMs = TIMEOUT_MS }: TufSource): Promise<TrustedRoot> {
   const ask = (forceInit: boolean) =>
     getTrustedRoot({

@@ -12,8 +12,8 @@ export type SigningSettings = {
 export type Proof = { identity: string; issuer: string; repository: string; logIndex: string; signedAt: string[] };
 
 /**
- * The bundle signs this digest, by the accepted identity, for this version. Needs no archive: whoever has only the digest
- * that it should have may ask before a gigabyte is moved. Throws the code of the rule that failed (`verify/signature`).
+ * Verifies that the accepted identity signed this digest for this version. It needs no archive, so it can run
+ * before a download. Throws the code of the rule that failed (`verify/signature`).
  */
 export async function verifyRelease(
   settings: SigningSettings,

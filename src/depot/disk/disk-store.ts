@@ -40,13 +40,13 @@ export type DiskStore = {
    * others the name may be there all the same: it counts after `settle`.
    */
   commit(sha256: string, prepared: readonly Prepared[]): Promise<Disk[]>;
-  /** Reads again what a failed commit may have left on a disk that is well: right copies count from then on. */
+  /** Verifies the files that a failed commit may have left on a healthy disk. Intact copies then count. */
   settle(disk: Disk): Promise<void>;
   /** Undefined when no disk has it. A disk that fails before the first byte is replaced by its sibling. */
   open(sha256: string, size?: number): Promise<OpenedArtifact | undefined>;
-  /** Reads all of one copy; a wrong one is put aside. Whether it was right. */
+  /** Verifies one copy and returns whether it is intact. A corrupt one is quarantined. */
   verify(sha256: string, disk: Disk): Promise<boolean>;
-  /** The same for a scrub, which wants to know more; a wrong one is put aside. */
+  /** Like `verify`, with the detail that a scrub needs. */
   check(sha256: string, disk: Disk, how: Check): Promise<Checked>;
   /** Copies from a disk that has it to one that lacks it, checked on the way, ready for `commit`. */
   prepareRepair(sha256: string, from: Disk, to: Disk): Promise<Repaired>;

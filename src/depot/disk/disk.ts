@@ -13,14 +13,11 @@ export type Disk = {
   readonly tmp: string;
   readonly trash: string;
   readonly quarantine: string;
-  /** Undefined while it is well. */
+  /** Undefined while the disk is healthy. */
   failure(): string | undefined;
   /** Runs one operation, bounded in time. Anything but "no room" and "no such file" ejects the disk. */
   run<T>(what: string, work: (fs: DepotFs) => Promise<T>): Promise<T>;
-  /**
-   * Makes the folders, makes the names in them last, and writes a byte; afterwards the disk is well, or the error says
-   * why not.
-   */
+  /** Creates and syncs the folders and writes a byte. Afterwards the disk is healthy, or the error says why not. */
   tryAgain(): Promise<void>;
   /** Takes it out, for a reason that the disk itself does not know. */
   eject(reason: string): void;
@@ -41,7 +38,7 @@ export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailu
     const operation = work(fs);
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
-        // it may still end one day: until then the disk is not taken back
+        // the disk stays ejected until this operation ends
         hanging++;
         const ended = (): void => void hanging--;
         operation.then((opened) => (ended(), closeLate(opened)), ended);
@@ -93,10 +90,10 @@ export function createDisk(path: string, fs: DepotFs, timeoutMs: number, onFailu
   };
 }
 
-/** A file that opens when nobody waits for it any more. */
+/** Closes a file that opened after its timeout. */
 async function closeLate(opened: unknown): Promise<void> {
   const isFile = typeof opened === "object" && opened !== null && "close" in opened;
-  if (isFile) await (opened as DepotFile).close().catch(() => undefined); // there is nobody to tell
+  if (isFile) await (opened as DepotFile).close().catch(() => undefined); // the caller has already timed out
 }
 
 async function probe(fs: DepotFs, folders: readonly string[], path: string): Promise<void> {

@@ -8,7 +8,7 @@ import { PassThrough, type Readable } from "node:stream";
 const AHEAD_BYTES = 1024 ** 2;
 
 export type Caught = {
-  /** The bytes; it ends by itself, also when the body was cut. */
+  /** The bytes. The stream ends normally even if the body was interrupted. */
   bytes: Readable;
   /** What cut the body; undefined when it ended. To be asked after the end of `bytes`. */
   cut(): unknown;
@@ -24,7 +24,7 @@ export function bufferBody(body: Readable): Caught {
   };
   body.on("error", stop);
   body.on("close", () => stop(new Error("the connection was closed")));
-  bytes.on("close", () => body.destroy()); // nobody wants the rest
+  bytes.on("close", () => body.destroy()); // the rest is no longer needed
   if (body.errored !== null || (body.destroyed && !body.readableEnded))
     stop(body.errored ?? new Error("the connection closed before the transfer began"));
   else body.pipe(bytes);

@@ -30,8 +30,8 @@ export const sourceOf = (sha256: string, read: ReadSource, tries: number, signal
 });
 
 /**
- * Writes what the source sends, going on after cuts while tries are left. Resolves with what stopped it before the end,
- * undefined when all of it is written; failures of our own disks are thrown, with the upload discarded.
+ * Writes what the source sends, and resumes after interruptions while tries are left. Resolves with the failure
+ * that stopped it, or undefined when complete. A local disk failure discards the upload and is thrown.
  */
 export async function drainSource(
   source: ReturnType<typeof sourceOf>,
@@ -62,7 +62,7 @@ export async function drainSource(
 const sourceFailed = (error: unknown): Failure =>
   failure("depot_source_failed", { message: error instanceof Error ? error.message : String(error) }, error);
 
-/** Resolves with what cut the body, undefined when it ended by itself. Failures of our own disks are thrown. */
+/** Resolves with the error that interrupted the body, or undefined. Local disk failures are thrown. */
 export async function drainInto(body: Readable, upload: Upload, drain: Drain): Promise<unknown> {
   const { signal, wrote } = drain;
   const end = (): void => void body.destroy(signal.reason as Error);
@@ -98,7 +98,7 @@ async function* arriving(body: Readable, { pace, floor, monotonicMs, signal }: D
   }
 }
 
-/** Tells failures of our disks from those of whoever sends. */
+/** Distinguishes local disk failures from the sender's. */
 class OwnFailure extends Error {}
 async function ownDisks(work: Promise<void>): Promise<void> {
   try {

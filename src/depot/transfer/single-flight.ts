@@ -74,7 +74,7 @@ export function createFlights({ slots, datasets, log }: Options): Flights {
           started.reject(error);
         },
       );
-      started.promise.catch(() => undefined); // a put does not ask for it; its failure is told by `done`
+      started.promise.catch(() => undefined); // a put does not await this; `done` reports its failure
       const flight: Flight = { job, started: started.promise, done };
       flights.set(sha256, flight);
       jobs.remember(job, ended, () => own.abort(failure("depot_cancelled", undefined)));

@@ -16,7 +16,7 @@ export function createSlots({ size, queue, waitMs }: { size: number; queue: numb
   const leave = (): void => {
     const next = waiters.shift();
     if (next === undefined) taken--;
-    else next.admit(); // the place goes on to the next one
+    else next.admit(); // the slot passes to the next waiter
   };
   const once = (): (() => void) => {
     let left = false;

@@ -32,7 +32,7 @@ const PARTIAL_WAIT_MS = 3_000;
 type Landing = { sha256: string; generation: number; size: number | undefined };
 
 export type Transfers = {
-  /** `offset`: the body goes on after that many bytes, which an earlier put left here. */
+  /** `offset`: the body resumes after this many bytes, left by an earlier put. */
   put(landing: Landing, body: Readable, offset?: number): Promise<PutAnswer>;
   /** Bytes that an earlier transfer left, once it has ended. */
   partial(sha256: string): Promise<number>;
@@ -46,7 +46,7 @@ export type Transfers = {
   running(): Job[];
   /** How many ended so since the start. */
   ended(): Readonly<Record<"done" | "failed", number>>;
-  /** Removes what cut transfers left and nobody went on with. */
+  /** Removes the data of interrupted transfers that were never resumed. */
   discardExpired: () => Promise<void>;
   /** Ends running copies and waits until nothing writes any more. */
   close(): Promise<void>;
@@ -146,7 +146,7 @@ async function receive(
   try {
     const cut = (await drainInto(caught.bytes, upload, drainOf(deps, "controller", flying))) ?? caught.cut();
     if (cut !== undefined && (landing.size === undefined || flying.signal.aborted)) throw cut;
-    // cut: the next put goes on there
+    // interrupted: the next put resumes here
     kept = cut !== undefined && upload.bytes() > 0 && upload.bytes() < (landing.size ?? 0);
     if (kept) partials.keep(landing.sha256, upload);
     return await land(deps, landing, upload);

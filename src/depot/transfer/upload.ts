@@ -15,14 +15,14 @@ export type Upload = {
   bytes(): number;
   write(chunk: Uint8Array): Promise<void>;
   /**
-   * Ends the writing: resolves with the disks on which the whole artifact is durable under its temporary name. Fails
-   * with `depot_short_body` (the upload can go on), `depot_digest_mismatch`, `depot_full` or `depot_io`.
+   * Finishes writing, and resolves with the disks on which the artifact is durable under its temporary name. Fails
+   * with `depot_short_body` (the upload can resume), `depot_digest_mismatch`, `depot_full` or `depot_io`.
    */
   finish(sha256: string, size: number | undefined): Promise<Prepared[]>;
   /** Ends it: what still has its temporary name is removed. To be called once, also after a commit. */
   discard(): Promise<void>;
 };
-/** Temporary files that are being written: named here before they exist, so that nobody takes them for leftovers. */
+/** Temporary files in use. They are registered before they exist, so that the reconciler never removes them. */
 export type BeingWritten = Set<string>;
 type Part = { disk: Disk; temp: string; file: DepotFile };
 
@@ -107,7 +107,7 @@ async function readBack(disk: Disk, temp: string, sha256: string): Promise<void>
   throw new DiskError(disk.path, "read back", new Error(reason));
 }
 
-/** What cannot be removed now is left to the reconciler, which removes whatever nobody writes any more. */
+/** Files that cannot be removed now are left to the reconciler. */
 async function removeQuietly({ disk, temp, file }: Part): Promise<void> {
   await Promise.allSettled([file.close()]);
   await Promise.allSettled([disk.run("remove", (fs) => fs.remove(temp))]);

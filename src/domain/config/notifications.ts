@@ -15,7 +15,7 @@ const event = z.string().superRefine((name, context) => {
   context.addIssue({ code: "custom", message: `unknown event: ${what}` });
 });
 
-/** One shape for all types, so that an unknown key is found where it stands; which belong to which type is judged below. */
+/** One shape for all types, so that an unknown key is reported at its position. Keys per type are checked below. */
 export const notificationTargets = z
   .array(
     z.strictObject({
@@ -144,7 +144,7 @@ export function judgeTargetUrl(value: string): string | undefined {
 
 const PORTS = { tls: 465, starttls: 587, none: 25 } as const;
 
-/** Call it with what was judged without an error. */
+/** The targets must have passed validation. */
 export const targetsOf = (targets: readonly Written[]): NotifyTarget[] => targets.map(targetOf);
 
 function targetOf(it: Written): NotifyTarget {

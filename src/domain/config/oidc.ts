@@ -15,7 +15,7 @@ export type OidcSettings = SignInRules & {
 type Section = ServerFile["auth"]["oidc"];
 type Judged = { path: string[]; message: string; severity: ConfigIssue["severity"] };
 
-/** What is wrong with it; and a warning when nobody could sign in at all. */
+/** Validates the section, and warns when no user could sign in at all. */
 export function judgeOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">): Judged[] {
   const { oidc: it, apiTokens } = auth;
   const judged: Judged[] = [];

@@ -44,7 +44,7 @@ export type ServerSettings = {
     sourceBaseUrl: string;
     /** Feed or listing that is asked for new releases; absent: the source's own listing. */
     releasesFeedUrl?: string;
-    /** 0: nobody looks for new releases. */
+    /** 0 disables the check for new releases. */
     discoverEveryMs: number;
     trustedRootFile: string;
     certificateIdentityRegexp: string;
@@ -57,7 +57,7 @@ export type ServerSettings = {
     keepForMs: number;
     maxConcurrentDownloads: number;
     stagingDir: string;
-    /** How long a worker that is told to end waits for the replication of what it has staged. */
+    /** How long a stopping worker waits for its staged archives to be replicated. */
     drainTimeoutMs: number;
   };
   agents: { heartbeatIntervalMs: number; offlineAfterMs: number; forgetAfterMs: number; acceptRate: number };
@@ -209,7 +209,7 @@ function checkUrls(it: ServerFile, report: Report): void {
 
 function checkGit(it: ServerFile, report: Report): void {
   const { branch, path, url } = it.gitops;
-  // The same judges as the reader of the repository: what is accepted here must not stop the worker at its start.
+  // The same checks as the Git client's: a value accepted here must not stop the worker at startup.
   for (const [key, problem] of [
     ["branch", judgeBranch(branch)],
     ["path", judgeGitPath(path.replace(/\/+$/, ""))],

@@ -3,7 +3,7 @@
  * where the list of digests takes 138 kB.
  */
 export const COPIES = ["none", "some", "all"] as const;
-/** On how many of the node's disks that are well the artifact is. */
+/** How many of the depot's healthy disks have the artifact. */
 export type Copies = (typeof COPIES)[number];
 
 /** Four artifacts per byte, the first in the lowest bits. */

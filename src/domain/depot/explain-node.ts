@@ -8,7 +8,7 @@ export type MissingCopy = {
   /** `otelcol 0.162.0 linux_amd64` of each artifact with these bytes. */
   names: readonly string[];
   bytes: number;
-  /** Disks that have it; fewer than are well. */
+  /** Disks that have the artifact; fewer than the healthy ones. */
   disks: number;
   /** Other nodes that answer and have it; hosts whose staging has it. */
   elsewhere: number;

@@ -13,7 +13,7 @@ export type Held = {
 };
 export type Leaving = {
   safe: boolean;
-  /** Digests that nobody else is known to have. */
+  /** Digests with no other known copy. */
   lost: string[];
   /** Digests that others have, but too few that answer. */
   rare: string[];

@@ -12,7 +12,7 @@ export const scrubStatus = z.object({
     .object({ right: z.int(), wrong: z.int(), missing: z.int(), unreadable: z.int() })
     .describe("Copies checked since the depot started, by result"),
 });
-/** `corrupt`: a copy had wrong bytes and was put aside. `repaired`: a disk got it again from its sibling. */
+/** `corrupt`: a copy failed its checksum and was quarantined. `repaired`: it was restored from another disk. */
 export const FINDING_KINDS = ["corrupt", "repaired"] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 export const finding = z.object({
@@ -51,7 +51,7 @@ export const nodeStatus = z.object({
 export type ScrubStatus = z.infer<typeof scrubStatus>;
 export type NodeStatus = z.infer<typeof nodeStatus>;
 
-/** Some lines for a person. */
+/** The status as text. */
 export function describeNode(name: string, { config, problem, disks, transfers, scrub, findings }: NodeStatus): string {
   const { running, lightEndedAt, deepEndedAt, found } = scrub;
   return [

@@ -7,7 +7,7 @@
 export type Pins = {
   /** Generation that said so last. */
   generation: number;
-  /** Digests, sorted. Whatever configuration is in force names all of them. */
+  /** Sorted digests. The applied configuration always lists all of them. */
   held: readonly string[];
 };
 export const NO_PINS: Pins = { generation: 0, held: [] };
@@ -27,8 +27,8 @@ export function droppedPins({ held }: Pins, { artifacts, released = [] }: Declar
 }
 
 /**
- * What is held once the configuration is in force. Within one generation holds are only added: of two controllers with
- * different knowledge, the one that knows fewer users takes nothing away.
+ * The pins once the configuration is applied. Within one generation pins are only added, so a server with outdated
+ * knowledge cannot remove any.
  */
 export function pinsAfter(now: Pins, said: DeclaredPins): Pins {
   const keeps = said.held === undefined || said.generation === now.generation;

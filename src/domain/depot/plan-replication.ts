@@ -131,7 +131,7 @@ function comparedBy(uploads: Uploads, a: Node, b: Node): number {
   return mine.count - theirs.count || mine.bytes - theirs.bytes;
 }
 
-/** The next source for a copy whose source failed: whoever has it by now, in the order of zone and load. */
+/** The next source for a copy whose source failed: any depot that has the artifact by now, by zone and load. */
 export function nextSource(
   node: Node,
   candidates: readonly (Node & { sends: number })[],

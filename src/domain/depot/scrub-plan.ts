@@ -8,14 +8,14 @@ export type ScrubKind = (typeof SCRUB_KINDS)[number];
 /** What a node remembers of its scrubs. Times are of the wall clock, in milliseconds. */
 export type ScrubHistory = {
   endedAtMs: Readonly<Record<ScrubKind, number | undefined>>;
-  /** The one that was begun and has not ended: it goes on behind `after`. */
+  /** The unfinished scrub, which resumes after the digest `after`. */
   running: { kind: ScrubKind; startedAtMs: number; after: string } | undefined;
 };
 export type ScrubEveryMs = Readonly<Record<ScrubKind, number>>;
 
 export const NO_SCRUBS: ScrubHistory = { endedAtMs: { light: undefined, deep: undefined }, running: undefined };
 
-/** What is to run now; undefined: nothing is due. One that was cut off goes first, unless a deep one takes its place. */
+/** The scrub to run now, or undefined. An interrupted one goes first, unless a deep one replaces it. */
 export function dueScrub(
   { endedAtMs, running }: ScrubHistory,
   nowMs: number,

@@ -9,7 +9,7 @@ export const FLOOR: Floor = { windowMs: 30_000, minBytes: 65_536 };
 export type Trickle = { waitedMs: number; bytes: number };
 export const NO_TRICKLE: Trickle = { waitedMs: 0, bytes: 0 };
 
-/** After `bytes` for which it was waited `waitedMs`: what to go on with; undefined when that is too little. */
+/** The state after waiting `waitedMs` for `bytes`; undefined when the peer is too slow. */
 export function flowed(before: Trickle, waitedMs: number, bytes: number, floor: Floor): Trickle | undefined {
   const now = { waitedMs: before.waitedMs + waitedMs, bytes: before.bytes + bytes };
   if (now.waitedMs < floor.windowMs) return now;

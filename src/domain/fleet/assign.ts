@@ -62,7 +62,7 @@ function entriesOf(snapshot: Objects): Map<string, InventoryEntry> {
 /** Host names compare without case; only ASCII letters have one there. */
 const fold = (host: string): string => host.toLowerCase();
 
-/** A pinned entry belongs to one agent or credential; an unpinned one to whoever has the host name. */
+/** A pinned entry applies to one agent or credential; an unpinned one to any agent with the host name. */
 function isPinned(entry: InventoryEntry, agent: FleetAgent): boolean {
   if (entry.instanceUid !== undefined && entry.instanceUid.toLowerCase() !== agent.uid.toLowerCase()) return false;
   if (entry.credential === undefined) return true;

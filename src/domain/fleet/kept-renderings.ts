@@ -7,9 +7,9 @@ export type Kept<T> = {
 };
 
 /**
- * Two generations: what was asked for since the younger one began, and what was asked for before. When the younger one has
- * grown to `maxSize` it becomes the older one, and what nobody asked for meanwhile is gone. Whoever asks for everything in
- * turn, as a plan does, finds all of it as long as it fits; at most twice `maxSize` is kept.
+ * A cache with two generations. When the young one reaches `maxSize` it becomes the old one, and entries not used
+ * since are dropped. A caller that cycles through all keys, as a plan does, always hits as long as they fit. At
+ * most twice `maxSize` is kept.
  */
 export function createKept<T>(maxSize: number): Kept<T> {
   type Entry = { value: T; size: number };

@@ -11,7 +11,7 @@ export function matches(selector: Selector, labels: Labels): boolean {
   );
 }
 
-/** `constructor` and the like are labels only when somebody has set them. */
+/** Own properties only: `constructor` is a label only if it was set. */
 const labelOf = (labels: Labels, key: string): string | undefined =>
   Object.hasOwn(labels, key) ? labels[key] : undefined;
 

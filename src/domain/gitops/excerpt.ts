@@ -31,7 +31,7 @@ const maskLine = (line: string): string => maskFlow(maskInText(line));
 
 const cut = (line: string): string => (line.length > MAX_LINE ? `${line.slice(0, MAX_LINE)} …` : line);
 
-/** The lines of a file for excerpts. Once for each file: values go on over lines, so all of them are read. */
+/** A file's lines with secret values masked. The whole file is scanned, because values can span lines. */
 export function readableLines(text: string): string[] {
   const lines = text.split(/\r?\n/);
   // the line break at the end begins no line

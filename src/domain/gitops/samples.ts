@@ -100,7 +100,7 @@ function entryOf(revision: Revision, sample: Sample, parameter: string) {
   return located && { located, path: ["spec", "entries", located.object.spec.entries.indexOf(entry)] };
 }
 
-/** Two fleets of one priority on one agent: the name that sorts first gets it, and somebody should know. */
+/** Warns when two fleets with the same priority match one agent. The name that sorts first wins. */
 function findTies(revision: Revision, identified: readonly { sample: Sample; identity: Identity }[]): Issue[] {
   const order = locatedOf(revision, "Fleet").toSorted(
     ({ object: a }, { object: b }) => b.spec.priority - a.spec.priority || compareText(a.name, b.name),

@@ -10,7 +10,7 @@ export type SyncState = {
   /** The head at the last fetch. */
   seenCommit: string | null;
   appliedCommit: string | null;
-  /** The revision that validation refused, while it is the newest judged one. */
+  /** The revision that failed validation, while it is the newest validated one. */
   rejectedCommit: string | null;
 };
 
@@ -60,6 +60,6 @@ export const withoutKept = (errorMessage: string): string =>
 const count = (errors: number | undefined): string =>
   errors === undefined ? "errors" : errors === 1 ? "1 error" : `${errors} errors`;
 
-/** Does a fetched head need no validation: it is in force, or was refused already? */
+/** Whether a fetched head needs no validation, because it is applied or was already rejected. */
 export const isSettled = (before: SyncState, commit: string): boolean =>
   commit === before.appliedCommit || commit === before.rejectedCommit;

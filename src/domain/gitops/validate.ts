@@ -29,11 +29,11 @@ export type Verdict = {
   /** The sample agents that could be read, in file order. */
   samples: Sample[];
 };
-/** Plain data: what else is known to whoever asks. */
+/** Extra knowledge that the caller may have, as plain data. */
 export type ValidateOptions = {
   /** The components that the collectors have; absent: their names are not checked. */
   components?: ComponentList;
-  /** The server's `executors.secrets`; absent: secrets' names are not judged. */
+  /** The server's `executors.secrets`. If absent, secret names are not checked. */
   secrets?: SecretRules;
 };
 /** The first stage's work: what to read, and what is wrong with names, modes and sizes alone. */
@@ -41,9 +41,8 @@ export type ReadPlan = { tasks: PlannedTask[]; issues: Issue[] };
 export type PlannedTask = ReadTask & { oid: string | undefined };
 
 /**
- * Validates the files at and below `gitops.path`. Entries that `selectFiles` wants must have `bytes`; one without is a
- * defect of the caller and throws. `onFile` is told before each file is parsed, so that a watcher can name the slow one,
- * and with an empty text when all are parsed.
+ * Validates the files under `gitops.path`. Throws if an entry that `selectFiles` picks has no `bytes`. `onFile` is
+ * called before each file is parsed, so that a watchdog can name a slow one, and with "" after the last.
  */
 export function validateRevision(
   files: readonly RepositoryFile[],
@@ -61,7 +60,7 @@ export function validateRevision(
 
 export const isBlocking = (issue: Issue): boolean => issue.severity === "error";
 
-/** What may be put in force: all objects of a verdict or, when any issue blocks, nothing. */
+/** The objects to apply: all of them, or undefined when any issue is an error. */
 export const applicable = ({ issues, objects }: Verdict): GitObject[] | undefined =>
   issues.some(isBlocking) ? undefined : objects;
 

@@ -12,8 +12,8 @@ export type Proofs = {
 };
 
 /**
- * What the headers alone already refuse, so that a stranger's body is not even read: at least one proof must be there, none
- * twice, a token must be right, a signature must look like one. Headers of SHA-1 alone count as none.
+ * Checks the headers alone, so that an unauthenticated client's body is never read. There must be at least one
+ * proof and no duplicate; a token must match and a signature must be well-formed. SHA-1 signatures are ignored.
  */
 export function judgeHeaders(headers: ProofHeaders, secret: string, { equal }: Pick<Proofs, "equal">): Verdict {
   const { gitlabTokens, githubSignatures } = headers;

@@ -7,8 +7,8 @@ import { accessSync, constants } from "node:fs";
 const SHELL = "/bin/sh";
 
 /**
- * Runs "$@" as a child, hands SIGTERM and SIGINT on, ends with its exit code; `wait` of any shell collects strangers as
- * well. A trap interrupts `wait`, so it is asked again until the child is gone. SIGHUP is nobody's wish to stop.
+ * Runs "$@" as a child, forwards SIGTERM and SIGINT, ignores SIGHUP, and exits with the child's code. A shell's
+ * `wait` also reaps orphans. A trap interrupts `wait`, so it is repeated until the child is gone.
  */
 export const FIRST_PROCESS_SCRIPT = `
 child=; early=

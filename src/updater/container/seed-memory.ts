@@ -14,7 +14,7 @@ const Memory = z.strictObject({
       binarySha256: z.string(),
       version: z.string(),
       history: z.enum(["new", "ran", "taken_back"]),
-      /** Why it was taken back; otherwise empty. */
+      /** Why it was rolled back; otherwise empty. */
       cause: z.string(),
     }),
   ),

@@ -59,7 +59,7 @@ class Watch implements SwapWatch {
   constructor(signal: AbortSignal) {
     this.signal = signal;
   }
-  /** Activated, started, healthy: from then on nothing is taken back. */
+  /** Activated, started and healthy. Nothing is rolled back after that. */
   get healthy(): boolean {
     return this.stepsDone >= 3;
   }
@@ -110,7 +110,7 @@ async function stage(image: Collector, deps: SeedDeps): Promise<StagedBinary> {
 
 type Before = { versions: readonly string[]; journal: Awaited<ReturnType<AttemptJournal["read"]>> };
 
-/** The volume did not change: nor may its versions, and the journal of an earlier update that still is to be mended. */
+/** The swap never began: restores the list of versions, and the journal of an earlier, unrepaired update. */
 async function undo({ version }: Collector, before: Before, { host }: SeedDeps): Promise<void> {
   if (before.journal.state === "open") await host.journal.write(before.journal.entry);
   else await host.journal.clear();

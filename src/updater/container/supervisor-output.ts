@@ -19,7 +19,10 @@ export type OutputSettings = {
   stderr: (chunk: Buffer) => void;
 };
 
-/** What cannot be written to the file (full disk) still reaches the container's log; the first failure is told. */
+/**
+ * Output that cannot be written to the file (full disk) still reaches the container's log. The first failure is
+ * logged.
+ */
 export function followOutput({ logFile, maxBytes, log, stdout, stderr }: OutputSettings): FollowOutput {
   let size: number | undefined;
   let failing = false;

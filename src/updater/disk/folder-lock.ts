@@ -126,7 +126,7 @@ async function listenBeside(path: string, mine: string): Promise<Sign | undefine
       server.once("error", reject);
       server.listen(address, resolve);
     });
-    server.unref(); // it is a sign of life, and keeps nobody alive
+    server.unref(); // the socket must not keep the process alive
     return {
       close: async () => {
         await new Promise<void>((resolve) => server.close(() => resolve()));
@@ -136,7 +136,7 @@ async function listenBeside(path: string, mine: string): Promise<Sign | undefine
   }).catch(() => undefined);
 }
 
-/** Whether somebody listens there. */
+/** Whether a process listens on the socket. */
 async function answers(socket: string): Promise<boolean> {
   return await byShortPath(socket, async (address) => {
     const connection = connect(address);

@@ -1,7 +1,7 @@
 /** Creates the updater's folders, and checks who can write to them and who can access the token file. */
 import { mkdir, stat } from "node:fs/promises";
 
-/** Something a person must mend before the program can start. */
+/** A problem that the operator must fix before the updater can start. */
 export class CannotStart extends Error {
   override readonly name = "CannotStart";
 }

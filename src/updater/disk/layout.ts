@@ -138,7 +138,7 @@ export class Layout {
       throw new StepError("install", `v${version} is not on disk`);
     if (activation === "copy") return await this.activateCopy(version);
     const [target, current] = [join("versions", version), join(installDir, "current")];
-    // a way back that changes nothing needs no space on a disk that may have none
+    // skip an unchanged link, so that such a rollback works on a full disk
     if ((await files.readLink(current)) !== target) await files.replaceSymlink(target, current);
   }
 
@@ -148,7 +148,7 @@ export class Layout {
     await this.files.remove(activation === "symlink" ? join(installDir, "current") : this.stable);
   }
 
-  /** The way back has to work on a full disk: bytes that `.previous` still holds are moved, not copied. */
+  /** A rollback must work on a full disk: if the copy fails, `.previous` is renamed into place. */
   private async activateCopy(version: string): Promise<void> {
     const { files, stable } = this;
     const previous = `${stable}${PREVIOUS_SUFFIX}`;
@@ -193,7 +193,7 @@ export class Layout {
     await files.rename(aside, this.versionFolder(version));
   }
 
-  /** Removes a version in one step for whoever looks: never is half of one left under its name. */
+  /** Removes a version atomically, so that a partial one is never left under its name. */
   async drop(version: string): Promise<void> {
     const { files } = this;
     if ((await files.list(this.versionFolder(version))).length === 0)

@@ -10,8 +10,8 @@ export type StateRead<T> = { state: "ok"; value: T } | { state: "absent" } | { s
 const BROKEN = ".broken";
 
 /**
- * A file that is empty, cut, full of zero bytes or of another shape is moved aside (the newest one is kept) and told. On a
- * disk that refuses even that it stays, and is found again by the next start.
+ * A file that is empty, truncated, zeroed or of the wrong shape is quarantined (the newest one is kept) and
+ * logged. If even that fails, the next start finds it again.
  */
 export async function readState<S extends z.ZodType>(
   { folder, files, log }: StateFolder,
@@ -44,7 +44,7 @@ export async function writeState({ folder, files }: StateFolder, name: string, v
   await files.writeDurably(join(folder, name), `${JSON.stringify(value)}\n`);
 }
 
-/** Removes what killed writers left. What cannot be removed is told, and does no harm. */
+/** Removes the temporary files of killed writers. A failure is harmless and only logged. */
 export async function sweepState({ folder, files, log }: StateFolder): Promise<void> {
   for (const name of (await files.list(folder)).filter((it) => it.includes(TEMPORARY))) {
     try {

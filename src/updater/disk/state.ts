@@ -10,7 +10,7 @@ import { readUid, uuidV7 } from "../../protocol/uid.ts";
 import type { Clock } from "../clock.ts";
 import { readState, writeState, type StateFolder, type StateRead } from "./state-file.ts";
 
-// keys of a newer version are passed over, so that the way back to an older one costs no memory; a journal is strict
+// unknown keys are ignored, so that the state survives a downgrade of the updater; only the journal is strict
 const nanos = z.string().regex(/^\d{1,20}$/);
 const Attempt = z.object({
   version: z.string(),

@@ -53,7 +53,7 @@ export async function planAdoption(unit: Unit): Promise<Adoption> {
   }
 }
 
-/** Throws for an option that would go on to override the configuration from Git, or that is not a local file. */
+/** Throws for an option that would keep overriding the configuration from Git, or that is not a local file. */
 export function readCollectorOptions(options: readonly string[]): { configFiles: string[]; args: string[] } {
   const configFiles: string[] = [];
   const args: string[] = [];

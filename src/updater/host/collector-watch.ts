@@ -43,7 +43,7 @@ export function createCollectorWatch({ effectiveConfig, isCollector, clock }: Co
   return async () => await (sampling ??= sample().finally(() => (sampling = undefined)));
 }
 
-/** Not `validate`, `components` or `--version`, which a person may run from the same path. */
+/** Excludes `validate`, `components` and `--version`, which an operator may run from the same path. */
 const isService = ({ args }: HostProcess): boolean =>
   args.some((word) => word.startsWith("--config")) && !args.includes("validate");
 

@@ -3,7 +3,7 @@ import { METRICS_PORT, type ListeningPort } from "../../domain/update/listening-
 import { holderText, type PortHolder } from "./ports.ts";
 import type { HostProcess } from "./processes.ts";
 
-/** What the judgement looks at. */
+/** The inputs of the check. */
 export type PortFacts = {
   holders: readonly PortHolder[];
   processes: readonly HostProcess[];
@@ -13,7 +13,7 @@ export type PortFacts = {
   isOurs: (it: HostProcess) => boolean;
 };
 
-/** Whether a collector was told on its command line where its metrics go: the supervisor hands that to its first start too. */
+/** Whether a collector's command line configures its metrics. The supervisor passes that to its first start too. */
 const placesMetrics = ({ args }: HostProcess): boolean =>
   args.some((word) => /^(?:--set=)?service\.telemetry\.metrics(?:\.|=)/.test(word));
 

@@ -9,10 +9,10 @@ import { findWindowsHolders } from "./windows-processes.ts";
 
 /** `on`: every address of the machine, the loopback one, or another. */
 export type PortHolder = { port: number; on: "any" | "loopback" | "other"; process: HostProcess };
-/** Whoever listens, on one of `ports` or on any; of processes that can be seen. */
+/** The visible processes that listen on one of `ports`, or on any port. */
 export type FindHolders = (ports?: ReadonlySet<number>) => Promise<PortHolder[]>;
 
-/** By `/proc` or PowerShell; on other systems nobody is found, and the supervisor's own error has to do. */
+/** Uses `/proc` or PowerShell. On other systems it finds nothing, which leaves only the supervisor's own error. */
 export const findHolders: FindHolders = async (ports) => {
   const isAsked = ({ port }: { port: number }) => ports?.has(port) ?? true;
   if (process.platform === "win32") return (await findWindowsHolders(runPlainly)).filter(isAsked);

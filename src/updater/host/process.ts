@@ -67,7 +67,7 @@ class ProcessManager implements ServiceManager {
 
   async checkExists(): Promise<void> {
     const [program = ""] = this.options.command;
-    if (!program.includes("/")) return; // found on PATH by whoever starts it; a wrong name fails at our own start
+    if (!program.includes("/")) return; // resolved through PATH; a wrong name fails when the updater starts
     const found = await stat(program).catch(() => undefined);
     if (found?.isFile() !== true) throw new StepError("install", "the program in supervisor.command does not exist");
   }
@@ -90,7 +90,7 @@ class ProcessManager implements ServiceManager {
         await this.endOrphans([]);
         await this.spawn();
       } catch (error) {
-        this.scheduleRestart(); // whoever asked hears of it; the host needs its supervisor in any case
+        this.scheduleRestart(); // the caller gets the error, but the host needs its supervisor regardless
         throw error;
       }
     });
@@ -128,7 +128,7 @@ class ProcessManager implements ServiceManager {
   private async inTurn(work: () => Promise<void>): Promise<void> {
     const before = this.turn;
     const mine = before.then(work);
-    this.turn = mine.catch(() => undefined); // whoever asked for it hears of the failure; the next one takes its turn
+    this.turn = mine.catch(() => undefined); // the caller gets the error; the queue continues
     await mine;
   }
 
@@ -202,7 +202,7 @@ class ProcessManager implements ServiceManager {
 
   /** SIGINT is the only signal on which the supervisor takes its collector along. */
   private async endChild(child: ChildProcess): Promise<void> {
-    this.child = undefined; // its end is ours, not one to be mended
+    this.child = undefined; // this exit is expected and must not trigger a restart
     if (child.exitCode !== null || child.signalCode !== null) return;
     const exited = once(child, "exit");
     const cut = new AbortController();

@@ -79,7 +79,10 @@ async function listByPs(): Promise<HostProcess[]> {
   });
 }
 
-/** Collectors that are scripts show as their interpreter. Whoever merely reads the file (`less`, `cp`) is none. */
+/**
+ * A collector that is a script shows as its interpreter. A process that only reads the file (`less`, `cp`) does
+ * not count.
+ */
 const INTERPRETER = /^(?:node|sh|bash|dash|ash|busybox|python3?)$/;
 
 /** Whether a process runs the collector of this installation: its program, or the script its interpreter runs. */
@@ -148,7 +151,7 @@ export async function endLeftovers({
     }
     const deadline = clock.monotonicMs() + (meant.length > 0 ? waitMs : 0);
     while (left.length > 0 && clock.monotonicMs() < deadline) {
-      await clock.sleep(LOOK_EVERY_MS); // not our child: nobody tells us when it ends
+      await clock.sleep(LOOK_EVERY_MS); // not our child, so there is no exit event
       left = await find();
     }
   }

@@ -12,7 +12,7 @@ export type Notifier = {
   alive: () => Promise<void>;
   /** From here on the watchdog of systemd rests; `TimeoutStopSec` counts. */
   stopping: () => Promise<void>;
-  /** Longest time between two signs of life; undefined when nobody watches. */
+  /** The watchdog period; undefined when there is no watchdog. */
   watchdogMs: number | undefined;
 };
 
@@ -54,7 +54,7 @@ export function takeNotifier(env: NodeJS.ProcessEnv, run: typeof runProgram, clo
   };
 }
 
-/** Says that we live as long as `isHanging` denies it, until `signal`. An event loop that hangs says nothing by itself. */
+/** Feeds the watchdog until `signal`, unless `isHanging`. A blocked event loop stops feeding it too. */
 export async function feedWatchdog(
   notifier: Notifier,
   isHanging: () => boolean,
@@ -70,7 +70,7 @@ export async function feedWatchdog(
     try {
       await clock.sleep(notifier.watchdogMs / FEEDS_PER_PERIOD, signal);
     } catch {
-      return; // told to end
+      return; // shutting down
     }
   }
 }

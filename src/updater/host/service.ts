@@ -18,7 +18,7 @@ export type ServiceManager = {
   /** Throws (class `install`) when there is no such service to stop and start. */
   checkExists: () => Promise<void>;
   isRunning: () => Promise<boolean>;
-  /** Whether it does not run although nobody stopped it: it ended by itself, and may be about to be started again. */
+  /** Whether the supervisor exited without being stopped. It may be about to restart. */
   hasFailed: () => Promise<boolean>;
   /** Afterwards the service was started, limits on restarts forgotten. It need not be healthy. */
   start: () => Promise<void>;
@@ -26,13 +26,13 @@ export type ServiceManager = {
   stop: () => Promise<void>;
   account: () => Promise<ServiceAccount>;
   /**
-   * The end of what the supervisor said since `start` was last called, or in its last run when it never was; undefined
-   * where nobody keeps that for us.
+   * The tail of the supervisor's output since the last `start`, or of its last run if `start` was never called.
+   * Undefined where the output is not available.
    */
   saidSinceStart: () => Promise<string | undefined>;
   /** Undefined while none runs, or where the system does not tell. */
   supervisorPid: () => Promise<number | undefined>;
-  /** The updater ends: what runs as its child is stopped; a service of the system goes on. */
+  /** Called when the updater exits. A child supervisor is stopped; a system service keeps running. */
   close: () => Promise<void>;
 };
 

@@ -121,7 +121,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
     },
     supervisorPid: async () => await systemctl.mainPid(),
     account: async () => await unitAccount(await systemctl.show(...ACCOUNT_PROPERTIES)),
-    close: async () => undefined, // the service is the system's and goes on
+    close: async () => undefined, // the system service keeps running
   };
 }
 

@@ -22,7 +22,7 @@ const LOOK_EVERY_MS = 200;
 /** `sc.exe` answers this when the service runs already, or is stopped already. */
 const ALREADY_RUNNING = 1056;
 const NOT_ACTIVE = 1062;
-/** `WIN32_EXIT_CODE` of a service that was stopped, or that nobody has started since the system did. */
+/** `WIN32_EXIT_CODE` of a service that was stopped, or has not been started since boot. */
 const NOBODYS_FAULT = ["0", "1077"];
 
 export function createWindowsManager({

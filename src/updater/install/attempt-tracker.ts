@@ -38,7 +38,7 @@ export class AttemptTracker {
     this.report = beginReport(versions, deps.clock.nowNanos());
   }
 
-  /** Aborted when the attempt is taken back. Nothing may listen to it after the stop. */
+  /** Aborted when the attempt is withdrawn. Nothing may listen to it once the supervisor is stopped. */
   get signal(): AbortSignal {
     return this.withdrawal.signal;
   }
@@ -58,7 +58,7 @@ export class AttemptTracker {
     return true;
   }
 
-  /** The point of no return. Throws when the attempt was taken back; otherwise nothing takes it back any more. */
+  /** The point of no return. Throws if the attempt was withdrawn; afterwards it cannot be. */
   stopping(): void {
     this.signal.throwIfAborted();
     this.attempt = supervisorStopping(this.running());

@@ -16,9 +16,9 @@ const SUPERVISOR_NEEDS = ["extensions/opamp"];
 const SUPERVISOR_WANTS = ["receivers/nop", "exporters/nop"];
 
 /**
- * What of the effective configuration the list of the new collector's components lacks. A component's old name is not in
- * that list, though a collector still understands it: `validate` has the last word. Throws (class `preflight`) when it lacks
- * what every supervisor needs. A build that does not print its components is not judged, and the log says so.
+ * The components of the effective configuration that the new collector does not list. Deprecated names still work
+ * but are not listed, so `validate` decides. Throws (class `preflight`) when a component that every supervisor
+ * needs is missing. A build that does not list its components is not checked, which is logged.
  */
 export async function missingComponents(effectiveConfig: string, run: RunBinary, log: Log): Promise<string[]> {
   const components = await componentsOf(run, log);

@@ -32,7 +32,10 @@ export type Downloader = (download: Download) => Promise<Spooled>;
 
 /** Tries in a row that bring no further byte. */
 const MAX_FRUITLESS = 4;
-/** The same while the server is away: five minutes at least, so that its restart or a database failover fails no host. */
+/**
+ * The same limit while the server is unreachable: at least five minutes, to outlast a restart or a database
+ * failover.
+ */
 const MAX_AWAY = 24;
 const NOBODY_THERE: ReadonlySet<string> = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN"]);
 const MAX_NOT_FOUND = 3;
@@ -139,7 +142,7 @@ class Transfer {
     return true;
   }
 
-  /** The answer at the end of the redirects. Each hop is judged before it is asked. */
+  /** Follows redirects and returns the final response. Each hop is checked before it is requested. */
   private async follow(): Promise<Answer> {
     const { allowedUrlPrefixes } = this.download;
     let { url } = this.download;
@@ -213,7 +216,7 @@ class Transfer {
   /** `size` is that of the whole archive, when the answer holds only a part of it. */
   private async receive(answer: Answer, size: number | undefined): Promise<void> {
     const { maxBytes, requireRoom } = this.download;
-    // a body that is destroyed while it comes says so once more: the loop below, or its end, has told already
+    // a destroyed body emits its error again; the loop below has already handled it
     answer.body.on("error", () => undefined);
     const etag = answer.headers["etag"];
     this.etag = typeof etag === "string" && !etag.startsWith("W/") ? etag : undefined;

@@ -54,7 +54,7 @@ export type StagedBinary = Proven<
   "preflight"
 >;
 
-/** Judges digest and signature; throws whatever its rules say. Never answers for an archive that it did not verify. */
+/** Verifies the signature over the digest, and throws if it is not accepted. */
 export type VerifySignature = (signature: Uint8Array, sha256Hex: string, version: string) => Promise<void>;
 
 export type HostDeps = {
@@ -112,7 +112,7 @@ async function holdsArchive({ active, offer, version }: AllowedOffer, host: Host
   return marker.archiveSha256 === offer.contentHash && marker.binarySha256 === active.binarySha256;
 }
 
-/** A version that an earlier update could not take back is active, but that is no success. */
+/** A version that is active only because its rollback failed does not count as installed. */
 async function requireSettled(version: string, { journal }: HostDeps): Promise<void> {
   if ((await journal.read()).state !== "none")
     throw new StepError(

@@ -97,7 +97,7 @@ async function checkLastRemoteConfig(path: string): Promise<void> {
   );
 }
 
-/** Providers other than environment variables: they may read files or the network with the rights of whoever runs this. */
+/** Providers other than environment variables can read files or the network with the updater's privileges. */
 export function hasForeignProviders(config: string): boolean {
   return Array.from(config.matchAll(/\$\{([A-Za-z][A-Za-z0-9+.-]*):/g)).some(([, scheme]) => scheme !== "env");
 }

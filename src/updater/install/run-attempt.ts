@@ -7,7 +7,7 @@ import { install, type HostDeps, type Offer } from "./install.ts";
 import { throwIfShuttingDown } from "../host/shutdown.ts";
 import { clearJournal, rollBack, undoFirstInstall, versionBefore } from "./swap.ts";
 
-/** Begins an attempt; its report can be told from now on. A malformed version is reported as it came, bounded. */
+/** Starts an attempt and its report. A malformed version is reported as offered, truncated. */
 export async function beginTracking(offer: Offer, host: HostDeps, deps: TrackerDeps): Promise<AttemptTracker> {
   const before = await versionBefore(host);
   const version = normalizeVersion(offer.versionText) ?? offer.versionText.replace(/^v/, "").slice(0, 64);
@@ -59,7 +59,7 @@ async function goBack(tracker: AttemptTracker, host: HostDeps): Promise<void> {
 
 type Before = { versions: readonly string[]; journal: Awaited<ReturnType<AttemptJournal["read"]>> };
 
-/** The host did not change: nor may the folder of versions and the journal of an earlier update that still is to be mended. */
+/** The swap never began: restores the list of versions, and the journal of an earlier, unrepaired update. */
 async function undoUnused(before: Before, tracker: AttemptTracker, host: HostDeps): Promise<void> {
   const { version } = tracker.versions;
   try {

@@ -65,7 +65,7 @@ export class Spool {
     [this.filling, this.spare] = [this.spare, this.filling];
     this.filled = 0;
     this.writing = this.file.write(block);
-    this.writing.catch(() => undefined); // told by whoever waits for it next
+    this.writing.catch(() => undefined); // thrown by the next await of `writing`
     this.hash.update(block);
   }
 }

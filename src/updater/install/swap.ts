@@ -9,12 +9,13 @@ import type { HostDeps, StagedBinary } from "./install.ts";
 import { writeMarker } from "../disk/layout.ts";
 import { throwIfShuttingDown } from "../host/shutdown.ts";
 
-/** What hears of a swap's steps: the tracker of an attempt, or whoever seeds a container. */
+/** The observer of a swap's steps: an attempt's tracker, or a container's seeding. */
 export type SwapWatch = Pick<AttemptTracker, "stopping" | "stepDone">;
 
 /**
- * Marker, move, journal, stop, configuration, activate, start, health. Throws at the step that failed; the caller decides the way back.
- * `signal` cuts the wait for health short and is for seeds only: with the container everything on it ends, and the journal stays.
+ * Marker, move, journal, stop, configuration, activate, start, health. Throws at the step that failed; the caller
+ * decides on the rollback. `signal` aborts the health wait and is for seeds only: everything stops with the
+ * container, and the journal stays.
  */
 export async function swap(
   binary: StagedBinary,
@@ -82,7 +83,7 @@ export async function clearJournal({ journal, handover, log }: HostDeps): Promis
   }
 }
 
-/** Where a failure leads back to: what is active, unless that is what an earlier update could not take back. */
+/** The rollback target: the active version, unless that is left over from a failed rollback. */
 export async function versionBefore({ layout, journal }: HostDeps): Promise<JournalEntry["previous"] | undefined> {
   const active = await layout.active();
   if (active === undefined) return undefined;
@@ -92,7 +93,7 @@ export async function versionBefore({ layout, journal }: HostDeps): Promise<Jour
   return { version: active.version, binarySha256: active.binarySha256 };
 }
 
-/** When a way back fails, some collector is better than none: the next start of the updater tries again. Never throws. */
+/** After a failed rollback, any collector is better than none. The updater's next start retries. Never throws. */
 export async function startWhatIsThere({ service, log }: HostDeps): Promise<void> {
   try {
     await service.start();

@@ -53,7 +53,7 @@ type Running = {
   ended: Promise<void>;
 };
 
-/** Why an attempt ended that was cut off by our own stop. */
+/** The error of an attempt that the updater's own shutdown interrupted. */
 const STOPPED = "interrupted: the updater was stopped";
 const MISSING_UID_READ_MS = 5_000;
 const PROGRESS_EVERY_MS = 2_000;
@@ -76,7 +76,7 @@ export class Updater {
   private movedAtMs = 0;
   private crashesAt: readonly number[] | undefined;
   private connection = { connected: false, since: "", connectionError: "" };
-  /** Offers are judged one after the other. */
+  /** Offers are processed one at a time. */
   private turn: Promise<void> = Promise.resolve();
 
   constructor(deps: UpdaterDeps) {
@@ -143,7 +143,7 @@ export class Updater {
     this.client.update(["health"]);
   }
 
-  /** Takes back what can be taken back, waits for what cannot, says goodbye. */
+  /** Withdraws the running attempt if it still can, otherwise waits for it, and disconnects. */
   async stop(): Promise<void> {
     this.waiting = undefined;
     this.running?.tracker.withdraw(new Error(STOPPED));
@@ -161,12 +161,12 @@ export class Updater {
     return { step: isOutcome(status) ? "closing" : status, movedAtMs: this.movedAtMs };
   }
 
-  /** Does `work` unless an attempt runs; until it is done no offer is judged. */
+  /** Runs `work` unless an attempt is running. Offers wait until it is done. */
   async whileIdle(work: () => Promise<void>): Promise<void> {
     const mine = this.turn.then(async () => {
       if (this.running === undefined && !this.stopping.signal.aborted) await work();
     });
-    this.turn = mine.catch(() => undefined); // whoever asked for it hears of the failure
+    this.turn = mine.catch(() => undefined); // the caller gets the error
     await mine;
   }
 
@@ -295,7 +295,7 @@ export class Updater {
   private changed(report: UpdateAttempt, set: OfferedSet): void {
     this.report = report;
     this.movedAtMs = this.deps.host.clock.monotonicMs();
-    if (isOutcome(report.status)) return; // told together with the answer, when everything is stored
+    if (isOutcome(report.status)) return; // reported with the answer, once everything is stored
     const status = report.status === "downloading" ? "downloading" : "installing";
     this.memory = { ...this.memory, answer: answerOf(set, status, "") };
     this.client.update(["health", "packageStatuses"]);

@@ -11,7 +11,7 @@ const Entry = z.strictObject({
   /** `swapping`: towards `version`; `rolling_back`: towards `previous`. */
   phase: z.enum(["swapping", "rolling_back"]),
   version: z.string(),
-  /** Of the archive it came from: a version that has to be taken back is not tried again at once. */
+  /** Identifies the archive, so that a version that was rolled back is not retried at once. */
   archiveSha256: z.string(),
   binarySha256: z.string(),
   /** Null when nothing was active before: there is nothing to roll back to. */

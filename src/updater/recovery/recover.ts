@@ -32,12 +32,17 @@ export type RecoverDeps = {
   host: HostDeps;
   state: State;
   backoff: Backoff;
-  /** A container's seed was taken back: it is not tried at each start. Called before the journal goes. */
+  /**
+   * Records that a container's seed was rolled back, so that it is not retried. Called before the journal is removed.
+   */
   seedTakenBack?: (seed: JournalEntry, cause: string) => Promise<void>;
   signal?: AbortSignal;
 };
 
-/** Brings the host to one version and closes the attempt that was cut off. Throws only when it is cancelled or the system shuts down. */
+/**
+ * Brings the host to one version and closes the interrupted attempt. Throws only on cancellation or system
+ * shutdown.
+ */
 export async function recover(deps: RecoverDeps): Promise<Recovered> {
   const { host, state, signal } = deps;
   await discard(host);
@@ -57,7 +62,7 @@ export async function recover(deps: RecoverDeps): Promise<Recovered> {
     return { repair: "none" };
   }
   if (entry.source === "image" && entry.previous === null && active === undefined) {
-    await host.journal.clear(); // cut off before anything was active: the volume is still empty and is seeded again
+    await host.journal.clear(); // interrupted before anything was active: the empty volume is seeded again
     return { repair: "none" };
   }
   const repair = REPAIR[entry.phase][whatIsOnDisk(active, entry)];
@@ -115,7 +120,7 @@ type Repaired = { entry: JournalEntry; outcome: RepairOutcome; configSha256: str
 async function record({ entry, outcome, configSha256, guessed }: Repaired, deps: RecoverDeps): Promise<void> {
   const rolledBack = outcome.ok && outcome.repair === "roll_back";
   if (entry.source === "image") {
-    // no attempt of the server's: the component goes on showing the last one
+    // a seed is not an attempt, so the health component keeps showing the last one
     if (rolledBack) await deps.seedTakenBack?.(entry, outcome.cause);
     return;
   }

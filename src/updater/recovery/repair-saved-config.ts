@@ -20,9 +20,9 @@ export type SavedConfigDeps = {
   log: Log;
 };
 export type SupervisorFacts = {
-  /** It does not run although nobody stopped it. */
+  /** The supervisor exited without being stopped. */
   failed: boolean;
-  /** Since it was started; undefined where nobody keeps that. */
+  /** The supervisor's output since its start; undefined where it is not available. */
   said: string | undefined;
 };
 
@@ -30,7 +30,10 @@ export class SavedConfigRepair {
   private readonly deps: SavedConfigDeps;
   private moved: { to: string; because: string } | undefined;
   private putBack = false;
-  /** Empty or undecodable at the last look: whoever looks while it is written sees that, too, but not twice the same. */
+  /**
+   * Set if the file was empty or undecodable at the last check. A file being written looks so too, but not twice
+   * alike.
+   */
   private suspect: string | undefined;
 
   constructor(deps: SavedConfigDeps) {
@@ -43,7 +46,7 @@ export class SavedConfigRepair {
     this.putBack = false;
   }
 
-  /** What was done since `begin`, for whoever reads an attempt's error. */
+  /** The repairs since `begin`, for the attempt's error. */
   get note(): string | undefined {
     if (this.moved === undefined) return undefined;
     if (this.putBack)
@@ -81,7 +84,7 @@ export class SavedConfigRepair {
     return false;
   }
 
-  /** Whether it was so at the look before, and nobody has written since. */
+  /** Whether the file is unchanged since the previous check. */
   private async isSettled(): Promise<boolean> {
     const { mtimeMs, size, ino } = await lstat(this.deps.savedConfig);
     const now = `${mtimeMs} ${size} ${ino}`;
@@ -90,7 +93,7 @@ export class SavedConfigRepair {
     return settled;
   }
 
-  /** Under a name of its own, beside it: whoever wrote it may want to know what it was. */
+  /** Keeps the file under a unique name, for later diagnosis. */
   private async moveAside(because: string): Promise<void> {
     const { savedConfig, files, clock, log } = this.deps;
     const at = new Date(Number(clock.nowNanos() / 1_000_000n)).toISOString().replaceAll(/[:.]/g, "-");

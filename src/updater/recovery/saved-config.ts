@@ -28,7 +28,10 @@ export async function readSavedConfig(path: string): Promise<SavedConfig> {
   return inspectRemoteConfig(bytes);
 }
 
-/** Why the supervisor must not be stopped on the file at `path`; undefined: it may, or the file can be mended afterwards. */
+/**
+ * Why the supervisor must not be stopped with the file at `path`; undefined if it is usable or can be repaired
+ * later.
+ */
 export async function savedConfigProblem(path: string): Promise<string | undefined> {
   const found = await readSavedConfig(path);
   return found.state === "refused" || found.state === "undecodable" ? found.because : undefined;

@@ -15,12 +15,11 @@ import { SavedConfigRepair } from "./repair-saved-config.ts";
 export type StartupRepair = {
   /** A new attempt: each repair is due once more. */
   begin: () => void;
-  /** To be called while the host is not healthy. Answers what whoever reads the attempt's error should know. Never throws. */
+  /** Call while the host is unhealthy. Returns a note for the attempt's error. Never throws. */
   look: () => Promise<string | undefined>;
   /**
-   * To be called now and then while nothing is going on: after a start of the host, or when the supervisor does not come up
-   * again by itself. A supervisor that somebody stopped stays stopped, and processes of others are left alone. True while
-   * another look is due soon. Never throws.
+   * Call periodically while the updater is idle. A supervisor that an operator stopped stays stopped, and other
+   * processes are left alone. Returns true if another check is due soon. Never throws.
    */
   lookAtRest: () => Promise<boolean>;
 };
@@ -68,7 +67,7 @@ export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
     const pid = failed ? undefined : ((await service.supervisorPid()) ?? "unknown");
     if (pid !== undefined && pid === seen) saved.begin(); // the same one as before: it did start
     seen = pid;
-    // words of a supervisor that runs are of a start that was mended, or of none
+    // a running supervisor's output may contain errors that were already repaired
     const said = failed ? await service.saidSinceStart() : "";
     return (await saved.look({ failed, said })) || failed;
   }
@@ -82,7 +81,7 @@ export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
       try {
         return await mend();
       } catch (error) {
-        // the wait goes on: the host may become healthy by itself, and the attempt's own error is the one that counts
+        // keep waiting: the host may still become healthy, and the attempt's own error takes precedence
         log.error({ error: String(error) }, "supervisor startup repair failed");
         return asStepError(error, "restarting").message;
       }
@@ -115,7 +114,7 @@ async function end(orphans: readonly HostProcess[], { clock, log, list = listPro
   await endLeftovers({ find, isSupervisor: () => false, clock, log });
 }
 
-/** A stranger on a port that supervisor or collector say is taken. It is named, and not touched. */
+/** Names an unknown process on a port that the supervisor or the collector reports as taken. It is never stopped. */
 async function strangerProblem(said: string, deps: StartMendingDeps): Promise<string | undefined> {
   const agentLog = (await readForeignFile(deps.agentLog))?.toString("utf8") ?? "";
   const ports = new Set(Array.from(`${said}\n${agentLog}`.matchAll(PORT_IN_USE), ([, port]) => Number(port)));

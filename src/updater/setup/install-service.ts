@@ -21,7 +21,7 @@ export type ServiceRequest = {
 
 const COMMAND_MS = 30_000;
 
-/** Throws `CannotStart` with what a person must mend. */
+/** Throws `CannotStart` for a problem that the operator must fix. */
 export async function installService(request: ServiceRequest): Promise<void> {
   if (process.platform === "win32") await installTask(request);
   else await installUnit(request);

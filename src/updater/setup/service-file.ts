@@ -11,8 +11,8 @@ export const SERVICE = "myriarch-updater";
 const MANAGER_S = 30;
 
 /**
- * One swap and the way back: two stops, two starts, two waits for health, and a minute. Neither a stop nor a start of the
- * updater may be cut off inside; a start repairs what a kill left.
+ * One swap and its rollback: two stops, two starts, two health waits, and a minute. systemd must not interrupt a
+ * stop or a start of the updater within that time; a start may be recovering from a kill.
  */
 export const wholeUpdateSeconds = ({ update, supervisor }: UpdaterSettings): number =>
   2 * Math.ceil(update.healthTimeout / 1_000) + 4 * (Math.ceil(supervisor.stopTimeout / 1_000) + MANAGER_S) + 60;

@@ -45,7 +45,7 @@ function checkValues(located: LocatedOf<"Fleet">, declared: ReadonlyMap<string, 
   });
 }
 
-/** What no inventory entry sets either can never be set. What some entries set is judged host by host. */
+/** Reports required parameters that no inventory entry sets either. The others are checked host by host. */
 function checkRequired(
   located: LocatedOf<"Fleet">,
   declared: ReadonlyMap<string, Parameter>,
@@ -69,7 +69,7 @@ export function checkInventory(revision: Revision, readDirectly: ReadonlySet<str
       const host = entry.host.toLowerCase();
       const before = first.get(host);
       if (before === undefined) {
-        // where it stands is looked up only when somebody asks: there may be very many
+        // positions are looked up only on demand, because there may be very many entries
         first.set(host, () => `${located.file}:${located.document.valueAt(path).line}`);
         return checkEntry(located, index, declarations, readDirectly);
       }

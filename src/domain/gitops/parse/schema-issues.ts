@@ -131,7 +131,7 @@ function hiddenKeys(schema: z.ZodType, data: Plain, above: Path): Finding[] {
   });
 }
 
-/** By `Map`, so that a key such as `constructor` finds nothing that nobody declared. */
+/** A `Map`, so that a key such as `constructor` finds only declared fields. */
 const shapeOf = (schema: z.ZodObject): Map<string, z.ZodType> => new Map(Object.entries(schema.shape));
 
 /** The field names that a schema knows at `path`. */

@@ -15,7 +15,7 @@ export function conflictOf(text: string): Explained | undefined {
   return { offset: marker.index, message: "a merge conflict was committed", hint: "resolve it and remove its markers" };
 }
 
-/** A value that goes on in a line with a key of its own is said twice by the parser, at one place. */
+/** The parser reports a value that continues on a line with its own key twice, at the same position. */
 export const withoutEchoes = (errors: readonly YAMLError[]): YAMLError[] =>
   errors.filter(
     ({ code, pos }) =>
