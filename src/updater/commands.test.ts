@@ -173,7 +173,7 @@ describe("commands", () => {
   it("status shows what is on disk; a version put there by hand has no signed way back", async () => {
     expect(await command("status", "--config", config)).toBe(0);
     expect(out).toMatchInlineSnapshot(`
-      "updater:      does not run
+      "updater:      not running
       server:       not connected
       active:       none
       on disk:      none
@@ -189,11 +189,11 @@ describe("commands", () => {
     out = "";
     expect(await command("status", "--config", config)).toBe(0);
     expect(out).toMatchInlineSnapshot(`
-      "updater:      does not run
+      "updater:      not running
       server:       not connected
-      active:       v0.160.0 (put there by hand: no signed way back)
+      active:       v0.160.0 (installed manually, not from a signed archive)
       on disk:      v0.160.0
-      journal:      open: an update was cut off; the next start, or \`recover\`, repairs it
+      journal:      open: an update was interrupted; start the updater or run \`myriarch-updater recover\` to repair the host
       last attempt: none
       "
     `);
@@ -239,12 +239,12 @@ describe("commands", () => {
     for (const name of ["attempt.json", "backoff.json", "journal.json"]) writeFileSync(join(root, "state", name), "{");
     expect(await command("status", "--config", config)).toBe(0);
     expect(out).toMatchInlineSnapshot(`
-      "updater:      does not run
+      "updater:      not running
       server:       not connected
       active:       none
       on disk:      none
-      journal:      open: an update was cut off; the next start, or \`recover\`, repairs it
-      last attempt: its file is unreadable; the next start moves it aside
+      journal:      open: an update was interrupted; start the updater or run \`myriarch-updater recover\` to repair the host
+      last attempt: unreadable; the updater quarantines the file at its next start
       "
     `);
     expect(readdirSync(join(root, "state")).toSorted()).toEqual(["attempt.json", "backoff.json", "journal.json"]);
@@ -266,15 +266,15 @@ describe("commands", () => {
       expect(out.replaceAll(root, "<root>")).toMatchInlineSnapshot(`
         "updater:      unknown
         server:       unknown
-        active:       none that this account can read
+        active:       none visible to this account
         on disk:      v0.160.0
-        journal:      none that this account can read
-        last attempt: none that this account can read
-        unreadable:   <root>/state/lock; ask as root, or as the account of the updater
-        unreadable:   <root>/state/runtime.json; ask as root, or as the account of the updater
-        unreadable:   <root>/state/journal.json; ask as root, or as the account of the updater
-        unreadable:   <root>/state/attempt.json; ask as root, or as the account of the updater
-        unreadable:   <root>/state/backoff.json; ask as root, or as the account of the updater
+        journal:      none visible to this account
+        last attempt: none visible to this account
+        unreadable:   <root>/state/lock; run as root or as the updater's account
+        unreadable:   <root>/state/runtime.json; run as root or as the updater's account
+        unreadable:   <root>/state/journal.json; run as root or as the updater's account
+        unreadable:   <root>/state/attempt.json; run as root or as the updater's account
+        unreadable:   <root>/state/backoff.json; run as root or as the updater's account
         "
       `);
     },

@@ -92,7 +92,7 @@ describe("assigning", () => {
     const [a, b] = [agent("a", { hostName: "web" }), agent("b", { hostName: "WEB" })];
     const both = identifier(objects, [a, b]);
     expect([both(a).labels["is"], both(b).labels["is"]]).toEqual([undefined, undefined]);
-    expect(both(a).conflict).toMatchInlineSnapshot(`"b claims the host name web too"`);
+    expect(both(a).conflict).toMatchInlineSnapshot(`"the host name web is also claimed by b"`);
     expect(identifier(objects, [a, { ...b, live: false }])(a).labels["is"]).toBe("x");
   });
 });

@@ -283,15 +283,15 @@ describe("a Windows service", () => {
     );
     const stuck = windows((line) => (line.startsWith("sc.exe query") ? query("STOP_PENDING") : {}));
     await expect(stuck.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
-      `[StepError: install: the service opampsupervisor is not stopped in time; see the event log]`,
+      `[StepError: install: timed out waiting for the service opampsupervisor to be stopped; see the event log]`,
     );
     const immortal = windows(() => query("STOPPED"), { left: () => ({ output: "412\r\n" }) });
     await expect(immortal.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
-      `[StepError: install: the service opampsupervisor is not gone in time; see the event log]`,
+      `[StepError: install: timed out waiting for the service opampsupervisor to be gone; see the event log]`,
     );
     const blind = windows(() => query("STOPPED"), { left: () => ({ code: 1, output: "412\r\n" }) });
     await expect(blind.manager.stop()).rejects.toThrowErrorMatchingInlineSnapshot(
-      `[StepError: install: the processes of opampsupervisor cannot be listed (PowerShell: 1)]`,
+      `[StepError: install: cannot list the processes of opampsupervisor (PowerShell exit code 1)]`,
     );
     expect(blind.lines.filter((line) => line.startsWith("taskkill"))).toEqual([]);
   });
@@ -312,7 +312,7 @@ describe("a Windows service", () => {
     );
     const dead = windows((line) => (line.startsWith("sc.exe query") ? query("STOPPED") : {}));
     await expect(dead.manager.start()).rejects.toThrowErrorMatchingInlineSnapshot(
-      `[StepError: install: the service opampsupervisor is not running in time; see the event log]`,
+      `[StepError: install: timed out waiting for the service opampsupervisor to be running; see the event log]`,
     );
   });
 

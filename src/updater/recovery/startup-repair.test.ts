@@ -107,7 +107,7 @@ describe("a saved configuration that was not the reason", () => {
     await it.look();
     said = SAID_UNREADABLE;
     expect(await it.look()).toMatchInlineSnapshot(
-      `"the supervisor cannot load its configuration, with or without the saved remote one"`,
+      `"the supervisor cannot load its configuration, with or without the saved remote configuration"`,
     );
     expect(aside()).toEqual([]);
     expect(readFileSync(join(root, "saved.dat"))).toEqual(Buffer.from(USABLE));
