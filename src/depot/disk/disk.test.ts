@@ -20,7 +20,7 @@ test("a file that opens after its time is closed again, and only then the disk i
   await expect(disk.run("open", (it) => it.open("/disk/x"))).rejects.toThrow(DiskError);
   expect(failures).toHaveLength(1);
   await expect(disk.tryAgain()).rejects.toThrowErrorMatchingInlineSnapshot(
-    `[DiskError: /disk: try again: 1 operations still hang]`,
+    `[DiskError: /disk: probe: operations still hanging: 1]`,
   );
   opening.resolve({ ...quiet, close: async () => closed.resolve("closed") } as unknown as DepotFile);
   expect(await closed.promise).toBe("closed");

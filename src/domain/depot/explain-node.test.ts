@@ -80,12 +80,12 @@ test.each<[string, NodeFacts, RegExp, RegExp, RegExp]>([
 test("who was never asked, and who lacks nothing", () => {
   const time = (): string => "";
   expect(explainNode(facts({ answering: false, answeredAtMs: null }), time).says).toMatchInlineSnapshot(
-    `"depot-1 was not asked yet"`,
+    `"depot-1 has not been contacted yet"`,
   );
   expect(explainNode(facts({ lacks: 0, missing: [] }), time)).toMatchInlineSnapshot(`
     {
       "copies": [],
-      "says": "depot-1 answers and lacks nothing",
+      "says": "depot-1 is online and has every artifact",
     }
   `);
 });

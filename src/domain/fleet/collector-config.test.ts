@@ -154,7 +154,7 @@ describe("what no collector starts with", () => {
     ["a section", config({}, ", reciever: {}"), "did you mean receivers?"],
     ["a signal", pipelines("trace: {receivers: [nop], exporters: [nop]}"), "did you mean traces?"],
     ["a component", pipelines("traces: {receivers: [otpl], exporters: [nop]}"), "did you mean otlp?"],
-    ["a component that a null removed", pipelines("traces: {receivers: [kafka], exporters: [nop]}"), "write {} for"],
+    ["a component that a null removed", pipelines("traces: {receivers: [kafka], exporters: [nop]}"), "use {} for"],
     ["a template as a key", config({ processors: '{"batch/{{ x }}": {}}' }), "not expanded in keys"],
   ];
   test.each(hints)("%s that is wrong comes with what to write", (_, text, hint) => {

@@ -418,8 +418,8 @@ describe("which files are read", () => {
     },
   );
   test.each([
-    ["120000", "a symbolic link"],
-    ["160000", "a submodule"],
+    ["120000", "symbolic links are not allowed"],
+    ["160000", "submodules are not allowed"],
   ])("mode %s is refused wherever it is: %s [G31]", (mode, message) => {
     for (const path of ["fleets/x.yaml", ".github/x", "samples/x"]) {
       const { issues } = validateRevision([...repo(BASE), { path, mode, size: 1 }], DEFAULT_LIMITS);
