@@ -220,7 +220,7 @@ describe("commands", () => {
     );
     expect(await command("status", "--config", config)).toBe(0);
     expect(out).toEqual(mentioning(process.pid));
-    expect(out).toEqual(mentioning("v0.162.0", "failed", "2023-11-14T22:13:20.000Z", "download: cut"));
+    expect(out).toEqual(mentioning("v0.162.0", "failed", "2023-11-14 22:13:20 UTC", "download: cut"));
     expect(out.split("\n").find((line) => line.includes("abababababab"))).toMatch(
       /^(?=.*20\d\d-\S+ \S+ UTC).*preflight: it does not run/,
     );

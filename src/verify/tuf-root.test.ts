@@ -222,7 +222,7 @@ describe("the keeper", () => {
     await asleep;
     expect(warnings).toMatchInlineSnapshot(`
       [
-        "the trusted root was not refreshed; signed archives are refused until it is",
+        "cannot refresh the trusted root; signed archives are rejected until a refresh succeeds",
       ]
     `);
     await expect(keeper.trust()).rejects.toThrow(refusal(/trustedRootFile/));

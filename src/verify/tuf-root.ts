@@ -98,7 +98,7 @@ function explain(error: unknown, { mirrorUrl, rootFile, cacheFolder }: TufSource
   if (/expired/i.test(chain)) return `the TUF metadata from ${mirrorUrl} has expired; check this host's clock`;
   if (error instanceof TUFError && /fetch failed|Failed to download|Timeout|aborted/i.test(chain))
     return `${mirrorUrl} cannot be reached and the cache is empty or outdated; allow access to it, or set trustedRootFile`;
-  if (error instanceof TUFError) return `the metadata from ${mirrorUrl} does not match its initial TUF root`;
+  if (error instanceof TUFError) return `${mirrorUrl} serves a repository that does not match the initial TUF root`;
   return `the initial TUF root for ${mirrorUrl} is invalid; it must be the repository's root.json`;
 }
 
