@@ -76,6 +76,15 @@ test.each(pages.toSorted())("%s", (page) => {
   expect(mistakesOf(page, read(page))).toEqual([]);
 });
 
+/** Generated references and the test ledgers are lookup tables, which may be long. */
+const TABLES = /^docs\/reference\/(?:access|benchmarks|configuration|errors|metrics|schema)\.md$|^test\/ledgers\//;
+const MAX_PAGE_BYTES = 10_240;
+
+test("no hand-written page is over 10 KB: split it by topic", () => {
+  const long = pages.filter((page) => !TABLES.test(page) && Buffer.byteLength(read(page)) > MAX_PAGE_BYTES);
+  expect(long).toEqual([]);
+});
+
 test.each([
   "`myrctl rollouts shew FLEET/N`",
   "`myrctl depots adopt NODE --because x`",

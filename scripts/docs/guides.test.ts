@@ -1,0 +1,53 @@
+/** The README and the guides agree with the code. Commands, links and sizes: pages.test.ts. */
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { parseAllDocuments } from "yaml";
+import { SPECS } from "../../src/domain/gitops/kinds.ts";
+import { HOLDS } from "../../src/domain/rollout/holds.ts";
+import { CONTROLS, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
+import { linksOf } from "./page-text.ts";
+
+const root = fileURLToPath(new URL("../../", import.meta.url));
+const read = (path: string): string => readFileSync(join(root, path), "utf8");
+
+test.each([
+  ["Controls", CONTROLS],
+  ["Holds", HOLDS],
+])("the table of %s has exactly those of the code", (heading, names) => {
+  const sections = read("docs/guides/rollouts.md").split(/^## /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
+  const rows = Array.from(section.matchAll(/^\| `(\w+)` \|/gm), ([, name = ""]) => name);
+  expect(rows.toSorted()).toEqual([...names].toSorted());
+});
+
+test("the example signal goes to the workflow of a rollout", () => {
+  expect(read("docs/guides/automation.md")).toContain(`--workflow-id ${WORKFLOW_IDS.rollout("demo", 3)} --name pause`);
+});
+
+test("the README's Fleet and RolloutPolicy match the schema", () => {
+  const [, text = ""] = /```yaml\n(.*?)```/s.exec(read("README.md")) ?? [];
+  const objects = parseAllDocuments(text).map((it) => it.toJS() as { kind: keyof typeof SPECS; spec: unknown });
+  expect(objects.map(({ kind, spec }) => [kind, SPECS[kind].safeParse(spec).error])).toEqual([
+    ["Fleet", undefined],
+    ["RolloutPolicy", undefined],
+  ]);
+});
+
+test.each([
+  ["README.md", "docs/{.,guides,operate,reference,internals}/*.md"],
+  ["docs/adr/README.md", "docs/adr/0*.md"],
+])("%s links to every page in %s", (index, pattern) => {
+  const linked = linksOf(read(index)).map(({ file }) => join(index, "..", file));
+  const pages = globSync(pattern, { cwd: root });
+  expect(pages.length).toBeGreaterThan(10);
+  expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
+});
+
+test("the source files that the architecture page and the decision records name exist", () => {
+  const pages = globSync(["docs/internals/architecture.md", "docs/adr/*.md"], { cwd: root });
+  const named = pages.flatMap((page) => read(page).match(/(?<=`)(?:src|test|scripts)\/[\w./-]+(?=`)/g) ?? []);
+  expect(named.length).toBeGreaterThan(40);
+  expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+});
