@@ -1,6 +1,6 @@
 /**
  * The first API token of an installation, with the role admin: `node deploy/compose/first-token.ts --config FILE NAME`.
- * Prints the token, once. Every other token is made over the API by somebody who has one; this one needs the database,
+ * Prints the token, once. Every other token is created through the API. This one needs only the database,
  * so it is refused when an admin token that still works exists.
  */
 import { parseArgs } from "node:util";

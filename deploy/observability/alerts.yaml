@@ -1,5 +1,5 @@
-# Rules for Prometheus. Every replica tells the same of the database, hence `max by` instead of sums over replicas.
-# `page` names where the repository's documentation goes on. Thresholds are meant to be changed.
+# Prometheus alerting rules. Every replica reports the same database values, so the rules use `max by` instead of sums.
+# `page` points to the documentation in the repository. Adjust the thresholds to your needs.
 groups:
   - name: myriarch-rollouts
     rules:
@@ -7,31 +7,31 @@ groups:
         expr: time() - max by (fleet, reason) (myriarch_rollout_waiting_since_timestamp_seconds{reason!="threshold"}) > 4 * 3600
         labels: { severity: warning }
         annotations:
-          summary: "A rollout of {{ $labels.fleet }} has waited for a person for {{ $value | humanizeDuration }} ({{ $labels.reason }})"
-          description: "`myrctl rollouts show` says what it waits for: approve the wave, or resume, roll back or abort it."
+          summary: "A rollout of {{ $labels.fleet }} has been waiting for an operator for {{ $value | humanizeDuration }} ({{ $labels.reason }})"
+          description: "Run `myrctl rollouts show` to see why. Approve the wave, or resume, roll back or abort the rollout."
           page: docs/guides/rollouts.md#controls
       - alert: MyriarchRolloutPausedByThreshold
         expr: max by (fleet) (myriarch_rollout_waiting_since_timestamp_seconds{reason="threshold"}) > 0
         labels: { severity: critical }
         annotations:
-          summary: "Too many hosts of {{ $labels.fleet }} failed: its rollout has paused itself"
-          description: "Look at the failed targets (`myrctl rollouts show FLEET/N --targets`) before you resume; `rollback` takes back what was changed."
+          summary: "A rollout of {{ $labels.fleet }} paused because too many hosts failed"
+          description: "Check the failed targets (`myrctl rollouts show FLEET/N --targets`) before you resume. `rollback` reverts the updated hosts."
           page: docs/operate/troubleshooting.md#a-bad-release
       - alert: MyriarchNoWorker
         expr: sum(max by (state) (myriarch_workers)) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "No worker lives: rollouts stand still, and Git is not read"
-          description: "Start `myriarchd --roles worker`; what was running goes on by itself."
+          summary: "No worker is running: rollouts are stalled and Git is not synced"
+          description: "Start `myriarchd --roles worker`. Interrupted work resumes automatically."
           page: docs/operate/server.md#outages
       - alert: MyriarchTemporalAway
         expr: max(myriarch_temporal_up) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Temporal answers no replica: rollouts stand still"
-          description: "`pause` and `abort` work without it. See that it runs and that `temporal.address` is reachable; afterwards everything goes on by itself."
+          summary: "No replica can reach Temporal: rollouts are stalled"
+          description: "Check that Temporal is running and that `temporal.address` is reachable. Rollouts then resume automatically. `pause` and `abort` still work."
           page: docs/operate/troubleshooting.md#temporal-is-down
   - name: myriarch-git
     rules:
@@ -40,16 +40,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Git was fetched last {{ $value | humanizeDuration }} ago: newer commits are not seen"
-          description: "`myrctl gitops status` says why the repository cannot be read. With a `gitops.pollInterval` of ten minutes or more raise the bound."
+          summary: "Git was last fetched {{ $value | humanizeDuration }} ago: newer commits are not being applied"
+          description: "Run `myrctl gitops status` for the cause. Raise this threshold if `gitops.pollInterval` is ten minutes or more."
           page: docs/operate/troubleshooting.md#a-rollout-is-stuck
       - alert: MyriarchGitError
         expr: max(myriarch_git_state{state="error"}) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The newest revision of Git is not in force"
-          description: "`myrctl gitops status` names file and line of what is refused, or why the repository cannot be read. The commit before stays in force."
+          summary: "The newest Git revision is not applied"
+          description: "Run `myrctl gitops status` for the invalid file and line, or the fetch error. The previous commit stays applied."
           page: docs/operate/troubleshooting.md#a-rollout-is-stuck
   - name: myriarch-artifacts
     rules:
@@ -58,8 +58,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Depot {{ $labels.depot }} does not answer the server"
-          description: "`myrctl depots status` has the cause. See that it runs and is reachable, or remove it when it is gone for good."
+          summary: "The server cannot reach depot {{ $labels.depot }}"
+          description: "Run `myrctl depots status` for the cause. Check that the depot is running and reachable, or remove it if it is gone for good."
           page: docs/operate/depots.md#when-something-is-wrong
       - alert: MyriarchDepotDiskFailed
         expr: depot_disk_up == 0
@@ -67,23 +67,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Disk {{ $labels.disk }} of {{ $labels.instance }} has failed"
-          description: "The other disks and depots serve on. Replace it; it is filled again by itself."
+          description: "Replace the disk; it is refilled automatically. The other disks and depots keep serving."
           page: docs/operate/depots.md#when-something-is-wrong
       - alert: MyriarchArtifactLost
         expr: sum(max by (state) (myriarch_artifacts{state=~"lost|unreachable"})) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} wanted artifacts are on no depot that answers: no host can be given them"
-          description: "`myrctl artifacts list` names them. Bring the depots back; what is lost is fetched again, what was uploaded must be uploaded again."
+          summary: "{{ $value }} desired artifacts are on no reachable depot: hosts cannot download them"
+          description: "Run `myrctl artifacts list` to see which, and bring the depots back. Lost artifacts are downloaded again; uploaded ones must be uploaded again."
           page: docs/operate/depots.md#check-replication
       - alert: MyriarchArtifactDegraded
         expr: max(myriarch_artifacts{state="degraded"}) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} wanted artifacts have fewer copies than they should"
-          description: "Bring depots back, or add one; copies are made by themselves."
+          summary: "{{ $value }} desired artifacts have too few copies"
+          description: "Bring the depots back, or add one. The copies are then made automatically."
           page: docs/operate/depots.md#check-replication
   - name: myriarch-fleet
     rules:
@@ -95,7 +95,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of all collectors are offline"
-          description: "Many at once are seldom the hosts: look at the proxy in front of `/v1/opamp`, at its certificate, and at `myrctl agents explain UID` of one of them."
+          description: "A mass outage is rarely caused by the hosts. Check the proxy in front of `/v1/opamp` and its certificate, and run `myrctl agents explain UID` for one of them."
           page: docs/operate/troubleshooting.md#a-host-does-not-connect
   - name: myriarch-server
     rules:
@@ -103,16 +103,16 @@ groups:
         expr: max(myriarch_audit_head) < max_over_time(max(myriarch_audit_head)[1h:1m])
         labels: { severity: critical }
         annotations:
-          summary: "The newest rows of the audit log are gone"
-          description: "Somebody cut them off, or the database was restored to an earlier moment. `myrctl audit verify --head HASH` with the label `hash` of before says whether the chain still has it."
+          summary: "The newest audit log entries are missing"
+          description: "They were deleted, or the database was restored to an earlier time. Run `myrctl audit verify --head HASH` with the previous `hash` label to check whether the chain still contains it."
           page: docs/operate/backup.md#restore-the-database
       - alert: MyriarchDatabaseAway
         expr: max(myriarch_database_up) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The database answers no replica: nothing can be read or changed"
-          description: "Hosts keep what they have. See that PostgreSQL runs; the servers go on by themselves."
+          summary: "No replica can reach the database: nothing can be read or changed"
+          description: "Check that PostgreSQL is running. The servers recover automatically, and hosts keep their current state."
           page: docs/operate/server.md#outages
       - alert: MyriarchApiErrors
         expr: >-
@@ -121,15 +121,15 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the API's answers are errors of the server"
-          description: "Its log has each with its `requestId` and cause. 503 with `database_unavailable` or `control_unanswered`: look at the database, at Temporal, at the workers."
+          summary: "{{ $value | humanizePercentage }} of API responses are server errors"
+          description: "The API log has each error's `requestId` and cause. For 503 with `database_unavailable` or `control_unanswered`, check the database, Temporal and the workers."
           page: docs/operate/monitoring.md#logs
       - alert: MyriarchNotificationsFail
         expr: max(myriarch_notifications_undelivered{state="failed"}) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} notifications were given up in the last day: somebody was not told"
-          description: "`myrctl notifications list` names receiver and cause; what failed can be sent again."
+          summary: "{{ $value }} notifications could not be delivered in the last day"
+          description: "Run `myrctl notifications list` for the receiver and the cause. Failed notifications can be resent."
           page: docs/guides/notifications.md#delivery-failures
       - alert: MyriarchWorkflowTasksWait
         expr: histogram_quantile(0.95, sum by (le) (rate(myriarch_temporal_workflow_task_wait_seconds_bucket[10m]))) > 5
@@ -144,6 +144,6 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} gives no metrics"
-          description: "See that the process runs. One replica or depot less is no harm by itself; the other alerts are blind without any."
+          summary: "Cannot scrape metrics from {{ $labels.instance }}"
+          description: "Check that the process is running. Losing one replica or depot is harmless, but the other alerts cannot fire without metrics."
           page: docs/operate/server.md#health-checks

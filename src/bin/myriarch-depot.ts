@@ -14,7 +14,7 @@ const log = pino({ name: "myriarch-depot" }, pino.destination(2));
 async function main(): Promise<void> {
   const program = new Command("myriarch-depot")
     .description(
-      "Run a Myriarch depot. A depot stores collector archives on one or more disks, receives them from the server\n" +
+      "Run a Myriarch depot. A depot stores collector archives on one or more disks, receives them from the server " +
         "or from other depots, and serves them by SHA-256.",
     )
     .enablePositionalOptions();
