@@ -117,6 +117,7 @@ function inherit(command: Command): void {
 const ADVICE: Readonly<Record<string, (from: string) => string>> = {
   unauthenticated: (from) =>
     `The token from ${from} is unknown, revoked or expired. An admin can create a new one: myrctl tokens create api NAME --role ROLE`,
+  reason_required: () => "Run the command again with --reason TEXT.",
   forbidden: (from) =>
     `The token from ${from} lacks the required role. Use a token with a higher role (operator or admin).`,
 };

@@ -22,6 +22,10 @@ beforeAll(async () => {
   await insertHosts(pool);
   await insertSnapshot(pool);
   await insertRollout(pool);
+  // The page shows the sentences that a real rollout has in this state.
+  await pool.query(
+    "update rollouts set reason = 'wave rest needs approval', next_what = 'an operator approves wave rest'",
+  );
   api.answerControl(async (_fleet, _n, control) => ({ status: 200, answer: ANSWERS[control] ?? NOTHING }));
   await api.app.listen({ host: "127.0.0.1", port: 0 });
   home = await mkdtemp(join(tmpdir(), "home-"));
@@ -36,9 +40,13 @@ afterAll(async () => {
 
 const NOTHING = { changed: false, state: "running", message: "nothing" };
 const ANSWERS: Record<string, typeof NOTHING> = {
-  pause: { changed: true, state: "paused", message: "no new offers" },
-  resume: { changed: true, state: "waiting_approval", message: "holds cleared: operator" },
-  approve: { changed: true, state: "running", message: "wave rest may start" },
+  pause: {
+    changed: true,
+    state: "paused",
+    message: "paused by ana: disk alarm in fra; next: an operator resumes, aborts or rolls back",
+  },
+  resume: { changed: true, state: "waiting_approval", message: "resumed (was: paused by ana: disk alarm in fra)" },
+  approve: { changed: true, state: "running", message: "wave rest is in progress; next: hosts report their progress" },
 };
 
 /** The words of a line as a shell has them, and what it redirects. */

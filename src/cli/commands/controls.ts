@@ -4,6 +4,7 @@ import { Option, type Command } from "commander";
 import { answered, ApiProblem, NoAnswer } from "../../client/client.ts";
 import { CONTROL_NAMES, type ControlName } from "../../domain/rest/rollout.ts";
 import type { Context } from "../command.ts";
+import { plain } from "../output/print.ts";
 import { rolloutPath } from "../rollout-name.ts";
 
 /** Adds each control to `parent`. */
@@ -42,7 +43,8 @@ const REASON_HELP: Partial<Record<ControlName, string>> = {
 const DETAILS: Partial<Record<ControlName, string>> = {
   pause: "No new offers are made until you resume. This also stops a rollback.",
   rollback: "Waves are rolled back in reverse order, newest first.",
-  abort: "Pending hosts are cancelled and offers are withdrawn where possible. The change is not planned again.",
+  abort:
+    "Pending hosts are cancelled and offers are withdrawn where possible. The change stays blocked until a retry or a new commit.",
 };
 
 async function send(context: Context, control: ControlName, name: string, options: ControlOptions): Promise<void> {
@@ -59,10 +61,10 @@ async function send(context: Context, control: ControlName, name: string, option
     },
   );
   context.show(answer, () => {
+    const outcome = answer.changed ? `${name} is now ${answer.state}.` : `Nothing changed. ${name} is ${answer.state}.`;
     const pending =
-      answer.pending === true ? " The stop is already in effect; the workflow has not confirmed it yet." : "";
-    const outcome = answer.changed ? `${name} is now ${answer.state}` : `Nothing changed. ${name} is ${answer.state}`;
-    return `${outcome}: ${answer.message.replace(/\.$/, "")}.${pending}`;
+      answer.pending === true ? ["The stop is already in effect; the workflow has not confirmed it yet."] : [];
+    return [outcome, ...[plain(answer.message), ...pending].map((line) => `  ${line}`)].join("\n");
   });
 }
 

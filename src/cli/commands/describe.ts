@@ -73,7 +73,7 @@ async function releaseOf(api: Api, name: string): Promise<ReleaseDetail> {
 }
 
 function releaseText(it: ReleaseDetail, fit: Fit): string {
-  const stays = it.retention === null ? "not stored on any depot" : `${it.retention.says} (${it.retention.decision})`;
+  const stays = it.retention === null ? "not stored on any depot" : it.retention.says;
   return [
     table([it], RELEASE_COLUMNS, "", fit),
     `Retention: ${plain(stays)}`,

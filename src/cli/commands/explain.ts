@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { answered, everyPage, given, type Api, type Schemas } from "../../client/client.ts";
 import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
-import { fields, plain, sections } from "../output/print.ts";
+import { fields, plain, sections, type Field } from "../output/print.ts";
 import { nextFields } from "../output/target-text.ts";
 
 type Explanation = Schemas["Explanation"];
@@ -56,18 +56,21 @@ export async function uidOf(api: Api, host: string): Promise<string> {
 }
 
 export function explanationText(it: Explanation): string {
-  const details = it.because.map(({ what, why }) => `  - ${plain(adds(why, what) ? `${what} (${why})` : what)}`);
+  const details = fields(it.because.map(detailField), "  ");
   return sections(
     plain(it.says),
     fields(nextFields(it)),
     walkText("Version", it.version),
     walkText("Configuration", it.configuration),
-    details.length === 0 ? "" : ["Details:", ...details].join("\n"),
+    details === "" ? "" : `Details:\n${details}`,
   );
 }
 
-/** Whether the reason says more than the statement already does. */
-const adds = (why: string, what: string): boolean => !what.toLowerCase().includes(why.toLowerCase());
+/** Most statements have the form `Label: value`. A reason that only repeats the statement is left out. */
+function detailField({ what, why }: Explanation["because"][number]): Field {
+  const [, label = "Note", value = what] = /^([A-Z][\w ]{0,24}): (.+)$/s.exec(what) ?? [];
+  return [label, what.toLowerCase().includes(why.toLowerCase()) ? value : `${value} (${why})`];
+}
 
 /** Consecutive lines of one step share a label. */
 function walkText(title: string, lines: Explanation["version"]): string {

@@ -99,6 +99,8 @@ async function outcome(api: Api, id: string): Promise<Notification> {
   }
 }
 
+const stateText = ({ state }: Notification): string => (state === "nobody" ? "no receivers" : state);
+
 export const NO_NOTIFICATIONS = "No notifications.";
 
 /** What it says, and what became of it at each receiver. */
@@ -109,7 +111,7 @@ export function notificationText(it: Notification): string {
     ["Link", it.link || null],
     ["Kind", it.kind],
     ["Time", shortTime(it.at)],
-    ["State", it.state],
+    ["State", stateText(it)],
   ]);
   return it.deliveries.length === 0 ? head : `${head}\n\n${table(it.deliveries, DELIVERIES, "")}`;
 }
@@ -117,8 +119,8 @@ export function notificationText(it: Notification): string {
 export const NOTIFICATION_COLUMNS: Column<Notification>[] = [
   ["ID", (it) => it.id],
   ["TIME", (it) => shortTime(it.at)],
-  ["STATE", (it) => it.state],
-  ["RECEIVERS", (it) => it.deliveries.map(({ target, state }) => `${target} ${state}`).join(", ")],
+  ["STATE", stateText],
+  ["RECEIVERS", (it) => it.deliveries.map(({ target, state }) => `${target} ${state}`).join(", ") || null],
   ["KIND", (it) => it.kind],
   ["MESSAGE", (it) => it.title],
 ];

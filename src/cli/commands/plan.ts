@@ -50,7 +50,7 @@ async function bodyOf(revision: string | undefined, { folder, path }: PlanOption
 
 /** For people. Fleets in which nothing happens are counted, or shown with `all`. */
 export function describePlan(it: PlanPreview, all: boolean): string {
-  const name = it.commit === null ? it.revision : `${it.revision} (${it.commit.slice(0, 7)})`;
+  const name = it.commit === null ? "the local folder" : `${it.revision} (${it.commit.slice(0, 7)})`;
   if (!it.valid) {
     const errors = it.issues.filter(({ severity }) => severity === "error");
     const lines = errors.map((one) => `  ${one.file}:${one.line}:${one.column}: ${one.message} (${one.code})`);

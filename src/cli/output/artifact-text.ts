@@ -75,7 +75,7 @@ export function artifactText(it: Artifact, history: History): string {
     ["SHA-256", it.sha256 ?? "not known yet"],
     ["Source", it.sourceUrl],
     ["Signed by", verification?.identity ?? "not verified"],
-    ["Signed at", verification?.signedAt.map(shortTime)],
+    ["Signed at", [...new Set(verification?.signedAt.map(shortTime))]],
     ["Issuer", verification?.issuer],
     ["Log index", verification?.logIndex],
     ["Staged on", it.staged],

@@ -201,8 +201,8 @@ test("artifacts explain: what goes comes first, and why the rest stays", () => {
   });
   const items = [
     item("0.162.0", "keep", "stays: Git names it for fleet demo; runs on edge-1, edge-2 and 40 more"),
-    item("0.150.0", "delete", "nobody needs it since 2026-10-01T00:00:00.000Z; the next run removes it"),
-    item("0.160.0", "wait", "nobody needs it since 2026-11-20T00:00:00.000Z; it stays until 2026-12-20T00:00:00.000Z"),
+    item("0.150.0", "delete", "unused since 2026-10-01T00:00:00.000Z; the next run removes it"),
+    item("0.160.0", "wait", "unused since 2026-11-20T00:00:00.000Z; it stays until 2026-12-20T00:00:00.000Z"),
   ];
   return golden(
     "retention",
@@ -221,8 +221,8 @@ test("depots explain: why it lacks what, what happens next, what removing it wou
         {
           sha256: "cd".repeat(32),
           artifacts: ["otelcol-contrib 0.162.0 linux_arm64"],
-          why: "it is not there; the last transfer failed after 3 tries: no disk has room",
-          next: "make room on its disks, or unpin what nobody needs",
+          why: "missing; the last transfer failed after 3 tries: no disk has room",
+          next: "free space on its disks, or unpin unused releases",
         },
       ],
       removal: { safe: false, lost: ["otelcol 0.150.0 linux_amd64"], rare: [] },

@@ -41,7 +41,7 @@ const shortText = (short: readonly Depot[]): string =>
 
 export const DEPOT_COLUMNS: Column<Depot>[] = [
   ["DEPOT", (it) => it.nodeId],
-  ["ZONE", (it) => it.zone],
+  ["ZONE", (it) => it.zone || null],
   ["STATE", (it) => it.state],
   // the code is enough in a table; the text is below it
   ["REACHABLE", (it) => (it.answering ? "yes" : `no: ${it.error?.split(":")[0] ?? "not checked yet"}`)],
@@ -133,7 +133,7 @@ export function explanationText({ says, lacks, copies, removal }: Schemas["Depot
 }
 
 function removalText({ safe, lost, rare }: Schemas["DepotExplanation"]["removal"]): string {
-  if (safe) return "This depot can be removed safely: other depots have enough copies of its artifacts.";
+  if (safe) return "This depot can be removed safely: its artifacts are also on other depots.";
   const parts = [
     ...(lost.length > 0 ? [`  Would be lost (no other copy): ${lost.join(", ")}`] : []),
     ...(rare.length > 0 ? [`  Would have too few copies: ${rare.join(", ")}`] : []),

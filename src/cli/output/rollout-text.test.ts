@@ -71,7 +71,7 @@ const DETAIL: Detail = {
   by: "system",
   waitsFor: "person",
   reason: "threshold: 8 of 20 failed",
-  next: { what: "a person resumes, aborts or rolls back", at: null },
+  next: { what: "an operator resumes, aborts or rolls back", at: null },
   holds: { threshold: { at: "2026-11-29T02:14:07.123Z", by: "system", reason: "8 of 20 failed" } },
   ending: null,
   endedBy: null,
@@ -117,7 +117,7 @@ const DETAIL: Detail = {
       code: null,
       reason: null,
       needsReason: true,
-      effect: "clear the holds and go on",
+      effect: "Resumes the rollout.",
       hosts,
     },
     {

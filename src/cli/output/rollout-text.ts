@@ -113,7 +113,7 @@ const named = (hosts: readonly string[], count: number): string => {
 function controlsText({ controls }: Detail): string {
   const list = (title: string, some: Detail["controls"]): string => {
     const rows = some.map(({ name, allowed, needsReason, reason, effect }) => {
-      return [name, `${reason ?? effect}${allowed && needsReason ? " (requires --reason)" : ""}`] as const;
+      return [name, `${reason ?? effect}${allowed && needsReason ? " Requires --reason." : ""}`] as const;
     });
     return rows.length === 0 ? "" : `${title}:\n${fields(rows, "  ")}`;
   };

@@ -110,8 +110,8 @@ test("rollouts targets: one host that waits for a person, offline, with no way b
       fromConfig: null,
       toVersion: null,
       wayBack: "no_way_back",
-      why: "its wave has not begun: wave canary waits for an approval; the host is offline too, since 2026-11-29 01:00:00Z",
-      next: { what: "a person approves wave canary", at: null },
+      why: "wave canary is waiting for approval; the host is also offline since 2026-11-29 01:00:00 UTC",
+      next: { what: "an operator approves wave canary", at: null },
       waitsFor: "person",
       todo: "approve the wave: myrctl rollouts approve edge/7",
       attempts: [

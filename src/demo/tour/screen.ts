@@ -49,7 +49,10 @@ async function pictureOf(api: TourApi): Promise<string> {
     ...(detail === undefined ? [] : rolloutLines(detail)),
     ...rollouts
       .slice(1, 6)
-      .map((it) => `  Earlier:  ${it.fleet}/${it.n}  ${it.version ?? "configuration"}  ${it.state}  ${it.reason}`),
+      .map(
+        (it) =>
+          `  ${it.kind === "change" ? "Earlier: " : "Catch-up:"} ${it.fleet}/${it.n}  ${it.version ?? "configuration"}  ${it.state}  ${it.reason}`,
+      ),
   ].join("\n");
 }
 

@@ -120,7 +120,7 @@ function artifactLines({ distribution, version, platform }: WalkFacts, artifact:
   const signature =
     verification === null
       ? "not verified by this server"
-      : `signed by ${verification.identity} (issuer ${verification.issuer}), log index ${verification.logIndex}, at ${verification.signedAt.map(isoText).join(", ") || "an unknown time"}`;
+      : `signed by ${verification.identity} (issuer ${verification.issuer}), log index ${verification.logIndex}, at ${[...new Set(verification.signedAt.map(isoText))].join(", ") || "an unknown time"}`;
   const revoked = revokedReason === null ? "" : `; revoked: ${revokedReason || "no reason given"}`;
   return [
     line("artifact", `${fileName}, ${digest}, ${STATES[state]}`),
