@@ -32,11 +32,12 @@ export async function openDemoRepository(folder: string): Promise<DemoRepository
     await cp(EXAMPLE, work, { recursive: true });
     await openGit(work).init(["-b", "main"]);
     await git("remote", "add", "origin", bare);
-    // The first revision has no fleet: hosts connect, belong to nobody, and are left alone. Then the fleet is committed.
+    // The first revision has no fleet: hosts connect and are left unchanged. Then the fleet is committed.
     await git("add", "-A");
     await git("rm", "-q", "-r", "--cached", "fleets");
     await git("commit", "-q", "-m", "Blueprint, policies, executor and inventory");
-    await git("push", "-q", "origin", "main");
+    // With an upstream, the user's plain `git push` works.
+    await git("push", "-q", "--set-upstream", "origin", "main");
     await writeFile(join(folder, "ready"), "");
   }
   const head = (): Promise<string> => git("rev-parse", "HEAD");

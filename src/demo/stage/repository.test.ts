@@ -1,0 +1,13 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { simpleGit } from "simple-git";
+import { expect, onTestFinished, test } from "vitest";
+import { openDemoRepository } from "./repository.ts";
+
+test("the clone tracks the remote, so that a plain git push works", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "demo-repository-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const { work } = await openDemoRepository(join(folder, "git"));
+  expect(await simpleGit(work).revparse(["--abbrev-ref", "@{upstream}"])).toBe("origin/main");
+});
