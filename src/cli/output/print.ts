@@ -1,4 +1,5 @@
 /** What myrctl writes: tables for people, JSON and YAML for programs. */
+import { formatTime } from "../../domain/format-time.ts";
 import { widthOf } from "./terminal.ts";
 
 export type Output = {
@@ -110,8 +111,7 @@ export function sizeText(bytes: number): string {
 }
 
 /** `2026-11-29T02:14:07.123Z` → `2026-11-29 02:14:07 UTC`. */
-export const shortTime = (time: string | null): string =>
-  time === null ? "-" : time.replace("T", " ").replace(/(?:\.\d+)?Z$/, " UTC");
+export const shortTime = (time: string | null): string => (time === null ? "-" : formatTime(time));
 
 /** A label and its value. A list prints one line per item; a field without a value is left out. */
 export type Field = readonly [label: string, value: string | readonly string[] | null | undefined];
