@@ -161,7 +161,7 @@ describe("the page for operators", () => {
       expect([(await socket?.nextState())?.text, (await socket?.nextState())?.text]).toEqual(
         socket === undefined ? [undefined, undefined] : ["READY=1", "WATCHDOG=1"],
       );
-      expect(runBlock(status)).toMatch(/updater: +runs \(process \d+\)\nserver: .*\nactive: +none\n/);
+      expect(runBlock(status)).toMatch(/updater: +running \(process \d+\)\nserver: .*\nactive: +none\n/);
       await host.opamp.until("updater", () => host.opamp.stateOf(true).instanceUid !== undefined);
       host.offer(good);
       await host.attemptEnds("succeeded", "0.161.0");
@@ -174,7 +174,7 @@ describe("the page for operators", () => {
       for (const name of readdirSync(host.stateDir)) expect(page).toContain(name.replace(/-\d+-\d+\.sock$/, ".…sock"));
       expect(runBlock(newVersion)).toContain("updater.yaml: ok");
       expect(readFileSync(asked, "utf8")).toContain("restart myriarch-updater\n");
-      expect(runBlock(status)).toMatch(/updater: +runs \(process \d+\)\n/); // on the file that is no longer there
+      expect(runBlock(status)).toMatch(/updater: +running \(process \d+\)\n/); // on the file that is no longer there
       expect(await host.signal("SIGTERM")).toBe(0);
       await host.untilProcesses({ supervisors: 0, collectors: 0 });
       if (socket !== undefined) expect((await socket.nextState()).text).toBe("STOPPING=1");
