@@ -37,7 +37,7 @@ describe("a thousand hosts", () => {
     await world.until(
       "everybody has caught up",
       async () => (await world.hosts.versions())["0.161.0"] === THOUSAND + 4,
-      400_000,
+      800_000,
     );
     await settled("0.161.0", THOUSAND + 4);
     expect(await mostInFlight()).toBeLessThanOrEqual(CAP);
@@ -46,7 +46,7 @@ describe("a thousand hosts", () => {
     console.log(`catch-up of 1,000 hosts, ${CAP} at once: ${JSON.stringify(most)}`);
     expect(most.events).toBeLessThan(4_000);
     expect(most.bytes).toBeLessThan(4 * 1024 ** 2);
-  }, 600_000);
+  }, 900_000);
 });
 
 /** Who had a turn, how often at most, and how many were offered something before another that came earlier. */

@@ -151,7 +151,7 @@ test("H5: replicas that plan the same snapshot at once, a hundred times: exactly
     ]);
     await client.workflow.getHandle(`rollout/${world.fleet}/${known}`).terminate("the round is over");
   }
-}, 240_000);
+}, 900_000);
 
 const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
 

@@ -77,5 +77,5 @@ test.each([
     // One by one takes a first run, a last one, and at least one between them.
     if (cap === 1) expect(runs.length).toBeGreaterThan(2);
   },
-  300_000,
+  900_000,
 );

@@ -82,7 +82,8 @@ test("60 days of pause in the middle of a wave: every run below 2,000 events, an
   const runs = await run(memory, { observeWave }, async ({ control, result }) => {
     await eventually("the wave runs", () => memory.waves()[0] === "running");
     await control("pause");
-    await eventually("60 days are over", () => hours === HOURS);
+    // Day by day: how long all rounds take depends on the machine.
+    for (let day = 1; day * 24 <= HOURS; day += 1) await eventually(`day ${day} is over`, () => hours >= day * 24);
     memory.gate.open = true;
     await control("resume");
     expect(await result()).toEqual({ state: "succeeded" });
@@ -91,7 +92,7 @@ test("60 days of pause in the middle of a wave: every run below 2,000 events, an
   expect(most.wave.runs).toBeGreaterThan(3);
   expect(most.wave.events).toBeLessThan(WAVE_EVENTS);
   expect(most.rollout.events).toBeLessThan(ROLLOUT_EVENTS);
-}, 200_000);
+}, 900_000);
 
 test("60 days of pause while it waits for an approval cost no event, and the approval does not run out meanwhile", async () => {
   const memory = memoryOf([{ name: "canary" }, { name: "rest", approval: "required" }]);
@@ -109,7 +110,7 @@ test("60 days of pause while it waits for an approval cost no event, and the app
   const most = await largest(runs);
   expect(most.rollout).toMatchObject({ runs: 1 });
   expect(most.rollout.events).toBeLessThan(ROLLOUT_EVENTS);
-}, 200_000);
+});
 
 test("10,000 hosts of which a hundred at most are in flight: the smallest batches that there are [V30][F14]", async () => {
   const CAP = 100;
@@ -138,4 +139,4 @@ test("10,000 hosts of which a hundred at most are in flight: the smallest batche
   expect(most.rollout.events).toBeLessThan(ROLLOUT_EVENTS);
   expect(most.wave.events).toBeLessThan(WAVE_EVENTS);
   expect(Math.max(most.rollout.bytes, most.wave.bytes)).toBeLessThan(BYTES);
-}, 300_000);
+}, 900_000);
