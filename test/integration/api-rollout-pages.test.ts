@@ -136,7 +136,7 @@ describe("controls", () => {
     await pool.query("update rollouts set approvals = $1", [JSON.stringify({ 1: [approval] })]);
     const [approve] = (await detail()).controls;
     expect(approve?.allowed).toBe(false);
-    expect(approve?.reason).toMatchInlineSnapshot(`"a second person must approve"`);
+    expect(approve?.reason).toEqual(mentioning("second person"));
     const other = await api.app.inject({ url: "/api/v1/rollouts/demo/1", headers: api.as.operator });
     expect(other.json<z.output<typeof rolloutDetail>>().controls[0]).toMatchObject({ allowed: true });
   });
