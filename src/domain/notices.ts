@@ -4,7 +4,7 @@
  */
 import { fleetsBehind, type FleetUse } from "./artifact/discovery.ts";
 import { endsSoon } from "./expiry.ts";
-import { isoText } from "./explain/explain-time.ts";
+import { formatTime } from "./format-time.ts";
 
 export const NOTICE_KINDS = [
   "release_available",
@@ -128,7 +128,7 @@ const JUDGES: Judges = {
             : "the certificate does not expire soon";
     const verb = now !== undefined && now.toMs <= nowMs ? "expired" : "expires";
     return {
-      text: `the certificate of ${place} (${subject}) ${verb} at ${isoText(expiresAt)}`,
+      text: `the certificate of ${place} (${subject}) ${verb} at ${formatTime(expiresAt)}`,
       settled,
       fleets: [],
       hosts: [],
@@ -146,7 +146,7 @@ const JUDGES: Judges = {
             : `the token was replaced by ${now.successor}`;
     const verb = now !== undefined && now.toMs <= nowMs ? "expired" : "expires";
     const kind = what === "api" ? "API" : "enrollment";
-    return { text: `the ${kind} token ${name} ${verb} at ${isoText(expiresAt)}`, settled, fleets: [], hosts: [] };
+    return { text: `the ${kind} token ${name} ${verb} at ${formatTime(expiresAt)}`, settled, fleets: [], hosts: [] };
   },
 };
 

@@ -4,7 +4,8 @@ import { readRestarts, type CollectorRestarts } from "../../domain/agents/collec
 import { configState, type ConfigState } from "../../domain/agents/config-state.ts";
 import { evaluateHealth, type HealthVerdict } from "../../domain/agents/evaluate-health.ts";
 import { namesText } from "../../domain/explain/explain-host.ts";
-import { instantText, isoText } from "../../domain/explain/explain-time.ts";
+import { instantText } from "../../domain/explain/explain-time.ts";
+import { formatTime } from "../../domain/format-time.ts";
 import { decodeHealth } from "../../protocol/codec.ts";
 import type { AgentDetailView, AgentView } from "../../store/agent/agent-list.ts";
 import { firstInstallOf } from "./show-first-install.ts";
@@ -131,8 +132,8 @@ const offerLine = (offer: NonNullable<AgentDetailView["offer"]>): Because => ({
   what: `Open offer: ${offerText(offer)}`,
   why:
     offer.sentAt === null
-      ? `opened ${isoText(offer.openedAt)}, not sent yet`
-      : `opened ${isoText(offer.openedAt)}, sent ${isoText(offer.sentAt)}`,
+      ? `opened ${formatTime(offer.openedAt)}, not sent yet`
+      : `opened ${formatTime(offer.openedAt)}, sent ${formatTime(offer.sentAt)}`,
 });
 
 /** One line for a list: the main reason why this agent is not in its desired state, or that it is. */

@@ -1,6 +1,6 @@
 /** The quickstart's live terminal view: rollouts, waves, hosts per phase, and the next command to run. */
 import { setTimeout as delay } from "node:timers/promises";
-import { isoText } from "../../domain/explain/explain-time.ts";
+import { formatTime } from "../../domain/format-time.ts";
 import type { FleetView, Rollout, TourApi } from "./api.ts";
 
 const REDRAW_MS = 500;
@@ -71,7 +71,7 @@ function rolloutLines(it: Rollout): string[] {
       .map(([phase, n]) => `${n} ${phase}`)
       .join(", ")}`,
   ];
-  if (it.next) lines.push(`  Next:     ${it.next.what}${it.next.at ? ` (at ${isoText(it.next.at)})` : ""}`);
+  if (it.next) lines.push(`  Next:     ${it.next.what}${it.next.at ? ` (at ${formatTime(it.next.at)})` : ""}`);
   return [...lines, ...whatToDo(it).map((command, i) => `  ${i === 0 ? "Run:" : " or:"}      ${command}`)];
 }
 

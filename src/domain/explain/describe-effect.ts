@@ -3,7 +3,7 @@ import { plural } from "../plural.ts";
 import { HOLD_NAMES, heldBy, type Holds } from "../rollout/holds.ts";
 import { type ControlView, CONTROL_EFFECTS, type ControlName } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
-import { isoText } from "./explain-time.ts";
+import { formatTime } from "../format-time.ts";
 
 /** Targets by their current attempt. */
 export type EffectFacts = {
@@ -62,7 +62,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
   retry: ({ unsuccessful, retryFrom }) => [
     CONTROL_EFFECTS.retry,
     counted(unsuccessful, "host is retried.", "hosts are retried."),
-    retryFrom === null ? "" : `The last backoff ends at ${isoText(retryFrom)}.`,
+    retryFrom === null ? "" : `The last backoff ends at ${formatTime(retryFrom)}.`,
   ],
   rollback: ({ updated, noWayBack }) => [
     CONTROL_EFFECTS.rollback,

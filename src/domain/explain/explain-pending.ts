@@ -1,7 +1,8 @@
 /** Why an attempt has not started: the first obstacle, in the order in which the engine checks them. */
 import { BRING_BACK } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
-import { instantText, isoText } from "./explain-time.ts";
+import { instantText } from "./explain-time.ts";
+import { formatTime } from "../format-time.ts";
 import { frozenText, liftAllText } from "../rollout/freeze.ts";
 import { describeHolds, heldBy, needsReasonToResume, type Hold, type Holds } from "../rollout/holds.ts";
 import { isFinalState, isOver, type WaveState } from "../rollout/phases.ts";
@@ -66,7 +67,7 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
   const shown: Holds = Object.fromEntries(holds.map((hold) => [hold, rollout.holds[hold]]));
   const since = holds.map((hold) => rollout.holds[hold]?.at ?? "").toSorted()[0] ?? "";
   return {
-    what: `the rollout has been paused since ${isoText(since)} (${describeHolds(shown)})${awayNote(at.host)}`,
+    what: `the rollout has been paused since ${formatTime(since)} (${describeHolds(shown)})${awayNote(at.host)}`,
     next: null,
     waitsFor: "person",
     todo: liftingOf(holds, rollout),

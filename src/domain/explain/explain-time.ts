@@ -5,12 +5,6 @@ import { DateTime } from "luxon";
 export const instantText = (ms: number): string =>
   DateTime.fromMillis(ms, { zone: "utc" }).toFormat("yyyy-MM-dd HH:mm:ss 'UTC'");
 
-/** The same for an RFC 3339 time. A text that is not one is returned unchanged. */
-export const isoText = (iso: string): string => {
-  const time = DateTime.fromISO(iso, { zone: "utc" });
-  return time.isValid ? instantText(time.toMillis()) : iso;
-};
-
 const UNITS = [
   ["d", 86_400_000],
   ["h", 3_600_000],

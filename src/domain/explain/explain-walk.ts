@@ -3,7 +3,8 @@
  * commit → file, line and object, and the same for its configuration. A missing link is reported, never guessed.
  */
 import type { GitTrail, ObjectName } from "./explain-trail.ts";
-import { isoText, instantText } from "./explain-time.ts";
+import { instantText } from "./explain-time.ts";
+import { formatTime } from "../format-time.ts";
 import { isFinalState, type Direction, type Phase, type RolloutState } from "../rollout/phases.ts";
 
 export const WALK_STEPS = [
@@ -120,7 +121,7 @@ function artifactLines({ distribution, version, platform }: WalkFacts, artifact:
   const signature =
     verification === null
       ? "not verified by this server"
-      : `signed by ${verification.identity} (issuer ${verification.issuer}), log index ${verification.logIndex}, at ${[...new Set(verification.signedAt.map(isoText))].join(", ") || "an unknown time"}`;
+      : `signed by ${verification.identity} (issuer ${verification.issuer}), log index ${verification.logIndex}, at ${[...new Set(verification.signedAt.map(formatTime))].join(", ") || "an unknown time"}`;
   const revoked = revokedReason === null ? "" : `; revoked: ${revokedReason || "no reason given"}`;
   return [
     line("artifact", `${fileName}, ${digest}, ${STATES[state]}`),
@@ -147,7 +148,7 @@ function originLines(brought: Brought | null): WalkLine[] {
   return [
     line("rollout", `${name}${where}, attempt ${attempt}: ${ended}`),
     ...approvals.map(({ principal, at, reason }) =>
-      line("approval", `${principal} at ${isoText(at)}${reason === "" ? "" : `: ${reason}`}`),
+      line("approval", `${principal} at ${formatTime(at)}${reason === "" ? "" : `: ${reason}`}`),
     ),
     line("commit", `${commit}${by}`),
   ];
@@ -160,7 +161,7 @@ function versionObject(brought: Brought | null): WalkLine[] {
   if (trail === null) return [];
   const source = trail.version === null ? "the Fleet sets no version in that commit" : `Git: ${trail.version}`;
   const chosen = brought?.chosen ?? null;
-  const by = chosen === null ? "" : `chosen by ${chosen.by} at ${isoText(chosen.at)}: ${chosen.reason}; `;
+  const by = chosen === null ? "" : `chosen by ${chosen.by} at ${formatTime(chosen.at)}: ${chosen.reason}; `;
   return [line("version_source", by + source), line("object", objectText(trail.fleet))];
 }
 

@@ -1,5 +1,5 @@
 /** The text of each kind of notification: a title, what to do, and a link. A kind without a rule does not compile. */
-import { isoText } from "../explain/explain-time.ts";
+import { formatTime } from "../format-time.ts";
 import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
 import { plural } from "../plural.ts";
@@ -29,7 +29,7 @@ const RULES: Rules = {
   }),
   approval_needed: ({ fleet, n, wave, people, until }) => ({
     title: `Rollout ${n} of fleet ${fleet}: wave ${wave} is waiting for ${people === 2 ? "approval from two people" : "approval"}`,
-    todo: `Run \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${isoText(until)}, or the rollout pauses`}.`,
+    todo: `Run \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${formatTime(until)}, or the rollout pauses`}.`,
     path: rolloutPath({ fleet, n }),
   }),
   threshold_reached: ({ fleet, n, reason, action }) => ({
@@ -53,7 +53,7 @@ const RULES: Rules = {
     path: fleetPath(fleet),
   }),
   freeze_started: ({ fleet, by, reason, until }) => ({
-    title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${isoText(until)}`}: ${reason}`,
+    title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${formatTime(until)}`}: ${reason}`,
     todo: `No new update starts. Rollbacks, reverts and first configurations still pass. To lift the freeze, ${liftText({ fleet, policy: null })}`,
     path: fleet === null ? "/" : fleetPath(fleet),
   }),
@@ -103,12 +103,12 @@ const RULES: Rules = {
     path: "/#/notices",
   }),
   certificate_expiring: ({ place, subject, expiresAt }) => ({
-    title: `The certificate of ${place} (${subject}) expires at ${isoText(expiresAt)}`,
+    title: `The certificate of ${place} (${subject}) expires at ${formatTime(expiresAt)}`,
     todo: "Renew the certificate before then. Clients reject an expired certificate.",
     path: "/#/notices",
   }),
   token_expiring: ({ what, name, expiresAt }) => ({
-    title: `The ${what === "api" ? "API" : "enrollment"} token ${name} expires at ${isoText(expiresAt)}`,
+    title: `The ${what === "api" ? "API" : "enrollment"} token ${name} expires at ${formatTime(expiresAt)}`,
     todo:
       what === "api"
         ? "Create a replacement with `myrctl tokens create`, switch its users over, then revoke the old token."

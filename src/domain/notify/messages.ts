@@ -1,5 +1,5 @@
 /** The message for each type of receiver. It depends only on the stored row, so every retry sends the same. */
-import { isoText } from "../explain/explain-time.ts";
+import { formatTime } from "../format-time.ts";
 import { describeNotification } from "./describe.ts";
 
 export type Outgoing = {
@@ -39,7 +39,7 @@ const MAX_SUBJECT = 150;
 export function emailText(it: Outgoing, publicUrl: string): { subject: string; text: string } {
   const { title, todo, path } = describeNotification(it.kind, it.data);
   const subject = `[Myriarch] ${title.length > MAX_SUBJECT ? `${title.slice(0, MAX_SUBJECT - 1)}…` : title}`;
-  const text = [title, todo, `${publicUrl}${path}`, `${it.kind}, ${isoText(it.at)}`].join("\n\n");
+  const text = [title, todo, `${publicUrl}${path}`, `${it.kind}, ${formatTime(it.at)}`].join("\n\n");
   return { subject, text: `${text}\n` };
 }
 
