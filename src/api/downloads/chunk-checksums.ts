@@ -33,7 +33,7 @@ export async function checksumChunks(
 
 /** A source gave other bytes than the artifact's. */
 export class ChecksumMismatch extends Error {
-  override readonly name = "WrongBytes";
+  override readonly name = "ChecksumMismatch";
 }
 
 /**

@@ -7,14 +7,14 @@ import { PassThrough, type Readable } from "node:stream";
 /** What is taken over before the disks have it. */
 const AHEAD_BYTES = 1024 ** 2;
 
-export type Caught = {
+export type BufferedBody = {
   /** The bytes. The stream ends normally even if the body was interrupted. */
   bytes: Readable;
   /** What cut the body; undefined when it ended. To be asked after the end of `bytes`. */
   cut(): unknown;
 };
 
-export function bufferBody(body: Readable): Caught {
+export function bufferBody(body: Readable): BufferedBody {
   const bytes = new PassThrough({ highWaterMark: AHEAD_BYTES });
   let cut: unknown;
   const stop = (error: unknown): void => {

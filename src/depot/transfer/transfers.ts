@@ -1,7 +1,7 @@
 /** Incoming transfers. An interrupted copy resumes from any source. Admission is checked again at commit. */
 import type { Readable } from "node:stream";
 import { FLOOR, type Floor } from "../../domain/depot/trickle.ts";
-import { bufferBody, type Caught } from "./buffer-body.ts";
+import { bufferBody, type BufferedBody } from "./buffer-body.ts";
 import type { DiskStore } from "../disk/disk-store.ts";
 import { drainInto, drainSource, sourceOf, type Drain, type ReadSource } from "./read-source.ts";
 import { createFlights, type RunningFlight } from "./single-flight.ts";
@@ -93,7 +93,7 @@ export function createTransfers(deps: Deps): Transfers {
 }
 
 /** What a put brings: bytes from `offset` on. */
-type Incoming = { caught: Caught; offset: number };
+type Incoming = { caught: BufferedBody; offset: number };
 
 type Parts = Deps & { partials: Partials };
 

@@ -10,7 +10,13 @@ import type { Files } from "../disk/files.ts";
 type Free = Pick<Files, "freeBytes">;
 
 /** Throws (class `disk_full`) unless `bytes` are free below `folder`. */
-export async function requireRoom(files: Free, folder: string, bytes: number, what: string, step: Step): Promise<void> {
+export async function requireDiskSpace(
+  files: Free,
+  folder: string,
+  bytes: number,
+  what: string,
+  step: Step,
+): Promise<void> {
   const free = await files.freeBytes(folder);
   if (bytes <= free) return;
   const disk = `the file system mounted at ${await mountPointOf(folder)}`;
@@ -27,8 +33,8 @@ export async function requireDiskSpaceToFetch(
   files: Free,
 ): Promise<void> {
   const { archiveBytes, missingBytes } = size;
-  await requireRoom(files, folders.spool, missingBytes, "the archive", "downloading");
+  await requireDiskSpace(files, folders.spool, missingBytes, "the archive", "downloading");
   const [spool, install] = await Promise.all([deviceOf(folders.spool), deviceOf(folders.install)]);
   const bytes = spool === install ? archiveBytes + missingBytes : archiveBytes;
-  await requireRoom(files, folders.install, bytes, "the unpacked collector", "downloading");
+  await requireDiskSpace(files, folders.install, bytes, "the unpacked collector", "downloading");
 }

@@ -23,7 +23,7 @@ type Failure = { configSha256: string | undefined; cause: string; untilMs: numbe
 /** More contents than a server ever offers one host; a hostile one fills no disk. */
 const MAX_ENTRIES = 32;
 
-export type Backoff = {
+export type FailedHashes = {
   /** Remembers a failed content from now on, with the configuration that was handed over with it, if any. */
   remember(contentHash: string, cause: string, configSha256?: string): Promise<void>;
   /** Why it failed and until when (ISO 8601) it is not tried again; undefined when it may be tried, as with another configuration. */
@@ -34,7 +34,7 @@ export type Backoff = {
   store(): Promise<void>;
 };
 
-export async function openFailedHashes(folder: StateFolder, clock: Clock, lengthMs: number): Promise<Backoff> {
+export async function openFailedHashes(folder: StateFolder, clock: Clock, lengthMs: number): Promise<FailedHashes> {
   const failures = await readFailures(folder, clock, lengthMs);
 
   /** Whatever cannot be stored counts until the next start. */

@@ -9,7 +9,7 @@ import { createGunzip } from "node:zlib";
 import { extract, type Header } from "tar-stream";
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Files } from "../disk/files.ts";
-import { requireRoom } from "./disk-space.ts";
+import { requireDiskSpace } from "./disk-space.ts";
 
 export type Unpack = {
   archive: string;
@@ -47,7 +47,7 @@ export async function unpack({ archive, binary, folder, maxBytes, copies = 1 }: 
       }
       if (found) throw refuse(`it contains ${binary} twice`);
       found = true;
-      await requireRoom(files, folder, (entry.header.size ?? 0) * copies, "the unpacked collector", "verifying");
+      await requireDiskSpace(files, folder, (entry.header.size ?? 0) * copies, "the unpacked collector", "verifying");
       await write(entry, join(folder, binary), files);
     }
   } catch (error) {

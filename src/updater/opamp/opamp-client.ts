@@ -13,7 +13,7 @@ import type { PackagesAvailable, ServerToAgent } from "../../protocol/messages.t
 import { toSet } from "../../protocol/offered-set.ts";
 import { describeUpdater, readCollectorUid } from "./attributes.ts";
 import type { AttemptTracker } from "../install/attempt-tracker.ts";
-import type { Backoff } from "../install/failed-hashes.ts";
+import type { FailedHashes } from "../install/failed-hashes.ts";
 import { configSha256 } from "../install/config-handover.ts";
 import type { UpdaterSettings } from "../config.ts";
 import type { DownloadHeaders } from "../install/download.ts";
@@ -31,7 +31,7 @@ export type UpdaterDeps = {
   version: string;
   host: HostDeps;
   state: State;
-  backoff: Backoff;
+  backoff: FailedHashes;
   instanceUid: string;
   /** Of a container's image. */
   imageCollectorVersion?: string | undefined;

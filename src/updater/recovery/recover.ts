@@ -4,7 +4,7 @@
  */
 import { asStepError } from "../../domain/update/step-error.ts";
 import type { JournalEntry } from "./attempt-journal.ts";
-import type { Backoff } from "../install/failed-hashes.ts";
+import type { FailedHashes } from "../install/failed-hashes.ts";
 import { checkOnce, waitHealthy } from "../install/health.ts";
 import type { HostDeps } from "../install/install.ts";
 import type { Active } from "../disk/layout.ts";
@@ -31,7 +31,7 @@ export type Recovered =
 export type RecoverDeps = {
   host: HostDeps;
   state: State;
-  backoff: Backoff;
+  backoff: FailedHashes;
   /**
    * Records that a container's seed was rolled back, so that it is not retried. Called before the journal is removed.
    */

@@ -14,7 +14,7 @@ import { waitHealthy } from "../install/health.ts";
 import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
 import { findHolders, type PortHolder } from "../host/ports.ts";
 import { isCollectorOf, type HostProcess } from "../host/processes.ts";
-import { createStartupRepair, type StartMendingDeps } from "./startup-repair.ts";
+import { createStartupRepair, type StartupRepairDeps } from "./startup-repair.ts";
 
 const SAID_UNREADABLE = "failed to start supervisor: failed loading initial config: yaml: line 2";
 const SAID_TAKEN =
@@ -38,7 +38,7 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const note = (fields: object, text: string) => void logged.push(`${text} ${JSON.stringify(fields)}`);
-const mending = (over: Partial<StartMendingDeps> = {}) =>
+const mending = (over: Partial<StartupRepairDeps> = {}) =>
   createStartupRepair({
     service: {
       saidSinceStart: async () => said,
@@ -255,7 +255,7 @@ describe("a stranger on a port that is said to be taken", () => {
     args: ["nginx", "--token=s"],
     executable: "/usr/sbin/nginx",
   };
-  const holds = (port: number): Partial<StartMendingDeps> => ({
+  const holds = (port: number): Partial<StartupRepairDeps> => ({
     holders: async (): Promise<PortHolder[]> => [{ port, on: "any", process: stranger }],
   });
 

@@ -23,7 +23,7 @@ export type StartupRepair = {
    */
   lookAtRest: () => Promise<boolean>;
 };
-export type StartMendingDeps = {
+export type StartupRepairDeps = {
   service: Pick<ServiceManager, "saidSinceStart" | "supervisorPid" | "hasFailed" | "start" | "stop">;
   /** The supervisor's copy of its last remote configuration. */
   savedConfig: string;
@@ -41,7 +41,7 @@ export type StartMendingDeps = {
 const NEVER_CONNECTED = "never connected to the Supervisor";
 const PORT_IN_USE = /:(\d{1,5}): bind: (?:address already in use|Only one usage)/g;
 
-export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
+export function createStartupRepair(deps: StartupRepairDeps): StartupRepair {
   const { service, log } = deps;
   const saved = new SavedConfigRepair(deps);
   let endedOrphans = false;
@@ -98,7 +98,7 @@ export function createStartupRepair(deps: StartMendingDeps): StartupRepair {
 }
 
 /** Collectors of this installation that listen and are not the running supervisor's. */
-async function orphansOf({ service, isCollector, holders, list = listProcesses }: StartMendingDeps) {
+async function orphansOf({ service, isCollector, holders, list = listProcesses }: StartupRepairDeps) {
   const all = await list(); // before the pid: a supervisor that starts meanwhile is not in it, nor is its collector
   const supervisor = await service.supervisorPid();
   const owned = new Set(supervisor === undefined ? [] : treeOf(all, supervisor).map(({ pid }) => pid));
@@ -108,14 +108,14 @@ async function orphansOf({ service, isCollector, holders, list = listProcesses }
   return unowned.filter(({ pid, started }) => listening.has(`${pid} ${started}`));
 }
 
-async function end(orphans: readonly HostProcess[], { clock, log, list = listProcesses }: StartMendingDeps) {
+async function end(orphans: readonly HostProcess[], { clock, log, list = listProcesses }: StartupRepairDeps) {
   const find = async () =>
     (await list()).filter((it) => orphans.some(({ pid, started }) => it.pid === pid && it.started === started));
   await endLeftovers({ find, isSupervisor: () => false, clock, log });
 }
 
 /** Names an unknown process on a port that the supervisor or the collector reports as taken. It is never stopped. */
-async function strangerProblem(said: string, deps: StartMendingDeps): Promise<string | undefined> {
+async function strangerProblem(said: string, deps: StartupRepairDeps): Promise<string | undefined> {
   const agentLog = (await readForeignFile(deps.agentLog))?.toString("utf8") ?? "";
   const ports = new Set(Array.from(`${said}\n${agentLog}`.matchAll(PORT_IN_USE), ([, port]) => Number(port)));
   if (said.includes(NEVER_CONNECTED)) ports.add(METRICS_PORT);
