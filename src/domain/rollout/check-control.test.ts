@@ -156,7 +156,15 @@ test("a catch-up has nothing to roll back", () => {
 });
 
 test("buttons say why they are disabled and what they would do", () => {
-  const facts = { counts: noCounts(), waiting: null, unsuccessful: 0, retryFrom: null, updated: 0, noWayBack: 0 };
+  const facts = {
+    counts: noCounts(),
+    waiting: null,
+    unsuccessful: 0,
+    retryFrom: null,
+    updated: 0,
+    noWayBack: 0,
+    back: 0,
+  };
   const held = { threshold: hold };
   const buttons = controlButtons(view({ state: "paused", holds: held }), { ...facts, holds: held });
   expect(buttons.map((button) => button.name)).toHaveLength(6);
