@@ -425,12 +425,13 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(await refusedAdvice()).toEqual([]);
     });
 
-    test("a rollback was aborted while a host still rolls back", async () => {
+    test.each(["runs", "was aborted"])("a host still rolls back, and the rollback %s", async (rollback) => {
       await reachCanary();
       const host = canary();
       await world.setBehavior(host, "slow");
       await accept("rollback");
-      await accept("abort");
+      if (rollback === "was aborted") await accept("abort");
+      await world.join();
       for (const one of world.hosts) expect(await world.tryAdvice(one)).toEqual([]);
       await world.setBehavior(host, "ok");
       expect(await refusedAdvice()).toEqual([]);

@@ -8,8 +8,8 @@ import { reportOf, runSeed, shrink } from "./support/sequence.ts";
 
 const CI_SEEDS = "1-100";
 const SEEDS = process.env["MODEL_SEEDS"] ?? CI_SEEDS;
-/** A run of at least this many sequences must have been in every situation. */
-const MANY = 100;
+/** The seeds of CI, and any run of this many, must reach every situation. */
+const MANY = 500;
 const SITUATIONS = [
   ...["pause", "resume", "abort", "approve", "retry", "rollback"].map((control) => `control ${control}`),
   ...["baking", "waiting_approval", "waiting_window", "rolled_back", "superseded"].map((state) => `state ${state}`),
@@ -67,5 +67,6 @@ test(`the guarantees hold in the sequences ${SEEDS}`, { timeout: 120_000 + seeds
     );
   const faults = [...failed].map(([rule, fault]) => `${rule} (${fault.seeds.length}): ${fault.seeds.join(",")}`);
   expect(faults.toSorted(), "the first sequence of each is printed above, shrunk").toEqual([]);
-  if (seeds.length >= MANY) expect(SITUATIONS.filter((situation) => !reached.has(situation))).toEqual([]);
+  if (SEEDS === CI_SEEDS || seeds.length >= MANY)
+    expect(SITUATIONS.filter((situation) => !reached.has(situation))).toEqual([]);
 });

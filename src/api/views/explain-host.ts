@@ -24,7 +24,14 @@ import type { Pool } from "../../store/database.ts";
 import { readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readFirstInstalled } from "../../store/agent/first-installs.ts";
 import { readHostAttempts, readNamesakes } from "../../store/views/host-attempts.ts";
-import { getRollout, listTargets, readControlView, readFleet, readRollout } from "../../store/rollout/rollouts.ts";
+import {
+  getRollout,
+  listTargets,
+  readControlView,
+  readFleet,
+  readRollout,
+  type FleetRow,
+} from "../../store/rollout/rollouts.ts";
 import { readSnapshotOf } from "../../store/fleet/desired-state.ts";
 import { explainAgent, healthOf, stateOf } from "./explain-agent.ts";
 import { firstInstallOf } from "./show-first-install.ts";
@@ -44,10 +51,10 @@ export async function explainWhole(
   const chosenBy = chosen?.version === agent.wantedVersion ? (chosen?.by ?? null) : null;
   const facts = hostFacts(agent, target, fleet?.held ?? null, now);
   const carrier = agent.fleet === null ? "updater" : carrierOf(await readExecutor(pool, agent.fleet, 0)).kind;
-  const returning = await countReturning(pool, agent.fleet, fleet?.held?.n ?? null);
+  const unfinished = fleet === undefined ? null : await readUnfinished(pool, fleet);
   const install = firstInstallOf(agent);
   const { verdict, says, next, waitsFor, todo } =
-    install !== null ? explainFirstInstall(install, facts) : explainHost({ ...facts, chosenBy, carrier, returning });
+    install !== null ? explainFirstInstall(install, facts) : explainHost({ ...facts, chosenBy, carrier, unfinished });
   return {
     uid: agent.uid,
     hostName: agent.hostName,
@@ -61,9 +68,11 @@ export async function explainWhole(
   };
 }
 
-async function countReturning(pool: Pool, fleet: string | null, n: number | null): Promise<number> {
-  const blocked = fleet === null || n === null ? undefined : await readRollout(pool, fleet, n);
-  return blocked?.state === "aborted" ? ((await readControlView(pool, blocked)).returning ?? 0) : 0;
+async function readUnfinished(pool: Pool, { name, nextN }: FleetRow): Promise<string | null> {
+  const newest = nextN > 1 ? await readRollout(pool, name, nextN - 1) : undefined;
+  if (newest === undefined || newest.ending === null) return null;
+  const isOver = isFinalState(newest.state) && (await readControlView(pool, newest)).returning === 0;
+  return isOver ? null : `${name}/${newest.n}`;
 }
 
 function hostFacts(agent: AgentDetailView, target: HostTarget | null, held: HostFacts["held"], now: Date): HostFacts {

@@ -9,7 +9,6 @@ import type { ConfigState } from "../agents/config-state.ts";
 import { BRING_BACK, isTargetCode, textOfCode } from "./explain-advice.ts";
 import type { Explained } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
-import { plural } from "../plural.ts";
 import { isFinalPhase, isInFlight, type Phase } from "../rollout/phases.ts";
 
 export const VERDICTS = [
@@ -70,8 +69,8 @@ export type HostFacts = {
   target: HostTarget | null;
   /** `n` null: no rollout ended badly, a version choice was dropped. */
   held: { n: number | null; because: string } | null;
-  /** Hosts that are still finishing the aborted rollback of the blocked rollout. */
-  returning?: number;
+  /** The fleet's newest rollout, while it is ending or its hosts still roll back. It refuses a retry until then. */
+  unfinished?: string | null;
   /** Who chose the wanted version by hand; null: Git says it. */
   chosenBy?: string | null;
 };
@@ -81,14 +80,13 @@ type Cause = HostExplained | undefined;
 /** Every agent gets exactly one verdict. */
 export function explainHost(it: HostFacts): HostExplained {
   const explained = firstCause(it);
-  const { returning = 0 } = it;
-  if (returning === 0 || explained.waitsFor !== "person" || !NEEDS_RETRY.includes(explained.verdict)) return explained;
-  // A retry is refused until then, so it must not be advised.
-  const todo = `wait for the ${plural(returning, "host")} still rolling back, then check again`;
-  return { ...explained, waitsFor: "host", todo };
+  const { verdict, waitsFor, todo } = explained;
+  const { unfinished = null, target } = it;
+  const isItsHost = (verdict === "failed" || verdict === "refused") && target?.rollout === unfinished;
+  const needsRetry = waitsFor === "person" && (isItsHost || verdict === "held" || verdict === "left");
+  if (unfinished === null || todo === null || !needsRetry) return explained;
+  return { ...explained, todo: `wait until all hosts of rollout ${unfinished} have finished; then ${todo}` };
 }
-
-const NEEDS_RETRY: readonly HostVerdict[] = ["failed", "refused", "held", "left"];
 
 function firstCause(it: HostFacts): HostExplained {
   return (

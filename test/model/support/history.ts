@@ -174,7 +174,9 @@ export class History {
       this.stops = this.stops.filter(({ why }) => !why.startsWith(`${nameOf(shown)}: `));
       rollout.isStopped = false;
     }
-    if (isHeld(shown) && !rollout.isStopped && isOpen(shown)) this.#stop(rollout, `${nameOf(shown)}: ${shown.reason}`);
+    // The last host of a superseded rollout can exceed the threshold in the turn in which the rollout ends.
+    const hasStopped = isOpen(shown) ? isHeld(shown) : isOpen(before) && "threshold" in shown.holds;
+    if (hasStopped && !rollout.isStopped) this.#stop(rollout, `${nameOf(shown)}: ${shown.reason}`);
     if (shown.state === "failed" && before.state !== "failed") this.doubtful.push(...this.partsOf(rollout.commit));
   }
 

@@ -57,6 +57,9 @@ export class Oracle {
   #checkScreen(rollouts: readonly ShownRollout[]): void {
     for (const { host, phase } of rollouts.flatMap(({ targets }) => targets))
       if (phase === "failed" || phase === "rolled_back") this.#troubled.add(host);
+    // A host whose attempt has ended without an answer is not trying anything any more.
+    const inFlight = rollouts.flatMap(({ targets }) => targets).filter(({ phase }) => !NOT_IN_FLIGHT.has(phase));
+    this.#firstConfigs = this.#firstConfigs.filter(({ host }) => inFlight.some((one) => one.host === host.name));
     for (const rollout of this.history.rollouts) {
       this.reached.add(`state ${rollout.shown.state}`);
       if (!this.#known.has(rollout)) this.#checkSuccessor(rollout);
@@ -168,10 +171,7 @@ export class Oracle {
     this.#checkFailures();
     this.#checkNewHosts();
     const targets = this.#world.rollouts.flatMap((rollout) => rollout.targets);
-    const inFlight = targets.filter(({ phase }) => !NOT_IN_FLIGHT.has(phase));
-    if (inFlight.length === 0) this.#checkArrivals();
-    // A host whose attempt has ended without an answer is not trying anything any more.
-    this.#firstConfigs = this.#firstConfigs.filter(({ host }) => inFlight.some((one) => one.host === host.name));
+    if (targets.every(({ phase }) => NOT_IN_FLIGHT.has(phase))) this.#checkArrivals();
     this.#goodStates = [this.history.good];
     this.#failures = [];
     this.#isReverting = false;

@@ -123,13 +123,13 @@ export class World {
     await this.#rest();
   }
 
-  /** Tries every control that `explain` recommends for this host, and undoes it. */
+  /** Tries every control that `explain` recommends for this host now, and undoes it. */
   async tryAdvice(host: Host): Promise<Advice[]> {
     const { pool } = this.#database;
     const agent = await readAgent(pool, host.uid);
     if (agent === undefined) throw new Error(`the server does not know ${host.name}`);
     const { says, todo } = await explainWhole(pool, agent, this.clock.tick());
-    if (todo === null) return [];
+    if (todo === null || todo.startsWith("wait until all hosts")) return [];
     const [, fleet, n] = /([\w-]+)\/(\d+)/.exec(`${todo} ${says}`) ?? [];
     const implied = /\bthe catch-up\b/.test(todo) ? this.catchUp : this.newest;
     const on = fleet === undefined ? (implied ?? { fleet: this.head.fleet, n: 1 }) : { fleet, n: Number(n) };
