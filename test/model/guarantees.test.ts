@@ -223,6 +223,16 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
     });
   });
 
+  test("2: a rollback that the renamed fleet would undo is refused", async () => {
+    await createFleet();
+    await world.commit({ ...bad, policy: AT_ONCE });
+    const on = must(world.newest);
+    await world.commit({ fleet: "renamed" });
+    const sent = world.receipts.length;
+    expect(await world.control("rollback", { on })).toMatchObject({ outcome: "refused" });
+    expect(world.receipts).toHaveLength(sent);
+  });
+
   describe("3: a new host never waits for a configuration", () => {
     const goodConfig = () => ({ batch: good.batch, sampling: good.sampling });
 

@@ -36,6 +36,8 @@ export type ControlView = {
   returning?: number;
   /** False: Git no longer asks for its change. */
   isCurrent?: boolean;
+  /** The rollout has ended, and all its hosts have since moved to other fleets, such as this one. */
+  movedTo?: string | null;
   isRevert?: boolean;
 };
 export type RequestedControl = {
@@ -65,6 +67,9 @@ function judgeFinal(view: ControlView, { control }: RequestedControl): Verdict {
   if (view.state === "superseded") return conflict("a newer change superseded this rollout");
   if (control !== "retry" && control !== "rollback") return conflict(`the rollout has ended (${view.state})`);
   if (!view.newest) return conflict("this fleet has a newer rollout");
+  // The other fleet's catch-up would undo it at once.
+  if (typeof view.movedTo === "string")
+    return conflict(`the hosts of this rollout now belong to fleet ${view.movedTo}; change that fleet in Git instead`);
   if (view.kind === "catch_up" && control === "rollback") return conflict(NOTHING_BEHIND);
   const { returning = 0 } = view;
   // They would end where they came from, and the rollout would say that it succeeded.

@@ -275,8 +275,10 @@ export async function readControlView(db: Db, row: RolloutRow, waves?: readonly 
        (select count(*)::int from attempts where fleet = $1 and n = $2 and direction = 'back' and finished_at is null
            and phase <> 'pending') as returning,
        $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest,
-       $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent"`,
-    [row.fleet, row.n, row.wantedKey],
+       $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent",
+       (select min(w.fleet) from targets t join wanted w on w.host = t.host where $4 and t.fleet = $1 and t.n = $2
+         having bool_and(w.fleet <> $1)) as "movedTo"`,
+    [row.fleet, row.n, row.wantedKey, row.n > 0 && row.finishedAt !== null],
   );
   const facts = rows[0] ?? { updated: 0, unsuccessful: 0, newest: false, returning: 0 };
   return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), { ...facts, isRevert: row.isRevert });

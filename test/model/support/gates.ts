@@ -122,6 +122,8 @@ export class Gates {
       // After an override a wave may bake although no host has the change. Nothing is being observed then.
       if (until === null || !this.#world.hosts.some((host) => this.#of(of).receivers.has(host))) continue;
       this.#reached.add("a commit came during a bake");
+      // The bake of the last wave holds back no host: one that joins then is updated at once.
+      if (of.shown.waves.at(-1)?.state === "baking") continue;
       this.#unfinished.push({ parts: this.#history.partsOf(of.commit), untilMs: Date.parse(until), of });
     }
     // A successor that drops a part has no reason to keep its bake, and a later one begins anew with a canary.

@@ -58,7 +58,8 @@ export class Oracle {
     for (const { host, phase } of rollouts.flatMap(({ targets }) => targets))
       if (phase === "failed" || phase === "rolled_back") this.#troubled.add(host);
     // A host whose attempt has ended without an answer is not trying anything any more.
-    const inFlight = rollouts.flatMap(({ targets }) => targets).filter(({ phase }) => !NOT_IN_FLIGHT.has(phase));
+    const catchUps = rollouts.filter(({ n }) => n === 0);
+    const inFlight = catchUps.flatMap(({ targets }) => targets).filter(({ phase }) => !NOT_IN_FLIGHT.has(phase));
     this.#firstConfigs = this.#firstConfigs.filter(({ host }) => inFlight.some((one) => one.host === host.name));
     for (const rollout of this.history.rollouts) {
       this.reached.add(`state ${rollout.shown.state}`);
