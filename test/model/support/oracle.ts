@@ -132,6 +132,8 @@ export class Oracle {
     if (this.history.stops.length > 0) this.reached.add("a host joined after a stop");
     if (this.#world.isFrozen) this.reached.add("a first configuration passed a freeze");
     if (this.#world.everyHost.some(({ hasRun }) => hasRun.has(configText(config)))) return;
+    // A person's retry reaches the failed hosts beside the next one (docs/guarantees.md, "Limits").
+    if (this.#troubled.has(receipt.host.name)) return;
     const isTrying = (one: Receipt): boolean => one.host !== receipt.host && isSameConfig(one.config ?? null, config);
     const other = this.#firstConfigs.find(isTrying);
     if (other !== undefined)
@@ -228,7 +230,10 @@ export class Oracle {
     const able = this.#world.hosts.filter(
       (host) => host.isConnected && host.isHealthy && host.behavior === "ok" && !this.#troubled.has(host.name),
     );
-    const changed = able.find((host) => history.changedParts(host).length > 0);
+    // A host that joined with the version installed is not downgraded without `allowDowngrade`.
+    const wasSent = (host: Host, part: "version" | "config"): boolean =>
+      this.#world.receipts.some((one) => one.host === host && one[part] !== undefined);
+    const changed = able.find((host) => history.changedParts(host).some((part) => wasSent(host, part)));
     const text = (host: Host): string => `${host.name} runs ${stateText(host)}, not ${stateText(good)}`;
     const hasFailed = this.#failures.length > 0 || (isHeld(newest) && newest.ending === "rollback");
     if (this.#isReverting && !hasFailed) {
