@@ -150,6 +150,9 @@ export class History {
     if (this.head === undefined || this.rollouts.some(({ shown }) => isOpen(shown))) return;
     // A change that needed no rollout.
     const desired = stateOf(this.head);
+    // After a rename, the successor of an unfinished rollout is planned one turn later.
+    const last = this.rollouts.at(-1);
+    if (last?.shown.state === "superseded" && isSameState(stateOf(last.commit), desired)) return;
     const hasIt = (host: Host): boolean =>
       isSameState(host, desired) || (this.isNew(host) && host.version === desired.version);
     const isReached = this.#hosts().every(hasIt) && this.#hosts().some((host) => !this.isNew(host));
