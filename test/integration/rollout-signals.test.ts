@@ -66,7 +66,10 @@ async function startRollout(): Promise<void> {
   for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
   const waves = [1, 2, "100%"].map((upTo, k) => ({ name: `w${k}`, upTo, approval: "required" }));
   await world.commit("0.161.0", { waves });
-  await world.state(1, "waiting_approval");
+  // A worker that an earlier test stopped may have taken a task with it, which Temporal retries only after its timeout.
+  const waits = async (): Promise<boolean> =>
+    (await world.rollout(1).catch(() => undefined))?.state === "waiting_approval";
+  await world.until("it waits for an approval", waits, 200_000);
 }
 
 type ResetOptions = { run?: string; after?: (event: HistoryEvent) => unknown; excludeMessages?: boolean };

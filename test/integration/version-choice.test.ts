@@ -95,7 +95,7 @@ describe("choosing", () => {
     const { uid } = at.world.hosts.find("h0");
     const waiting = await at.api.app.inject({ url: `/api/v1/agents/${uid}/explain`, headers: at.api.as.viewer });
     expect(waiting.json()).toMatchObject({
-      says: expect.stringMatching(/^h0 runs 0\.161\.0, operator-owner chose 0\.162\.0/) as unknown,
+      says: expect.stringMatching(/^h0 runs 0\.161\.0\b.* 0\.162\.0 \(chosen by operator-owner\)/) as unknown,
     });
     await at.world.control("abort", { reason: "not today" }, 2);
     const after = await held();
