@@ -277,7 +277,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     await settle();
     await choose("0.162.0", "CVE fix");
     await at.world.state(2, "succeeded");
-    const because = `Git allows ${at.world.fleet} only >=0.160.0 <0.162.0`;
+    const because = `Git allows only >=0.160.0 <0.162.0 for ${at.world.fleet}`;
     const commit = await at.commit(NARROW);
     const { held: hold, wants, choice, rollout } = await held();
     expect(wants).toMatchObject({ version: "0.160.0" });
