@@ -32,7 +32,11 @@ test.each<[string, Partial<StateFacts>, object]>([
   [
     "degraded it goes on, and says so",
     { note: few },
-    { state: "running", reason: `wave rest is in progress; ${few.says}`, next: { what: "hosts report their progress" } },
+    {
+      state: "running",
+      reason: `wave rest is in progress; ${few.says}`,
+      next: { what: "hosts report their progress" },
+    },
   ],
   [
     "lost in the middle of a wave: who needs it waits",

@@ -13,13 +13,9 @@ export const parameter = z
       .boolean()
       .optional()
       .meta({ description: "Whether the fleet or the inventory must set a value when there is no `default`." }),
-    default: z
-      .unknown()
-      .optional()
-      .meta({
-        description:
-          "Value to use when neither the fleet nor the inventory sets one. It must satisfy this declaration.",
-      }),
+    default: z.unknown().optional().meta({
+      description: "Value to use when neither the fleet nor the inventory sets one. It must satisfy this declaration.",
+    }),
     enum: z.array(z.unknown()).min(1).optional().meta({ description: "Allowed values." }),
     pattern: z
       .string()
@@ -83,12 +79,9 @@ export const blueprintSpec = z
         "It is merged over the parent's: maps merge deeply, lists are replaced, and `null` " +
         "removes a key. `${env:X}` and `${file:/x}` pass through unchanged.",
     }),
-    fragments: z
-      .array(fragment)
-      .default([])
-      .meta({
-        description:
-          "Fragments, merged in this order after every `config` in the chain. The ancestors' fragments come first.",
-      }),
+    fragments: z.array(fragment).default([]).meta({
+      description:
+        "Fragments, merged in this order after every `config` in the chain. The ancestors' fragments come first.",
+    }),
   })
   .meta({ description: "A template of the collector configuration." });

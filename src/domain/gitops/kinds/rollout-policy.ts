@@ -117,19 +117,15 @@ const freeze = z
 
 const failureThreshold = z
   .strictObject({
-    wave: share
-      .optional()
-      .meta({
-        description: "Failures allowed per wave. A percentage refers to the wave's eligible targets when it started.",
-        examples: ["10%", 0],
-      }),
-    rollout: share
-      .optional()
-      .meta({
-        description:
-          "Failures allowed in the whole rollout. A percentage refers to its eligible targets when it started.",
-        examples: ["5%"],
-      }),
+    wave: share.optional().meta({
+      description: "Failures allowed per wave. A percentage refers to the wave's eligible targets when it started.",
+      examples: ["10%", 0],
+    }),
+    rollout: share.optional().meta({
+      description:
+        "Failures allowed in the whole rollout. A percentage refers to its eligible targets when it started.",
+      examples: ["5%"],
+    }),
   })
   .default({ wave: "10%" })
   .meta({
@@ -166,17 +162,13 @@ export const rolloutPolicySpec = z
       .max(50)
       .default([])
       .meta({ description: "Waves in order, at most 50. If empty, all targets form one wave." }),
-    maxConcurrent: share
-      .default("10%")
-      .meta({
-        description:
-          "Maximum number of targets that update at the same time, at least 1. A percentage refers to the fleet's size.",
-      }),
-    healthWait: duration
-      .default("2m")
-      .meta({
-        description: "How long the collector must report the target version and stay healthy without interruption.",
-      }),
+    maxConcurrent: share.default("10%").meta({
+      description:
+        "Maximum number of targets that update at the same time, at least 1. A percentage refers to the fleet's size.",
+    }),
+    healthWait: duration.default("2m").meta({
+      description: "How long the collector must report the target version and stay healthy without interruption.",
+    }),
     targetTimeout: duration.default("30m").meta({
       description:
         "How long a target may go without progress. A new step, download progress or a wait that the host announces resets the timer.",
