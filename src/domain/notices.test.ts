@@ -119,5 +119,9 @@ test("what is over is over, also when somebody had acknowledged it", () => {
     "superseded",
     "superseded",
   ]);
-  expect(NOTICE_KINDS.filter((kind) => judgeNotice(kind, NEW, nothing).settled === null)).toEqual([]);
+  expect(
+    NOTICE_KINDS.filter(
+      (kind) => judgeNotice(kind, { ...NEW, expiresAt: "2026-12-01T00:00:00.000Z" }, nothing).settled === null,
+    ),
+  ).toEqual([]);
 });
