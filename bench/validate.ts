@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { parseAllDocuments } from "yaml";
 import { readFolder } from "../src/git/reader/read-folder.ts";
-import { createJudge, DEFAULT_BUDGET } from "../src/git/reader/run-validation.ts";
+import { createValidator, DEFAULT_BUDGET } from "../src/git/reader/run-validation.ts";
 import { DEFAULT_LIMITS, type RepositoryFile } from "../src/domain/gitops/repository-files.ts";
 import { atMost, atMostTimes, growthOf, median } from "./report.ts";
 import { createRepository, LARGEST, USUAL, type RepositorySize } from "./validate-repository.ts";
@@ -117,7 +117,7 @@ async function coldAndWarm(from: string): Promise<{ coldMs: number; warmMs: numb
   const withId = (file: RepositoryFile): RepositoryFile =>
     file.bytes === undefined ? file : { ...file, oid: createHash("sha1").update(file.bytes).digest("hex") };
   const files = (await readFolder(from, DEFAULT_LIMITS)).map(withId);
-  const judge = createJudge(DEFAULT_BUDGET);
+  const judge = createValidator(DEFAULT_BUDGET);
   const judged = async (revision: readonly RepositoryFile[]): Promise<number> => {
     const startedAt = performance.now();
     const { issues } = await judge.validate(revision, DEFAULT_LIMITS);

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
-import { judgeSizes, pagesOf, type Chunk } from "./packaging/web-sizes.ts";
+import { checkSizes, pagesOf, type Chunk } from "./packaging/web-sizes.ts";
 import { sourcesOf } from "./web-build.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -41,7 +41,7 @@ try {
   const pages = pagesOf(manifest, (file) => sizes.get(file) ?? 0);
   for (const { name, js, css } of pages)
     console.log(`${name.padEnd(28)} ${kb(js)} of JavaScript, ${kb(css)} of CSS (gzip)`);
-  const complaints = judgeSizes(pages);
+  const complaints = checkSizes(pages);
   if (complaints.length > 0) throw new Error(complaints.join("\n"));
   await writeFile(join(NEXT, ".stamp"), stamp);
   if (existsSync(DIST)) await rm(DIST, { recursive: true });

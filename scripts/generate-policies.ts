@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { SPECS } from "../src/domain/gitops/kinds.ts";
 import { freezePolicy } from "../src/domain/rollout/policy.ts";
 import { previewFleet, type FleetPreview } from "../src/domain/rollout/plan/preview.ts";
-import { judgeThreshold } from "../src/domain/rollout/threshold.ts";
+import { evaluateThreshold } from "../src/domain/rollout/threshold.ts";
 import { planHost, planInput } from "../test/support/rows/planning.ts";
 
 export const POLICIES_PAGE = new URL("../docs/guides/policies.md", import.meta.url);
@@ -58,7 +58,7 @@ function chart(at: DateTime): string {
 function thresholds(): string {
   const rows = preview(HOSTS).waves.map(({ name, size }) => {
     const allFail = { wave: { size, failures: size }, rollout: { size: HOSTS, failures: size } };
-    const verdict = judgeThreshold(policy.threshold, allFail);
+    const verdict = evaluateThreshold(policy.threshold, allFail);
     return [name, size, verdict.broken ? verdict.allowed + 1 : "never"];
   });
   return table(["wave", "hosts", "stops at failure number"], rows);

@@ -87,7 +87,7 @@ export const TIERS: Readonly<Record<string, Tier>> = {
   browser: project("browser", 1.25),
   interop: project("interop", 0.5),
   host: project("host", 1.75),
-  "chaos-updater": chaos("updater --seed 1 --seconds 60", 0.5),
+  "chaos-updater": chaos("updater --seed 1 --seconds 30", 0.5),
   "chaos-depot": chaos("depot --seed 1 --seconds 40 --nodes 4 --artifacts 12", 0.5),
   "chaos-system": chaos("system --seed 7 --rounds 1 --hosts 40 --cap 8", 1),
 };

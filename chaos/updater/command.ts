@@ -9,7 +9,7 @@ import { FAULTS, OFFERED, SCENARIOS, Stage, type Case, type ChaosWorld, type Sce
 import { World } from "./world.ts";
 
 export const UPDATER_USAGE = `chaos updater [--scenario NAME] [--fault kill|fail|full] [--point N] [--seed N --seconds S] [--jobs N]
-  Without --seconds, every fault point runs. With it, a seeded sample runs until the time is up.
+  Without --seconds, every fault point runs. With it, a seeded sample runs for that long after the points are enumerated.
   scenarios: ${SCENARIOS.map(({ name }) => name).join(", ")}`;
 
 const OPTIONS = {
@@ -28,10 +28,9 @@ export async function chaosUpdater(args: readonly string[]): Promise<number> {
   const options = readOptions(args, { options: OPTIONS, numbers: NUMBERS, usage: UPDATER_USAGE, problemOf });
   if (options === undefined) return ASKED_WRONGLY;
   const scenarios = scenariosOf(options);
-  const until = performance.now() + Number(options.seconds ?? Infinity) * 1_000;
   const world = await World.open(OFFERED);
   try {
-    return await runAll(scenarios, options, until, world);
+    return await runAll(scenarios, options, world);
   } finally {
     await world.close();
   }
@@ -46,7 +45,7 @@ function problemOf(options: Options): string | undefined {
   return fault !== undefined && !FAULTS.some((known) => known === fault) ? `unknown fault ${fault}` : undefined;
 }
 
-async function runAll(scenarios: readonly Scenario[], options: Options, until: number, world: ChaosWorld) {
+async function runAll(scenarios: readonly Scenario[], options: Options, world: ChaosWorld) {
   const jobs = Number(options.jobs);
   const tally = new Tally();
   const stages = new Map<string, Stage>();
@@ -61,6 +60,8 @@ async function runAll(scenarios: readonly Scenario[], options: Options, until: n
   });
   const queue = options.seconds === undefined ? cases : shuffled(cases, Number(options.seed));
   const started = performance.now();
+  // Counted from here, so that a slow enumeration cannot leave the sample empty.
+  const until = started + Number(options.seconds ?? Infinity) * 1_000;
   const progress = createProgress();
   let breach: string | undefined;
   const stopped = endsBySignal();

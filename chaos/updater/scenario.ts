@@ -112,7 +112,7 @@ export class Stage {
     if (await host.until("connected", () => host.session.told !== undefined)) {
       host.offer(this.world.archiveOf(offeredIn(this.scenario)));
       if (await host.until("attempt ended", () => hasEnded(host.session.told?.attempt)))
-        await judgeAlive(host, host.session.told?.attempt);
+        await evaluateAlive(host, host.session.told?.attempt);
     }
     return await endingOf(host);
   }
@@ -201,7 +201,7 @@ async function judge(host: ChaosHost, attempt: UpdateAttempt | undefined): Promi
 }
 
 /** The updater that met a failing disk, and lives, has to have left its host in order too; its journal may remain. */
-async function judgeAlive(host: ChaosHost, attempt: UpdateAttempt | undefined): Promise<void> {
+async function evaluateAlive(host: ChaosHost, attempt: UpdateAttempt | undefined): Promise<void> {
   const active = host.active([BY_HAND.old, HEALTHY, UNHEALTHY]);
   demand(active !== undefined, "with the fault: the active binary matches no version");
   if (attempt?.healthy === false) return;

@@ -21,7 +21,7 @@ const LEFT_OUT = ["commander.missingArgument", "commander.optionMissingArgument"
 const everyCommand = (command: Command): Command[] => [command, ...command.commands.flatMap(everyCommand)];
 
 /** What the parser says against it, but for what a placeholder or a mere mention explains. */
-function judgeCommand({ program, args, isWhole }: PageCommand): string[] {
+function evaluateCommand({ program, args, isWhole }: PageCommand): string[] {
   const parser = parsers.get(program);
   if (parser === undefined) throw new Error(`no parser of ${program}`);
   // an ellipsis, `[optional]` and `one|other` end what can be checked
@@ -64,7 +64,7 @@ function isLink(page: string, { file, anchor }: ReturnType<typeof linksOf>[numbe
 }
 
 const mistakesOf = (page: string, text: string): string[] => [
-  ...commandsOf(text).flatMap(judgeCommand),
+  ...commandsOf(text).flatMap(evaluateCommand),
   ...Array.from(text.matchAll(/\bnpm run ([a-z][\w:-]*\w)/g)).flatMap(([all, name = ""]) =>
     name in scripts ? [] : [all],
   ),
@@ -110,7 +110,7 @@ function adviceMistakesOf(source: string): string[] {
     const isWhole = line.includes("$VALUE");
     // The server, not the parser, asks for this reason.
     if (/\b(?:abort|rollback) \$/.test(line) && !line.includes("--reason")) return [`myrctl ${line}: needs --reason`];
-    return judgeCommand({ program: "myrctl", args: line.split(" "), isWhole });
+    return evaluateCommand({ program: "myrctl", args: line.split(" "), isWhole });
   });
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { judgeSizes, pagesOf, type Chunk } from "./web-sizes.ts";
+import { checkSizes, pagesOf, type Chunk } from "./web-sizes.ts";
 
 const MANIFEST: Record<string, Chunk> = {
   "index.html": { file: "main.js", isEntry: true, imports: ["_shared"], css: ["main.css"] },
@@ -40,10 +40,10 @@ describe("sizes of pages", () => {
     ],
     [{ "rollout.css": 20_001 }, ["src/features/rollouts/rollout-page.tsx loads 20001 bytes of CSS, 20000 are allowed"]],
   ])("judges %o", (of, said) => {
-    expect(judgeSizes(sizes(of))).toEqual(said);
+    expect(checkSizes(sizes(of))).toEqual(said);
   });
   it("says when there is nothing to judge", () => {
-    expect(judgeSizes([])).toMatchInlineSnapshot(`
+    expect(checkSizes([])).toMatchInlineSnapshot(`
       [
         "the build has no overview page: its budget could not be checked",
       ]

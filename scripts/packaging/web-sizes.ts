@@ -44,7 +44,7 @@ function loadedBy(manifest: Record<string, Chunk>, keys: string[]): string[] {
 }
 
 /** What is too large, in words; nothing when all fits. A build without its first page proves nothing, so it is said too. */
-export function judgeSizes(pages: readonly PageSize[]): string[] {
+export function checkSizes(pages: readonly PageSize[]): string[] {
   const none = pages.some(({ first }) => first)
     ? []
     : ["the build has no overview page: its budget could not be checked"];

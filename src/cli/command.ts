@@ -5,7 +5,7 @@ import type { Api } from "../client/client.ts";
 import { followEvents, type StreamNews } from "../client/events.ts";
 import { stringify } from "yaml";
 import { findConnection, type ConnectionOptions } from "./connection.ts";
-import type { Judge } from "../git/reader/run-validation.ts";
+import type { Validator } from "../git/reader/run-validation.ts";
 import type { Fit, Output } from "./output/print.ts";
 import { paintFor, type Paint } from "./output/terminal.ts";
 import { fetchFor } from "./trusting-fetch.ts";
@@ -19,7 +19,7 @@ export type Context = {
   /** Everything on standard input. */
   input: () => Promise<string>;
   /** Creates a revision validator. The caller closes it. */
-  judge: () => Judge;
+  judge: () => Validator;
   /** Adds color if the output allows it. */
   paint: Paint;
   /** Of myrctl. */
@@ -53,7 +53,7 @@ export function contextOf(
   program: Command,
   env: NodeJS.ProcessEnv,
   io: Output,
-  judge: () => Judge,
+  judge: () => Validator,
   exitCode: (code: number) => void,
 ): Context {
   const fit = io.isTerminal === true ? io.columns : undefined;

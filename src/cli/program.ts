@@ -1,6 +1,6 @@
 /** The myrctl program: commands, global options and exit codes. */
 import { Command, CommanderError, Option } from "commander";
-import { createJudge, DEFAULT_BUDGET, type Judge } from "../git/reader/run-validation.ts";
+import { createValidator, DEFAULT_BUDGET, type Validator } from "../git/reader/run-validation.ts";
 import { addAgents } from "./commands/agents.ts";
 import { addArtifacts } from "./commands/artifact/artifacts.ts";
 import { addAudit } from "./commands/audit.ts";
@@ -69,7 +69,7 @@ export async function runMyrctl(
   env: NodeJS.ProcessEnv,
   io: Output,
   version: string,
-  judge = (): Judge => createJudge(DEFAULT_BUDGET),
+  judge = (): Validator => createValidator(DEFAULT_BUDGET),
 ): Promise<number> {
   let exitCode: number = EXIT.done;
   const program = new Command("myrctl")

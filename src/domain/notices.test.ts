@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { judgeNotice, noticeState, NOTICE_KINDS, type NoticeFacts } from "./notices.ts";
+import { evaluateNotice, noticeState, NOTICE_KINDS, type NoticeFacts } from "./notices.ts";
 
 const NEW = { distribution: "otelcol-contrib", version: "0.163.0" };
 const use = (fleet: string, version: string, distribution = NEW.distribution) => ({ fleet, distribution, version });
@@ -24,19 +24,21 @@ describe("release_available", () => {
       use("new", "0.163.0"),
       use("other", "0.1.0", "otelcol"),
     ];
-    expect(judgeNotice("release_available", NEW, { ...nothing, uses })).toMatchObject({
+    expect(evaluateNotice("release_available", NEW, { ...nothing, uses })).toMatchObject({
       text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*edge, web.*0\.161\.0.*core.*0\.160\.0/) as string,
       settled: null,
       fleets: [use("web", "0.161.0"), use("edge", "0.161.0"), use("core", "0.160.0")],
     });
   });
   test("is over when no fleet is older, and when the release was revoked", () => {
-    expect(judgeNotice("release_available", NEW, { ...nothing, uses: [use("web", "0.163.0")] })).toMatchObject({
+    expect(evaluateNotice("release_available", NEW, { ...nothing, uses: [use("web", "0.163.0")] })).toMatchObject({
       text: expect.stringMatching(/^(?!.*web).*otelcol-contrib 0\.163\.0/) as string,
       settled: expect.stringMatching(/otelcol-contrib/) as string,
     });
     const uses = [use("web", "0.161.0")];
-    expect(judgeNotice("release_available", NEW, { ...nothing, uses, revoked: [bad] }).settled).toContain("eats disks");
+    expect(evaluateNotice("release_available", NEW, { ...nothing, uses, revoked: [bad] }).settled).toContain(
+      "eats disks",
+    );
   });
 });
 
@@ -48,7 +50,7 @@ describe("release_revoked", () => {
   ];
   test("says who runs it, and who is still told to", () => {
     const facts = { ...nothing, runs, revoked: [bad], uses: [use("edge", "0.163.0")] };
-    expect(judgeNotice("release_revoked", NEW, facts)).toMatchObject({
+    expect(evaluateNotice("release_revoked", NEW, facts)).toMatchObject({
       text: expect.stringMatching(
         /otelcol-contrib 0\.163\.0.*ada.*eats disks.*12.*edge 10, unassigned 2.*edge/,
       ) as string,
@@ -60,11 +62,11 @@ describe("release_revoked", () => {
     });
   });
   test("stands when nobody runs it, and is over when it is allowed again", () => {
-    expect(judgeNotice("release_revoked", NEW, { ...nothing, revoked: [bad] })).toMatchObject({
+    expect(evaluateNotice("release_revoked", NEW, { ...nothing, revoked: [bad] })).toMatchObject({
       text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*ada.*eats disks\D*$/) as string,
       settled: null,
     });
-    expect(judgeNotice("release_revoked", NEW, { ...nothing, runs }).settled).toMatchInlineSnapshot(
+    expect(evaluateNotice("release_revoked", NEW, { ...nothing, runs }).settled).toMatchInlineSnapshot(
       `"the revocation was lifted"`,
     );
   });
@@ -74,7 +76,7 @@ describe("release_too_old", () => {
   const incomplete = [{ ...NEW, message: "release too old or incomplete: .sigstore.json does not exist" }];
   test("says what is missing and who waits for it", () => {
     expect(
-      judgeNotice("release_too_old", NEW, { ...nothing, incomplete, uses: [use("edge", "0.163.0")] }),
+      evaluateNotice("release_too_old", NEW, { ...nothing, incomplete, uses: [use("edge", "0.163.0")] }),
     ).toMatchObject({
       text: expect.stringMatching(/otelcol-contrib 0\.163\.0.*\.sigstore\.json.*edge/) as string,
       settled: null,
@@ -82,14 +84,14 @@ describe("release_too_old", () => {
   });
   test("is over when it could be fetched, or nobody wants it any more; not while it is tried again", () => {
     const uses = [use("edge", "0.163.0")];
-    expect(judgeNotice("release_too_old", NEW, { ...nothing, uses }).settled).toMatchInlineSnapshot(
+    expect(evaluateNotice("release_too_old", NEW, { ...nothing, uses }).settled).toMatchInlineSnapshot(
       `"the release is now complete"`,
     );
-    expect(judgeNotice("release_too_old", NEW, { ...nothing, incomplete }).settled).toMatchInlineSnapshot(
+    expect(evaluateNotice("release_too_old", NEW, { ...nothing, incomplete }).settled).toMatchInlineSnapshot(
       `"no fleet needs the release any more"`,
     );
     const trying = [{ ...NEW, message: "" }];
-    expect(judgeNotice("release_too_old", NEW, { ...nothing, uses, incomplete: trying })).toMatchObject({
+    expect(evaluateNotice("release_too_old", NEW, { ...nothing, uses, incomplete: trying })).toMatchObject({
       text: expect.stringMatching(/otelcol-contrib 0\.163\.0[^:]*edge/) as string,
       settled: null,
     });
@@ -98,7 +100,7 @@ describe("release_too_old", () => {
 
 test("many fleets are counted, not listed", () => {
   const uses = Array.from({ length: 12 }, (_, i) => use(`f${String(i).padStart(2, "0")}`, "0.161.0"));
-  expect(judgeNotice("release_available", NEW, { ...nothing, uses }).text).toMatch(
+  expect(evaluateNotice("release_available", NEW, { ...nothing, uses }).text).toMatch(
     /otelcol-contrib 0\.163\.0.*f00, f01, f02, f03, f04\D+7\D+0\.161\.0/,
   );
 });
@@ -121,7 +123,7 @@ test("what is over is over, also when somebody had acknowledged it", () => {
   ]);
   expect(
     NOTICE_KINDS.filter(
-      (kind) => judgeNotice(kind, { ...NEW, expiresAt: "2026-12-01T00:00:00.000Z" }, nothing).settled === null,
+      (kind) => evaluateNotice(kind, { ...NEW, expiresAt: "2026-12-01T00:00:00.000Z" }, nothing).settled === null,
     ),
   ).toEqual([]);
 });

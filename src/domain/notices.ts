@@ -151,7 +151,11 @@ const JUDGES: Judges = {
 };
 
 /** What a notice of this kind says of its subject now. */
-export function judgeNotice<K extends NoticeKind>(kind: K, subject: NoticeSubjects[K], facts: NoticeFacts): NoticeView {
+export function evaluateNotice<K extends NoticeKind>(
+  kind: K,
+  subject: NoticeSubjects[K],
+  facts: NoticeFacts,
+): NoticeView {
   return JUDGES[kind](subject, facts);
 }
 

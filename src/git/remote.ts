@@ -4,7 +4,7 @@
  */
 import { failure, isFailure, type Failure } from "../domain/errors.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
-import { judgeBranch, judgeGitPath, judgeGitUrl } from "../domain/gitops/remote-names.ts";
+import { validateBranch, validateGitPath, validateGitUrl } from "../domain/gitops/remote-names.ts";
 import type { GitCredentials } from "./environment.ts";
 import { HEAD_REF, openClone } from "./clone.ts";
 import { hasCommit, readFiles, readHead, type Head } from "./objects.ts";
@@ -31,9 +31,9 @@ export type GitRemote = {
 /** Throws `sync_failed` at once when branch, URL or path could reach git as something else than a name. */
 export function createGitRemote(settings: GitRemoteSettings): GitRemote {
   for (const [what, problem] of [
-    ["gitops.branch", judgeBranch(settings.branch)],
-    ["gitops.url", judgeGitUrl(settings.url)],
-    ["gitops.path", judgeGitPath(settings.path)],
+    ["gitops.branch", validateBranch(settings.branch)],
+    ["gitops.url", validateGitUrl(settings.url)],
+    ["gitops.path", validateGitPath(settings.path)],
   ] as const) {
     if (problem !== undefined) throw failure("sync_failed", { message: `${what} ${problem}` });
   }

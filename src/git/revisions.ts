@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
-import { judgeBranch, judgeGitUrl, judgeRevision } from "../domain/gitops/remote-names.ts";
+import { validateBranch, validateGitUrl, validateRevision } from "../domain/gitops/remote-names.ts";
 import { localEnvironment, type GitCredentials } from "./environment.ts";
 import { fetchRefs } from "./fetch.ts";
 import { askGit } from "./local.ts";
@@ -44,7 +44,7 @@ const NO_SUCH_REF = /couldn't find remote ref|not our ref|no such remote ref/i;
 
 /** Fetches from a remote as the server does, into a folder that `remove` removes. Throws GitFailed, and leaves nothing. */
 export async function fetchRevisions(remote: RemoteToRead, wanted: DesiredState): Promise<Revisions> {
-  const problem = judgeGitUrl(remote.url);
+  const problem = validateGitUrl(remote.url);
   if (problem !== undefined) throw new GitFailed(`the URL ${problem}`);
   const { timeoutMs, signal } = remote;
   return prepare({ timeoutMs, signal, temporaryDir: remote.temporaryDir }, async (place) => {
@@ -118,7 +118,7 @@ const failed = (cause: unknown): GitFailed =>
 
 /** A name is looked up as branch (what the server reads), then as tag; a shortened commit needs the history. */
 async function fetchRef(remote: RemoteToRead, folder: string, ref: string): Promise<void> {
-  const problem = ref === "" ? undefined : judgeBranch(ref);
+  const problem = ref === "" ? undefined : validateBranch(ref);
   if (problem !== undefined) throw new RevisionRefused("invalid", `the ref ${problem}`);
   for (const name of candidatesOf(ref)) {
     try {
@@ -157,7 +157,7 @@ async function fetchHistory(remote: RemoteToRead, folder: string): Promise<void>
 }
 
 async function askCommit(folder: string, revision: string, place: Place, options: string[] = []): Promise<string> {
-  const problem = judgeRevision(revision);
+  const problem = validateRevision(revision);
   if (problem !== undefined) throw new GitFailed(`the revision ${problem}`);
   const args = [...options, "rev-parse", "--verify", "--quiet", "--end-of-options", `${revision}^{commit}`];
   const commit = await askGit(args, { ...place, folder }).catch((error: unknown) => {

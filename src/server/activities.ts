@@ -7,7 +7,7 @@ import { createStaging } from "../activities/artifact/artifact-staging.ts";
 import { createArtifactActivities } from "../activities/artifact/artifacts.ts";
 import { createDepotClients } from "../activities/replication/depot-clients.ts";
 import { createGitRemote, type GitRemote } from "../git/remote.ts";
-import { createJudge, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
+import { createValidator, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
 import { createExecutorGate } from "../activities/executor/executor-gate.ts";
 import { createExecutorHttp } from "../activities/executor/executor-http.ts";
 import { createExecutorActivities } from "../activities/executor/executor-run.ts";
@@ -56,7 +56,7 @@ export async function createActivities(
   const index = createReleaseIndex();
   const nodes = createDepotClients(await followDepotTokens(depots, log));
   const paced = { ...staging, open: pacedOpen(staging.open.bind(staging), bandwidthOf(depots.bytesPerSecond)) };
-  const judge = createJudge({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
+  const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
   const { secrets } = settings.executors;
   const executing = executors(secrets, { pool, listener, log });
   const sender = createSender({ publicUrl: settings.server.publicUrl, secretOf, now });

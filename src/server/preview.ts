@@ -1,9 +1,9 @@
 /** Wires the plan preview to the same repository reader, validator and planner that the sync uses. */
 import { GitFailed } from "../git/process.ts";
-import { createJudge, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
+import { createValidator, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
 import { fetchRevisions, RevisionRefused } from "../git/revisions.ts";
 import { previewPlan } from "../activities/plan/plan-preview.ts";
-import type { JudgedRevision, PreviewDeps } from "../api/routes/gitops/gitops-preview.ts";
+import type { ValidatedRevision, PreviewDeps } from "../api/routes/gitops/gitops-preview.ts";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
 import { failure } from "../domain/errors.ts";
@@ -26,19 +26,19 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     maxFileBytes: CONTRACT_DEFAULTS.maxFileBytes,
     base: gitops.path,
   };
-  const judge = createJudge({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
-  const judgeFiles = async (files: readonly RepositoryFile[], commit: string | null): Promise<JudgedRevision> => {
+  const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
+  const validateFiles = async (files: readonly RepositoryFile[], commit: string | null): Promise<ValidatedRevision> => {
     const verdict = await judge.validate(files, limits, { secrets: executors.secrets });
     return { commit, issues: verdict.issues, objects: applicable(verdict) };
   };
   return {
-    judgeFiles: (files) => judgeFiles(files, null),
-    judgeRevision: async (revision) => {
+    validateFiles: (files) => validateFiles(files, null),
+    validateRevision: async (revision) => {
       // What was applied once is there without Git, also when the remote is away.
       const known = revision !== undefined && COMMIT.test(revision) ? await readCommit(pool, revision) : undefined;
       if (known !== undefined) return { commit: revision ?? null, issues: [], objects: known };
       const read = await readRemote(settings, limits, revision ?? gitops.branch);
-      return judgeFiles(read.files, read.commit);
+      return validateFiles(read.files, read.commit);
     },
     plan: (revision) => previewPlan(pool, revision, now()),
   };

@@ -1,7 +1,7 @@
 /** An offer of packages as the rules of a host read it. */
 import { BRAND } from "../domain/brand.ts";
-import { judgeUrl } from "../domain/update/allowed-url.ts";
-import { judgeVersion } from "../domain/update/downgrade.ts";
+import { validateUrl } from "../domain/update/allowed-url.ts";
+import { evaluateVersion } from "../domain/update/downgrade.ts";
 import type { PackagesAvailable } from "../protocol/messages.ts";
 import type { HostMemory } from "./memory.ts";
 
@@ -21,6 +21,9 @@ export function refusalOf(
   allowedUrlPrefixes: readonly string[],
 ): string | undefined {
   const active = { version, ...(previousVersion !== undefined && { previousVersion }) };
-  const verdicts = [judgeVersion(offeredVersion, active, { allowDowngrade: false }), judgeUrl(url, allowedUrlPrefixes)];
+  const verdicts = [
+    evaluateVersion(offeredVersion, active, { allowDowngrade: false }),
+    validateUrl(url, allowedUrlPrefixes),
+  ];
   return verdicts.flatMap((verdict) => (verdict.allowed ? [] : [verdict.because]))[0];
 }

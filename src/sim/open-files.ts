@@ -8,7 +8,7 @@ const OTHER_FILES = 64;
 const filesOf = ({ transport }: Pick<HostProfile, "transport">): number => (transport === "http" ? 1 : 2);
 
 /** What is wrong with this limit of open files for so many hosts, and what to do; undefined: nothing. */
-export function judgeOpenFiles(
+export function checkOpenFiles(
   hosts: readonly Pick<HostProfile, "transport">[],
   downloadsAtOnce: number,
   limit: number,

@@ -13,7 +13,7 @@ import { createDownload } from "./download.ts";
 import type { JournalEntry } from "./journal.ts";
 import { hitBy, occurrencesOf, type Occurrence } from "./events.ts";
 import { openMemory, type HostMemory } from "./memory.ts";
-import { judgeOpenFiles } from "./open-files.ts";
+import { checkOpenFiles } from "./open-files.ts";
 import { planHosts, type HostProfile } from "./plan.ts";
 import type { Scenario } from "./scenario.ts";
 import { SimCollector } from "./sim-collector.ts";
@@ -62,7 +62,7 @@ export async function startSimulation(options: SimOptions): Promise<Simulation> 
   const profiles = planHosts(scenario);
   const connecting = profiles.filter((profile) => !neverConnects(profile));
   const limit = options.maxOpenFiles ?? Number.POSITIVE_INFINITY;
-  const tooFew = judgeOpenFiles(connecting, scenario.downloadsAtOnce, limit);
+  const tooFew = checkOpenFiles(connecting, scenario.downloadsAtOnce, limit);
   if (tooFew !== undefined) throw new Error(tooFew);
   const ending = new AbortController();
   const memory = await openMemory(options.stateFile);

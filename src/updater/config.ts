@@ -7,7 +7,7 @@ import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { durationMs, sizeBytes } from "../domain/config/units.ts";
 import { readStrictYaml, type ConfigIssue, type Locate } from "../domain/config/strict-yaml.ts";
 import { refusedPattern } from "../domain/identity-pattern.ts";
-import { defaultPrefixes, judgePrefix } from "../domain/update/allowed-url.ts";
+import { defaultPrefixes, checkPrefix } from "../domain/update/allowed-url.ts";
 import { IMAGE_PRECEDENCES } from "../domain/update/image-seed.ts";
 import { normalizeVersion } from "../domain/update/version.ts";
 
@@ -205,7 +205,7 @@ function checkUpdate({ update }: ConfigFile, report: Report): void {
   const refused = refusedPattern(update.certificateIdentityRegexp);
   if (refused !== undefined) report(["update", "certificateIdentityRegexp"], refused);
   update.allowedUrlPrefixes.forEach((prefix, index) => {
-    const verdict = judgePrefix(prefix);
+    const verdict = checkPrefix(prefix);
     if (!verdict.allowed) report(["update", "allowedUrlPrefixes", String(index)], verdict.because);
   });
   for (const key of [
@@ -229,7 +229,7 @@ function checkUpdate({ update }: ConfigFile, report: Report): void {
 
 function checkTuf({ trustedRootFile, tufMirrorUrl, tufRootFile }: ConfigFile["update"], report: Report): void {
   const other = tufMirrorUrl !== DEFAULTS.tufMirrorUrl;
-  const verdict = judgePrefix(tufMirrorUrl);
+  const verdict = checkPrefix(tufMirrorUrl);
   if (!verdict.allowed) return report(["update", "tufMirrorUrl"], verdict.because);
   if (other && tufRootFile === "")
     report(["update", "tufRootFile"], "must point to the initial root.json of the repository at update.tufMirrorUrl");

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { failure } from "../domain/errors.ts";
-import { judgeRedirect } from "../domain/update/allowed-url.ts";
+import { checkRedirect } from "../domain/update/allowed-url.ts";
 import {
   beginAttempt,
   stepDone,
@@ -13,7 +13,7 @@ import {
   supervisorStopping,
   type RunningAttempt,
 } from "../domain/update/attempt.ts";
-import { judgeVersion } from "../domain/update/downgrade.ts";
+import { evaluateVersion } from "../domain/update/downgrade.ts";
 import { beginReport, closeInterrupted, toComponentHealth } from "../domain/update/health-report.ts";
 import { decideOffer } from "../domain/update/offer.ts";
 import { boundedText } from "../domain/update/step-error.ts";
@@ -104,20 +104,20 @@ describe("texts of the contract", () => {
     ["closed as failed (interrupted)", `${cutOff.status} ${cutOff.error}`, /^failed .*interrupted/],
     [
       "offers below the floor",
-      refusal(judgeVersion("v1.0.0", undefined, { allowDowngrade: true, minimumVersion: "1.0.1" })),
+      refusal(evaluateVersion("v1.0.0", undefined, { allowDowngrade: true, minimumVersion: "1.0.1" })),
       /minimumVersion.*1\.0\.1/,
     ],
     [
       "older than the active version",
-      refusal(judgeVersion("v1.0.0", { version: "1.0.1" }, { allowDowngrade: false })),
+      refusal(evaluateVersion("v1.0.0", { version: "1.0.1" }, { allowDowngrade: false })),
       /^(?=.*1\.0\.0).*1\.0\.1/,
     ],
     [
       "a redirect from https to http is refused",
-      refusal(judgeRedirect("https://a/x", "http://a/x", 1, ["http://a"])),
+      refusal(checkRedirect("https://a/x", "http://a/x", 1, ["http://a"])),
       /\bhttps\b/,
     ],
-    ["limited to five hops", refusal(judgeRedirect("https://a/x", "https://a/x", 6, ["https://a"])), /\b5\b/],
+    ["limited to five hops", refusal(checkRedirect("https://a/x", "https://a/x", 6, ["https://a"])), /\b5\b/],
     [
       "server_endpoint: the port always explicit",
       attributesAt("ws://fleet.example.com:8080/v1/opamp").get("dev.myriarch.updater.server_endpoint"),

@@ -41,7 +41,7 @@ async function open({ settings, configFile, log, createPorts }: RunOptions) {
   const ports = createPorts?.({ state: settings.stateDir, install: settings.installDir }) ?? systemPorts;
   const lock = await lockFolder(settings.stateDir, ports.files);
   try {
-    const noToken = await judgeToken({ settings, configFile, log });
+    const noToken = await checkToken({ settings, configFile, log });
     for (const warning of await rootFileWarnings(settings)) log.warn({}, warning);
     const { host, folder, mending, rootKeeper } = wireUpdater(settings, log, ports);
     const container = openContainer(settings, host, folder);
@@ -56,7 +56,7 @@ async function open({ settings, configFile, log, createPorts }: RunOptions) {
 }
 
 /** Warns of who else may read or write it. What keeps us from connecting is answered: a repair needs no token. */
-async function judgeToken({ settings, configFile, log }: Pick<RunOptions, "settings" | "configFile" | "log">) {
+async function checkToken({ settings, configFile, log }: Pick<RunOptions, "settings" | "configFile" | "log">) {
   const { token, tokenFile } = settings.server;
   try {
     const warnings = [

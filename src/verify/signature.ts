@@ -76,12 +76,12 @@ export function readSignature(raw: Uint8Array): Signature {
 export function verifyArtifactSignature(artifact: ArtifactSignature): SignatureVerdict {
   const { signature, required } = artifact;
   if (signature.kind === "legacy") throw failure("signature_legacy", undefined);
-  if (signature.kind === "bundle") return judgeBundle(signature.json, artifact);
+  if (signature.kind === "bundle") return validateBundle(signature.json, artifact);
   if (required) throw failure("signature_missing", undefined);
   return { kind: "unsigned" };
 }
 
-function judgeBundle(json: string, artifact: ArtifactSignature): SignatureVerdict {
+function validateBundle(json: string, artifact: ArtifactSignature): SignatureVerdict {
   try {
     return applyRules(json, artifact);
   } catch (error) {

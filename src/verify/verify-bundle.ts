@@ -12,7 +12,7 @@ import type { TrustMaterial } from "@sigstore/verify";
 import { formatTime } from "../domain/format-time.ts";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { isFailure } from "../domain/errors.ts";
-import { judgePrefix } from "../domain/update/allowed-url.ts";
+import { checkPrefix } from "../domain/update/allowed-url.ts";
 import { hashFile } from "./hash-file.ts";
 import { loadTrustedRoot, type IdentityRule } from "./policy.ts";
 import { readSignature, verifyArtifactSignature } from "./signature.ts";
@@ -135,7 +135,7 @@ function rootOf(file: string | undefined, mirrorUrl: string | undefined, rootFil
     throw new Unanswerable(`pass either --trusted-root or --tuf-mirror; usage: ${VERIFY_BUNDLE_USAGE}`);
   if (file !== undefined) return { file: need(file, "--trusted-root") };
   if (mirrorUrl === undefined) return { mirrorUrl: CONTRACT_DEFAULTS.tufMirrorUrl, rootFile };
-  if (!judgePrefix(mirrorUrl).allowed) throw new Unanswerable("--tuf-mirror must be an http or https URL");
+  if (!checkPrefix(mirrorUrl).allowed) throw new Unanswerable("--tuf-mirror must be an http or https URL");
   return { mirrorUrl: mirrorUrl.replace(/\/+$/, ""), rootFile: need(rootFile, "--tuf-root") };
 }
 

@@ -7,7 +7,7 @@ import type { overview, searchResult } from "../../src/domain/rest/overview.ts";
 import type { renderPreview } from "../../src/domain/rest/fleet.ts";
 import type { rolloutPage } from "../../src/domain/rest/rollout.ts";
 import { gitopsRoutes } from "../../src/api/routes/gitops/gitops.ts";
-import { saveJudged } from "../../src/store/gitops/gitops.ts";
+import { saveValidated } from "../../src/store/gitops/gitops.ts";
 import { transaction } from "../../src/store/database.ts";
 import { insertEverything } from "../support/rows/api-data.ts";
 import { HOSTS } from "../support/rows/api-rows.ts";
@@ -105,7 +105,7 @@ describe("issues of Git", () => {
     const issues = [issue(1, "error"), issue(2, "warning"), issue(3, "error")];
     const judged = { commit: "c2", author: "lee", subject: "x", at: new Date(), issues, objects: undefined };
     await transaction(api.database.pool, (tx) =>
-      saveJudged(tx, { ...judged, excerpts: [{ first: 1, lines: ["prioritty: 5"] }, null] }),
+      saveValidated(tx, { ...judged, excerpts: [{ first: 1, lines: ["prioritty: 5"] }, null] }),
     );
     const all = await read<z.output<typeof gitopsIssues>>("/gitops/issues");
     expect(all).toMatchObject({

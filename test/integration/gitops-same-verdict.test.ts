@@ -7,21 +7,21 @@ import { join } from "node:path";
 import { MockActivityEnvironment } from "@temporalio/testing";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { createGitRemote } from "../../src/git/remote.ts";
-import { createJudge, DEFAULT_BUDGET, type Judge } from "../../src/git/reader/run-validation.ts";
+import { createValidator, DEFAULT_BUDGET, type Validator } from "../../src/git/reader/run-validation.ts";
 import { createGitopsActivities, type Judgement } from "../../src/activities/gitops/gitops.ts";
 import type { Issue } from "../../src/domain/gitops/issue-codes.ts";
 import { DEFAULT_LIMITS } from "../../src/domain/gitops/repository-files.ts";
-import { readIssues, readJudged } from "../../src/store/gitops/gitops.ts";
+import { readIssues, readValidated } from "../../src/store/gitops/gitops.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { CONFIG, createGitRepository, object, type GitRepository } from "../support/worlds/git-repository.ts";
 import { myrctl } from "../support/myrctl.ts";
 
 let database: TestDatabase;
 let repository: GitRepository;
-let judge: Judge;
+let judge: Validator;
 beforeAll(async () => {
   database = await createTestDatabase();
-  judge = createJudge(DEFAULT_BUDGET);
+  judge = createValidator(DEFAULT_BUDGET);
 });
 afterAll(async () => {
   await judge.close();
@@ -56,7 +56,7 @@ async function serverJudges(path: string): Promise<Judged> {
   const revision = await run(activities.fetchRevision, { again: true });
   const judgement = await run(activities.validateRevision, revision);
   const { commit } = revision;
-  const objects = (await readJudged(database.pool, commit))?.objects?.length;
+  const objects = (await readValidated(database.pool, commit))?.objects?.length;
   return { ...judgement, commit, issues: await readIssues(database.pool, commit), objects };
 }
 

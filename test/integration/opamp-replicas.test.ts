@@ -275,7 +275,7 @@ async function replicasInRows(): Promise<number | undefined> {
   return rows[0]?.n;
 }
 
-it("a transaction whose connection ends between two statements fails, and nothing else does (O1)", async () => {
+it("a transaction whose connection ends between two statements fails, and nothing else does", async () => {
   const cut = transaction(db.pool, async (tx) => {
     const { rows } = await tx.query<{ pid: number }>("select pg_backend_pid() as pid");
     const ended = new Promise((resolve) => void tx.once("end", resolve)); // events.once would fail with its error

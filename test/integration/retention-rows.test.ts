@@ -107,7 +107,7 @@ describe("a release that nothing needs", () => {
     expect((await run()).deleted).toHaveLength(2);
   });
 
-  test("that shares bytes with one that stays: the bytes stay (I19)", async () => {
+  test("that shares bytes with one that stays: the bytes stay", async () => {
     const shared = await given("0.162.0", "same bytes");
     await given("0.150.0", "same bytes");
     const own = await given("0.150.0", "own bytes", "arm64");

@@ -1,6 +1,6 @@
 /**
- * The gate on replication, seen from the rollout (design/artifacts, "Replication"): real depots, of which there are fewer than
- * wanted, or none that has the archive. It waits or goes on as designed, says why and what next, and goes on by itself.
+ * How a rollout waits for replication, with real depots: too few of them, or none that has the archive. The rollout says
+ * why it waits, and resumes automatically.
  */
 import { randomBytes, randomUUID } from "node:crypto";
 import { rename, rm } from "node:fs/promises";

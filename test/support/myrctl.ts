@@ -1,9 +1,9 @@
 /** Runs a command line of myrctl in this process, as its program does. */
-import { createJudge, DEFAULT_BUDGET } from "../../src/git/reader/run-validation.ts";
+import { createValidator, DEFAULT_BUDGET } from "../../src/git/reader/run-validation.ts";
 import { runMyrctl } from "../../src/cli/program.ts";
 
 /** One for a whole test file: starting its threads takes longer than judging a small repository. Idle, it keeps nothing alive. */
-const judge = createJudge(DEFAULT_BUDGET);
+const judge = createValidator(DEFAULT_BUDGET);
 const shared = { ...judge, close: (): Promise<void> => Promise.resolve() };
 
 export type Said = { code: number; out: string; err: string };

@@ -5,7 +5,7 @@ import {
   failedHosts,
   isPlainHostName,
   jobPage,
-  judgeJob,
+  evaluateJob,
   whyNotLaunchable,
   type Template,
 } from "../../domain/executor/awx.ts";
@@ -178,7 +178,7 @@ async function find(work: AwxWork, step: Extract<Step, { do: "find" }>): Promise
   const since = new Date((job.launchedAt ?? deps.now()).getTime() - SKEW_MS);
   const [first, ...others] = await awx.findLaunched(template.id, job.id, since);
   // two requests can both have arrived late: one job is enough
-  for (const other of others) if (judgeJob(other.status) === "going") await awx.cancel(other.id);
+  for (const other of others) if (evaluateJob(other.status) === "going") await awx.cancel(other.id);
   if (first !== undefined) return took(work, first);
   if (step.otherwise === "drop") return end(work, null, []);
   if (step.otherwise === "relaunch") return launch(work);
@@ -191,7 +191,7 @@ async function look(work: AwxWork): Promise<Stepped> {
   const { deps, job, awx, spec } = work;
   const seen = await awx.readJob(job.externalId ?? "");
   if (seen === undefined) return close(work, "deleted", "was deleted in AWX");
-  const verdict = judgeJob(seen.status);
+  const verdict = evaluateJob(seen.status);
   if (verdict === "done") return end(work, seen.status, []);
   if (verdict !== "going") return close(work, seen.status, `ended with status ${seen.status}`);
   const now = deps.now();
@@ -206,7 +206,7 @@ async function look(work: AwxWork): Promise<Stepped> {
 async function close(work: AwxWork, status: string, how: string): Promise<Stepped> {
   const { job, targets, awx, spec } = work;
   const id = job.externalId ?? "";
-  const verdict = status === "deleted" ? "broken" : judgeJob(status);
+  const verdict = status === "deleted" ? "broken" : evaluateJob(status);
   const handed = targets.filter(({ state }) => state === "handed");
   const summaries = verdict === "failed" ? await awx.readSummaries(id) : [];
   const bad = failedHosts(

@@ -10,7 +10,7 @@ import { fleets, policyOf, type Snapshot } from "../../domain/gitops/snapshot.ts
 import { NOTHING_MEASURED } from "../../domain/rollout/plan/estimate-host.ts";
 import { frozenAt } from "../../domain/rollout/freeze.ts";
 import { freezePolicy } from "../../domain/rollout/policy.ts";
-import { frozenGate, judgeWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
+import { frozenGate, evaluateWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { artifactById, artifactReadiness } from "../../store/artifact/artifacts.ts";
 import { readChoices } from "../../store/fleet/choices.ts";
 import type { Db } from "../../store/database.ts";
@@ -88,7 +88,9 @@ async function readFleetGoals(
     });
     const { name, spec } = policyOf(snapshot, fleet);
     const frozen = frozenAt(freezes, fleet.name, now.getTime());
-    const window = frozen ? frozenGate(frozen) : judgeWindow(freezePolicy(name, spec), NOTHING_MEASURED, now.getTime());
+    const window = frozen
+      ? frozenGate(frozen)
+      : evaluateWindow(freezePolicy(name, spec), NOTHING_MEASURED, now.getTime());
     goals.set(fleet.name, { chosen, window });
   }
   return goals;

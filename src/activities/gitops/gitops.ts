@@ -19,10 +19,10 @@ import {
   clearDelivery,
   readAppliedChange,
   readGitopsState,
-  readJudged,
+  readValidated,
   readSnapshot,
   recordSync,
-  saveJudged,
+  saveValidated,
   saveSnapshot,
 } from "../../store/gitops/gitops.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
@@ -100,7 +100,7 @@ async function validateRevision(deps: GitopsDeps, { commit, author, subject }: R
   const objects = applicable(verdict);
   await transaction(pool, async (tx) => {
     const before = await readGitopsState(tx, true);
-    await saveJudged(tx, { commit, author, subject, at: now(), issues: verdict.issues, excerpts, objects });
+    await saveValidated(tx, { commit, author, subject, at: now(), issues: verdict.issues, excerpts, objects });
     if (errors.length === 0) return;
     await recordSync(tx, before, { kind: "rejected", commit, errors: errors.length }, now());
     await announceRejection(tx, commit, errors, now());
@@ -132,7 +132,7 @@ function applyRevision({ pool, now }: GitopsDeps, { commit, generation }: Revisi
     // a second try after an answer that was lost
     if (before.appliedCommit === commit) return appliedOf(await readAppliedChange(tx));
     if (before.generation !== generation) return refusedApply("another revision was applied in the meantime");
-    const judged = await readJudged(tx, commit);
+    const judged = await readValidated(tx, commit);
     if (judged === undefined || judged.objects === null) return refusedApply("the revision has not passed validation");
     const { author, subject, objects } = judged;
     const present = (await readSnapshot(tx))?.objects ?? [];

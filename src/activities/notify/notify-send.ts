@@ -6,7 +6,7 @@
 import { createHmac } from "node:crypto";
 import { createTransport } from "nodemailer";
 import { Agent, request } from "undici";
-import { judgeTargetUrl, type NotifyTarget } from "../../domain/config/notifications.ts";
+import { validateTargetUrl, type NotifyTarget } from "../../domain/config/notifications.ts";
 import type { Secret } from "../../domain/config/secret.ts";
 import { failure, isFailure, type Failure } from "../../domain/errors.ts";
 import {
@@ -65,7 +65,7 @@ type Hook = Extract<NotifyTarget, { type: "webhook" | "slack" }>;
 
 async function hook(post: Post, target: Hook, message: Outgoing, body: string): Promise<Sent> {
   const url = await readConfigured(post, target, target.url);
-  const wrong = judgeTargetUrl(url);
+  const wrong = validateTargetUrl(url);
   if (wrong !== undefined) throw broken(target, `its url ${wrong}`);
   const headers: Record<string, string> = {
     "content-type": "application/json",

@@ -13,7 +13,7 @@ import { setEnding, setHolds } from "../../store/rollout/controls.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
 import { markRegressed } from "../../store/rollout/evidence.ts";
 import { noteThreshold } from "../../store/notify/notify-rollout.ts";
-import { changeRollout, judgeTallies } from "../../store/rollout/rollout-state.ts";
+import { changeRollout, evaluateTallies } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { withdrawUnsentOffers } from "../../store/offer/withdraw-offers.ts";
 
@@ -31,14 +31,14 @@ export async function advanceAttempts(pool: Pool, fleet: string, n: number, now:
   if (row === undefined) return undefined;
   const inFlight = await readInFlight(pool, fleet, n);
   const moves = inFlight.flatMap((from): Move[] => {
-    const to = judgeOne(from, row.policy, now);
+    const to = checkOne(from, row.policy, now);
     return to === undefined ? [] : [{ from, to }];
   });
   const applied = moves.length === 0 ? [] : await transaction(pool, (tx) => writeMoves(tx, row, moves, now));
   return { moved: applied.length, inFlight: inFlight.length, nextMs: nextMoment(inFlight, row.policy, now.getTime()) };
 }
 
-const judgeOne = ({ target, facts, offer, collector, updater }: InFlight, policy: FrozenPolicy, now: Date) =>
+const checkOne = ({ target, facts, offer, collector, updater }: InFlight, policy: FrozenPolicy, now: Date) =>
   evaluateAttempt({ target, attempt: facts, offer, collector, updater, timing: policy, nowMs: now.getTime() });
 
 async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
@@ -62,7 +62,7 @@ export async function checkRegressions(tx: Db, row: RolloutRow, now: Date): Prom
 async function checkThreshold(tx: Db, row: RolloutRow, waves: ReadonlySet<number | null>, now: Date): Promise<boolean> {
   if (isFinalState(row.state) || row.ending === "abort" || row.holds.threshold !== undefined) return false;
   for (const k of waves) {
-    const verdict = await judgeTallies(tx, row, k);
+    const verdict = await evaluateTallies(tx, row, k);
     if (!verdict.broken) continue;
     await stopFor(tx, row, describeThreshold(verdict), now);
     return true;

@@ -6,7 +6,7 @@ import { setHolds } from "../../store/rollout/controls.ts";
 import { transaction } from "../../store/database.ts";
 import { noteExecutorProblem, readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readRevokedHolds } from "../../store/plan/plan-create.ts";
-import { judgeArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
+import { evaluateArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
 import { hasFailedSince, missingArtifacts, rolloutPlatforms } from "../../store/rollout/rollout-artifacts.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
@@ -28,7 +28,7 @@ export async function prepareArtifacts(deps: RolloutDeps, fleet: string, n: numb
   const { distribution, version } = row;
   const readiness = await readReadiness(deps, row);
   if (readiness === undefined) return { state: "ready" };
-  const note = await judgeArtifacts(deps.pool, row, deps.minCopies);
+  const note = await evaluateArtifacts(deps.pool, row, deps.minCopies);
   await transaction(deps.pool, (tx) => noteArtifacts(tx, row, note, deps.now()));
   if (readiness.ready) return { state: "ready" };
   if (readiness.failed?.code === "artifact_revoked" && (await holdRevoked(deps, fleet, n))) return { state: "waiting" };

@@ -13,7 +13,7 @@ import { pickWave } from "../../domain/rollout/waves.ts";
 import type { Db } from "../../store/database.ts";
 import { transaction } from "../../store/database.ts";
 import { readEvidence } from "../../store/rollout/evidence.ts";
-import { judgeArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
+import { evaluateArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
 import { readExecutor } from "../../store/offer/executor-jobs.ts";
 import { changeRollout, readView, setGates, setWave, type RolloutView } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
@@ -67,7 +67,7 @@ async function lacksArtifacts(deps: RolloutDeps, { fleet, n, k }: WaveRef, now: 
   const wave = (await readWaves(deps.pool, fleet, n)).find((one) => one.k === k);
   if (wave?.state !== "pending" && wave?.state !== "waiting_approval") return false;
   const isReady = await areArtifactsReady(deps, row);
-  const note = await judgeArtifacts(deps.pool, row, deps.minCopies);
+  const note = await evaluateArtifacts(deps.pool, row, deps.minCopies);
   await transaction(deps.pool, (tx) => noteArtifacts(tx, row, note, now, !isReady));
   return !isReady;
 }

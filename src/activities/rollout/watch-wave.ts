@@ -9,7 +9,7 @@ import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { announceDue } from "../../store/rollout/announce.ts";
 import { transaction, type Db } from "../../store/database.ts";
 import { lastOfferAt } from "../../store/rollout/last-offer.ts";
-import { judgeArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
+import { evaluateArtifacts, noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
 import { changeRollout, endRound, readSlots } from "../../store/rollout/rollout-state.ts";
 import { openBackAttempts } from "../../store/rollout/rollback-targets.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
@@ -80,7 +80,7 @@ const NOTE_MS = 5_000;
 async function noteCopies({ pool, minCopies }: RolloutDeps, { fleet, n }: WatchInput, now: Date): Promise<void> {
   const row = await readRollout(pool, fleet, n);
   if (row === undefined || isFinalState(row.state)) return;
-  const note = await judgeArtifacts(pool, row, minCopies);
+  const note = await evaluateArtifacts(pool, row, minCopies);
   await transaction(pool, (tx) => noteArtifacts(tx, row, note, now));
 }
 

@@ -23,9 +23,9 @@ export function refuseStrangeRequests(app: FastifyInstance): void {
       route.config = { ...route.config, queryNames: [] };
   });
   app.addHook("preValidation", async (request) => {
-    judgeEncoding(request.url);
+    validateEncoding(request.url);
     // what others call (balancers, webhooks, downloads) may come with parameters of their own
-    if (request.routeOptions.config.access !== "open") judgeQuery(request, request.routeOptions.config.queryNames);
+    if (request.routeOptions.config.access !== "open") validateQuery(request, request.routeOptions.config.queryNames);
     refuseText(request.params, "path");
     refuseText(request.query, "query");
     refuseText(request.body, "body");
@@ -34,7 +34,7 @@ export function refuseStrangeRequests(app: FastifyInstance): void {
 }
 
 /** The parser leaves invalid UTF-8 undecoded, which would give a filter that the client did not mean. */
-function judgeEncoding(url: string): void {
+function validateEncoding(url: string): void {
   try {
     decodeURIComponent(url.slice(url.indexOf("?") + 1));
   } catch (error) {
@@ -42,7 +42,7 @@ function judgeEncoding(url: string): void {
   }
 }
 
-function judgeQuery(request: FastifyRequest, known: readonly string[] | undefined): void {
+function validateQuery(request: FastifyRequest, known: readonly string[] | undefined): void {
   const given = request.query;
   if (known === undefined || typeof given !== "object" || given === null) return;
   for (const [name, value] of Object.entries(given)) {

@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { fleets } from "../../domain/gitops/snapshot.ts";
-import { judgeNotice, noticeState } from "../../domain/notices.ts";
+import { evaluateNotice, noticeState } from "../../domain/notices.ts";
 import { needsOf, type Need, type NeedFacts } from "../../domain/overview.ts";
 import * as rest from "../../domain/rest/overview.ts";
 import { problems } from "../../domain/rest/problem.ts";
@@ -99,7 +99,7 @@ async function countNotices(pool: Pool, now: Date): Promise<number> {
     const rows = await readNotices(pool, { before, limit: PAGE });
     count += rows.filter((row) => {
       const marks = { superseded: row.supersededBy !== null, acknowledged: row.acknowledgedAt !== null };
-      return noticeState(marks, judgeNotice(row.kind, row.data, facts)) === "open";
+      return noticeState(marks, evaluateNotice(row.kind, row.data, facts)) === "open";
     }).length;
     if (rows.length < PAGE) return count;
     before = rows.at(-1)?.id;

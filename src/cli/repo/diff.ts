@@ -6,7 +6,7 @@ import type { Command } from "commander";
 import type { Context } from "../command.ts";
 import { compareRevisions, type Comparison, type FleetChange } from "./compare-revisions.ts";
 import { UsageError } from "../usage-error.ts";
-import { judging, requireValid, type Running } from "./validation.ts";
+import { withValidator, requireValid, type Running } from "./validation.ts";
 import { paintPatch } from "../output/patch.ts";
 import { addRemoteOptions, openSource, type ReadRevision, type RemoteOptions } from "./revision.ts";
 import { visible, type Paint } from "../output/terminal.ts";
@@ -35,7 +35,7 @@ export function addDiff(program: Command, context: Context): void {
   addRemoteOptions(command, "revisions")
     .addHelpText("after", HELP)
     .action((revisions: string, folder: string | undefined, options: RemoteOptions) =>
-      judging(context, (running) => runDiff(revisions, folder, options, context, running)),
+      withValidator(context, (running) => runDiff(revisions, folder, options, context, running)),
     );
 }
 

@@ -8,7 +8,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Command } from "commander";
 import type { Context } from "../command.ts";
-import { judging } from "./validation.ts";
+import { withValidator } from "./validation.ts";
 import { CannotRun } from "./revision.ts";
 import { schemaFiles } from "./schema.ts";
 
@@ -27,7 +27,7 @@ export function addInit(program: Command, context: Context): void {
     .option("--force", "Allow a folder that is not empty; existing files are never changed")
     .addHelpText("after", HELP)
     .action((folder: string, options: { force?: boolean }) =>
-      judging(context, () => runInit(folder, options.force === true, context)),
+      withValidator(context, () => runInit(folder, options.force === true, context)),
     );
 }
 

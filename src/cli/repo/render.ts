@@ -14,7 +14,7 @@ import { plural } from "../../domain/plural.ts";
 import type { Context } from "../command.ts";
 import { renderFleet, type Configuration, type Rendering } from "./configurations.ts";
 import { UsageError } from "../usage-error.ts";
-import { judging, requireValid, type Running } from "./validation.ts";
+import { withValidator, requireValid, type Running } from "./validation.ts";
 import { paintPatch, patchOf } from "../output/patch.ts";
 import {
   addRemoteOptions,
@@ -64,7 +64,7 @@ export function addRender(program: Command, context: Context): void {
   addRemoteOptions(command, "ref")
     .addHelpText("after", HELP)
     .action((folder: string | undefined, options: Options) =>
-      judging(context, (running) => runRender(folder, options, context, running)),
+      withValidator(context, (running) => runRender(folder, options, context, running)),
     );
 }
 

@@ -9,7 +9,7 @@ import type { Command } from "commander";
 import { borrowRevisions, fetchRevisions, type Revisions } from "../../git/revisions.ts";
 import { GitFailed } from "../../git/process.ts";
 import { readFolder } from "../../git/reader/read-folder.ts";
-import { judgeGitPath, redactGitText } from "../../domain/gitops/remote-names.ts";
+import { validateGitPath, redactGitText } from "../../domain/gitops/remote-names.ts";
 import { DEFAULT_LIMITS, selectFiles, type Limits, type RepositoryFile } from "../../domain/gitops/repository-files.ts";
 import { UsageError } from "../usage-error.ts";
 import { adviceFor } from "./git-advice.ts";
@@ -192,7 +192,7 @@ function remoteOf(url: string, options: RemoteOptions, signal: AbortSignal): Par
 
 function checkedPath(path = ""): string {
   const trimmed = path.replace(/^\.\/|\/$/g, "");
-  const problem = judgeGitPath(trimmed === "." ? "" : trimmed);
+  const problem = validateGitPath(trimmed === "." ? "" : trimmed);
   if (problem !== undefined) throw new UsageError(`--path ${problem}`);
   return trimmed === "." ? "" : trimmed;
 }

@@ -5,7 +5,7 @@ import { Option, type Command } from "commander";
 import { COMBINED_SCHEMA, jsonSchemas, SAMPLE_SCHEMA, schemaFileOf } from "../../domain/gitops/json-schema.ts";
 import { KINDS, type Kind } from "../../domain/gitops/kinds.ts";
 import type { Context } from "../command.ts";
-import { judging } from "./validation.ts";
+import { withValidator } from "./validation.ts";
 
 const SAMPLE = "sample-agent";
 
@@ -32,7 +32,7 @@ export function addSchema(program: Command, context: Context): void {
     .addOption(new Option("--kind <kind>", "Only this kind").choices([...KINDS, SAMPLE]))
     .addHelpText("after", HELP)
     .action((options: { out?: string; kind?: Kind | typeof SAMPLE }) =>
-      judging(context, () => runSchema(options, context)),
+      withValidator(context, () => runSchema(options, context)),
     );
 }
 

@@ -8,7 +8,7 @@ import { formatOf, type Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatReport, VALIDATE_FORMATS, type ValidateFormat } from "../output/formats/formats.ts";
 import { isValid } from "../output/formats/report.ts";
-import { judge, judging, readComponents, reportOf, type Running } from "./validation.ts";
+import { judge, withValidator, readComponents, reportOf, type Running } from "./validation.ts";
 import { addRemoteOptions, readRevision, type RemoteOptions } from "./revision.ts";
 
 type Options = RemoteOptions & {
@@ -55,7 +55,7 @@ export function addValidate(program: Command, context: Context): void {
       const format = formatOf(program);
       if (format === "yaml") throw new UsageError("validate does not support -o yaml. Use -o json or --format.");
       const chosen = { ...options, ...(format === "json" && { format }) };
-      return judging(context, (running) => runValidate(folder, chosen, context, running));
+      return withValidator(context, (running) => runValidate(folder, chosen, context, running));
     });
 }
 

@@ -1,6 +1,6 @@
 /** What validate, render and diff share: the verdict on a revision, and how each ends: 0 fine, 1 invalid, 2 could not run. */
 import { readFile } from "node:fs/promises";
-import type { Judge } from "../../git/reader/run-validation.ts";
+import type { Validator } from "../../git/reader/run-validation.ts";
 import { parseComponentList, type ComponentList } from "../../domain/gitops/component-list.ts";
 import { isBlocking, type Verdict } from "../../domain/gitops/validate.ts";
 import type { Context } from "../command.ts";
@@ -13,13 +13,13 @@ import { CannotRun, type ReadRevision } from "./revision.ts";
 const COULD_NOT_RUN = 2;
 
 /** What a command works with: `signal` aborts at Ctrl-C. */
-export type Running = { judge: Judge; signal: AbortSignal };
+export type Running = { judge: Validator; signal: AbortSignal };
 
 /**
  * Runs a command's work and sets the exit code that it returns. Whatever keeps it from running is a sentence on standard
  * error and exit code 2; Ctrl-C is 130.
  */
-export async function judging(context: Context, work: (running: Running) => Promise<number>): Promise<void> {
+export async function withValidator(context: Context, work: (running: Running) => Promise<number>): Promise<void> {
   let wasInterrupted = false;
   const judge = context.judge();
   try {

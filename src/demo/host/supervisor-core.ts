@@ -199,12 +199,15 @@ export class Supervisor {
       return;
     }
     await this.setConfigStatus(REMOTE_CONFIG_STATUS.applying, configHash, "");
-    const timer = setTimeout(() => void this.inTurn(() => this.judgeApplied()), this.config.agent.config_apply_timeout);
+    const timer = setTimeout(
+      () => void this.inTurn(() => this.evaluateApplied()),
+      this.config.agent.config_apply_timeout,
+    );
     this.applying = { configHash, timer };
     await this.collector.run(merged);
   }
 
-  private async judgeApplied(): Promise<void> {
+  private async evaluateApplied(): Promise<void> {
     if (this.applying === undefined || !this.collector.healthy) {
       await this.failApplying("Config apply timeout exceeded");
       return;

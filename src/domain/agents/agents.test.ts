@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { classifyAgent } from "./classify.ts";
 import { healthAfter, unhealthyComponents } from "./health-since.ts";
-import { EARLY_MESSAGES, judgeOwnership, needsFullState, type Claim, type Owner } from "./identity.ts";
+import { EARLY_MESSAGES, evaluateOwnership, needsFullState, type Claim, type Owner } from "./identity.ts";
 import { isLost, mayLeave, tokenIsHalfSpent, type OfferDirection } from "./offer-gate.ts";
 import type { Holds } from "../rollout/holds.ts";
 
@@ -136,19 +136,19 @@ describe("who may speak under a UID", () => {
     ["no clone on another host, held by another process of ours", away, claim({ ...fresh, hostName: "c" }), "rename"],
     ["a host that reports no name", live, claim({ ...fresh, hostName: "" }), "take"],
   ] as const)("%s", (_, before, by, verdict) => {
-    expect(judgeOwnership(before, by).do).toBe(verdict);
+    expect(evaluateOwnership(before, by).do).toBe(verdict);
   });
 
   it("a successor moves the UID, and only once", () => {
     const by = claim({ credential: "token:b", succeeds: ["token:a"] });
-    expect(judgeOwnership(owner, by)).toMatchObject({ do: "take", moved: true });
-    expect(judgeOwnership({ ...owner, credential: "token:b" }, by)).toMatchObject({ do: "take", moved: false });
+    expect(evaluateOwnership(owner, by)).toMatchObject({ do: "take", moved: true });
+    expect(evaluateOwnership({ ...owner, credential: "token:b" }, by)).toMatchObject({ do: "take", moved: false });
   });
 
   describe("two live processes with one UID and one host name", () => {
     /** The newcomer starts afresh and displaces the first, which comes back with its next number. */
     const displaced = () => {
-      const verdict = judgeOwnership(live, claim(fresh));
+      const verdict = evaluateOwnership(live, claim(fresh));
       if (verdict.do !== "take") throw new Error(verdict.do);
       return verdict.rivalry;
     };
@@ -161,13 +161,13 @@ describe("who may speak under a UID", () => {
     const back = claim({ sequence: 51n });
 
     it("are a clone when they manage different collector processes: who came later gets a new UID", () => {
-      expect(judgeOwnership(newcomer(8n), back, displaced()).do).toBe("rename_holder");
+      expect(evaluateOwnership(newcomer(8n), back, displaced()).do).toBe("rename_holder");
     });
     it("are a clone too where the later one is held by another process of ours: then the one at hand gets it", () => {
-      expect(judgeOwnership(newcomer(8n, "elsewhere"), back, displaced()).do).toBe("rename");
+      expect(evaluateOwnership(newcomer(8n, "elsewhere"), back, displaced()).do).toBe("rename");
     });
     it("are one supervisor with two sockets when both manage the same process: nobody is renamed", () => {
-      expect(judgeOwnership(newcomer(7n), back, displaced()).do).toBe("park");
+      expect(evaluateOwnership(newcomer(7n), back, displaced()).do).toBe("park");
     });
     it("are tolerated a few times while nobody knows, then renamed", () => {
       let rivalry = displaced();
@@ -178,7 +178,7 @@ describe("who may speak under a UID", () => {
         [51n, 3n],
         [3n, 52n],
       ] as const) {
-        const verdict = judgeOwnership({ ...newcomer(0n), sequence: last }, claim({ sequence }), rivalry);
+        const verdict = evaluateOwnership({ ...newcomer(0n), sequence: last }, claim({ sequence }), rivalry);
         verdicts.push(verdict.do);
         if (verdict.do === "take") rivalry = verdict.rivalry;
       }
@@ -186,11 +186,11 @@ describe("who may speak under a UID", () => {
     });
     it("show also when the one counts on exactly where the other is", () => {
       const rivalry = { sequence: 50n, startTimeNanos: 7n, returns: 0 };
-      expect(judgeOwnership({ ...live, startTimeNanos: 8n }, back, rivalry).do).toBe("rename_holder");
+      expect(evaluateOwnership({ ...live, startTimeNanos: 8n }, back, rivalry).do).toBe("rename_holder");
     });
     it("show by a number that goes back", () => {
       const rivalry = { sequence: 3n, startTimeNanos: 8n, returns: 0 };
-      expect(judgeOwnership(live, claim({ sequence: 50n }), rivalry).do).toBe("rename");
+      expect(evaluateOwnership(live, claim({ sequence: 50n }), rivalry).do).toBe("rename");
     });
   });
 });

@@ -1,7 +1,7 @@
 /** Two processes take turns under one UID, each back as soon as it was displaced: what the server makes of it in the end. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { judgeOwnership, needsFullState, type Owner, type Rivalry } from "./identity.ts";
+import { evaluateOwnership, needsFullState, type Owner, type Rivalry } from "./identity.ts";
 
 type Process = { next: bigint; startTimeNanos: bigint };
 /** What happens before the displaced one is back. `lost`: messages of its own that never arrived; `said`: of the holder. */
@@ -27,7 +27,7 @@ function takeTurns(first: Process, second: Process, all: readonly Turn[]): strin
     const sequence = comes.next++;
     const described = sequence === 0n;
     const claim = { credential: "token:a", succeeds: [], hostName: undefined, sequence, described };
-    const verdict = judgeOwnership(owner, claim, rivalry);
+    const verdict = evaluateOwnership(owner, claim, rivalry);
     verdicts.push(verdict.do);
     if (verdict.do !== "take") break;
     rivalry = verdict.rivalry;

@@ -67,7 +67,7 @@ const TOLERATED_RETURNS = 2;
  * collector process, they are one supervisor with two sockets (an upstream bug): the older socket gets no response,
  * and no UID changes.
  */
-export function judgeOwnership(owner: Owner | undefined, claim: Claim, rivalry?: Rivalry): Ownership {
+export function evaluateOwnership(owner: Owner | undefined, claim: Claim, rivalry?: Rivalry): Ownership {
   if (owner === undefined) return { do: "take", moved: false, rivalry: undefined };
   const moved = owner.credential !== claim.credential;
   if (moved && !claim.succeeds.includes(owner.credential))
@@ -88,10 +88,10 @@ export function judgeOwnership(owner: Owner | undefined, claim: Claim, rivalry?:
   if (claim.described && claim.sequence <= 1n) return { do: "take", moved, rivalry: displaced, anew: true };
   const backwards = last !== undefined && claim.sequence <= last;
   if (!backwards && !returned) return same;
-  return judgeTwoProcesses(owner, returned, moved, displaced, rivalry);
+  return checkTwoProcesses(owner, returned, moved, displaced, rivalry);
 }
 
-function judgeTwoProcesses(
+function checkTwoProcesses(
   owner: Owner,
   returned: boolean,
   moved: boolean,

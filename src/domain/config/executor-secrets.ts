@@ -1,12 +1,12 @@
 /** `executors.secrets`: which secrets executors may use, and below which URLs each may be sent. */
 import type { SecretRules } from "../gitops/checks/check-secret-names.ts";
-import { judgePrefix } from "../update/allowed-url.ts";
+import { checkPrefix } from "../update/allowed-url.ts";
 import type { ServerFile } from "./server-schema.ts";
 
 type Problem = { path: string[]; message: string; severity: "error" | "warning" };
 
 /** Each entry names one secret, and prefixes that can serve; plain http is warned of in production. */
-export function judgeExecutorSecrets({ mode, executors }: ServerFile): Problem[] {
+export function validateExecutorSecrets({ mode, executors }: ServerFile): Problem[] {
   return executors.secrets.flatMap(({ env, file, urlPrefixes }, index) => {
     const at = ["executors", "secrets", String(index)];
     const problem = (path: string[], message: string, severity: Problem["severity"] = "error"): Problem[] => [
@@ -14,7 +14,7 @@ export function judgeExecutorSecrets({ mode, executors }: ServerFile): Problem[]
     ];
     const named = (env === undefined) === (file === undefined) ? problem(at, "set exactly one of env, file") : [];
     const prefixes = urlPrefixes.flatMap((prefix, n) => {
-      const verdict = judgePrefix(prefix);
+      const verdict = checkPrefix(prefix);
       if (!verdict.allowed) return problem([...at, "urlPrefixes", String(n)], verdict.because);
       const isPlain = mode === "production" && new URL(prefix).protocol === "http:";
       return isPlain

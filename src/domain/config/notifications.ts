@@ -74,7 +74,10 @@ const OF_TYPE: Readonly<Record<Written["type"], readonly Key[]>> = {
 const OF_ALL: readonly Key[] = ["name", "type", "events"];
 
 /** Names once each; of every type what it needs and nothing else; nothing secret in clear without a warning. */
-export function judgeNotificationTargets(mode: "production" | "development", targets: readonly Written[]): Problem[] {
+export function validateNotificationTargets(
+  mode: "production" | "development",
+  targets: readonly Written[],
+): Problem[] {
   return targets.flatMap((it, index) => {
     const problem = (key: string | null, message: string, severity: Problem["severity"] = "error"): Problem => ({
       path: ["notifications", String(index), ...(key === null ? [] : [key])],
@@ -88,7 +91,7 @@ export function judgeNotificationTargets(mode: "production" | "development", tar
     return [
       ...(isTwice ? [problem("name", "another receiver has this name")] : []),
       ...foreign,
-      ...(it.type === "email" ? judgeEmail(it, mode, problem) : judgeUrl(it, mode, problem)),
+      ...(it.type === "email" ? validateEmail(it, mode, problem) : validateUrl(it, mode, problem)),
     ];
   });
 }
@@ -98,11 +101,11 @@ const given = (it: Written, keys: readonly Key[]): Key[] => keys.filter((key) =>
 const exactlyOne = (it: Written, keys: readonly Key[], report: Report): Problem[] =>
   given(it, keys).length === 1 ? [] : [report(null, `set exactly one of ${keys.join(", ")}`)];
 
-function judgeUrl(it: Written, mode: "production" | "development", report: Report): Problem[] {
+function validateUrl(it: Written, mode: "production" | "development", report: Report): Problem[] {
   const problems = exactlyOne(it, URL_KEYS, report);
   if (it.type === "webhook") problems.push(...exactlyOne(it, SECRET_KEYS, report));
   if (it.url === undefined) return problems;
-  const because = judgeTargetUrl(it.url);
+  const because = validateTargetUrl(it.url);
   if (because !== undefined) return [...problems, report("url", because)];
   if (it.type === "slack")
     problems.push(
@@ -113,7 +116,7 @@ function judgeUrl(it: Written, mode: "production" | "development", report: Repor
   return problems;
 }
 
-function judgeEmail(it: Written, mode: "production" | "development", report: Report): Problem[] {
+function validateEmail(it: Written, mode: "production" | "development", report: Report): Problem[] {
   const missing = (["host", "from", "to"] as const).filter((key) => it[key] === undefined);
   const passwords = given(it, PASSWORD_KEYS).length;
   return [
@@ -135,7 +138,7 @@ function judgeEmail(it: Written, mode: "production" | "development", report: Rep
 }
 
 /** Why nothing can be sent to this address; undefined: it can. Says nothing of the address, which may be a secret. */
-export function judgeTargetUrl(value: string): string | undefined {
+export function validateTargetUrl(value: string): string | undefined {
   const url = URL.parse(value);
   if (url === null || !["http:", "https:"].includes(url.protocol)) return "must be an absolute http or https URL";
   if (url.username !== "" || url.password !== "") return "must not contain a user name or password";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { judgeOidc } from "./oidc.ts";
+import { validateOidc } from "./oidc.ts";
 
 test.each([
   [false, []],
@@ -7,5 +7,5 @@ test.each([
 ])("requiredForTwoPerson: %s without an identity provider", (requiredForTwoPerson, issues) => {
   const roles = { viewer: [], operator: [], admin: [] };
   const oidc = { scopes: ["openid"], nameClaim: "email", roleClaim: "groups", roles, requiredForTwoPerson };
-  expect(judgeOidc({ mode: "production", auth: { apiTokens: true, oidc } })).toMatchObject(issues);
+  expect(validateOidc({ mode: "production", auth: { apiTokens: true, oidc } })).toMatchObject(issues);
 });

@@ -16,7 +16,7 @@ type Section = ServerFile["auth"]["oidc"];
 type Judged = { path: string[]; message: string; severity: ConfigIssue["severity"] };
 
 /** Validates the section, and warns when no user could sign in at all. */
-export function judgeOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">): Judged[] {
+export function validateOidc({ mode, auth }: Pick<ServerFile, "mode" | "auth">): Judged[] {
   const { oidc: it, apiTokens } = auth;
   const judged: Judged[] = [];
   const error = (keys: string[], message: string) =>

@@ -4,13 +4,13 @@
  */
 import { z } from "zod";
 import { refusedPattern } from "../identity-pattern.ts";
-import { judgeBranch, judgeGitPath, judgeGitUrl } from "../gitops/remote-names.ts";
+import { validateBranch, validateGitPath, validateGitUrl } from "../gitops/remote-names.ts";
 import type { SecretRules } from "../gitops/checks/check-secret-names.ts";
 import { closest } from "./closest.ts";
 import { checkTelemetry, checkTemporal } from "./connections.ts";
-import { judgeExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
-import { judgeOidc, oidcOf, type OidcSettings } from "./oidc.ts";
-import { judgeNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
+import { validateExecutorSecrets, secretRulesOf } from "./executor-secrets.ts";
+import { validateOidc, oidcOf, type OidcSettings } from "./oidc.ts";
+import { validateNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
 import { describeSecret, type Secret } from "./secret.ts";
 import { serverSchema, UPSTREAM_FEED, UPSTREAM_RELEASES, type Address, type ServerFile } from "./server-schema.ts";
 import { overridablePaths, readStrictYaml, type ConfigIssue, type Locate, type Overrides } from "./strict-yaml.ts";
@@ -162,9 +162,9 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
   checkTelemetry(it, report);
   checkSecrets(it, report, overrides);
   const judged = [
-    ...judgeExecutorSecrets(it),
-    ...judgeNotificationTargets(it.mode, it.notifications),
-    ...judgeOidc(it),
+    ...validateExecutorSecrets(it),
+    ...validateNotificationTargets(it.mode, it.notifications),
+    ...validateOidc(it),
   ];
   for (const { path, message, severity } of judged) report(path, message, severity);
   const refused = refusedPattern(it.artifacts.certificateIdentityRegexp);
@@ -211,9 +211,9 @@ function checkGit(it: ServerFile, report: Report): void {
   const { branch, path, url } = it.gitops;
   // The same checks as the Git client's: a value accepted here must not stop the worker at startup.
   for (const [key, problem] of [
-    ["branch", judgeBranch(branch)],
-    ["path", judgeGitPath(path.replace(/\/+$/, ""))],
-    ["url", judgeGitUrl(url)],
+    ["branch", validateBranch(branch)],
+    ["path", validateGitPath(path.replace(/\/+$/, ""))],
+    ["url", validateGitUrl(url)],
   ] as const)
     if (problem !== undefined) report(["gitops", key], problem);
   const parsed = readUrl(url, ["http:", "git:"]);

@@ -37,14 +37,14 @@ export type ConfigVerdict =
 export function checkDepotConfig(held: StoredConfig, next: ProposedConfig): ConfigVerdict {
   if (held.epoch !== undefined && held.epoch !== next.epoch)
     return { do: "refuse", code: "depot_epoch", detail: { sent: next.epoch, current: held.epoch } };
-  if (held.kind === "known") return judgeAgainstKnown(held, next);
+  if (held.kind === "known") return checkAgainstKnown(held, next);
   if (held.kind === "none" && !held.hasFiles) return { do: "accept" };
   if (held.epoch !== undefined) return { do: "accept", keepUpTo: next.generation };
   const path = held.kind === "unreadable" ? held.path : "(none, but there are files)";
   return { do: "refuse", code: "depot_config_unreadable", detail: { path } };
 }
 
-function judgeAgainstKnown(held: StoredConfig & { kind: "known" }, next: ProposedConfig): ConfigVerdict {
+function checkAgainstKnown(held: StoredConfig & { kind: "known" }, next: ProposedConfig): ConfigVerdict {
   if (next.generation < held.generation) return stale(next.generation, held.generation);
   if (next.generation === held.generation)
     return next.digest === held.digest ? { do: "keep" } : stale(next.generation, held.generation);

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { judgeLeaving, type Held } from "./leave.ts";
+import { evaluateLeaving, type Held } from "./leave.ts";
 
 const held = (it: Partial<Held>): Held => ({ sha256: "a", elsewhere: 0, otherwise: 0, staged: 0, ...it });
 
@@ -20,7 +20,7 @@ test.each<[string, Held[], number, number, object]>([
     { safe: false, lost: ["b"] },
   ],
 ])("%s", (_, all, minCopies, others, expected) => {
-  expect(judgeLeaving(all, minCopies, others)).toMatchObject(expected);
+  expect(evaluateLeaving(all, minCopies, others)).toMatchObject(expected);
 });
 
 test("nobody leaves with the last known copy, and each unsafe artifact is named once", () => {
@@ -33,7 +33,7 @@ test("nobody leaves with the last known copy, and each unsafe artifact is named 
       fc.nat(6),
       (rows, minCopies, others) => {
         const all = rows.map((row, i) => ({ ...row, sha256: String(i) }));
-        const { safe, lost, rare } = judgeLeaving(all, minCopies, others);
+        const { safe, lost, rare } = evaluateLeaving(all, minCopies, others);
         expect(safe).toBe(lost.length + rare.length === 0);
         expect(new Set([...lost, ...rare]).size).toBe(lost.length + rare.length);
         if (safe) for (const it of all) expect(it.elsewhere).toBeGreaterThanOrEqual(1);

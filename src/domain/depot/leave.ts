@@ -23,7 +23,7 @@ export type Leaving = {
 export const enoughElsewhere = (minCopies: number, othersAnswering: number): number =>
   Math.max(1, Math.min(minCopies, othersAnswering));
 
-export function judgeLeaving(held: readonly Held[], minCopies: number, othersAnswering: number): Leaving {
+export function evaluateLeaving(held: readonly Held[], minCopies: number, othersAnswering: number): Leaving {
   const need = enoughElsewhere(minCopies, othersAnswering);
   const unsafe = held.filter(({ elsewhere }) => elsewhere < need);
   const isLost = ({ elsewhere, otherwise, staged }: Held): boolean => elsewhere + otherwise + staged === 0;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { extraVarsOf, failedHosts, isPlainHostName, jobPage, judgeJob, namesIn, whyNotLaunchable } from "./awx.ts";
+import { extraVarsOf, failedHosts, isPlainHostName, jobPage, evaluateJob, namesIn, whyNotLaunchable } from "./awx.ts";
 
 test.each(["web-01", "web-01.example.com", "WEB_01", "10.0.0.7", "a"])("%s is a host's name", (name) => {
   expect(isPlainHostName(name)).toBe(true);
@@ -56,7 +56,7 @@ test("a template that would pass the limit over is not launched", () => {
 
 test("each status of AWX means one thing; one of tomorrow is waited for", () => {
   const statuses = ["new", "pending", "waiting", "running", "successful", "failed", "error", "canceled", "dreaming"];
-  expect(statuses.map(judgeJob).join(" ")).toBe("going going going going done failed broken broken going");
+  expect(statuses.map(evaluateJob).join(" ")).toBe("going going going going done failed broken broken going");
 });
 
 describe("hosts of a job that ended", () => {

@@ -68,7 +68,7 @@ const VERDICTS: Readonly<Record<string, JobVerdict>> = {
   canceled: "broken",
 };
 /** A status that this release does not know is waited for: its time limit holds all the same. */
-export const judgeJob = (status: string): JobVerdict => VERDICTS[status] ?? "going";
+export const evaluateJob = (status: string): JobVerdict => VERDICTS[status] ?? "going";
 
 export type HostSummary = { host: string; failed: boolean };
 

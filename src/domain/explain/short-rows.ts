@@ -46,7 +46,7 @@ export function siftRows(
   filter: RowFilter,
   { afterOrd, limit }: { afterOrd: number; limit: number },
 ): Sifted {
-  const against = judgeBy(filter);
+  const against = checkBy(filter);
   const [phase, wave, failureClass, step] = [tally<Phase>(), tally<number | null>(), tally<string>(), tally<string>()];
   const sifted = { rows: [] as ShortRow[], matching: 0, offline: 0, failure: 0 };
   for (const row of all) {
@@ -67,7 +67,7 @@ export function siftRows(
 }
 
 /** Zero for a row that fits. */
-function judgeBy({ phases, waves, classes, steps, host, offline, failure, ids }: RowFilter): (row: ShortRow) => number {
+function checkBy({ phases, waves, classes, steps, host, offline, failure, ids }: RowFilter): (row: ShortRow) => number {
   const part = host?.toLowerCase();
   const only = ids === undefined ? undefined : new Set(ids);
   return (row) =>

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { readYaml } from "../gitops/parse/yaml-source.ts";
-import { judgeCollectorConfig } from "./collector-config.ts";
+import { validateCollectorConfig } from "./collector-config.ts";
 
 const judge = (text: string) =>
-  judgeCollectorConfig(readYaml(new TextEncoder().encode(text)).documents[0]?.data ?? null);
+  validateCollectorConfig(readYaml(new TextEncoder().encode(text)).documents[0]?.data ?? null);
 const places = (text: string): string[] => judge(text).map(({ path }) => path.join("."));
 
 const PARTS = {

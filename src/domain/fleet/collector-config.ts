@@ -6,23 +6,26 @@
  */
 import { decodeKey, isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { closest } from "../config/closest.ts";
-import { judgeComponentName, judgePipelineName } from "./component-name.ts";
+import { validateComponentName, validatePipelineName } from "./component-name.ts";
 
 export type ConfigProblem = { path: string[]; message: string; hint?: string };
 
 const NULL_HINT = "null removes a component that an earlier layer defines; use {} for a component without settings";
 
 /** Everything that is wrong with a rendered configuration. */
-export function judgeCollectorConfig(config: Plain): ConfigProblem[] {
+export function validateCollectorConfig(config: Plain): ConfigProblem[] {
   if (!isPlainMap(config)) return [{ path: [], message: "the rendered configuration is not a map" }];
   if (Object.keys(config).length === 0) {
     return [{ path: [], message: "the rendered configuration is empty, which would stop the collector" }];
   }
-  const shape = [...judgeTopLevel(config), ...[...SECTIONS, "service"].flatMap((key) => mustBeMap(config, key, [key]))];
+  const shape = [
+    ...validateTopLevel(config),
+    ...[...SECTIONS, "service"].flatMap((key) => mustBeMap(config, key, [key])),
+  ];
   if (shape.some(({ path }) => path[0] !== undefined && Object.hasOwn(config, path[0]) && isSection(path[0]))) {
     return shape;
   }
-  return [...shape, ...SECTIONS.flatMap((section) => judgeDefinitions(config, section)), ...judgeService(config)];
+  return [...shape, ...SECTIONS.flatMap((section) => validateDefinitions(config, section)), ...validateService(config)];
 }
 
 const SECTIONS = ["receivers", "processors", "exporters", "connectors", "extensions"] as const;
@@ -48,7 +51,7 @@ const mustBeMap = (map: PlainMap, key: string, path: string[]): ConfigProblem[] 
 };
 
 /** A section with a slip in its name: what it holds is missing where it belongs, and the collector refuses it. */
-function judgeTopLevel(config: PlainMap): ConfigProblem[] {
+function validateTopLevel(config: PlainMap): ConfigProblem[] {
   return Object.keys(config).flatMap((key) => {
     if (isSection(key)) return [];
     const near = closest(key, COLLECTOR_SECTIONS);
@@ -59,7 +62,7 @@ function judgeTopLevel(config: PlainMap): ConfigProblem[] {
 }
 
 /** Keys that the collector knows in this place; it refuses a configuration with any other. */
-function judgeKeys(map: PlainMap, known: readonly string[], path: string[]): ConfigProblem[] {
+function validateKeys(map: PlainMap, known: readonly string[], path: string[]): ConfigProblem[] {
   return Object.keys(map).flatMap((key) => {
     if (known.includes(key)) return [];
     const near = closest(key, known);
@@ -68,11 +71,11 @@ function judgeKeys(map: PlainMap, known: readonly string[], path: string[]): Con
   });
 }
 
-function judgeDefinitions(config: PlainMap, section: Section): ConfigProblem[] {
+function validateDefinitions(config: PlainMap, section: Section): ConfigProblem[] {
   const components = mapAt(config, section);
   return Object.keys(components).flatMap((key) => {
     const path = [section, key];
-    const refused = judgeComponentName(String(decodeKey(key)));
+    const refused = validateComponentName(String(decodeKey(key)));
     const isTwice = section === "connectors" && ["receivers", "exporters"].some((k) => key in mapAt(config, k));
     return [
       ...(refused === undefined ? [] : [{ path, ...refused }]),
@@ -82,13 +85,13 @@ function judgeDefinitions(config: PlainMap, section: Section): ConfigProblem[] {
   });
 }
 
-function judgeService(config: PlainMap): ConfigProblem[] {
+function validateService(config: PlainMap): ConfigProblem[] {
   if (isReference(config["service"])) return [];
   const service = mapAt(config, "service");
   const path = ["service", "pipelines"];
   const problems = [
-    ...judgeKeys(service, ["extensions", "pipelines", "telemetry"], ["service"]),
-    ...judgeList(config, service, "extensions", ["service", "extensions"], ["extensions"]),
+    ...validateKeys(service, ["extensions", "pipelines", "telemetry"], ["service"]),
+    ...validateList(config, service, "extensions", ["service", "extensions"], ["extensions"]),
   ];
   if (isReference(valueAt(service, "pipelines"))) return problems;
   const shape = mustBeMap(service, "pipelines", path);
@@ -99,19 +102,19 @@ function judgeService(config: PlainMap): ConfigProblem[] {
   }
   return [
     ...problems,
-    ...Object.entries(pipelines).flatMap(([name, pipeline]) => judgePipeline(config, name, pipeline)),
-    ...judgeConnectors(config, pipelines),
+    ...Object.entries(pipelines).flatMap(([name, pipeline]) => validatePipeline(config, name, pipeline)),
+    ...validateConnectors(config, pipelines),
   ];
 }
 
-function judgePipeline(config: PlainMap, name: string, pipeline: Plain): ConfigProblem[] {
+function validatePipeline(config: PlainMap, name: string, pipeline: Plain): ConfigProblem[] {
   const path = ["service", "pipelines", name];
-  const refused = judgePipelineName(String(decodeKey(name)));
+  const refused = validatePipelineName(String(decodeKey(name)));
   const problems: ConfigProblem[] = refused === undefined ? [] : [{ path, ...refused }];
   if (isReference(pipeline)) return problems;
   if (!isPlainMap(pipeline)) return [...problems, { path, message: "must be a map" }];
   problems.push(
-    ...judgeKeys(
+    ...validateKeys(
       pipeline,
       PIPELINE_LISTS.map(([list]) => list),
       path,
@@ -119,7 +122,7 @@ function judgePipeline(config: PlainMap, name: string, pipeline: Plain): ConfigP
   );
   for (const [list, sections] of PIPELINE_LISTS) {
     const at = [...path, list];
-    problems.push(...judgeList(config, pipeline, list, at, sections));
+    problems.push(...validateList(config, pipeline, list, at, sections));
     const value = valueAt(pipeline, list) ?? [];
     if (list !== "processors" && Array.isArray(value) && value.length === 0) {
       problems.push({ path: at, message: `the pipeline ${name} has no ${list}` });
@@ -147,17 +150,23 @@ function namesOf(map: PlainMap, key: string): { ids: string[]; isOpen: boolean }
   return { ids, isOpen: ids.length < texts.length };
 }
 
-function judgeList(config: PlainMap, map: PlainMap, key: string, path: string[], sections: Section[]): ConfigProblem[] {
+function validateList(
+  config: PlainMap,
+  map: PlainMap,
+  key: string,
+  path: string[],
+  sections: Section[],
+): ConfigProblem[] {
   const value = valueAt(map, key) ?? [];
   if (isReference(value)) return [];
   if (!Array.isArray(value)) return [{ path, message: "must be a list of component names" }];
   const { ids } = namesOf(map, key);
   const isClean = value.every((id) => typeof id === "string");
   const problems: ConfigProblem[] = isClean ? [] : [{ path, message: "must contain only component names" }];
-  return [...problems, ...ids.flatMap((id) => judgeDefined(config, path, id, sections))];
+  return [...problems, ...ids.flatMap((id) => checkDefined(config, path, id, sections))];
 }
 
-function judgeDefined(config: PlainMap, path: string[], id: string, sections: Section[]): ConfigProblem[] {
+function checkDefined(config: PlainMap, path: string[], id: string, sections: Section[]): ConfigProblem[] {
   if (sections.some((section) => isReference(valueAt(config, section)))) return [];
   if (sections.some((section) => Object.hasOwn(mapAt(config, section), id))) return [];
   const near = closest(
@@ -169,7 +178,7 @@ function judgeDefined(config: PlainMap, path: string[], id: string, sections: Se
 }
 
 /** A connector is the exporter of one pipeline and the receiver of another; used on one side only it joins nothing. */
-function judgeConnectors(config: PlainMap, pipelines: PlainMap): ConfigProblem[] {
+function validateConnectors(config: PlainMap, pipelines: PlainMap): ConfigProblem[] {
   const used = (list: string): { ids: Set<string>; isOpen: boolean } => {
     const found = Object.values(pipelines).map((pipeline) =>
       isPlainMap(pipeline) ? namesOf(pipeline, list) : { ids: [], isOpen: isReference(pipeline) },

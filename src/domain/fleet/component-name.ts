@@ -9,7 +9,7 @@ const NAME = /^[^\p{Z}\p{C}\p{S}]{1,1024}$/u;
 const SIGNALS = ["traces", "metrics", "logs", "profiles"];
 
 /** Why no collector takes `id` as the name of a component, or undefined. */
-export function judgeComponentName(id: string): Refused | undefined {
+export function validateComponentName(id: string): Refused | undefined {
   const { type, name } = partsOf(id);
   if (TYPE.test(type) && (name === undefined || NAME.test(name))) return undefined;
   const isComputed = ["{{", "{%", "${"].some((opening) => id.includes(opening));
@@ -20,7 +20,7 @@ export function judgeComponentName(id: string): Refused | undefined {
 }
 
 /** Why no collector takes `id` as the name of a pipeline, or undefined. */
-export function judgePipelineName(id: string): Refused | undefined {
+export function validatePipelineName(id: string): Refused | undefined {
   const { type, name } = partsOf(id);
   if (!SIGNALS.includes(type)) {
     const near = closest(type, SIGNALS);

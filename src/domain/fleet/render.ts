@@ -6,7 +6,7 @@ import { pathText } from "../gitops/parse/yaml-convert.ts";
 import type { FleetAgent } from "./agent.ts";
 import { identifier, type Identity } from "./assign.ts";
 import { recipeOf, type Condition, type Recipe } from "./blueprint.ts";
-import { judgeCollectorConfig } from "./collector-config.ts";
+import { validateCollectorConfig } from "./collector-config.ts";
 import { componentsOf, type Component } from "./components.ts";
 import { renderTree, type Leaf, type Origin } from "./config-tree.ts";
 import { emitYaml } from "./emit-yaml.ts";
@@ -175,7 +175,7 @@ function finish(recipe: Recipe, config: Plain): RenderedText {
   const size = createMeasure();
   size.add(config);
   if (size.isSpent()) return { problems: [{ code: "invalid_config", message: TOO_LARGE, origin }] };
-  const problems = judgeCollectorConfig(config).map(({ path, message, hint }): RenderProblem => ({
+  const problems = validateCollectorConfig(config).map(({ path, message, hint }): RenderProblem => ({
     code: "invalid_config",
     message: path.length === 0 ? message : `${pathText(path)}: ${message}`,
     ...(hint === undefined ? {} : { hint }),

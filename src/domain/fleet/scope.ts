@@ -1,7 +1,7 @@
 /** The variables that templates can read. There is no clock, randomness or environment. */
 import type { Fleet } from "../gitops/kinds.ts";
 import type { Parameter } from "../gitops/kinds/blueprint.ts";
-import { judgeParameter } from "../gitops/parameter-values.ts";
+import { validateParameter } from "../gitops/parameter-values.ts";
 import {
   canonicalJson,
   compareText,
@@ -31,7 +31,7 @@ export function parametersFor(
       if (declared.required !== true) continue;
       problems.push({ code: "missing_parameter", name, message: `the parameter ${name} is required but not set` });
     } else {
-      const message = judgeParameter(declared, value);
+      const message = validateParameter(declared, value);
       if (message !== undefined)
         problems.push({ code: "invalid_value", name, message: `the parameter ${name} ${message}` });
       values.push([name, value as Plain]);

@@ -49,7 +49,7 @@ const refuse = (problem: string): ComponentListResult => ({
 });
 
 /** What of a rendered configuration the list does not have, at the place in the blueprint that defines it. */
-export function judgeComponents(
+export function validateComponents(
   components: readonly Component[],
   list: ComponentList,
   blueprints: readonly Blueprint[],

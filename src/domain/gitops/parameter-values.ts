@@ -4,7 +4,7 @@ import type { Parameter } from "./kinds/blueprint.ts";
 import { canonicalJson, isPlainMap, samePlain } from "./parse/plain-json.ts";
 
 /** What is wrong with `value`, or undefined. A pattern may match anywhere; linear time whatever it is. */
-export function judgeParameter(declared: Parameter, value: unknown): string | undefined {
+export function validateParameter(declared: Parameter, value: unknown): string | undefined {
   if (!TYPES[declared.type](value)) return `must be of type ${declared.type}, not ${typeName(value)}`;
   if (declared.enum !== undefined && !declared.enum.some((member) => samePlain(member, value))) {
     return `must be one of ${declared.enum.map(canonicalJson).join(", ")}`;
@@ -23,7 +23,7 @@ export function judgeParameter(declared: Parameter, value: unknown): string | un
 }
 
 /** What is wrong with a declaration itself: path below it and message. */
-export function judgeDeclaration(declared: Parameter): { path: string[]; message: string }[] {
+export function validateDeclaration(declared: Parameter): { path: string[]; message: string }[] {
   const found: { path: string[]; message: string }[] = [];
   if (declared.pattern !== undefined) {
     const message = patternProblem(declared.pattern);
@@ -36,7 +36,7 @@ export function judgeDeclaration(declared: Parameter): { path: string[]; message
     }
   }
   if (declared.default !== undefined) {
-    const message = judgeParameter(declared, declared.default);
+    const message = validateParameter(declared, declared.default);
     if (message !== undefined) found.push({ path: ["default"], message });
   }
   return found;

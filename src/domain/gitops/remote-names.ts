@@ -4,7 +4,7 @@
  */
 
 /** What is wrong with a branch name, or undefined: the rules of `git check-ref-format`, and no leading dash. */
-export function judgeBranch(branch: string): string | undefined {
+export function validateBranch(branch: string): string | undefined {
   if (branch === "") return "must not be empty";
   if (branch.startsWith("-")) return "must not begin with -";
   // oxlint-disable-next-line no-control-regex -- git refuses controls
@@ -19,7 +19,7 @@ export function judgeBranch(branch: string): string | undefined {
 }
 
 /** What is wrong with a revision such as `HEAD~2`, `v1` or a commit's name, or undefined: it may be no option of git. */
-export function judgeRevision(revision: string): string | undefined {
+export function validateRevision(revision: string): string | undefined {
   if (revision === "") return "must not be empty";
   if (revision.startsWith("-")) return "must not begin with -";
   // oxlint-disable-next-line no-control-regex -- git's answer would be read wrongly
@@ -31,7 +31,7 @@ const SCHEMES = new Set(["https:", "http:", "ssh:", "git:", "file:"]);
 const SCP_LIKE = /^(?:[A-Za-z0-9_.-]+@)?[A-Za-z0-9][A-Za-z0-9.-]*:(?!\/\/)[^-].*$/;
 
 /** What is wrong with a repository's URL, or undefined. */
-export function judgeGitUrl(url: string): string | undefined {
+export function validateGitUrl(url: string): string | undefined {
   if (url === "") return "must not be empty";
   if (url.startsWith("-")) return "must not begin with -";
   // oxlint-disable-next-line no-control-regex -- a line break would end git's command
@@ -51,7 +51,7 @@ export function judgeGitUrl(url: string): string | undefined {
 }
 
 /** What is wrong with `gitops.path`, or undefined. Empty is the root of the repository. */
-export function judgeGitPath(path: string): string | undefined {
+export function validateGitPath(path: string): string | undefined {
   if (path === "") return undefined;
   if (path.startsWith("/") || path.endsWith("/")) return "must be relative, without / at either end";
   const isOdd = path.split("/").some((part) => part === "" || part === "." || part === "..");

@@ -7,7 +7,7 @@ import { recipeOf } from "../fleet/blueprint.ts";
 import { desiredVersion } from "../fleet/desired-version.ts";
 import { renderText, type RenderProblem } from "../fleet/render.ts";
 import { matches } from "../fleet/selector.ts";
-import { judgeComponents, type ComponentList } from "./component-list.ts";
+import { validateComponents, type ComponentList } from "./component-list.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Fleet } from "./kinds.ts";
 import { compareText } from "./parse/plain-json.ts";
@@ -68,7 +68,7 @@ function problemsOf(
   if ("problems" in outcome) return outcome.problems.filter(({ code }) => code !== "unknown_reference");
   if (components === undefined) return [];
   const blueprints = recipeOf(revision, fleet.spec.blueprint)?.blueprints ?? [];
-  return judgeComponents(outcome.components, components, blueprints);
+  return validateComponents(outcome.components, components, blueprints);
 }
 
 function explain(revision: Revision, fleet: LocatedOf<"Fleet">, sample: Sample, problem: RenderProblem): Issue {

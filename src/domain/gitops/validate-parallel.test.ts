@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { parseComponentList } from "./component-list.ts";
 import { readFile, type FileReading } from "./parse/file-reading.ts";
 import { DEFAULT_LIMITS, type RepositoryFile } from "./repository-files.ts";
-import { judgeReadings, planReading, validateRevision, type ValidateOptions } from "./validate.ts";
+import { evaluateReadings, planReading, validateRevision, type ValidateOptions } from "./validate.ts";
 
 const file = (path: string, text: string): RepositoryFile => {
   const bytes = new TextEncoder().encode(text);
@@ -49,7 +49,7 @@ const OPTIONS: ValidateOptions = {
 };
 
 /** As threads and a cache do it: in any order, some of it read long ago, every reading through a structured clone. */
-function judgeApart(files: readonly RepositoryFile[], order: readonly number[], kept: Map<string, FileReading>) {
+function checkApart(files: readonly RepositoryFile[], order: readonly number[], kept: Map<string, FileReading>) {
   const plan = planReading(files, DEFAULT_LIMITS);
   const readings = new Map<string, FileReading>();
   for (const index of order) {
@@ -59,7 +59,7 @@ function judgeApart(files: readonly RepositoryFile[], order: readonly number[], 
   }
   const all = plan.tasks.map(({ file: path }) => readings.get(path) as FileReading);
   for (const reading of all) kept.set(reading.file, reading);
-  return judgeReadings(plan, all, OPTIONS);
+  return evaluateReadings(plan, all, OPTIONS);
 }
 
 test("the verdict is the same in any order of files, however they are read and whatever is kept", () => {
@@ -73,8 +73,8 @@ test("the verdict is the same in any order of files, however they are read and w
         const sorted = files.toSorted((a, b) => (a.path < b.path ? -1 : 1));
         const expected = validateRevision(sorted, DEFAULT_LIMITS, OPTIONS);
         expect(validateRevision(files, DEFAULT_LIMITS, OPTIONS)).toEqual(expected);
-        expect(judgeApart(files, order, new Map())).toEqual(expected);
-        expect(judgeApart(files, order, kept)).toEqual(expected);
+        expect(checkApart(files, order, new Map())).toEqual(expected);
+        expect(checkApart(files, order, kept)).toEqual(expected);
       },
     ),
     { numRuns: 40 },

@@ -55,7 +55,7 @@ export function validateRevision(
     return readFile(task);
   });
   options.onFile?.("");
-  return judgeReadings(plan, readings, options);
+  return evaluateReadings(plan, readings, options);
 }
 
 export const isBlocking = (issue: Issue): boolean => issue.severity === "error";
@@ -79,7 +79,7 @@ export function planReading(files: readonly RepositoryFile[], limits: Limits): R
 }
 
 /** The second stage: the verdict on `readings`, one for each task of the plan and in its order. */
-export function judgeReadings(
+export function evaluateReadings(
   { tasks, issues }: ReadPlan,
   readings: readonly FileReading[],
   options: ValidateOptions = {},

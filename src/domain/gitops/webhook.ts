@@ -15,7 +15,7 @@ export type Proofs = {
  * Checks the headers alone, so that an unauthenticated client's body is never read. There must be at least one
  * proof and no duplicate; a token must match and a signature must be well-formed. SHA-1 signatures are ignored.
  */
-export function judgeHeaders(headers: ProofHeaders, secret: string, { equal }: Pick<Proofs, "equal">): Verdict {
+export function validateHeaders(headers: ProofHeaders, secret: string, { equal }: Pick<Proofs, "equal">): Verdict {
   const { gitlabTokens, githubSignatures } = headers;
   if (secret === "" || gitlabTokens.length > 1 || githubSignatures.length > 1) return "refused";
   if (gitlabTokens.length + githubSignatures.length === 0) return "refused";
@@ -26,8 +26,8 @@ export function judgeHeaders(headers: ProofHeaders, secret: string, { equal }: P
 }
 
 /** Each proof that is there must verify, also beside one that does. */
-export function judgeDelivery(delivery: Delivery, secret: string, proofs: Proofs): Verdict {
-  if (judgeHeaders(delivery, secret, proofs) === "refused") return "refused";
+export function evaluateDelivery(delivery: Delivery, secret: string, proofs: Proofs): Verdict {
+  if (validateHeaders(delivery, secret, proofs) === "refused") return "refused";
   const isSigned = delivery.githubSignatures.every((signature) => {
     const hex = hexOf(signature);
     return hex !== undefined && proofs.equal(bytesOf(hex), proofs.hmacSha256(secret, delivery.body));

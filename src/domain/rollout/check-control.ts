@@ -59,11 +59,11 @@ const APPLY: Verdict = { do: "apply" };
 
 /** Checks one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
 export function checkControl(view: ControlView, ask: RequestedControl): Verdict {
-  if (isFinalState(view.state)) return judgeFinal(view, ask);
+  if (isFinalState(view.state)) return checkFinal(view, ask);
   return JUDGES[ask.control](view, ask);
 }
 
-function judgeFinal(view: ControlView, { control }: RequestedControl): Verdict {
+function checkFinal(view: ControlView, { control }: RequestedControl): Verdict {
   if (view.state === "superseded") return conflict("a newer change superseded this rollout");
   if (control !== "retry" && control !== "rollback") return conflict(`the rollout has ended (${view.state})`);
   if (!view.newest) return conflict("this fleet has a newer rollout");
@@ -75,18 +75,18 @@ function judgeFinal(view: ControlView, { control }: RequestedControl): Verdict {
   // They would end where they came from, and the rollout would say that it succeeded.
   if (control === "retry" && returning > 0)
     return conflict(`the rollback of ${plural(returning, "host")} is still in progress; retry when it has finished`);
-  if (control === "retry") return judgeFinalRetry(view);
-  return view.state === "rolled_back" ? conflict("the rollout is already rolled back") : judgeRollback(view);
+  if (control === "retry") return checkFinalRetry(view);
+  return view.state === "rolled_back" ? conflict("the rollout is already rolled back") : checkRollback(view);
 }
 
 /** Retrying is also how a person unblocks a change, so it needs no failed target then. */
-function judgeFinalRetry({ kind, state, unsuccessful, isCurrent = true }: ControlView): Verdict {
+function checkFinalRetry({ kind, state, unsuccessful, isCurrent = true }: ControlView): Verdict {
   if (!isCurrent) return conflict("Git no longer specifies this change");
   const isBlocked = kind === "change" && state !== "succeeded";
   return unsuccessful > 0 || isBlocked ? APPLY : conflict("all hosts were updated successfully");
 }
 
-function judgeRollback({ updated, isRevert = false }: ControlView): Verdict {
+function checkRollback({ updated, isRevert = false }: ControlView): Verdict {
   if (isRevert) return conflict("this rollout is a revert, so it already returns hosts to the last known good state");
   return updated > 0 ? APPLY : conflict("no host has been updated");
 }
@@ -112,7 +112,7 @@ const JUDGES: Record<ControlName, Judge> = {
     return APPLY;
   },
   abort: ({ ending }) => (ending === "abort" ? nothing("the rollout is already being aborted") : APPLY),
-  approve: judgeApproval,
+  approve: checkApproval,
   retry: ({ ending, unsuccessful }) => {
     if (ending !== null) return conflict(ENDING[ending]);
     return unsuccessful > 0 ? APPLY : nothing("no host has failed");
@@ -122,11 +122,11 @@ const JUDGES: Record<ControlName, Judge> = {
     if (kind === "catch_up") return conflict(NOTHING_BEHIND);
     if (ending === "rollback") return nothing("the rollout is already rolling back");
     if (ending === "abort") return conflict(ENDING[ending]);
-    return judgeRollback(view);
+    return checkRollback(view);
   },
 };
 
-function judgeApproval(
+function checkApproval(
   { waiting, passed, ending, chosenBy = null }: ControlView,
   { wave, principal, via, signIn }: RequestedControl,
 ): Verdict {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { shareOf } from "../gitops/share.ts";
-import { describeThreshold, judgeThreshold } from "./threshold.ts";
+import { describeThreshold, evaluateThreshold } from "./threshold.ts";
 
 test.each([
   ["20%", 10, 2, false],
@@ -12,18 +12,18 @@ test.each([
   ["100%", 4, 4, false],
 ] as const)("%s of %i targets with %i failures [V15]", (share, size, failures, broken) => {
   const tally = { size, failures };
-  const verdict = judgeThreshold({ wave: shareOf(share), rollout: null }, { wave: tally, rollout: tally });
+  const verdict = evaluateThreshold({ wave: shareOf(share), rollout: null }, { wave: tally, rollout: tally });
   expect(verdict.broken).toBe(broken);
 });
 
 test("each threshold that is given is checked", () => {
   const threshold = { wave: shareOf("50%"), rollout: shareOf(1) };
-  const verdict = judgeThreshold(threshold, { wave: { size: 10, failures: 2 }, rollout: { size: 100, failures: 2 } });
+  const verdict = evaluateThreshold(threshold, { wave: { size: 10, failures: 2 }, rollout: { size: 100, failures: 2 } });
   expect(verdict).toEqual({ broken: true, of: "rollout", failures: 2, allowed: 1 });
   if (verdict.broken) expect(describeThreshold(verdict)).toMatch(/\b2\b.*rollout.*\b1\b/);
 });
 
 test("without any threshold nothing stops it", () => {
   const tally = { size: 3, failures: 3 };
-  expect(judgeThreshold({ wave: null, rollout: null }, { wave: tally, rollout: tally })).toEqual({ broken: false });
+  expect(evaluateThreshold({ wave: null, rollout: null }, { wave: tally, rollout: tally })).toEqual({ broken: false });
 });

@@ -9,7 +9,7 @@ export type ThresholdVerdict =
   | { broken: false }
   | { broken: true; of: "wave" | "rollout"; failures: number; allowed: number };
 
-export function judgeThreshold(threshold: Threshold, tallies: { wave: Tally; rollout: Tally }): ThresholdVerdict {
+export function evaluateThreshold(threshold: Threshold, tallies: { wave: Tally; rollout: Tally }): ThresholdVerdict {
   // Not named `of`: Node's type stripping reads `const of of` as an empty declaration.
   for (const scope of ["wave", "rollout"] as const) {
     const share = threshold[scope];

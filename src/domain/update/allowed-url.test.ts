@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defaultPrefixes, judgePrefix, judgeRedirect, judgeUrl, serverEndpointAttribute } from "./allowed-url.ts";
+import { defaultPrefixes, checkPrefix, checkRedirect, validateUrl, serverEndpointAttribute } from "./allowed-url.ts";
 
 const prefixes = ["https://fleet.example.com/api/v1/artifacts"];
 const ok = "https://fleet.example.com/api/v1/artifacts/7/content/a.tar.gz";
@@ -11,7 +11,7 @@ describe("allowed download URLs", () => {
     "https://fleet.example.com/api/v1/artifacts/7?x=..",
     "https://fleet.example.com/api/v1/artifacts/..a/b",
   ])("%s is allowed", (url) => {
-    expect(judgeUrl(url, prefixes)).toEqual({ allowed: true });
+    expect(validateUrl(url, prefixes)).toEqual({ allowed: true });
   });
 
   it.each([
@@ -33,22 +33,22 @@ describe("allowed download URLs", () => {
     ["no URL", "artifacts/7"],
     ["nothing", ""],
   ])("%s is refused [U106]", (_, url) => {
-    expect(judgeUrl(url, prefixes).allowed).toBe(false);
+    expect(validateUrl(url, prefixes).allowed).toBe(false);
   });
 
   it("no text of a refusal repeats credentials or query [U106]", () => {
-    const verdict = judgeUrl("https://user:hunter2@evil.org/x?token=hunter2", prefixes);
+    const verdict = validateUrl("https://user:hunter2@evil.org/x?token=hunter2", prefixes);
     expect(JSON.stringify(verdict)).not.toContain("hunter2");
-    expect(JSON.stringify(judgeUrl("https://evil.org/x?token=hunter2", prefixes))).not.toContain("hunter2");
+    expect(JSON.stringify(validateUrl("https://evil.org/x?token=hunter2", prefixes))).not.toContain("hunter2");
   });
 
   it("redirects are judged like the first URL, five at most, never from https to http [U107]", () => {
-    expect(judgeRedirect(ok, `${ok}2`, 5, prefixes)).toEqual({ allowed: true });
-    expect(judgeRedirect(ok, `${ok}2`, 6, prefixes).allowed).toBe(false);
-    expect(judgeRedirect(ok, "https://evil.org/api/v1/artifacts/7", 1, prefixes).allowed).toBe(false);
+    expect(checkRedirect(ok, `${ok}2`, 5, prefixes)).toEqual({ allowed: true });
+    expect(checkRedirect(ok, `${ok}2`, 6, prefixes).allowed).toBe(false);
+    expect(checkRedirect(ok, "https://evil.org/api/v1/artifacts/7", 1, prefixes).allowed).toBe(false);
     const both = [...prefixes, "http://fleet.example.com/api/v1/artifacts"];
-    expect(judgeRedirect(ok, "http://fleet.example.com/api/v1/artifacts/7", 1, both).allowed).toBe(false);
-    expect(judgeRedirect("http://fleet.example.com/api/v1/artifacts/7", ok, 1, both).allowed).toBe(true);
+    expect(checkRedirect(ok, "http://fleet.example.com/api/v1/artifacts/7", 1, both).allowed).toBe(false);
+    expect(checkRedirect("http://fleet.example.com/api/v1/artifacts/7", ok, 1, both).allowed).toBe(true);
   });
 
   it.each([
@@ -68,7 +68,7 @@ describe("allowed download URLs", () => {
   it.each(["ftp://a/b", "https://u:p@a/b", "https://a/b?c", "https://a/b#c", "https://a/../b", "a/b"])(
     "%s cannot be a configured prefix",
     (prefix) => {
-      expect(judgePrefix(prefix).allowed).toBe(false);
+      expect(checkPrefix(prefix).allowed).toBe(false);
     },
   );
 });

@@ -6,7 +6,7 @@ const ARTIFACT_PATH = "/api/v1/artifacts/";
 const PORT_OF: Record<string, string> = { "http:": "80", "ws:": "80", "https:": "443", "wss:": "443" };
 
 /** Checks a download URL against the allowed prefixes: same scheme, host and port, and a path prefix of whole segments. */
-export function judgeUrl(text: string, prefixes: readonly string[]): Verdict {
+export function validateUrl(text: string, prefixes: readonly string[]): Verdict {
   const url = parse(text);
   if (url === undefined) return refuse("the download URL is not an http or https URL");
   if (url.username !== "" || url.password !== "") return refuse("the download URL contains credentials");
@@ -16,16 +16,16 @@ export function judgeUrl(text: string, prefixes: readonly string[]): Verdict {
 }
 
 /** Checks hop number `hop` (1-based) of a redirect. */
-export function judgeRedirect(from: string, to: string, hop: number, prefixes: readonly string[]): Verdict {
+export function checkRedirect(from: string, to: string, hop: number, prefixes: readonly string[]): Verdict {
   if (hop > CONTRACT_DEFAULTS.maxRedirects) return refuse(`more than ${CONTRACT_DEFAULTS.maxRedirects} redirects`);
   if (parse(from)?.protocol === "https:" && parse(to)?.protocol === "http:")
     return refuse("redirects from https to http are not allowed");
-  const verdict = judgeUrl(to, prefixes);
+  const verdict = validateUrl(to, prefixes);
   return verdict.allowed ? verdict : refuse(`redirect: ${verdict.because}`);
 }
 
 /** Whether a configured prefix can serve: an http or https URL without credentials, query, fragment or climbing path. */
-export function judgePrefix(prefix: string): Verdict {
+export function checkPrefix(prefix: string): Verdict {
   const url = parse(prefix);
   if (url === undefined) return refuse("must be an http or https URL");
   if (url.username !== "" || url.password !== "") return refuse("must not contain credentials");

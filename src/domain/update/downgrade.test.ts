@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { judgeVersion, type ActiveVersion, type DowngradePolicy } from "./downgrade.ts";
+import { evaluateVersion, type ActiveVersion, type DowngradePolicy } from "./downgrade.ts";
 
 const strict: DowngradePolicy = { allowDowngrade: false };
 const at = (version: string, previousVersion?: string): ActiveVersion => ({
@@ -18,7 +18,7 @@ describe("anti-downgrade", () => {
     ["the floor itself", "v0.160.0", undefined, { ...strict, minimumVersion: "0.160.0" }],
     ["a version that is newer only as a number", "v0.15.2", at("0.9.0"), strict],
   ])("%s is allowed [U5][U89]", (_, offered, active, policy) => {
-    expect(judgeVersion(offered, active, policy)).toEqual({ allowed: true });
+    expect(evaluateVersion(offered, active, policy)).toEqual({ allowed: true });
   });
 
   it.each<[string, string, ActiveVersion | undefined, DowngradePolicy, RegExp]>([
@@ -43,12 +43,12 @@ describe("anti-downgrade", () => {
     ["a malformed version", "0.162", at("0.161.0"), strict, /malformed/],
     ["a malformed version on an empty host", " v0.162.0", undefined, { allowDowngrade: true }, /malformed/],
   ])("%s is refused [U5][U88][H8]", (_, offered, active, policy, because) => {
-    const verdict = judgeVersion(offered, active, policy);
+    const verdict = evaluateVersion(offered, active, policy);
     expect(verdict).toEqual({ allowed: false, because: expect.stringMatching(because) as string });
   });
 
   it("the return is one step: from the version returned to, the one before that is refused", () => {
-    expect(judgeVersion("v0.160.0", at("0.161.0", "0.162.0"), strict).allowed).toBe(false);
-    expect(judgeVersion("v0.162.0", at("0.161.0", "0.162.0"), strict).allowed).toBe(true);
+    expect(evaluateVersion("v0.160.0", at("0.161.0", "0.162.0"), strict).allowed).toBe(false);
+    expect(evaluateVersion("v0.162.0", at("0.161.0", "0.162.0"), strict).allowed).toBe(true);
   });
 });

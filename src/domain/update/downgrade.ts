@@ -10,7 +10,7 @@ export type Verdict = { allowed: true } | { allowed: false; because: string };
  * Judges an offered version text. The floor binds every offer; below the active version only the one-step return to the
  * marker's previous version is allowed, unless the host's configuration allows downgrades.
  */
-export function judgeVersion(offered: string, active: ActiveVersion | undefined, policy: DowngradePolicy): Verdict {
+export function evaluateVersion(offered: string, active: ActiveVersion | undefined, policy: DowngradePolicy): Verdict {
   const version = normalizeVersion(offered);
   if (version === undefined) return refuse(`the offered version ${quoted(offered)} is malformed`);
   if (policy.minimumVersion !== undefined && compareVersions(version, policy.minimumVersion) < 0)

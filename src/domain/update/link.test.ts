@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { judgeLink } from "./link.ts";
+import { evaluateLink } from "./link.ts";
 
 const updater = { credential: "token:a", hostName: "web-01" };
 const collector = { credential: "token:a", hostName: "WEB-01", kind: "collector" as const };
@@ -23,7 +23,7 @@ describe("the linking rule", () => {
     ["an agent that is no collector", updater, true, { ...collector, kind: "unknown" as const }, "none"],
     ["another updater", updater, true, { ...collector, kind: "updater" as const }, "none"],
   ])("%s [U19]", (_, side, named, target, link) => {
-    const judged = judgeLink(side, named, target);
+    const judged = evaluateLink(side, named, target);
     expect(judged.link).toBe(link);
     expect(judged.reason).not.toBe("");
   });

@@ -8,7 +8,7 @@ export type LinkTarget = LinkSide & { kind: "collector" | "updater" | "unknown" 
 export type Link = { link: "none" | "linked" | "mismatch"; reason: string };
 
 /** `named`: whether the updater's attribute names a UID; `collector`: the agent with that UID, if there is one. */
-export function judgeLink(updater: LinkSide, named: boolean, collector: LinkTarget | undefined): Link {
+export function evaluateLink(updater: LinkSide, named: boolean, collector: LinkTarget | undefined): Link {
   if (!named) return none("the updater has not reported its collector yet");
   if (collector === undefined) return none("the updater's collector has not registered");
   if (collector.kind !== "collector")

@@ -5,7 +5,13 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { DEFAULT_LIMITS, type RepositoryFile } from "../../domain/gitops/repository-files.ts";
 import { validateRevision } from "../../domain/gitops/validate.ts";
-import { createJudge, DEFAULT_BUDGET, runValidation, type Judge, type JudgeLimits } from "./run-validation.ts";
+import {
+  createValidator,
+  DEFAULT_BUDGET,
+  runValidation,
+  type Validator,
+  type ValidationLimits,
+} from "./run-validation.ts";
 import { readFolder } from "./read-folder.ts";
 
 const EXAMPLE = fileURLToPath(new URL("../../../examples/quickstart/", import.meta.url));
@@ -81,8 +87,8 @@ const sample = file("samples/agents/s.yaml", "name: s\n");
 const large = (): RepositoryFile[] => [blueprint(BIG), fleet("one"), fleet("two"), file("x.yaml", "a: [\n"), sample];
 const SLOW = `a: [${"[1, 2, 3], ".repeat(200_000)}]\n`;
 
-async function judging<T>(limits: Partial<JudgeLimits>, use: (judge: Judge) => Promise<T>): Promise<T> {
-  const judge = createJudge({ ...DEFAULT_BUDGET, ...limits });
+async function judging<T>(limits: Partial<ValidationLimits>, use: (judge: Validator) => Promise<T>): Promise<T> {
+  const judge = createValidator({ ...DEFAULT_BUDGET, ...limits });
   try {
     return await use(judge);
   } finally {

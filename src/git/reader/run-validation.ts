@@ -19,23 +19,25 @@ const MAX_HEAP_MB = 2_048;
 /** Of a thread that reads files: a file of 4 MiB and 1,000,000 nodes fits. */
 const READ_HEAP_MB = 1_024;
 
-export type JudgeTask = { files: readonly RepositoryFile[]; limits: Limits; options: ValidateOptions };
+export type ValidationTask = { files: readonly RepositoryFile[]; limits: Limits; options: ValidateOptions };
 /** `file` empty: all that the thread itself reads is read, what follows has the budget of the whole revision. */
-export type JudgeMessage = { kind: "file"; file: string; computedMs: number } | { kind: "verdict"; verdict: Verdict };
+export type ValidationMessage =
+  | { kind: "file"; file: string; computedMs: number }
+  | { kind: "verdict"; verdict: Verdict };
 
 export type RunOptions = ValidateOptions & { signal?: AbortSignal | undefined };
-export type Judge = {
+export type Validator = {
   /** The verdict on `files`. Rejects only when a thread fails for a reason that is ours, or when `signal` aborts. */
   validate: (files: readonly RepositoryFile[], limits: Limits, options?: RunOptions) => Promise<Verdict>;
   close: () => Promise<void>;
 };
-export type JudgeLimits = Budget & Partial<Pick<ReadLimits, "threads" | "heapMb">>;
+export type ValidationLimits = Budget & Partial<Pick<ReadLimits, "threads" | "heapMb">>;
 
 /**
  * Validates revisions one at a time and caches the parsed files of the last one. Its thread starts on demand, is
  * killed when it exceeds its budget, and does not keep an idle process alive.
  */
-export function createJudge(budget: JudgeLimits): Judge {
+export function createValidator(budget: ValidationLimits): Validator {
   let worker: Worker | undefined;
   let before: Promise<unknown> = Promise.resolve();
   const discard = async (): Promise<void> => {
@@ -52,13 +54,13 @@ export function createJudge(budget: JudgeLimits): Judge {
     thread.on("error", forget).on("exit", forget);
     return thread;
   };
-  const judge = async (task: JudgeTask, signal: AbortSignal | undefined): Promise<Verdict> => {
+  const judge = async (task: ValidationTask, signal: AbortSignal | undefined): Promise<Verdict> => {
     signal?.throwIfAborted();
     worker ??= start();
     worker.ref();
     let isDone = false;
     try {
-      const outcome = await judgeIn(worker, task, budget, signal);
+      const outcome = await checkIn(worker, task, budget, signal);
       isDone = outcome.survived;
       return outcome.verdict;
     } finally {
@@ -80,11 +82,11 @@ export function createJudge(budget: JudgeLimits): Judge {
 export async function runValidation(
   files: readonly RepositoryFile[],
   limits: Limits,
-  budget: JudgeLimits = DEFAULT_BUDGET,
+  budget: ValidationLimits = DEFAULT_BUDGET,
   signal?: AbortSignal,
   options: ValidateOptions = {},
 ): Promise<Verdict> {
-  const judge = createJudge(budget);
+  const judge = createValidator(budget);
   try {
     return await judge.validate(files, limits, { ...options, signal });
   } finally {
@@ -92,7 +94,7 @@ export async function runValidation(
   }
 }
 
-function startThread({ fileMs, threads = availableParallelism(), heapMb = READ_HEAP_MB }: JudgeLimits): Worker {
+function startThread({ fileMs, threads = availableParallelism(), heapMb = READ_HEAP_MB }: ValidationLimits): Worker {
   const workerData: ReadLimits = { threads, fileMs, heapMb };
   return new Worker(new URL("./validate-thread.ts", import.meta.url), {
     workerData,
@@ -104,7 +106,12 @@ function startThread({ fileMs, threads = availableParallelism(), heapMb = READ_H
 /** `survived`: the thread is idle again and can validate the next revision. */
 type Outcome = { verdict: Verdict; survived: boolean };
 
-function judgeIn(worker: Worker, task: JudgeTask, budget: Budget, signal: AbortSignal | undefined): Promise<Outcome> {
+function checkIn(
+  worker: Worker,
+  task: ValidationTask,
+  budget: Budget,
+  signal: AbortSignal | undefined,
+): Promise<Outcome> {
   let file = "";
   let endWatch = (): void => undefined;
   let revisionTimer: NodeJS.Timeout | undefined;
@@ -116,7 +123,7 @@ function judgeIn(worker: Worker, task: JudgeTask, budget: Budget, signal: AbortS
     };
     const over = (what: string, ms: number) => () => giveUp(`validating the ${what} took longer than ${ms / 1000} s`);
     revisionTimer = setTimeout(over("revision", budget.revisionMs), budget.revisionMs);
-    const onMessage = (message: JudgeMessage): void => {
+    const onMessage = (message: ValidationMessage): void => {
       endWatch();
       if (message.kind === "verdict") return resolve({ verdict: message.verdict, survived: true });
       file = message.file;

@@ -5,9 +5,9 @@
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { readFile, type FileReading } from "../../domain/gitops/parse/file-reading.ts";
-import { judgeReadings, planReading, type PlannedTask, type Verdict } from "../../domain/gitops/validate.ts";
+import { evaluateReadings, planReading, type PlannedTask, type Verdict } from "../../domain/gitops/validate.ts";
 import { readFiles, type ReadLimits } from "./read-files.ts";
-import type { JudgeMessage, JudgeTask } from "./run-validation.ts";
+import type { ValidationMessage, ValidationTask } from "./run-validation.ts";
 import { ownTimeMs } from "./thread-time.ts";
 
 const limits = workerData as ReadLimits;
@@ -15,13 +15,13 @@ const limits = workerData as ReadLimits;
 const INLINE_BYTES = 256 * 1024;
 
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a port has no origin
-const say = (message: JudgeMessage): void => parentPort?.postMessage(message);
+const say = (message: ValidationMessage): void => parentPort?.postMessage(message);
 
 const kept = new Map<string, FileReading>();
 const keyOf = ({ file, holds, oid }: PlannedTask): string | undefined =>
   oid === undefined ? undefined : `${oid} ${holds} ${file}`;
 
-async function judge({ files, limits: at, options }: JudgeTask): Promise<Verdict> {
+async function judge({ files, limits: at, options }: ValidationTask): Promise<Verdict> {
   const plan = planReading(files, at);
   const known = plan.tasks.map((task) => kept.get(keyOf(task) ?? ""));
   const unread = plan.tasks.filter((_, index) => known[index] === undefined);
@@ -29,7 +29,7 @@ async function judge({ files, limits: at, options }: JudgeTask): Promise<Verdict
   const readings = known.map((reading) => reading ?? (read.shift() as FileReading));
   kept.clear();
   for (const [index, task] of plan.tasks.entries()) keep(task, readings[index]);
-  return judgeReadings(plan, readings, options);
+  return evaluateReadings(plan, readings, options);
 }
 
 function readAll(tasks: readonly PlannedTask[]): Promise<FileReading[]> | FileReading[] {
@@ -53,7 +53,7 @@ function keep(task: PlannedTask, reading: FileReading | undefined): void {
   kept.set(key, reading);
 }
 
-parentPort?.on("message", (task: JudgeTask) => {
+parentPort?.on("message", (task: ValidationTask) => {
   // what fails here ends the thread, and whoever waits for it is told why
   void judge(task).then((verdict) => say({ kind: "verdict", verdict }));
 });

@@ -5,7 +5,7 @@
 import type { BuildIdentity } from "../../domain/agents/build-identity.ts";
 import type { AgentKind } from "../../domain/agents/classify.ts";
 import type { HistoryRow } from "../../domain/agents/connection-history.ts";
-import { judgeLink, type Link } from "../../domain/update/link.ts";
+import { evaluateLink, type Link } from "../../domain/update/link.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { isListening } from "../listen.ts";
@@ -279,7 +279,7 @@ export async function relink(db: Db, uids: readonly string[]): Promise<LinkChang
   const changes = rows.flatMap((row): (LinkChange & { same: boolean })[] => {
     const collector =
       row.kind === null ? undefined : { kind: row.kind, credential: row.cCredential, hostName: row.cHost };
-    const link = judgeLink({ credential: row.uCredential, hostName: row.uHost }, row.named !== null, collector);
+    const link = evaluateLink({ credential: row.uCredential, hostName: row.uHost }, row.named !== null, collector);
     const same = link.link === row.before && link.reason === row.beforeReason;
     return [{ updater: row.updater, collector: row.named ?? "", link, before: row.before, same }];
   });

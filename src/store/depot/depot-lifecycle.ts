@@ -1,5 +1,5 @@
 /** Depot removal: by draining until its artifacts are safe elsewhere, or directly by an operator. */
-import { judgeLeaving, type Held, type Leaving } from "../../domain/depot/leave.ts";
+import { evaluateLeaving, type Held, type Leaving } from "../../domain/depot/leave.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { notify, type Db } from "../database.ts";
@@ -51,7 +51,7 @@ export async function costOfLeaving(db: Db, nodeId: string, minCopies: number): 
   );
   const node = known.rows[0];
   if (node === undefined) return undefined;
-  const leaving = judgeLeaving(await heldBy(db, nodeId), minCopies, node.others);
+  const leaving = evaluateLeaving(await heldBy(db, nodeId), minCopies, node.others);
   return { ...leaving, answers: node.answers, names: await releasesOf(db, [...leaving.lost, ...leaving.rare]) };
 }
 

@@ -90,7 +90,7 @@ export type Judged = {
 };
 
 /** Stores a verdict with its issues, in place of an earlier one on the same commit. Older verdicts are removed. */
-export async function saveJudged(
+export async function saveValidated(
   tx: Db,
   { commit, author, subject, at, issues, excerpts, objects }: Judged,
 ): Promise<void> {
@@ -114,7 +114,7 @@ export async function saveJudged(
 
 export type StoredRevision = { author: string; subject: string; objects: GitObject[] | null };
 
-export async function readJudged(db: Db, commit: string): Promise<StoredRevision | undefined> {
+export async function readValidated(db: Db, commit: string): Promise<StoredRevision | undefined> {
   const { rows } = await db.query<StoredRevision>(
     "select author, subject, objects from gitops_revisions where commit = $1",
     [commit],

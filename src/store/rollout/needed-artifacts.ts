@@ -32,7 +32,7 @@ async function readStands(db: Db, fleet: string, n: number): Promise<ArtifactSta
 }
 
 /** What there is to say of the artifacts that a rollout still needs; null: they have all their copies, or it needs none. */
-export async function judgeArtifacts(
+export async function evaluateArtifacts(
   db: Db,
   { fleet, n }: { fleet: string; n: number },
   minCopies: number = CONTRACT_DEFAULTS.minCopies,

@@ -9,7 +9,7 @@ import type { HoldEntry } from "../../domain/rollout/holds.ts";
 import type { ControlView } from "../../domain/rollout/check-control.ts";
 import type { PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
 import type { Gates } from "../../domain/rollout/policy.ts";
-import { judgeThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
+import { evaluateThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { closedReason, openingText } from "../../domain/rollout/window/window-text.ts";
 import { announce } from "./announce.ts";
@@ -221,7 +221,7 @@ export async function setWave(
 }
 
 /** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */
-export async function judgeTallies(tx: Db, row: RolloutRow, k: number | null): Promise<ThresholdVerdict> {
+export async function evaluateTallies(tx: Db, row: RolloutRow, k: number | null): Promise<ThresholdVerdict> {
   const { rows } = await tx.query<{ wave: number; rollout: number; size: number | null; returning: number }>(
     `select count(distinct host) filter (where wave = $3)::int as wave, count(distinct host)::int as rollout,
         (select size from waves where fleet = $1 and n = $2 and k = $3) as size,
@@ -234,14 +234,14 @@ export async function judgeTallies(tx: Db, row: RolloutRow, k: number | null): P
   const tally = rows[0] ?? { wave: 0, rollout: 0, size: 0, returning: 0 };
   if (row.kind === "catch_up") {
     const round = { size: await sizeOfRound(tx, row), failures: tally.rollout };
-    return judgeThreshold(row.policy.threshold, { wave: round, rollout: round });
+    return evaluateThreshold(row.policy.threshold, { wave: round, rollout: round });
   }
   // Going back has no waves: the share of a wave is taken of all that return.
   if (row.ending === "rollback") {
     const all = { size: tally.returning, failures: tally.rollout };
-    return judgeThreshold(row.policy.threshold, { wave: all, rollout: all });
+    return evaluateThreshold(row.policy.threshold, { wave: all, rollout: all });
   }
-  return judgeThreshold(row.policy.threshold, {
+  return evaluateThreshold(row.policy.threshold, {
     wave: { size: tally.size ?? row.size, failures: k === null ? 0 : tally.wave },
     rollout: { size: row.size, failures: tally.rollout },
   });

@@ -7,7 +7,7 @@ import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { Frozen } from "../../domain/rollout/freeze.ts";
 import { isHeld, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
-import { frozenGate, judgeWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
+import { frozenGate, evaluateWindow, type WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { neverFitsText } from "../../domain/rollout/window/window-text.ts";
 import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
@@ -38,7 +38,7 @@ export async function readMeasured(db: Db, { fleet, n, policy }: Row): Promise<M
 /** Closed by a freeze of the fleet or by the windows of the rollout's policy. Neither stops a revert. */
 export async function readWindowGate(db: Db, row: Row, now: Date): Promise<WindowGate> {
   const frozen = await readFrozen(db, row.fleet, now);
-  const gate = frozen ? frozenGate(frozen) : judgeWindow(row.policy, await readMeasured(db, row), now.getTime());
+  const gate = frozen ? frozenGate(frozen) : evaluateWindow(row.policy, await readMeasured(db, row), now.getTime());
   return !gate.open && (await isRevert(db, row)) ? { open: true, untilMs: null } : gate;
 }
 

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { ImagePrecedence } from "../../domain/update/image-seed.ts";
-import { judgeVersion } from "../../domain/update/downgrade.ts";
+import { evaluateVersion } from "../../domain/update/downgrade.ts";
 import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   BINARY,
@@ -69,8 +69,10 @@ describe("a seed", () => {
     expect(host.calls.slice(0, 2)).toEqual(["stop 0.160.0", "start 0.161.0"]);
     const { previousVersion = "" } = host.marker("0.161.0");
     const policy = { allowDowngrade: false };
-    expect(judgeVersion("v0.160.0", { version: "0.161.0", previousVersion }, policy)).toEqual({ allowed: true });
-    expect(judgeVersion("v0.159.0", { version: "0.161.0", previousVersion }, policy)).toMatchObject({ allowed: false });
+    expect(evaluateVersion("v0.160.0", { version: "0.161.0", previousVersion }, policy)).toEqual({ allowed: true });
+    expect(evaluateVersion("v0.159.0", { version: "0.161.0", previousVersion }, policy)).toMatchObject({
+      allowed: false,
+    });
   });
 
   it("fills an empty volume", async () => {

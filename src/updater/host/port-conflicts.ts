@@ -32,7 +32,7 @@ export function findPortConflict(facts: PortFacts): string | undefined {
         `(${port.what}): stop that process, or move one of the two to another port`
       );
   }
-  return told ? undefined : judgeFirstStart(facts);
+  return told ? undefined : evaluateFirstStart(facts);
 }
 
 const meets = (wanted: ListeningPort, { port, on }: PortHolder): boolean =>
@@ -42,7 +42,7 @@ const meets = (wanted: ListeningPort, { port, on }: PortHolder): boolean =>
  * The supervisor's first start of its collector binds the default port of the metrics, whatever the configuration says. One
  * who was there before the supervisor is no problem: it came up in spite of that.
  */
-function judgeFirstStart({ holders, processes, supervisorPid, isOurs }: PortFacts): string | undefined {
+function evaluateFirstStart({ holders, processes, supervisorPid, isOurs }: PortFacts): string | undefined {
   const supervisor = processes.find(({ pid }) => pid === supervisorPid);
   const wasThere = (it: HostProcess) => supervisor !== undefined && Number(it.started) < Number(supervisor.started);
   const stranger = holders.find(

@@ -5,7 +5,7 @@
  */
 import { dirname } from "node:path";
 import { Agent, request, type Dispatcher } from "undici";
-import { judgeRedirect, judgeUrl } from "../../domain/update/allowed-url.ts";
+import { checkRedirect, validateUrl } from "../../domain/update/allowed-url.ts";
 import { StepError } from "../../domain/update/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Files } from "../disk/files.ts";
@@ -146,7 +146,7 @@ class Transfer {
   private async follow(): Promise<Answer> {
     const { allowedUrlPrefixes } = this.download;
     let { url } = this.download;
-    const first = judgeUrl(url, allowedUrlPrefixes);
+    const first = validateUrl(url, allowedUrlPrefixes);
     if (!first.allowed) throw new StepError("policy_refused", first.because);
     for (let hop = 1; ; hop++) {
       const answer = await this.ask(url);
@@ -156,7 +156,7 @@ class Transfer {
       if (!URL.canParse(location, url)) throw new StepError("download", "the server redirected to an invalid URL");
       // a relative location is resolved first; a `..` in it must not hide in the resolution
       const target = /^[a-z][a-z0-9+.-]*:/i.test(location) ? location : new URL(location, url).href;
-      const verdict = judgeRedirect(url, target, hop, allowedUrlPrefixes);
+      const verdict = checkRedirect(url, target, hop, allowedUrlPrefixes);
       if (!verdict.allowed) throw new StepError("policy_refused", verdict.because);
       url = target;
     }

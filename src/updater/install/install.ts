@@ -4,8 +4,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { judgeUrl } from "../../domain/update/allowed-url.ts";
-import { judgeVersion, type DowngradePolicy } from "../../domain/update/downgrade.ts";
+import { validateUrl } from "../../domain/update/allowed-url.ts";
+import { evaluateVersion, type DowngradePolicy } from "../../domain/update/downgrade.ts";
 import { StepError } from "../../domain/update/step-error.ts";
 import { normalizeVersion } from "../../domain/update/version.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
@@ -93,9 +93,9 @@ async function checkPolicy(offer: Offer, host: HostDeps): Promise<AllowedOffer> 
   const active = await host.layout.active();
   const previousVersion = active?.marker?.previousVersion;
   const now = active && { version: active.version, ...(previousVersion && { previousVersion }) };
-  const verdict = judgeVersion(offer.versionText, now, host.policy);
+  const verdict = evaluateVersion(offer.versionText, now, host.policy);
   if (!verdict.allowed) throw new StepError("policy_refused", verdict.because);
-  const url = judgeUrl(offer.url, host.policy.allowedUrlPrefixes);
+  const url = validateUrl(offer.url, host.policy.allowedUrlPrefixes);
   if (!url.allowed) throw new StepError("policy_refused", url.because);
   await host.service.checkExists();
   if (!/^[0-9a-f]{64}$/.test(offer.contentHash))

@@ -40,7 +40,7 @@ export async function unpack({ archive, binary, folder, maxBytes, copies = 1 }: 
   let found = false;
   try {
     for await (const entry of entries) {
-      judgeEntry(entry.header);
+      checkEntry(entry.header);
       if (rootName(entry.header) !== binary) {
         entry.resume();
         continue;
@@ -66,7 +66,7 @@ const refuse = (because: string, cause?: unknown) =>
 const isSystemError = (error: unknown): boolean => typeof (error as NodeJS.ErrnoException).syscall === "string";
 
 /** Throws unless the entry is a folder or regular file below the archive's root. */
-function judgeEntry({ name, type }: Header): void {
+function checkEntry({ name, type }: Header): void {
   const shown = JSON.stringify(name.slice(0, 100));
   if (type !== "file" && type !== "contiguous-file" && type !== "directory")
     throw refuse(`${shown} is a ${type ?? "file of unknown type"}`);

@@ -14,7 +14,7 @@ import {
 } from "../../../src/domain/rollout/phases.ts";
 import { NOTHING_MEASURED } from "../../../src/domain/rollout/plan/estimate-host.ts";
 import type { Approval } from "../../../src/domain/rollout/policy.ts";
-import { judgeWindow, type WindowRules } from "../../../src/domain/rollout/window/window-gate.ts";
+import { evaluateWindow, type WindowRules } from "../../../src/domain/rollout/window/window-gate.ts";
 import type { RolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
 import type { Applied, ControlCall } from "../../../src/store/rollout/controls.ts";
 import type { RolloutView } from "../../../src/store/rollout/rollout-state.ts";
@@ -87,7 +87,7 @@ export function createMemoryRollout(options: Options): MemoryRollout {
   /** As an activity looks at its clock. */
   const look = async (): Promise<number> => {
     const nowMs = await now();
-    const window = windows === undefined ? undefined : judgeWindow(windows, NOTHING_MEASURED, nowMs);
+    const window = windows === undefined ? undefined : evaluateWindow(windows, NOTHING_MEASURED, nowMs);
     opensMs = window === undefined || window.open ? null : window.opensMs;
     return nowMs;
   };

@@ -1,6 +1,6 @@
 /**
  * The rollout engine without database and clock: rows in memory, moved by the pure functions that the real one is moved by
- * (`checkControl`, `decide`, `deriveState`, `pickWave`, `judgeThreshold`). Everything that it knows is in `rows`.
+ * (`checkControl`, `decide`, `deriveState`, `pickWave`, `evaluateThreshold`). Everything that it knows is in `rows`.
  */
 import { controlViewOf } from "../../../src/domain/rollout/control-view.ts";
 import { decide, type DecideView } from "../../../src/domain/rollout/decide.ts";
@@ -22,7 +22,7 @@ import {
   type WaveState,
 } from "../../../src/domain/rollout/phases.ts";
 import type { Approval } from "../../../src/domain/rollout/policy.ts";
-import { judgeThreshold } from "../../../src/domain/rollout/threshold.ts";
+import { evaluateThreshold } from "../../../src/domain/rollout/threshold.ts";
 import { pickWave } from "../../../src/domain/rollout/waves.ts";
 
 export type EngineWave = { name: string; approval: Approval; upTo: number };
@@ -179,7 +179,7 @@ function noteFailure(rows: Rows, host: EngineHost): void {
   const failures = rows.failures.filter(({ wave, counts }) => counts && wave === host.wave).length;
   const tally = { size, failures };
   if (rows.holds.threshold !== undefined) return;
-  const verdict = judgeThreshold({ wave: { count: 0 }, rollout: null }, { wave: tally, rollout: tally });
+  const verdict = evaluateThreshold({ wave: { count: 0 }, rollout: null }, { wave: tally, rollout: tally });
   if (!verdict.broken) return;
   rows.holds = { ...rows.holds, threshold: entry("system") };
   unsend(rows, "pause");

@@ -3,7 +3,7 @@
  * connection gets that agent, a new UID or no response. An agent has at most one connection: the older one is closed,
  * and other replicas are notified.
  */
-import { judgeOwnership, type Owner, type Ownership, type Rivalry } from "../../../domain/agents/identity.ts";
+import { evaluateOwnership, type Owner, type Ownership, type Rivalry } from "../../../domain/agents/identity.ts";
 import { AGENT_FLAG, hasBit, textAttribute } from "../../../protocol/messages.ts";
 import type { AgentToServer } from "../../../protocol/messages.ts";
 import { CLOSE, type Connection } from "../transport/connection.ts";
@@ -133,7 +133,7 @@ function judge(connection: Connection, message: AgentToServer, agent: Agent, dep
     described: agentDescription !== undefined,
   };
   const rivalry = deps.rivals.get(agent.uid);
-  return judgeOwnership(
+  return evaluateOwnership(
     owner,
     claim,
     rivalry !== undefined && rivalry.untilMs > deps.now().getTime() ? rivalry : undefined,

@@ -40,7 +40,7 @@ export function createDriftChecker({ pool, seal, onError }: Deps): DriftChecker 
       await requeueDrifted(pool);
       rechecksAtMs.shift();
     }
-    return judgeSome(pool, seal);
+    return checkSome(pool, seal);
   };
   const work = async (): Promise<void> => {
     while (!ending.signal.aborted) {
@@ -63,13 +63,13 @@ export function createDriftChecker({ pool, seal, onError }: Deps): DriftChecker 
 }
 
 /** Returns the number of agents checked. */
-async function judgeSome(pool: Pool, seal: ConfigCipher): Promise<number> {
+async function checkSome(pool: Pool, seal: ConfigCipher): Promise<number> {
   return transaction(pool, async (tx) => {
     const cases = await lockDriftDue(tx, BATCH);
     if (cases.length === 0) return 0;
     const verdicts: DriftVerdict[] = [];
     for (const one of cases) {
-      verdicts.push(judgeDrift(one, seal));
+      verdicts.push(evaluateDrift(one, seal));
       await new Promise((resolve) => {
         setImmediate(resolve);
       });
@@ -81,7 +81,7 @@ async function judgeSome(pool: Pool, seal: ConfigCipher): Promise<number> {
 }
 
 /** Nothing to compare, or nothing that can be read, is no verdict. */
-function judgeDrift({ uid, effective, of, body, isAcknowledged }: DriftCase, seal: ConfigCipher): DriftVerdict {
+function evaluateDrift({ uid, effective, of, body, isAcknowledged }: DriftCase, seal: ConfigCipher): DriftVerdict {
   const none = { uid, of: null, paths: null };
   if (effective === null || of === null || body === null) return none;
   const running = readEffective(seal, effective);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { acceptance, judgeHandshake } from "./handshake.ts";
+import { acceptance, checkHandshake } from "./handshake.ts";
 
 const headers = {
   upgrade: "WebSocket",
@@ -8,7 +8,7 @@ const headers = {
 };
 
 it("the example of RFC 6455 is accepted, with no extension", () => {
-  expect(judgeHandshake({ method: "GET", headers })).toEqual({ key: headers["sec-websocket-key"] });
+  expect(checkHandshake({ method: "GET", headers })).toEqual({ key: headers["sec-websocket-key"] });
   const answer = acceptance(headers["sec-websocket-key"]);
   expect(answer).toContain("Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n");
   expect(answer).not.toContain("Extensions");
@@ -21,5 +21,5 @@ it.each([
   ["a short key", { method: "GET", headers: { ...headers, "sec-websocket-key": "abc=" } }, 400],
   ["another version", { method: "GET", headers: { ...headers, "sec-websocket-version": "8" } }, 426],
 ] as const)("%s is refused with what would be accepted", (_, request, status) => {
-  expect(judgeHandshake(request)).toMatchObject({ status });
+  expect(checkHandshake(request)).toMatchObject({ status });
 });

@@ -8,7 +8,7 @@ const VERSION = "13";
 const KEY = /^[+/0-9A-Za-z]{22}==$/;
 
 /** The client's key, or the rejection of an invalid handshake. `header` says what is expected. */
-export function judgeHandshake({
+export function checkHandshake({
   method,
   headers,
 }: Pick<IncomingMessage, "method" | "headers">): { key: string } | { status: number; header?: string } {

@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { BRAND } from "../../../domain/brand.ts";
 import type { Admission, Entrant, Refusal } from "../admission/admission.ts";
-import { acceptance, judgeHandshake } from "./handshake.ts";
+import { acceptance, checkHandshake } from "./handshake.ts";
 
 type Deps = {
   admission: Admission;
@@ -27,7 +27,7 @@ export function createDoor(deps: Deps): { attach: (server: Server) => void } {
       deps.onRefused(refusal, identified.address);
     };
     if ("refusal" in identified) return refuse(identified.refusal);
-    const handshake = judgeHandshake(request);
+    const handshake = checkHandshake(request);
     if ("status" in handshake) return refuseUpgrade(socket, handshake);
     const full = deps.admission.place();
     if (full !== undefined) return refuse(full);

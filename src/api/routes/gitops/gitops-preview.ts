@@ -10,7 +10,7 @@ import { badGateway, problems } from "../../../domain/rest/problem.ts";
 import type { FleetPreview } from "../../../domain/rollout/plan/preview.ts";
 import { showWindowTimes } from "../../views/show-window.ts";
 
-export type JudgedRevision = {
+export type ValidatedRevision = {
   /** Null: files. */
   commit: string | null;
   issues: readonly Issue[];
@@ -19,8 +19,8 @@ export type JudgedRevision = {
 };
 export type PreviewDeps = {
   /** Reads and validates a revision as the sync would. Throws `sync_failed`. */
-  judgeRevision: (revision: string | undefined) => Promise<JudgedRevision>;
-  judgeFiles: (files: readonly RepositoryFile[]) => Promise<JudgedRevision>;
+  validateRevision: (revision: string | undefined) => Promise<ValidatedRevision>;
+  validateFiles: (files: readonly RepositoryFile[]) => Promise<ValidatedRevision>;
   /** What the planner would make of it. Writes nothing. */
   plan: (revision: { commit: string | null; objects: GitObject[] }) => Promise<{
     agents: number;
@@ -64,7 +64,7 @@ async function preview(
 ): Promise<rest.PlanPreview> {
   if (revision !== undefined && files !== undefined)
     throw failure("invalid_request", { message: "send a revision or files, not both" });
-  const judged = await (files === undefined ? deps.judgeRevision(revision) : deps.judgeFiles(files.map(toFile)));
+  const judged = await (files === undefined ? deps.validateRevision(revision) : deps.validateFiles(files.map(toFile)));
   const head = {
     revision: files === undefined ? (revision ?? "the head of the branch") : "files",
     commit: judged.commit,

@@ -7,7 +7,7 @@ import { createHmac, timingSafeEqual } from "node:crypto";
 import type { FastifyInstance, FastifyPluginAsync, FastifyRequest } from "fastify";
 import { secretValues, type SecretValues } from "../../../domain/config/rotation.ts";
 import { failure } from "../../../domain/errors.ts";
-import { judgeDelivery, judgeHeaders, type ProofHeaders, type Proofs } from "../../../domain/gitops/webhook.ts";
+import { evaluateDelivery, validateHeaders, type ProofHeaders, type Proofs } from "../../../domain/gitops/webhook.ts";
 import { subjectOfPush } from "../../../domain/trace.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { noteDelivery } from "../../../store/gitops/gitops.ts";
@@ -70,14 +70,14 @@ export const gitopsWebhookRoutes =
       // Runs before the body is read: without a secret the webhook is off, and an unauthenticated body is not awaited.
       onRequest: async (request) => {
         const secrets = await readSecrets(deps);
-        if (secrets.every((it) => judgeHeaders(proofsOf(request), it, PROOFS) === "refused")) return refuse(request);
+        if (secrets.every((it) => validateHeaders(proofsOf(request), it, PROOFS) === "refused")) return refuse(request);
         return undefined;
       },
       handler: async (request, reply) => {
         const secrets = await readSecrets(deps);
         const body = Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0);
         const delivery = { ...proofsOf(request), body };
-        if (secrets.every((it) => judgeDelivery(delivery, it, PROOFS) === "refused")) return refuse(request);
+        if (secrets.every((it) => evaluateDelivery(delivery, it, PROOFS) === "refused")) return refuse(request);
         request.subject = subjectOfPush(payloadOf(body));
         const limit = await count(request);
         if (!limit.isAllowed && limit.isExceeded) throw failure("rate_limited", { retryAfterS: limit.ttlInSeconds });

@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import { judgeNotice, noticeState, type NoticeFacts, type NoticeKind } from "../../../domain/notices.ts";
+import { evaluateNotice, noticeState, type NoticeFacts, type NoticeKind } from "../../../domain/notices.ts";
 import * as rest from "../../../domain/rest/notice.ts";
 import { problems } from "../../../domain/rest/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
@@ -94,7 +94,7 @@ async function acknowledge({ pool, now }: NoticeDeps, id: bigint, by: string, co
 
 function show(row: NoticeRow, facts: NoticeFacts): NoticeShown {
   const kind: NoticeKind = row.kind;
-  const view = judgeNotice(kind, row.data, facts);
+  const view = evaluateNotice(kind, row.data, facts);
   return {
     id: row.id.toString(),
     kind,

@@ -3,7 +3,7 @@ import { closest } from "../../config/closest.ts";
 import { chainOf, declarationsOf } from "../chain.ts";
 import type { Issue } from "../issue-codes.ts";
 import type { Parameter } from "../kinds/blueprint.ts";
-import { judgeDeclaration, judgeParameter } from "../parameter-values.ts";
+import { validateDeclaration, validateParameter } from "../parameter-values.ts";
 import { canonicalJson } from "../parse/plain-json.ts";
 import { locatedOf, report, type LocatedOf, type Revision } from "../revision.ts";
 import { inventories } from "../snapshot.ts";
@@ -11,7 +11,7 @@ import { inventories } from "../snapshot.ts";
 export function checkDeclarations(revision: Revision): Issue[] {
   return locatedOf(revision, "Blueprint").flatMap((located) =>
     Object.entries(located.object.spec.parameters).flatMap(([name, declared]) =>
-      judgeDeclaration(declared).map(({ path, message }) =>
+      validateDeclaration(declared).map(({ path, message }) =>
         report(located, { code: "invalid_value", path: ["spec", "parameters", name, ...path], at: "value", message }),
       ),
     ),
@@ -40,7 +40,7 @@ function checkValues(located: LocatedOf<"Fleet">, declared: ReadonlyMap<string, 
       const message = `${name} is not declared by the blueprint ${located.object.spec.blueprint}`;
       return [report(located, { code: "unknown_parameter", path, at: "key", message, ...hint })];
     }
-    const message = value === null ? undefined : judgeParameter(declaration, value);
+    const message = value === null ? undefined : validateParameter(declaration, value);
     return message === undefined ? [] : [report(located, { code: "invalid_value", path, at: "value", message })];
   });
 }
@@ -111,7 +111,7 @@ function checkEntry(
       return [report(located, { code: "unknown_parameter", path, at: "key", message, ...hint })];
     }
     if (value === null) return [];
-    const problems = fitting.map((declared) => judgeParameter(declared, value));
+    const problems = fitting.map((declared) => validateParameter(declared, value));
     const [message] = problems;
     if (message === undefined || problems.includes(undefined)) return [];
     return [report(located, { code: "invalid_value", path, at: "value", message })];

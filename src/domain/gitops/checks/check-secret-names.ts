@@ -3,7 +3,7 @@
  * for its URL prefixes: Git may name a secret but must not choose where it is sent. This is a warning, because CI
  * does not know the server's configuration.
  */
-import { judgePrefix } from "../../update/allowed-url.ts";
+import { checkPrefix } from "../../update/allowed-url.ts";
 import type { Issue } from "../issue-codes.ts";
 import { locatedOf, report, type LocatedOf, type Revision } from "../revision.ts";
 
@@ -50,7 +50,7 @@ const isAllowed = (use: Use, rules: SecretRules): boolean =>
 /** Same origin, and the path equal or below on a segment boundary; a path that some server may read as climbing is not. */
 function isAtOrBelow(text: string, prefix: string): boolean {
   const [url, allowed] = [URL.parse(text), URL.parse(prefix)];
-  if (url === null || allowed === null || !judgePrefix(text.replace(/[?#].*$/s, "")).allowed) return false;
+  if (url === null || allowed === null || !checkPrefix(text.replace(/[?#].*$/s, "")).allowed) return false;
   const base = allowed.pathname.replace(/\/+$/, "");
   return url.origin === allowed.origin && (url.pathname === base || url.pathname.startsWith(`${base}/`));
 }

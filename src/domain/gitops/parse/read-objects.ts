@@ -29,7 +29,7 @@ export function readObject(file: string, document: SourceDocument): ReadObject {
     return { source, object: undefined, issues: findings.map((finding) => issueAt(source, finding)) };
   }
   const kind = KINDS.find((known) => known === data["kind"]);
-  const findings = [...judgeEnvelope(data), ...judgeKind(data)];
+  const findings = [...validateEnvelope(data), ...checkKind(data)];
   const meta = checkSchema(metadata, data["metadata"] ?? {}, ["metadata"]);
   findings.push(...(isPlainMap(data["metadata"]) ? meta.findings : []));
   const spec = kind === undefined ? undefined : checkSpec(kind, data, findings);
@@ -62,7 +62,7 @@ const missing = (field: string, because?: string): Finding => ({
   message: because === undefined ? `${field} is missing` : `${field} is missing: ${because}`,
 });
 
-function judgeEnvelope(data: PlainMap): Finding[] {
+function validateEnvelope(data: PlainMap): Finding[] {
   const findings: Finding[] = ENVELOPE.filter((field) => (data[field] ?? null) === null).map((field) => missing(field));
   for (const key of Object.keys(data)) {
     if (ENVELOPE.includes(key)) continue;
@@ -77,7 +77,7 @@ function judgeEnvelope(data: PlainMap): Finding[] {
   return findings;
 }
 
-function judgeKind(data: PlainMap): Finding[] {
+function checkKind(data: PlainMap): Finding[] {
   const findings: Finding[] = [];
   const { apiVersion = null, kind = null } = data;
   if (apiVersion !== null && apiVersion !== BRAND.apiVersion) {

@@ -36,10 +36,10 @@ export function evaluateAttempt(at: Evidence): Transition | undefined {
     at.attempt.phase === "health_wait"
       ? evaluateHealthWait(at)
       : at.attempt.part === "package"
-        ? judgePackage(at)
-        : judgeConfig(at);
+        ? evaluatePackage(at)
+        : checkConfig(at);
   if (seen !== undefined && seen.phase !== at.attempt.phase) return withDeadline(at, seen);
-  return judgeDeadline(at) ?? (seen === undefined ? undefined : withDeadline(at, seen));
+  return evaluateDeadline(at) ?? (seen === undefined ? undefined : withDeadline(at, seen));
 }
 
 /** Progress starts the deadline again; the health wait has one of its own. */
@@ -49,7 +49,7 @@ function withDeadline({ timing, nowMs }: Evidence, next: Transition): Transition
   return { ...next, deadlineMs: nowMs + lengthMs };
 }
 
-function judgeDeadline(at: Evidence): Transition | undefined {
+function evaluateDeadline(at: Evidence): Transition | undefined {
   const { attempt, nowMs, timing } = at;
   const longestMs = timing.targetMaxTimeMs === null ? null : attempt.offeredMs + timing.targetMaxTimeMs;
   const isOver = (limit: number | null): boolean => limit !== null && nowMs >= limit;
@@ -109,11 +109,11 @@ export function matchHostAttempt({ attempt, target, updater }: Evidence): Update
   return isLater && !attempt.takenNanos.includes(start) ? reported : undefined;
 }
 
-function judgePackage(at: Evidence): Transition | undefined {
+function evaluatePackage(at: Evidence): Transition | undefined {
   const handover = at.offer?.handover ?? null;
   if (handover !== null) return evaluateHandover(at, handover, (it) => partDone(it, "package"));
   const reported = matchHostAttempt(at);
-  if (reported === undefined) return judgeWithoutHostAttempt(at);
+  if (reported === undefined) return evaluateWithoutHostAttempt(at);
   const hostAttemptNanos = BigInt(reported.startNanos);
   const taken = { hostAttemptNanos, steps: reported.steps };
   if (!isOutcome(reported.status)) return stepTransition(at, reported.status, taken);
@@ -151,7 +151,7 @@ function stepTransition(at: Evidence, step: Step, taken: Taken): Transition | un
 }
 
 /** No attempt of the host fits: it may have the version already, or wait out its backoff. */
-function judgeWithoutHostAttempt(at: Evidence): Transition | undefined {
+function evaluateWithoutHostAttempt(at: Evidence): Transition | undefined {
   const { attempt, offer, updater, collector, target } = at;
   const status = updater?.packageStatus ?? null;
   if (attempt.hostAttemptNanos !== null || offer === null || !offer.sent || status === null) return undefined;
@@ -191,11 +191,11 @@ export function notBefore(error: string): number | undefined {
   return at?.isValid === true ? at.toMillis() : undefined;
 }
 
-function judgeConfig(at: Evidence): Transition | undefined {
+function checkConfig(at: Evidence): Transition | undefined {
   const { attempt, collector, target, offer } = at;
   const wanted = goalOf(target, attempt.direction).config;
   if (collector === null || offer === null || !offer.sent || wanted === null) return undefined;
-  if (collector.configHash !== wanted) return judgeOtherConfig(at, collector, wanted);
+  if (collector.configHash !== wanted) return evaluateOtherConfig(at, collector, wanted);
   if (collector.configStatus === CONFIG_STATUS.applied) return partDone(at, "config");
   if (collector.configStatus === CONFIG_STATUS.failed)
     return failOrRevert(
@@ -208,7 +208,7 @@ function judgeConfig(at: Evidence): Transition | undefined {
 }
 
 /** It reports another configuration than the one that was sent: it refused that one, or never answered. */
-function judgeOtherConfig(at: Evidence, collector: CollectorFacts, wanted: string): Transition | undefined {
+function evaluateOtherConfig(at: Evidence, collector: CollectorFacts, wanted: string): Transition | undefined {
   const { attempt, nowMs } = at;
   const refusal = collector.failedConfig?.hash === wanted ? collector.failedConfig : undefined;
   const runsOther = collector.configStatus === CONFIG_STATUS.applied;

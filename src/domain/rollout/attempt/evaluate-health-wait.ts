@@ -29,7 +29,7 @@ export function evaluateHealthWait(at: Evidence): Transition | undefined {
   const refusal = whyConfigFailed(at, collector);
   if (refusal !== undefined)
     return failOrRevert(at, "configuration", `configuration: ${refusal || "the host could not apply it"}`);
-  const exit = judgeExit(at, collector);
+  const exit = evaluateExit(at, collector);
   if (exit !== undefined) return exit;
   const from = healthyFrom(at, collector);
   if (from !== null && nowMs - from >= timing.healthWaitMs) return { phase: "succeeded", close: "succeeded" };
@@ -43,7 +43,7 @@ const MAX_EXITS = 2;
 const EXITED = /PID=(\d+) exited unexpectedly/;
 
 /** Undefined unless the supervisor reports an exit that was not counted yet. */
-function judgeExit(at: Evidence, { healthy, lastError }: CollectorFacts): Transition | undefined {
+function evaluateExit(at: Evidence, { healthy, lastError }: CollectorFacts): Transition | undefined {
   const { exitedPids: known = [] } = at.attempt;
   const pid = healthy ? undefined : EXITED.exec(lastError)?.[1];
   if (pid === undefined || known.includes(pid)) return undefined;

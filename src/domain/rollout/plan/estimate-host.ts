@@ -8,7 +8,7 @@ export const ASSUMED_HOST_MS = 5 * 60_000;
 export type Measured = { hosts: number; p90Ms: number | null };
 export const NOTHING_MEASURED: Measured = { hosts: 0, p90Ms: null };
 
-/** The 90th percentile of this rollout's attempts, at first the health wait and five minutes (gitops-schema). */
+/** The 90th percentile of this rollout's attempts, at first the health wait and five minutes. */
 export const expectedHostMs = (
   { healthWaitMs }: Pick<FrozenPolicy, "healthWaitMs">,
   { p90Ms }: Measured = NOTHING_MEASURED,

@@ -5,7 +5,7 @@
  */
 import { expectedHostMs, NOTHING_MEASURED } from "./estimate-host.ts";
 import type { FrozenPolicy } from "../policy.ts";
-import { judgeWindow, type WindowRules, type WindowVerdict } from "../window/window-gate.ts";
+import { evaluateWindow, type WindowRules, type WindowVerdict } from "../window/window-gate.ts";
 
 export type WaveTimes = { startsMs: number | null; endsMs: number | null };
 type Timing = WindowRules & Pick<FrozenPolicy, "spacingMs">;
@@ -47,7 +47,7 @@ function createWindows(policy: WindowRules): { open: (ms: number) => number | nu
   const gateAt = (ms: number): WindowVerdict => {
     const untilMs = known?.gate.open === true ? (known.gate.untilMs ?? Number.POSITIVE_INFINITY) : undefined;
     if (known !== undefined && untilMs !== undefined && known.fromMs <= ms && ms < untilMs) return known.gate;
-    known = { fromMs: ms, gate: judgeWindow(policy, NOTHING_MEASURED, ms) };
+    known = { fromMs: ms, gate: evaluateWindow(policy, NOTHING_MEASURED, ms) };
     return known.gate;
   };
   return {

@@ -218,7 +218,7 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
 }
 
 /**
- * Dropping a choice plans no downgrade that the fleet does not allow (gitops-schema, `version.choice`): the change is held as
+ * Dropping a choice plans no downgrade that the fleet does not allow: the change is held as
  * long as it needs one. The next change, by a commit or a choice, is planned like any other.
  */
 function whyDropHolds({ dropped = null, hosts, state }: PlanInput, changeKey: string, left: LeftOut[]): string | null {

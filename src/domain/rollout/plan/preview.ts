@@ -75,7 +75,7 @@ export type FleetPreview = {
 
 export function previewFleet(asked: PreviewInput): FleetPreview {
   const now = planFleet(asked.plan);
-  const { outcome, because, follows } = judgeOutcome(asked.plan, now, asked.held);
+  const { outcome, because, follows } = evaluateOutcome(asked.plan, now, asked.held);
   const { targets = [], holds = {}, isRevert = false } = follows.action.do === "create" ? follows.action : {};
   const input = isRevert ? { ...asked, policy: revertPolicy(asked.policy) } : asked;
   const refused = targets.flatMap((target) => {
@@ -120,7 +120,7 @@ const capOf = (share: Share, hosts: number, size: number): number =>
   "count" in share ? Math.max(1, share.count) : takeUp(share, Math.max(hosts, size, 1));
 
 /** What happens now, and the plan that follows: a rollout that is under way ends first, and what it brought is not known yet. */
-function judgeOutcome(
+function evaluateOutcome(
   plan: PlanInput,
   now: FleetPlan,
   held: PreviewInput["held"],

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { estimateWaves } from "../plan/estimate.ts";
 import { NOTHING_MEASURED } from "../plan/estimate-host.ts";
-import { judgeWindow, type WindowRules } from "./window-gate.ts";
+import { evaluateWindow, type WindowRules } from "./window-gate.ts";
 import { DAYS } from "./windows.ts";
 
 const MIN = 60_000;
@@ -16,7 +16,7 @@ const tomorrow = (clock: string): number => at(clock) + 24 * 60 * MIN;
 
 describe("the gate", () => {
   test("without windows it is always open, whatever a host takes", () =>
-    expect(judgeWindow({ ...rules("00:00", "01:00"), windows: [] }, { hosts: 1, p90Ms: 9e9 }, 0)).toEqual({
+    expect(evaluateWindow({ ...rules("00:00", "01:00"), windows: [] }, { hosts: 1, p90Ms: 9e9 }, 0)).toEqual({
       open: true,
       untilMs: null,
     }));
@@ -29,17 +29,18 @@ describe("the gate", () => {
     ["without finishInWindow a host begins to the last moment", false, "22:59:59", { untilMs: at("23:00:00") }],
     ["outside of all", true, "23:00:00", { open: false, why: "closed", opensMs: tomorrow("22:00:00") }],
   ])("%s", (_what, finish, clock, gate) =>
-    expect(judgeWindow(rules("22:00", "23:00", finish), NOTHING_MEASURED, at(clock))).toMatchObject(gate),
+    expect(evaluateWindow(rules("22:00", "23:00", finish), NOTHING_MEASURED, at(clock))).toMatchObject(gate),
   );
 
   test("what was measured counts from the first host that ended, up and down", () => {
-    const gate = (p90Ms: number) => judgeWindow(rules("22:00", "23:00"), { hosts: 12, p90Ms }, at("22:30:00"));
+    const gate = (p90Ms: number) => evaluateWindow(rules("22:00", "23:00"), { hosts: 12, p90Ms }, at("22:30:00"));
     expect(gate(31 * MIN)).toMatchObject({ why: "too_late", need: { ms: 31 * MIN, hosts: 12 } });
     expect(gate(MIN)).toEqual({ open: true, untilMs: at("22:59:00") });
   });
 
   test("a host that takes just as long as the window begins when it opens; one that takes longer never does [V45]", () => {
-    const gate = (p90Ms: number, clock: string) => judgeWindow(rules("22:00", "23:00"), { hosts: 3, p90Ms }, at(clock));
+    const gate = (p90Ms: number, clock: string) =>
+      evaluateWindow(rules("22:00", "23:00"), { hosts: 3, p90Ms }, at(clock));
     expect(gate(60 * MIN, "22:00:30")).toEqual({ open: true, untilMs: at("22:01:00") });
     expect(gate(60 * MIN, "22:01:00")).toMatchObject({ why: "too_late", opensMs: tomorrow("22:00:00") });
     expect(gate(61 * MIN, "12:00:00")).toEqual({
@@ -53,7 +54,7 @@ describe("the gate", () => {
 
   test("a window that a change of the clock makes too short is passed over, the one a week later is not", () => {
     const windows = [{ days: ["sun" as const], start: "01:30", end: "03:30", timezone: "Europe/Berlin" }];
-    const gate = judgeWindow(
+    const gate = evaluateWindow(
       { windows, healthWaitMs: 85 * MIN, finishInWindow: true },
       NOTHING_MEASURED,
       Date.parse("2027-03-27T12:00:00Z"),

@@ -38,7 +38,7 @@ export const frozenGate = (frozen: Frozen): FrozenGate => ({
 const GRACE_MS = 60_000;
 
 /** `measured`: what hosts of this rollout took so far. */
-export function judgeWindow(policy: WindowRules, measured: Measured, nowMs: number): WindowVerdict {
+export function evaluateWindow(policy: WindowRules, measured: Measured, nowMs: number): WindowVerdict {
   if (policy.windows.length === 0) return { open: true, untilMs: null };
   const needMs = policy.finishInWindow === true ? expectedHostMs(policy, measured) : 0;
   const need = { ms: needMs, hosts: measured.p90Ms === null ? 0 : measured.hosts };

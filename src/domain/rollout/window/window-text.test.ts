@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { NOTHING_MEASURED, type Measured } from "../plan/estimate-host.ts";
 import type { Window } from "../policy.ts";
-import { judgeWindow, type WindowRules } from "./window-gate.ts";
+import { evaluateWindow, type WindowRules } from "./window-gate.ts";
 import { closedReason, openingText, showWindow } from "./window-text.ts";
 
 const DAYS: Window["days"] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
@@ -64,7 +64,7 @@ function page({ windows, at, finish = false, measured = NOTHING_MEASURED }: Case
   const rules: WindowRules = { windows, healthWaitMs: 2 * MIN, finishInWindow: finish };
   const nowMs = Date.parse(at);
   const shown = showWindow(rules, measured, nowMs);
-  const gate = judgeWindow(rules, measured, nowMs);
+  const gate = evaluateWindow(rules, measured, nowMs);
   const waits =
     gate.open || gate.why === "never_fits"
       ? []

@@ -9,7 +9,7 @@ import { lengthText } from "../../explain/explain-time.ts";
 import { frozenText, thawText } from "../freeze.ts";
 import type { Window } from "../policy.ts";
 import {
-  judgeWindow,
+  evaluateWindow,
   type ClosedGate,
   type Need,
   type WaitingGate,
@@ -39,7 +39,7 @@ export type WindowShown = {
 export function showWindow(policy: WindowRules, measured: Measured, nowMs: number): WindowShown | null {
   const { windows } = policy;
   if (windows.length === 0) return null;
-  const gate = judgeWindow(policy, measured, nowMs);
+  const gate = evaluateWindow(policy, measured, nowMs);
   const startMs = gate.open ? nowMs : gate.opensMs;
   const span = spansFrom(windows, nowMs).find(
     ({ fromMs, toMs }) => startMs !== null && fromMs <= startMs && startMs < toMs,
