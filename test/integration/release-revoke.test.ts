@@ -51,7 +51,7 @@ test("its rollout stops and says why, resume does not help, and unrevoke lets it
   await atTheSecondWave();
   await revoke();
   expect(await world.state(1, "paused")).toMatchObject({
-    reason: expect.stringContaining("revoked: eats disks") as string,
+    reason: expect.stringContaining("release revoked: eats disks") as string,
   });
   await world.control("approve");
   const resumed = await world.control("resume");
@@ -87,7 +87,7 @@ test("a rollout of a release that was revoked before is held from its first mome
   await transaction(world.pool, (tx) => revokeRelease(tx, BAD, entry("eats disks"), new Date()));
   await world.hosts.add("h0");
   await world.commit("0.161.0");
-  expect(await world.state(1, "paused", "failed")).toMatchObject({ state: "paused", reason: "revoked: eats disks" });
+  expect(await world.state(1, "paused", "failed")).toMatchObject({ state: "paused", reason: "release revoked: eats disks" });
   const { rows } = await world.pool.query<{ state: string }>(
     "select data->>'state' as state from events where topic = $1 order by id limit 1",
     [`rollout:${world.fleet}/1`],
@@ -107,7 +107,7 @@ test("one that ended before its release was revoked is held when it is run again
   await transaction(world.pool, (tx) => revokeRelease(tx, BAD, entry("eats disks"), new Date()));
   world.hosts.script("h0", "ok");
   await world.control("retry");
-  expect((await world.state(1, "paused", "failed")).reason).toBe("revoked: eats disks");
+  expect((await world.state(1, "paused", "failed")).reason).toBe("release revoked: eats disks");
   await unrevoke();
   await world.state(1, "succeeded");
 });
@@ -155,7 +155,7 @@ test("over REST: only for admins, with a reason, audited, and repeating it is sa
     const list = await api.app.inject({ method: "GET", url: "/api/v1/releases", headers: api.as.viewer });
     expect(list.json()).toMatchObject({ items: [{ version: "0.162.0", revoked: { reason: "bad" }, hosts: 1 }] });
     const { rows } = await pool.query("select state, reason, holds->'revoked'->>'reason' as hold from rollouts");
-    expect(rows).toEqual([{ state: "paused", reason: "revoked: bad", hold: "bad" }]);
+    expect(rows).toEqual([{ state: "paused", reason: "release revoked: bad", hold: "bad" }]);
     told = false;
     expect((await post("unrevoke", { reason: "good" })).json()).toMatchObject({ code: "control_unanswered" });
     told = true;
