@@ -32,7 +32,7 @@ export async function findPythonTool(program: string, variable: string): Promise
       path: undefined,
       why: `there is no python3 with venv and pip; install it, or set ${variable} to the program`,
     };
-  const requirements = fileURLToPath(new URL(`../${program}.txt`, import.meta.url));
+  const requirements = fileURLToPath(new URL(`./${program}.txt`, import.meta.url));
   const pins = await readFile(requirements);
   const name = `${program}-${createHash("sha256").update(pins).update(version).digest("hex").slice(0, 12)}`;
   const folder = join(cacheFolder(), "tools", name);
