@@ -235,7 +235,9 @@ test.skipIf(!IS_ROOT)("works for an ordinary user, who needs no account but thei
   // The program that root's cache has, in a cache that the user can read: nothing is downloaded twice for a test.
   const cache = join(dataDir, "cache");
   await mkdir(cache);
-  await cp(join(cacheFolder(), "tools"), join(cache, "tools"), { recursive: true });
+  const tools = join(cacheFolder(), "tools");
+  const isNeeded = (path: string) => path === tools || /^temporal-\d/.test(path.slice(tools.length + 1));
+  await cp(tools, join(cache, "tools"), { recursive: true, filter: isNeeded });
   const env = { MYRIARCH_CACHE: cache, HOME: dataDir };
   const host = start([PROGRAM], { ...user, env });
   const { databaseUrl, url } = await host.ready;

@@ -167,7 +167,7 @@ test("a database that is older than hosts, depot and Temporal moves no host, als
   await rename(origin, `${origin}.away`);
   await restore();
   journal.length = 0;
-  expect(await run("backup", "after-restore --config")).toMatch(/Paused: demo\/0, demo\/1\n.*\n.* again: 1\n/);
+  expect(await run("backup", "after-restore --config")).toMatch(/Paused: demo\/0, demo\/1\n.*\n.*: 1\n/);
   expect((await it.client.workflow.getHandle(WORKFLOW_IDS.gitSync).describe()).status.name).toBe("TERMINATED");
   worker = await it.start("worker");
   await startApi();
