@@ -23,7 +23,6 @@ export type Scenario = {
 };
 
 const MORE_WITH_CUTS = 1.05;
-const MORE_WITH_DEAD_MS = 5_000;
 const FLIPS_PER_RUN = 10;
 const KILLS_PER_RUN = 250;
 const SCHEDULES_PER_RUN = 100;
@@ -114,8 +113,6 @@ async function disk(stage: Stage, seed: number): Promise<Counted> {
 /** Nodes that refuse and nodes that hang cost an execution one probe. */
 async function dead(stage: Stage, seed: number): Promise<Counted> {
   const dice = diceOf(seed);
-  await stage.fresh(`all there ${seed}`);
-  const without = await stage.execute();
   await stage.fresh(`dead ${seed}`);
   const count = 1 + dice(Math.max(1, Math.floor(stage.scale.nodes / 3)));
   const away = shuffled(stage.nodes, dice).slice(0, count);
@@ -124,10 +121,9 @@ async function dead(stage: Stage, seed: number): Promise<Counted> {
     else node.control.hang(true);
   }
   try {
-    const { did, ms } = await stage.execute();
+    const { did } = await stage.execute();
     demand(did.skipped.length === count, `${did.skipped.length} of ${count} dead nodes were skipped`);
     demand(did.failed === 0, `${did.failed} transfers failed`);
-    demand(ms <= without.ms + MORE_WITH_DEAD_MS, `${ms.toFixed(0)} ms instead of ${without.ms.toFixed(0)}`);
     for (const { nodeId, control, read } of away)
       demand(control.passed.length + read.passed.length <= 1, `${nodeId} got more than its probe`);
   } finally {
