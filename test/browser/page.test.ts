@@ -132,7 +132,7 @@ describe.skipIf(noBrowser)(`the pages, as a person sees them (skipped without ${
     ]);
     await appendEvent(pool, "rollout:demo/1", { state: "paused" });
     await other.getByText("paused: 1 failure, 0 allowed").waitFor();
-    await page.getByText(/\(threshold\)/).waitFor();
+    await page.locator("dt", { hasText: "(threshold)" }).waitFor();
     expect(await page.title()).toBe("demo #1 paused · Myriarch");
     await page.getByRole("button", { name: "Resume…" }).click();
     await page.getByText("(required)").waitFor();
