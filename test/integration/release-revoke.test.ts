@@ -87,7 +87,10 @@ test("a rollout of a release that was revoked before is held from its first mome
   await transaction(world.pool, (tx) => revokeRelease(tx, BAD, entry("eats disks"), new Date()));
   await world.hosts.add("h0");
   await world.commit("0.161.0");
-  expect(await world.state(1, "paused", "failed")).toMatchObject({ state: "paused", reason: "release revoked: eats disks" });
+  expect(await world.state(1, "paused", "failed")).toMatchObject({
+    state: "paused",
+    reason: "release revoked: eats disks",
+  });
   const { rows } = await world.pool.query<{ state: string }>(
     "select data->>'state' as state from events where topic = $1 order by id limit 1",
     [`rollout:${world.fleet}/1`],

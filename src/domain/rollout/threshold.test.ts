@@ -18,7 +18,10 @@ test.each([
 
 test("each threshold that is given is checked", () => {
   const threshold = { wave: shareOf("50%"), rollout: shareOf(1) };
-  const verdict = evaluateThreshold(threshold, { wave: { size: 10, failures: 2 }, rollout: { size: 100, failures: 2 } });
+  const verdict = evaluateThreshold(threshold, {
+    wave: { size: 10, failures: 2 },
+    rollout: { size: 100, failures: 2 },
+  });
   expect(verdict).toEqual({ broken: true, of: "rollout", failures: 2, allowed: 1 });
   if (verdict.broken) expect(describeThreshold(verdict)).toMatch(/\b2\b.*rollout.*\b1\b/);
 });
