@@ -2,6 +2,7 @@
  * A rollout as Markdown for its workflow's details in the Temporal UI: the state and its reason, who decided what, and
  * what comes next. Text from users is escaped.
  */
+import { formatTime } from "../format-time.ts";
 import { HOLDS, type HoldEntry, type Holds } from "../rollout/holds.ts";
 import type { ApprovalEntry } from "../rollout/check-control.ts";
 import { isFinalState, type Ending, type PhaseCounts, type RolloutState, type WaveState } from "../rollout/phases.ts";
@@ -98,4 +99,4 @@ const countsText = (counts: Partial<PhaseCounts>): string => {
 const text = (written: string): string =>
   written.replaceAll(/\s+/g, " ").replaceAll(/[\\`*_~[\]<>#|!&]/g, String.raw`\$&`);
 
-const time = (iso: string): string => (iso === "" ? "an unknown time" : `${iso.slice(0, 19).replace("T", " ")} UTC`);
+const time = (iso: string): string => (iso === "" ? "an unknown time" : formatTime(iso));
