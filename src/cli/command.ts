@@ -19,7 +19,7 @@ export type Context = {
   /** Everything on standard input. */
   input: () => Promise<string>;
   /** Creates a revision validator. The caller closes it. */
-  judge: () => Validator;
+  validator: () => Validator;
   /** Adds color if the output allows it. */
   paint: Paint;
   /** Of myrctl. */
@@ -53,14 +53,14 @@ export function contextOf(
   program: Command,
   env: NodeJS.ProcessEnv,
   io: Output,
-  judge: () => Validator,
+  validator: () => Validator,
   exitCode: (code: number) => void,
 ): Context {
   const fit = io.isTerminal === true ? io.columns : undefined;
   let servedBy: string | undefined;
   return {
     io,
-    judge,
+    validator,
     exitCode,
     servedBy: () => servedBy,
     paint: paintFor(env, io.isTerminal === true),

@@ -69,7 +69,7 @@ export async function runMyrctl(
   env: NodeJS.ProcessEnv,
   io: Output,
   version: string,
-  judge = (): Validator => createValidator(DEFAULT_BUDGET),
+  validator = (): Validator => createValidator(DEFAULT_BUDGET),
 ): Promise<number> {
   let exitCode: number = EXIT.done;
   const program = new Command("myrctl")
@@ -85,7 +85,7 @@ export async function runMyrctl(
     .addHelpText("after", EXIT_HELP)
     .configureOutput({ writeOut: (text) => io.out(text.trimEnd()), writeErr: (text) => io.err(text.trimEnd()) })
     .exitOverride();
-  const context = contextOf(program, env, io, judge, (code) => {
+  const context = contextOf(program, env, io, validator, (code) => {
     exitCode = code;
   });
   for (const [heading, commands] of GROUPS) {

@@ -93,8 +93,8 @@ async function validateRevision(deps: GitopsDeps, { commit, author, subject }: R
   const { pool, remote, limits, now, log } = deps;
   const { verdict, excerpts } = await heartbeating(async (signal) => {
     const files = await remote.readRevision(commit, limits, signal);
-    const judged = await deps.validate(files, limits, signal);
-    return { verdict: judged, excerpts: excerptsOf(judged.issues, files, limits) };
+    const validated = await deps.validate(files, limits, signal);
+    return { verdict: validated, excerpts: excerptsOf(validated.issues, files, limits) };
   });
   const errors = verdict.issues.filter(isBlocking);
   const objects = applicable(verdict);
@@ -132,9 +132,10 @@ function applyRevision({ pool, now }: GitopsDeps, { commit, generation }: Revisi
     // a second try after an answer that was lost
     if (before.appliedCommit === commit) return appliedOf(await readAppliedChange(tx));
     if (before.generation !== generation) return refusedApply("another revision was applied in the meantime");
-    const judged = await readValidated(tx, commit);
-    if (judged === undefined || judged.objects === null) return refusedApply("the revision has not passed validation");
-    const { author, subject, objects } = judged;
+    const validated = await readValidated(tx, commit);
+    if (validated === undefined || validated.objects === null)
+      return refusedApply("the revision has not passed validation");
+    const { author, subject, objects } = validated;
     const present = (await readSnapshot(tx))?.objects ?? [];
     const change = compareObjects(present, objects);
     const at = now();

@@ -8,7 +8,7 @@ import { formatOf, type Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatReport, VALIDATE_FORMATS, type ValidateFormat } from "../output/formats/formats.ts";
 import { isValid } from "../output/formats/report.ts";
-import { judge, withValidator, readComponents, reportOf, type Running } from "./validation.ts";
+import { runValidator, withValidator, readComponents, reportOf, type Running } from "./validation.ts";
 import { addRemoteOptions, readRevision, type RemoteOptions } from "./revision.ts";
 
 type Options = RemoteOptions & {
@@ -67,7 +67,7 @@ async function runValidate(
 ): Promise<number> {
   const components = options.components === undefined ? undefined : await readComponents(options.components);
   const revision = await readRevision(folder, options, running.signal);
-  const verdict = await judge(revision, running, components);
+  const verdict = await runValidator(revision, running, components);
   const report = reportOf(revision, verdict, options.strict === true);
   const document = formatReport(options.format, report, context);
   if (options.output === undefined) context.io.out(document);

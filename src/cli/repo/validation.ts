@@ -13,7 +13,7 @@ import { CannotRun, type ReadRevision } from "./revision.ts";
 const COULD_NOT_RUN = 2;
 
 /** What a command works with: `signal` aborts at Ctrl-C. */
-export type Running = { judge: Validator; signal: AbortSignal };
+export type Running = { validator: Validator; signal: AbortSignal };
 
 /**
  * Runs a command's work and sets the exit code that it returns. Whatever keeps it from running is a sentence on standard
@@ -21,18 +21,18 @@ export type Running = { judge: Validator; signal: AbortSignal };
  */
 export async function withValidator(context: Context, work: (running: Running) => Promise<number>): Promise<void> {
   let wasInterrupted = false;
-  const judge = context.judge();
+  const validator = context.validator();
   try {
     const code = await interruptible((signal) => {
       signal.addEventListener("abort", () => (wasInterrupted = true), { once: true });
-      return work({ judge, signal });
+      return work({ validator, signal });
     });
     context.exitCode(code);
   } catch (error) {
     if (!wasInterrupted) context.io.err(`myrctl: ${sentenceOf(error)}`);
     context.exitCode(wasInterrupted ? INTERRUPTED : COULD_NOT_RUN);
   } finally {
-    await judge.close();
+    await validator.close();
   }
 }
 
@@ -44,12 +44,12 @@ function sentenceOf(error: unknown): string {
 }
 
 /** The verdict of the server's own code. */
-export function judge(
+export function runValidator(
   { files, limits }: ReadRevision,
-  { judge, signal }: Running,
+  { validator, signal }: Running,
   components?: ComponentList,
 ): Promise<Verdict> {
-  return judge.validate(files, limits, { signal, ...(components !== undefined && { components }) });
+  return validator.validate(files, limits, { signal, ...(components !== undefined && { components }) });
 }
 
 export const reportOf = (revision: ReadRevision, { issues, objects }: Verdict, strict = false): Report => ({
@@ -65,7 +65,7 @@ export async function requireValid(
   context: Context,
   running: Running,
 ): Promise<Verdict | undefined> {
-  const verdict = await judge(revision, running);
+  const verdict = await runValidator(revision, running);
   const errors = verdict.issues.filter(isBlocking);
   if (errors.length === 0) return verdict;
   const report = reportOf(revision, { ...verdict, issues: errors });

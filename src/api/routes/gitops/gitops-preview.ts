@@ -64,15 +64,17 @@ async function preview(
 ): Promise<rest.PlanPreview> {
   if (revision !== undefined && files !== undefined)
     throw failure("invalid_request", { message: "send a revision or files, not both" });
-  const judged = await (files === undefined ? deps.validateRevision(revision) : deps.validateFiles(files.map(toFile)));
+  const validated = await (files === undefined
+    ? deps.validateRevision(revision)
+    : deps.validateFiles(files.map(toFile)));
   const head = {
     revision: files === undefined ? (revision ?? "the head of the branch") : "files",
-    commit: judged.commit,
-    issues: judged.issues.slice(0, MAX_ISSUES),
+    commit: validated.commit,
+    issues: validated.issues.slice(0, MAX_ISSUES),
   };
-  if (judged.objects === undefined)
+  if (validated.objects === undefined)
     return { ...head, valid: false, agents: 0, unassigned: 0, fleets: [], cancelled: [], dropped: [] };
-  const plan = await deps.plan({ commit: judged.commit, objects: judged.objects });
+  const plan = await deps.plan({ commit: validated.commit, objects: validated.objects });
   const { agents, unassigned, cancelled, dropped, hostNames } = plan;
   const fleets = plan.fleets.map((fleet) => showFleet(fleet, hostNames));
   return { ...head, valid: true, agents, unassigned, fleets, cancelled, dropped };
