@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { setTimeout as delay } from "node:timers/promises";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { virtualClock } from "../../../test/support/worlds/updater-host.ts";
 import type { Perform } from "../disk/effect.ts";
 import { systemFiles, type Files } from "../disk/files.ts";
@@ -503,32 +504,60 @@ describe("a supervisor as a child", () => {
     rmSync(root, { recursive: true });
   });
 
-  it("that ends before anybody looks is started again", async () => {
+  /** Its first two starts end at once, before the manager can watch them. Resolves during the second. */
+  async function duringSecondFailedStart() {
     const root = mkdtempSync(join(tmpdir(), "updater-child-"));
     const script = join(root, "supervisor.sh");
-    writeFileSync(script, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+    writeFileSync(script, `#!/bin/sh\n[ -e ${root}/works ] && exec sleep 600\nexit 1\n`, { mode: 0o755 });
     const secondStart = Promise.withResolvers<void>();
     let starts = 0;
     const perform: Perform = async (kind, _what, work) => {
-      const done = await work();
-      if (kind === "spawn" && ++starts === 2) secondStart.resolve();
-      if (kind === "spawn") await once(done as ChildProcess, "exit");
-      return done;
+      if (kind !== "spawn") return await work();
+      if (++starts > 2) {
+        writeFileSync(join(root, "works"), "");
+        return await work();
+      }
+      const child = await work();
+      if (starts === 2) secondStart.resolve();
+      await once(child as ChildProcess, "exit");
+      return child;
     };
+    const waits: (AbortSignal | undefined)[] = [];
     const manager = createProcessManager({
       command: [script],
       installDir: root,
       binary: "otelcol",
       logFile: join(root, "log"),
-      stopTimeoutMs: 1_000,
-      clock: virtualClock(),
+      stopTimeoutMs: 600_000,
+      // Only the first wait ends by itself.
+      clock: {
+        ...clock,
+        sleep: async (_ms, signal) =>
+          waits.push(signal) > 1 ? await delay(600_000, undefined, { signal }) : undefined,
+      },
       log,
       perform,
     });
+    onTestFinished(async () => {
+      await manager.close();
+      rmSync(root, { recursive: true });
+    });
     await manager.start();
     await secondStart.promise;
-    await manager.close();
-    rmSync(root, { recursive: true });
+    return { manager, pendingRestarts: () => waits.slice(1).filter((signal) => signal?.aborted === false).length };
+  }
+
+  it("that ends before anybody looks is started again", async () => {
+    const { manager, pendingRestarts } = await duringSecondFailedStart();
+    await eventually("the next restart is scheduled", () => pendingRestarts() === 1);
+    expect(await manager.hasFailed()).toBe(true);
+  });
+
+  it.each(["stop", "start"] as const)("is not restarted after a %s that overlaps a failing start", async (request) => {
+    const { manager, pendingRestarts } = await duringSecondFailedStart();
+    await manager[request]();
+    expect(pendingRestarts()).toBe(0);
+    expect(await manager.isRunning()).toBe(request === "start");
   });
 
   it("whose program is absent is an install failure", async () => {

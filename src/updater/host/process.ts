@@ -81,8 +81,7 @@ class ProcessManager implements ServiceManager {
   }
 
   async start(): Promise<void> {
-    this.cancelRestart();
-    await this.inTurn(async () => {
+    await this.insteadOfRestart(async () => {
       if (this.child !== undefined) return;
       this.backoffMs = FIRST_RESTART_MS;
       this.logBytesAtStart = (await stat(this.options.logFile).catch(() => undefined))?.size ?? 0;
@@ -97,9 +96,9 @@ class ProcessManager implements ServiceManager {
   }
 
   async stop(): Promise<void> {
-    this.cancelRestart();
-    await this.inTurn(async () => {
+    await this.insteadOfRestart(async () => {
       const { child } = this;
+      this.child = undefined; // from here on, its exit is expected and must not trigger a restart
       const tree = child?.pid === undefined ? [] : treeOf(await listProcesses(), child.pid);
       if (child !== undefined) await this.endChild(child);
       await this.endOrphans(tree);
@@ -122,6 +121,15 @@ class ProcessManager implements ServiceManager {
 
   async close(): Promise<void> {
     await this.stop();
+  }
+
+  /** Cancels twice, because a start that is still under way may fail and schedule another restart. */
+  private async insteadOfRestart(work: () => Promise<void>): Promise<void> {
+    this.cancelRestart();
+    await this.inTurn(async () => {
+      this.cancelRestart();
+      await work();
+    });
   }
 
   /** Starts and stops never overlap, a restart that is on its way included. */
@@ -202,7 +210,6 @@ class ProcessManager implements ServiceManager {
 
   /** SIGINT is the only signal on which the supervisor takes its collector along. */
   private async endChild(child: ChildProcess): Promise<void> {
-    this.child = undefined; // this exit is expected and must not trigger a restart
     if (child.exitCode !== null || child.signalCode !== null) return;
     const exited = once(child, "exit");
     const cut = new AbortController();
