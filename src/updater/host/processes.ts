@@ -24,39 +24,36 @@ const KEEP = { stream: "stdout", maxBytes: 8 * 1024 ** 2 } as const;
 export const runPlainly: RunCommand = async (file, args, timeoutMs) =>
   await runProgram({ file, args, timeoutMs, keep: KEEP }, systemClock);
 
-/** Every process that can be seen, except zombies: those are gone. */
+/** Every process that can be seen, except zombies and kernel threads. */
 export async function listProcesses(): Promise<HostProcess[]> {
   if (process.platform === "win32") return await listWindowsProcesses(runPlainly);
   if (process.platform !== "linux") return await listByPs();
   return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? (inspect(Number(name)) ?? []) : []));
 }
 
-/**
- * Read at once and not by promises: the kernel answers from memory, and hundreds of reads that are on their way at the same
- * time, with 64 KiB each for a file whose size is not known, would be most of what this program ever needs.
- */
+/** `PF_KTHREAD` among the flags of `/proc/PID/stat`. Most entries of `/proc` are kernel threads. */
+const KERNEL_THREAD = 0x20_0000;
+
+/** Synchronous: the kernel answers from memory, and hundreds of concurrent reads would each allocate 64 KiB. */
 function inspect(pid: number): HostProcess | undefined {
-  let stat: string;
-  let command: string;
   try {
-    stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    command = readFileSync(`/proc/${pid}/cmdline`, "utf8");
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    // Field 2 is the name in parentheses and may hold anything. Then come state, parent, …, flags (9) and start time (22).
+    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    if (fields[0] === "Z" || fields[0] === "X" || fields[19] === undefined) return undefined;
+    if ((Number(fields[6]) & KERNEL_THREAD) !== 0) return undefined;
+    return {
+      pid,
+      parent: Number(fields[1]),
+      started: fields[19],
+      args: readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1),
+      executable: executableOf(pid).replace(/ \(deleted\)$/, ""),
+    };
   } catch (error) {
     if (["ENOENT", "ESRCH", "EACCES", "EPERM"].includes(String((error as NodeJS.ErrnoException).code)))
       return undefined;
     throw error;
   }
-  // the second field is the name in parentheses and may hold anything; then state, parent, …, field 22 the start time
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  if (fields[0] === "Z" || fields[0] === "X" || fields[19] === undefined) return undefined;
-  const executable = executableOf(pid);
-  return {
-    pid,
-    parent: Number(fields[1]),
-    started: fields[19],
-    args: command.split("\0").slice(0, -1),
-    executable: executable.replace(/ \(deleted\)$/, ""),
-  };
 }
 
 function executableOf(pid: number): string {
