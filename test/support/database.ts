@@ -23,6 +23,8 @@ export async function createTestDatabase(serverUrl: string = ownServices().datab
   const url = urlOf(serverUrl, name);
   // A session that `drop` or a test ends while idle is no failure of the test.
   const pool = openPool(url, () => undefined);
+  // A new session costs as much as a hundred statements, and this pool does not live long.
+  pool.options.idleTimeoutMillis = 0;
   return {
     url,
     pool,

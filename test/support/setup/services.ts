@@ -20,11 +20,16 @@ declare module "vitest" {
 export type ServiceAddresses = { databaseUrl: string; temporalAddress: string; temporalUiUrl: string };
 
 const PREFIX = "myriarch-test-";
-const TEMPORAL_SETTINGS = [
+export const TEMPORAL_SETTINGS = [
   // Every test has a namespace of its own. Each would get four partitions per task queue, and a worker for schedules.
   "matching.numTaskqueueReadPartitions=1",
   "matching.numTaskqueueWritePartitions=1",
   "worker.perNamespaceWorkerCount=0",
+  // The default since Temporal 1.32. A worker gets its activity in the answer to its workflow task, without a poll.
+  "system.enableActivityEagerExecution=true",
+  // Every task has a timeout, so a busy server reads its timers once per such interval. No timer fires sooner.
+  'history.timerProcessorMaxTimeShift="250ms"',
+  "history.visibilityProcessorMaxPollRPS=10",
   // Deleting a history waits for these, 30 s by default.
   'history.transferProcessorUpdateAckInterval="1s"',
   'history.visibilityProcessorUpdateAckInterval="1s"',
