@@ -21,6 +21,7 @@ import { QUEUES, type Control } from "../../../src/temporal/messages.ts";
 import { openNamespace, registerWhenReady } from "../own-namespace.ts";
 import { createTestDatabase, type TestDatabase } from "../database.ts";
 import { createRowHosts, type RowHosts } from "../fakes/row-hosts.ts";
+import { configureHosts } from "../rows/configure-hosts.ts";
 import { ownServices } from "../own-services.ts";
 import { bundleOf, type Bundle } from "../workflows/bundles.ts";
 import { eventually } from "../eventually.ts";
@@ -30,8 +31,13 @@ import { QUICK_TIMINGS } from "../processes/worker-times.ts";
 export type World = {
   /** The fleet of this test. */
   fleet: string;
-  /** A fleet of its own for the next test; hosts of the one before are gone. */
-  begin(): Promise<void>;
+  /**
+   * Gives the next test its own fleet, and removes the previous hosts. With `configured`, the hosts that exist at the first
+   * commit already run its configuration. That saves a catch-up, which costs about as much as a rollout.
+   */
+  begin(hosts?: "new" | "configured"): Promise<void>;
+  /** Call it before a commit that `commit` does not make. It configures the hosts if `begin` asked for that. */
+  beforeCommit(objects: GitObject[]): Promise<void>;
   database: TestDatabase;
   pool: Pool;
   client: Client;
@@ -128,12 +134,18 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
   const stops: { stop(): Promise<void> }[] = [];
   const children: ChildProcess[] = [];
   let tests = 0;
+  let mustConfigure = false;
   const world: World = {
     fleet: "",
-    begin: async () => {
+    begin: async (kind = "new") => {
       tests += 1;
+      mustConfigure = kind === "configured";
       world.fleet = `fleet-${tests}`;
       await hosts.reset(world.fleet);
+    },
+    beforeCommit: async (objects) => {
+      if (mustConfigure) await configureHosts(pool, objects);
+      mustConfigure = false;
     },
     database,
     pool,
@@ -160,8 +172,10 @@ export async function createRolloutWorld(services?: { databaseUrl: string; tempo
     },
     commit: async (version, policy = {}, changes = {}, debug = {}) => {
       const commit = randomBytes(20).toString("hex");
-      await applySnapshot(pool, commit, objectsFor(world.fleet, version, policy, changes, debug));
-      await pokeReconcile(client, "commit");
+      const objects = objectsFor(world.fleet, version, policy, changes, debug);
+      await world.beforeCommit(objects);
+      await applySnapshot(pool, commit, objects);
+      await pokeReconcile(client, `snapshot ${commit}`);
       return commit;
     },
     control: (control, input = {}, n = 1) => {
