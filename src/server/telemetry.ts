@@ -1,5 +1,4 @@
 /** Starts what the section `telemetry` asks for, and nothing else. */
-import { MetricsBuffer, Runtime } from "@temporalio/worker";
 import type { Logger } from "pino";
 import { serveMetrics } from "../api/observe/metrics.ts";
 import type { ServerSettings } from "../domain/config/server-config.ts";
@@ -29,6 +28,7 @@ export async function startTracing(
 
 /** Installs Temporal's runtime with our log, and serves its metrics if `telemetry.workerMetricsListen` is set. */
 export async function startRuntime({ telemetry }: ServerSettings, { log, onEnd }: Process): Promise<void> {
+  const { MetricsBuffer, Runtime } = await import("@temporalio/worker"); // the API loads this file too
   const listen = telemetry.workerMetricsListen;
   const buffer = new MetricsBuffer({ useSecondsForDurations: true, maxBufferSize: 100_000 });
   Runtime.install({

@@ -4,7 +4,6 @@
  * contain either.
  */
 import { createHmac } from "node:crypto";
-import { createTransport } from "nodemailer";
 import { request, type Dispatcher } from "undici";
 import { validateTargetUrl, type NotifyTarget } from "../../domain/config/notifications.ts";
 import type { Secret } from "../../domain/config/secret.ts";
@@ -137,6 +136,7 @@ type Email = Extract<NotifyTarget, { type: "email" }>;
 /** The message's id is the same at every try, so that a mailbox shows one. */
 async function mail(post: Post, target: Email, message: Outgoing): Promise<Sent> {
   const { host, port, security, login, timeoutMs } = { ...target, timeoutMs: post.timeoutMs };
+  const { createTransport } = await import("nodemailer"); // slow to load, and most installations send no mail
   const transport = createTransport({
     host,
     port,
