@@ -59,6 +59,7 @@ export async function gitAccess({ url, timeoutMs, credentials }: GitPeer): Promi
     config: [
       "core.hooksPath=/dev/null",
       "gc.auto=0",
+      "maintenance.auto=false",
       "credential.helper=",
       // if this worker dies, a git that waits for a silent server still exits
       "http.lowSpeedLimit=1",

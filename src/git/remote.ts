@@ -57,8 +57,10 @@ export function createGitRemote(settings: GitRemoteSettings): GitRemote {
         const has = async (): Promise<boolean> =>
           (await clone.exists()) &&
           (await reading(signal, () => hasCommit(clone.folder, commit, { timeoutMs, signal })));
-        if (!(await has())) await clone.fetch(signal);
-        if (!(await has())) throw new GitFailed(`the commit ${commit} is no longer the head of ${settings.branch}`);
+        if (!(await has())) {
+          await clone.fetch(signal);
+          if (!(await has())) throw new GitFailed(`the commit ${commit} is no longer the head of ${settings.branch}`);
+        }
         return reading(signal, () => readFiles(clone.folder, commit, path, limits, { timeoutMs, signal }));
       }),
   };
