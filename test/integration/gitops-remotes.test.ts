@@ -32,10 +32,8 @@ import { mentioning } from "../support/mentioning.ts";
 const FETCHER = new URL("../support/processes/git-fetcher.ts", import.meta.url).pathname;
 const missing = (tool: string): boolean => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0;
 const noSsh = missing("ssh");
-const noOpenssl = missing("openssl");
 const noTmpfs = process.getuid?.() !== 0 || process.platform !== "linux";
 if (noSsh) console.warn("skipped: reading over SSH, there is no ssh here");
-if (noOpenssl) console.warn("skipped: reading over HTTPS, there is no openssl here to make certificates");
 if (noTmpfs) console.warn("skipped: a full disk, only root can mount a small one");
 
 let database: TestDatabase;
@@ -250,16 +248,13 @@ describe("repositories on this machine", () => {
   test("many pushes over a shallow clone leave few packs, also when one fetch skips many commits", async () => {
     await push();
     const remote = createGitRemote(settings);
-    const inBare = (...args: string[]): string =>
-      execFileSync("git", ["--git-dir", repository.bare, "-c", "user.name=k", "-c", "user.email=k@x", ...args])
-        .toString()
-        .trim();
-    const tree = inBare("rev-parse", "main^{tree}");
-    for (let round = 0; round < 55; round += 1) {
-      const skipped = round === 20 ? 5 : 0;
-      for (let n = 0; n <= skipped; n += 1)
-        inBare("update-ref", "refs/heads/main", inBare("commit-tree", "-p", "main", "-m", `${round}.${n}`, tree));
-      expect((await remote.fetchHead()).subject).toBe(`${round}.${skipped}`);
+    const script = `c=main; for n in $(seq 0 59); do
+      c=$(git -c user.name=k -c user.email=k@x commit-tree -p $c -m $n 'main^{tree}'); echo $c; done`;
+    const commits = execFileSync("sh", ["-ec", script], { cwd: repository.bare, encoding: "utf8" }).trim().split("\n");
+    for (const [n, commit] of commits.entries()) {
+      if (n >= 20 && n < 25) continue;
+      await writeFile(join(repository.bare, "refs/heads/main"), `${commit}\n`);
+      expect((await remote.fetchHead()).subject).toBe(String(n));
     }
     const packs = readdirSync(clone("objects", "pack")).filter((name) => name.endsWith(".pack"));
     expect(packs.length).toBeLessThanOrEqual(51);
@@ -279,14 +274,16 @@ describe("the clone", () => {
     "objects/maintenance.lock",
     "objects/info/commit-graphs/commit-graph-chain.lock",
   ];
-  test.each(locks)("%s of a dead git does not stop the sync", async (lock) => {
+  test("the locks of a dead git do not stop the sync", async () => {
     await push();
     await sync();
-    await mkdir(join(clone(lock), ".."), { recursive: true });
-    await writeFile(clone(lock), "");
+    for (const lock of locks) {
+      await mkdir(join(clone(lock), ".."), { recursive: true });
+      await writeFile(clone(lock), "");
+    }
     await push();
     expect(await sync()).toBe("applied");
-    expect(existsSync(clone(lock))).toBe(false);
+    expect(locks.filter((lock) => existsSync(clone(lock)))).toEqual([]);
   });
 
   const damages: [string, () => unknown][] = [
@@ -516,7 +513,7 @@ describe.skipIf(noSsh)("over SSH", () => {
   });
 });
 
-describe.skipIf(noOpenssl)("over HTTPS", () => {
+describe("over HTTPS", () => {
   let server: HttpsGitServer;
   let token: string | undefined;
   const basic = (text: string, user = "x-access-token"): string =>

@@ -2,9 +2,9 @@
  * Git servers that do as a test says, over the three transports that need one: SSH (ssh2), HTTPS (git's own http-backend),
  * and git's protocol. Each hands the connection to the system's git, or breaks it where the test wants.
  */
-import { execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer as createHttps } from "node:https";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
@@ -13,6 +13,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import ssh2 from "ssh2";
 import { lowPort } from "../low-port.ts";
+import { createTestAuthority, type Issued } from "./certificates.ts";
 
 /** `serve`; or send `afterBytes` of the answer and then close the connection, or nothing more. */
 export type Behaviour =
@@ -223,7 +224,9 @@ export async function createHttpsGitServer(
 ): Promise<HttpsGitServer> {
   const control = createControl(bare);
   const folder = await mkdtemp(join(tmpdir(), "myriarch-https-"));
-  const { key, cert, caFile } = await makeCertificate(folder);
+  const { key, cert, ca } = await makeCertificate();
+  const caFile = join(folder, "ca.pem");
+  await writeFile(caFile, ca);
   let allowed: string | undefined;
   let instead: ((request: IncomingMessage, response: ServerResponse) => void) | undefined;
   const came: (string | undefined)[] = [];
@@ -295,27 +298,8 @@ function runBackend(bare: string, request: IncomingMessage, response: ServerResp
   response.on("close", () => git.kill("SIGKILL"));
 }
 
-/** A certificate authority of this test, and a certificate of 127.0.0.1 by it. */
-async function makeCertificate(folder: string): Promise<{ key: Buffer; cert: Buffer; caFile: string }> {
-  const at = (name: string): string => join(folder, name);
-  const openssl = (...args: string[]): void => void execFileSync("openssl", args, { stdio: "pipe" });
-  const ec = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"];
-  await writeFile(at("leaf.ext"), "subjectAltName=IP:127.0.0.1\nbasicConstraints=CA:FALSE\n");
-  openssl("req", "-x509", ...ec, "-days", "2", "-subj", "/CN=Test CA", "-keyout", at("ca.key"), "-out", at("ca.pem"));
-  openssl("req", ...ec, "-subj", "/CN=127.0.0.1", "-keyout", at("leaf.key"), "-out", at("leaf.csr"));
-  const by = ["-CA", at("ca.pem"), "-CAkey", at("ca.key"), "-CAcreateserial"];
-  openssl(
-    "x509",
-    "-req",
-    "-in",
-    at("leaf.csr"),
-    ...by,
-    "-days",
-    "2",
-    "-extfile",
-    at("leaf.ext"),
-    "-out",
-    at("leaf.pem"),
-  );
-  return { key: await readFile(at("leaf.key")), cert: await readFile(at("leaf.pem")), caFile: at("ca.pem") };
+/** A certificate for 127.0.0.1, and its authority. */
+async function makeCertificate(): Promise<Issued & { ca: string }> {
+  const { ca, issue } = await createTestAuthority();
+  return { ...(await issue({ commonName: "127.0.0.1", ip: ["127.0.0.1"] })), ca };
 }

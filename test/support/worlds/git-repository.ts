@@ -21,17 +21,24 @@ export type GitRepository = {
 };
 
 const IDENTITY = ["-c", "user.name=Kim Tester", "-c", "user.email=kim@example.com", "-c", "commit.gpgsign=false"];
+/** Each is one script, because starting a process from a large test process costs more than these commands. */
+const CREATE = `git init -q --bare -b "$1" "$2"
+git -C "$2" config receive.autogc false
+git init -q -b "$1" "$3"
+git -C "$3" remote add origin "$2"`;
+const PUSH = `git add -A
+git ${IDENTITY.map((word) => `'${word}'`).join(" ")} -c maintenance.auto=false commit -q --allow-empty -m "$2"
+git push -q origin "HEAD:$1"
+exec git rev-parse HEAD`;
 
 export async function createGitRepository(branch = "main"): Promise<GitRepository> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-git-"));
   const [bare, work] = [join(folder, "origin.git"), join(folder, "work")];
   const env = { PATH: process.env["PATH"], HOME: folder, GIT_CONFIG_NOSYSTEM: "1", LC_ALL: "C" };
-  const at = async (cwd: string, ...args: string[]): Promise<string> =>
-    (await run("git", [...IDENTITY, ...args], { cwd, env })).stdout.trim();
-  await at(folder, "init", "-q", "--bare", "-b", branch, bare);
-  await at(folder, "init", "-q", "-b", branch, work);
-  await at(work, "remote", "add", "origin", bare);
-  const git = (...args: string[]): Promise<string> => at(work, ...args);
+  const output = async (cwd: string, command: string, args: string[]): Promise<string> =>
+    (await run(command, args, { cwd, env })).stdout.trim();
+  await output(folder, "sh", ["-ec", CREATE, "sh", branch, bare, work]);
+  const git = (...args: string[]): Promise<string> => output(work, "git", [...IDENTITY, ...args]);
   const write = async (files: Record<string, string>): Promise<void> => {
     for (const [path, text] of Object.entries(files)) {
       await mkdir(dirname(join(work, path)), { recursive: true });
@@ -47,12 +54,10 @@ export async function createGitRepository(branch = "main"): Promise<GitRepositor
     write,
     push: async (message, files = {}) => {
       await write(files);
-      await git("add", "-A");
-      await git("commit", "-q", "--allow-empty", "-m", message);
-      await git("push", "-q", "origin", `HEAD:${branch}`);
-      return git("rev-parse", "HEAD");
+      return output(work, "sh", ["-ec", PUSH, "sh", branch, message]);
     },
-    remove: () => rm(folder, { recursive: true, force: true }),
+    // retries: a worker may still be fetching into the folder
+    remove: () => rm(folder, { recursive: true, force: true, maxRetries: 10 }),
   };
 }
 
