@@ -4,10 +4,10 @@
  */
 import { once } from "node:events";
 import { rename } from "node:fs/promises";
-import { describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { applySnapshot, createRolloutWorld } from "../support/worlds/rollout-world.ts";
 import { CONFIG, object } from "../support/worlds/git-repository.ts";
-import { createGitSyncWorld, type GitSyncWorld } from "../support/worlds/git-sync-world.ts";
+import { createGitSyncWorlds, type GitSyncWorld, type GitSyncWorlds } from "../support/worlds/git-sync-world.ts";
 import type { KillAt } from "../support/processes/git-sync-worker.ts";
 import { ownServices } from "../support/own-services.ts";
 import { eventually } from "../support/eventually.ts";
@@ -20,6 +20,12 @@ const FILES = {
 const MORE = { "fleets/b.yaml": object("Fleet", "b", "{selector: {}, blueprint: base, priority: 1}") };
 const POLL_MS = 1_000;
 const LIMIT_MS = 300_000;
+
+let worlds: GitSyncWorlds;
+beforeAll(async () => {
+  worlds = await createGitSyncWorlds(ownServices().temporalAddress);
+});
+afterAll(() => worlds.close());
 
 const count = async (world: GitSyncWorld, sql: string): Promise<number> =>
   (await world.database.pool.query<{ n: number }>(`select count(*)::int as n from ${sql}`)).rows[0]?.n ?? -1;
@@ -37,9 +43,9 @@ const applied = (world: GitSyncWorld, commit: string): Promise<unknown> =>
 
 /** The first worker dies at `killAt`; the second starts when it is dead. */
 async function killed(killAt: KillAt, check: (world: GitSyncWorld, next: () => Promise<void>) => Promise<void>) {
-  const world = await createGitSyncWorld(ownServices().temporalAddress);
+  const world = await worlds.open();
   try {
-    const first = await world.spawnWorker(killAt);
+    const first = await world.firstWorker(killAt);
     const death = once(first, "exit");
     await check(world, async () => {
       expect(await death).toEqual([null, "SIGKILL"]);
@@ -53,7 +59,7 @@ async function killed(killAt: KillAt, check: (world: GitSyncWorld, next: () => P
 
 const points: KillAt["point"][] = ["begun", "uncommitted", "unanswered"];
 
-describe.concurrent("killed while a valid commit is taken over", () => {
+describe("killed while a valid commit is taken over", () => {
   const table = (["fetchRevision", "validateRevision", "applyRevision"] as const).flatMap((activity) =>
     points.map((point) => ({ activity, point })),
   );
@@ -76,7 +82,7 @@ describe.concurrent("killed while a valid commit is taken over", () => {
   );
 });
 
-describe.concurrent("killed while an invalid commit is refused", () => {
+describe("killed while an invalid commit is refused", () => {
   test.each(points)(
     "validateRevision, %s: one notification, and what comes after it is applied",
     async (point) => {
@@ -95,7 +101,7 @@ describe.concurrent("killed while an invalid commit is refused", () => {
   );
 });
 
-describe.concurrent("killed while a failed sync is recorded", () => {
+describe("killed while a failed sync is recorded", () => {
   test.each(points)(
     "recordSyncFailure, %s: the reason is shown, and the next poll applies",
     async (point) => {
@@ -118,9 +124,9 @@ describe.concurrent("killed while a failed sync is recorded", () => {
 test(
   "two workers at once, one of them killed again and again: every applied commit stands once",
   async () => {
-    const world = await createGitSyncWorld(ownServices().temporalAddress);
+    const world = await worlds.open();
     try {
-      let victim = await world.spawnWorker();
+      let victim = await world.firstWorker();
       await world.spawnWorker();
       await world.repository.push("one", FILES);
       await world.start(200);

@@ -3,6 +3,7 @@
  * stop where a crash hurts most: `launched`: AWX has the job, and no row says so; `taken`: the receiver has the request.
  */
 import { readFile } from "node:fs/promises";
+import { flushCompileCache } from "node:module";
 import { Client, Connection } from "@temporalio/client";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
 import { pino } from "pino";
@@ -69,5 +70,6 @@ const workers = [
 ];
 const runs = workers.map((worker) => worker.run());
 keepStartingJobs({ pool, listener, client, now, log, sweepMs: 2_000 });
+flushCompileCache(); // a killed process does not write it
 console.log("ready");
 await Promise.all(runs);

@@ -1,8 +1,10 @@
 /**
- * A worker of the repository's sync as a process of its own, which kills itself at one point of one activity when it is
- * told to: before it does anything, before its rows are committed, or when all is done and only the answer is missing.
+ * A worker process of the Git sync. Each message from the test assigns it a database and a repository, and optionally a
+ * point in one activity at which it kills itself: before any work, before the commit, or before the result is reported.
  */
+import { flushCompileCache } from "node:module";
 import type { PoolClient } from "pg";
+import { activityInfo } from "@temporalio/activity";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
 import { createGitRemote, type GitRemoteSettings } from "../../../src/git/remote.ts";
 import { createGitopsActivities, type GitopsActivities } from "../../../src/activities/gitops/gitops.ts";
@@ -13,27 +15,23 @@ import { QUEUES } from "../../../src/temporal/messages.ts";
 import { WORKER_TIMES } from "./worker-times.ts";
 
 export type KillAt = { activity: keyof GitopsActivities; point: "begun" | "uncommitted" | "unanswered" };
-export type GitSyncWorkerInput = {
+export type Assignment = {
   databaseUrl: string;
-  address: string;
-  namespace: string;
-  codePath: string;
   git: GitRemoteSettings;
+  /** Activities that were scheduled before this time belong to an earlier test. */
+  sinceMs: number;
   killAt?: KillAt | undefined;
 };
 
-const input = JSON.parse(process.argv[2] ?? "") as GitSyncWorkerInput;
+const [address = "", namespace = "", codePath = "", first = ""] = process.argv.slice(2);
 Runtime.install({ logger: new DefaultLogger("ERROR") });
 const die = (): never => {
   process.kill(process.pid, "SIGKILL");
   throw new Error("still alive");
 };
 
-let running: string | undefined;
-const isDue = (point: KillAt["point"]): boolean => input.killAt?.point === point && running === input.killAt.activity;
-
-/** The pool, with death before the commit of the chosen activity. */
-function deadlyPool(pool: Pool): Pool {
+/** The pool, with a kill before a commit while `isDue`. */
+function deadlyPool(pool: Pool, isDue: () => boolean): Pool {
   const connect = pool.connect.bind(pool) as () => Promise<PoolClient>;
   return Object.assign(pool, {
     connect: async () => {
@@ -41,7 +39,7 @@ function deadlyPool(pool: Pool): Pool {
       const query = client.query.bind(client) as (...args: unknown[]) => Promise<unknown>;
       return Object.assign(client, {
         query: (...args: unknown[]) => {
-          if (isDue("uncommitted") && /^commit/i.test(String(args[0]))) die();
+          if (isDue() && /^commit/i.test(String(args[0]))) die();
           return query(...args);
         },
       });
@@ -49,27 +47,37 @@ function deadlyPool(pool: Pool): Pool {
   });
 }
 
-const real = createGitopsActivities({
-  pool: deadlyPool(openPool(input.databaseUrl, () => undefined)),
-  remote: createGitRemote(input.git),
-  limits: DEFAULT_LIMITS,
-  validate: async (files, limits) => validateRevision(files, limits),
-  now: () => new Date(),
-  log: { info: () => undefined, warn: () => undefined },
-});
-const activities = Object.fromEntries(
-  Object.entries(real).map(([name, activity]) => [
-    name,
-    async (argument: never): Promise<unknown> => {
-      running = name;
-      if (isDue("begun")) die();
-      const result = await (activity as (argument: never) => Promise<unknown>)(argument);
-      return isDue("unanswered") ? die() : result;
-    },
-  ]),
-);
+function runnerOf({ databaseUrl, git, sinceMs, killAt }: Assignment) {
+  let running: string | undefined;
+  const isDue = (point: KillAt["point"]): boolean => killAt?.point === point && running === killAt.activity;
+  const real = createGitopsActivities({
+    pool: deadlyPool(
+      openPool(databaseUrl, () => undefined),
+      () => isDue("uncommitted"),
+    ),
+    remote: createGitRemote(git),
+    limits: DEFAULT_LIMITS,
+    validate: async (files, limits) => validateRevision(files, limits),
+    now: () => new Date(),
+    log: { info: () => undefined, warn: () => undefined },
+  });
+  return async (name: keyof GitopsActivities, argument: never): Promise<unknown> => {
+    if (activityInfo().scheduledTimestampMs < sinceMs) throw new Error(`${name} belongs to an earlier test`);
+    running = name;
+    if (isDue("begun")) die();
+    const result = await real[name](argument);
+    return isDue("unanswered") ? die() : result;
+  };
+}
 
-const { address, namespace, codePath } = input;
+let run = runnerOf(JSON.parse(first) as Assignment);
+const activities: Record<keyof GitopsActivities, (argument: never) => Promise<unknown>> = {
+  fetchRevision: (argument) => run("fetchRevision", argument),
+  validateRevision: (argument) => run("validateRevision", argument),
+  applyRevision: (argument) => run("applyRevision", argument),
+  recordSyncFailure: (argument) => run("recordSyncFailure", argument),
+};
+
 const connection = await NativeConnection.connect({ address });
 const options = { connection, namespace, activities, ...WORKER_TIMES } as const;
 const workers = [
@@ -77,5 +85,10 @@ const workers = [
   await Worker.create({ ...options, taskQueue: QUEUES.io }),
 ];
 const runs = workers.map((worker) => worker.run());
-console.log("ready");
+flushCompileCache(); // a killed process does not write it
+process.on("message", (assignment: Assignment) => {
+  run = runnerOf(assignment);
+  process.send?.("ready");
+});
+process.send?.("ready");
 await Promise.all(runs);

@@ -1,5 +1,6 @@
 /** A worker of the rollout engine as a process of its own, so that a test can kill it: database, address, namespace,
  * workflow bundle. */
+import { flushCompileCache } from "node:module";
 import { Client, Connection } from "@temporalio/client";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
 import { createRolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
@@ -33,5 +34,6 @@ const workers = [
   await Worker.create({ ...options, taskQueue: QUEUES.observe }),
 ];
 const runs = workers.map((worker) => worker.run());
+flushCompileCache(); // a killed process does not write it
 console.log("ready");
 await Promise.all(runs);
