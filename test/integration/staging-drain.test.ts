@@ -5,7 +5,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { access, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -28,7 +28,7 @@ import { ownServices } from "../support/own-services.ts";
 import { findProcesses } from "../../src/embedded/processes.ts";
 import { eventually } from "../support/eventually.ts";
 
-/** Each starts a server, some twice; a busy machine takes its time for that. */
+/** Each starts a server, one of them three times; a busy machine takes its time for that. */
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
 
 let root: string;
@@ -201,7 +201,8 @@ test("told to end it takes nothing new, says so, stays until a depot has everyth
   expect(server.log()).toContain('"waitedMs":');
 });
 
-test("a depot that does not come back in time keeps nobody: it ends, says what stays, and keeps it", async () => {
+/** A second drain of the server's staging folder, in this process and with a short timeout. */
+async function expectDrainToTimeOut(): Promise<void> {
   const warnings: unknown[] = [];
   const { rows } = await database.pool.query<{ holder: string }>("select holder from staging");
   const { connection, namespace } = await openNamespace(ownServices().temporalAddress);
@@ -217,26 +218,26 @@ test("a depot that does not come back in time keeps nobody: it ends, says what s
   await connection.close();
   expect(performance.now() - startedAt).toBeGreaterThanOrEqual(290);
   expect(warnings.at(-1)).toEqual({ archives: 1, stagingDir: server.stagingDir });
-  expect(await staged()).toHaveLength(1);
-});
+}
 
-test("a second signal ends it at once; what is staged stays, and the next start replicates it", async () => {
-  server.signal("SIGTERM");
-  await until("it waits", async () => isDraining(server.log()));
-  server.signal("SIGTERM");
-  await server.ended();
-  expect(await staged()).toHaveLength(1);
-  expect(await copies()).toBe(0);
-  await depot.start();
-  await server.start();
-  await until("the depot has it", async () => (await copies()) === 1);
-});
+test("a drain that times out, SIGKILL and a second SIGTERM each keep the archive; the next start replicates it [R45]", async () => {
+  const [digest] = await staged();
+  await expectDrainToTimeOut();
+  expect(await staged()).toEqual([digest]);
 
-test("killed before the first put it loses nothing: the next start finds what was staged [R45]", async () => {
   server.signal("SIGKILL");
   await server.ended();
-  const [digest] = await staged();
-  await access(join(server.stagingDir, digest ?? ""));
+  await until("no process of the server is left", async () => server.processes() === 0);
+  expect(await staged()).toEqual([digest]);
+
+  await server.start();
+  server.signal("SIGTERM");
+  await until("it waits for the archive that it found", async () => isDraining(server.log()));
+  server.signal("SIGTERM");
+  await server.ended();
+  expect(await staged()).toEqual([digest]);
+  expect(await copies()).toBe(0);
+
   await depot.start();
   await server.start();
   await until("the depot has it", async () => (await copies()) === 1);
