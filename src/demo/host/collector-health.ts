@@ -2,6 +2,8 @@
  * Health of the running collector, asked from its own health endpoint; a collector without one counts as healthy while it
  * runs. How it looks on the wire follows the real supervisor's reports.
  */
+import { get, type IncomingMessage } from "node:http";
+import { json } from "node:stream/consumers";
 import type { ComponentHealth } from "../../protocol/messages.ts";
 import { componentGroups, type Mapping } from "./collector-config.ts";
 
@@ -55,11 +57,14 @@ const unhealthy = (lastError: string): CollectorHealth => ({
 async function askOnce(endpoint: string, pid: number | undefined): Promise<CollectorHealth | undefined> {
   const url = `http://${endpoint.replace(/^0\.0\.0\.0|^(?=:)/, "127.0.0.1")}/`;
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
-    const answer: unknown = await response.json();
+    // Loading `fetch` would add half to the CPU time of the supervisor's start.
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) }, resolve).on("error", reject);
+    });
+    const answer = await json(response);
     const named = typeof answer === "object" && answer !== null && "pid" in answer ? answer.pid : pid;
     if (named !== pid) return undefined;
-    return response.ok ? OK : unhealthy(`the health endpoint returned HTTP ${response.status}`);
+    return response.statusCode === 200 ? OK : unhealthy(`the health endpoint returned HTTP ${response.statusCode}`);
   } catch {
     return undefined; // refused, reset or silent: the caller tells a start from an outage
   }

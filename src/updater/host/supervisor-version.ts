@@ -1,5 +1,6 @@
 /** Identifies an upstream supervisor from its binary: it has no `--version`, and OpAMP does not report its version. */
 import { open, type FileHandle } from "node:fs/promises";
+import { basename } from "node:path";
 import type { SupervisorBuild } from "../../domain/update/supervisor-config.ts";
 
 /** Lines of the build information that Go embeds, and a struct tag. */
@@ -19,6 +20,8 @@ const OVERLAP_BYTES = 256;
 
 /** Undefined when the file cannot be read or is not an upstream supervisor. */
 export async function readSupervisorBuild(binaryPath: string): Promise<SupervisorBuild | undefined> {
+  // The demo's supervisor is a script, and its interpreter has over 100 MB.
+  if (basename(binaryPath, ".exe") === "node") return undefined;
   const found = await scan(binaryPath).catch(() => undefined);
   if (found === undefined || (found.program === undefined && found.module === undefined)) return undefined;
   // A build from a checkout has "(devel)" or a pseudo-version as its own. Collector core is released in step with it.
