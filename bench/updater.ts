@@ -15,7 +15,7 @@ import { demoBinary, runningPlatform, writeDemoBinary } from "../src/demo/host/b
 import { BRAND } from "../src/domain/brand.ts";
 import { reportIn } from "../src/protocol/data-flow.ts";
 import { lowPort } from "../test/support/low-port.ts";
-import { builtExecutable } from "../test/support/processes/executable.ts";
+import { sharedExecutable } from "../test/support/processes/executable.ts";
 import { absentNotifyTool, openNotifySocket } from "../test/support/fakes/notify-socket.ts";
 import {
   BINARY,
@@ -45,7 +45,7 @@ const say = (figure: Figure): void => console.log(JSON.stringify(figure));
 const seconds = (values: readonly number[]): string => values.map((value) => `${value.toFixed(2)} s`).join(", ");
 const settingsOf = (host: ProcessHost): Settings => parse(readFileSync(host.config, "utf8")) as Settings;
 
-const built = await builtExecutable();
+const executable = await sharedExecutable();
 const authority = await openTestAuthority();
 const releases = await Promise.all(
   Array.from({ length: ROUNDS }, async (_, round) => await demoArchive(authority, `0.161.${round}`)),
@@ -63,7 +63,6 @@ try {
 } finally {
   await archives.close();
   removeAuthority(authority);
-  built.remove();
 }
 
 async function newHost(kind: "executable" | "plain Node"): Promise<ProcessHost> {
@@ -74,7 +73,7 @@ async function newHost(kind: "executable" | "plain Node"): Promise<ProcessHost> 
   writeFileSync(environmentFile, `PATH=${dirname(process.execPath)}:/usr/bin:/bin\n`);
   const supervisor = { ...settings.supervisor, environmentFile, stateReadInterval: "60s" };
   writeFileSync(host.config, stringify({ ...settings, supervisor }), { mode: 0o600 });
-  if (kind === "executable") host.command = [built.path, "run", "--config", host.config];
+  if (kind === "executable") host.command = [executable, "run", "--config", host.config];
   return host;
 }
 
@@ -164,7 +163,7 @@ async function measureRest(kind: "executable" | "plain Node"): Promise<Figure[]>
   await enableMetrics(host);
   // as on a host whose disk it was read from: pages that were just written are counted in larger pieces
   if (kind === "executable")
-    execFileSync("dd", [`of=${built.path}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0", "status=none"]);
+    execFileSync("dd", [`of=${executable}`, "oflag=nocache", "conv=notrunc,fdatasync", "count=0", "status=none"]);
   const listening = absentNotifyTool() === undefined ? await openNotifySocket() : undefined;
   try {
     host.env = { ...process.env, ...serviceEnvironment(), NOTIFY_SOCKET: listening?.path, WATCHDOG_USEC: "180000000" };

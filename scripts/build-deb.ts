@@ -4,7 +4,7 @@ import { chmod, mkdir, readdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { writeSum } from "./build-executable.ts";
+import { writeSum, type BuildExecutable } from "./build-executable.ts";
 import { MACHINE, ROOT } from "./packaging/deb-contents.ts";
 import { buildPackage, type Compression, type Description, type Part } from "./packaging/description.ts";
 
@@ -13,8 +13,13 @@ const run = promisify(execFile);
 const COMPRESSION = { xz: ["-Zxz", "-z1"], none: ["-Znone"] };
 
 /** Makes one package in `folder`; the result is its path. */
-export function buildDeb(part: Part, folder: string, compression: Compression): Promise<string> {
-  return buildPackage(part, folder, async (description, work) => {
+export function buildDeb(
+  part: Part,
+  folder: string,
+  compression: Compression,
+  build?: BuildExecutable,
+): Promise<string> {
+  return buildPackage(part, folder, build, async (description, work) => {
     await writeControl(description);
     const path = join(work, `${description.name}_${description.version}_${MACHINE?.debian}.deb`);
     await run("dpkg-deb", ["--root-owner-group", ...COMPRESSION[compression], "--build", description.tree, path]);

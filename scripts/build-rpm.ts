@@ -3,7 +3,7 @@ import { execFile, spawnSync } from "node:child_process";
 import { readdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { writeSum } from "./build-executable.ts";
+import { writeSum, type BuildExecutable } from "./build-executable.ts";
 import { MACHINE, ROOT } from "./packaging/deb-contents.ts";
 import { buildPackage, type Compression, type Description } from "./packaging/description.ts";
 
@@ -12,8 +12,8 @@ const PAYLOAD = { xz: "w1.xzdio", none: "w.ufdio" };
 const OWN_FOLDER = /myriarch|^opt\/otelcol$|\.service\.d$/;
 
 /** Makes the package in `folder`; the result is its path. */
-export function buildRpm(folder: string, compression: Compression): Promise<string> {
-  return buildPackage("updater", folder, async (description, work) => {
+export function buildRpm(folder: string, compression: Compression, build?: BuildExecutable): Promise<string> {
+  return buildPackage("updater", folder, build, async (description, work) => {
     const spec = join(work, "package.spec");
     await writeFile(spec, await specOf(description));
     const macros = {

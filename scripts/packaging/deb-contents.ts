@@ -28,9 +28,9 @@ const SERVER_FILES = {
 };
 
 /** The executable, its units and the public trusted root. No configuration: dpkg would prompt after enrollment wrote it. */
-export async function fillUpdater(tree: string): Promise<void> {
+export async function fillUpdater(tree: string, build = buildExecutable): Promise<void> {
   const program = join(tree, "usr/bin/myriarch-updater");
-  renameSync(await buildExecutable(dirname(program)), program);
+  renameSync(await build(dirname(program)), program);
   copy("deploy/systemd", join(tree, UNITS));
   for (const name of ["myriarch-updater.service", "opampsupervisor.service.d/60-myriarch-prepare.conf"]) {
     const unit = join(tree, UNITS, name);

@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import type { BuildExecutable } from "../build-executable.ts";
 import { fillServer, fillUpdater, ROOT, UNITS } from "./deb-contents.ts";
 
 const PACKAGES = {
@@ -26,17 +27,21 @@ export type Description = {
   tree: string;
 };
 
-/** Makes one package in `folder`, and returns its path. `pack` writes it below `work`, and returns that path. */
+/**
+ * Makes one package in `folder`, and returns its path. `pack` writes it below `work`, and returns that path. Tests pass a
+ * `build` that reuses the updater's executable.
+ */
 export async function buildPackage(
   part: Part,
   folder: string,
+  build: BuildExecutable | undefined,
   pack: (description: Description, work: string) => Promise<string>,
 ): Promise<string> {
   await mkdir(folder, { recursive: true });
   const work = await mkdtemp(join(resolve(folder), ".package-"));
   try {
     const tree = join(work, "tree");
-    await PACKAGES[part].fill(tree);
+    await PACKAGES[part].fill(tree, build);
     // whatever the umask of the builder and of the clone was
     await promisify(execFile)("chmod", ["-R", "u=rwX,go=rX,a-s", tree]);
     for (const path of PACKAGES[part].closed) await chmod(join(tree, path), 0o700);

@@ -14,18 +14,22 @@ import {
   type Archive,
   type ArchiveServer,
 } from "../support/worlds/updater-host.ts";
+import { BUILD_MS, executablePrograms } from "../support/processes/executable.ts";
+import { FROM_SOURCE, type UpdaterPrograms } from "../support/processes/updater-scripts.ts";
 import { demoArchive } from "../support/processes/updater-process.ts";
 
 if (namespaceFlags === undefined) console.warn("skipped: container mode (unshare may not make a pid namespace here)");
 
 const CLONE = fileURLToPath(new URL("../..", import.meta.url));
 
+let programs: UpdaterPrograms;
 let authority: SigningAuthority;
 let newer: Archive;
 let older: Archive;
 let archives: ArchiveServer;
 let container: ContainerHost;
 
+beforeAll(async () => void (programs = await executablePrograms()), BUILD_MS);
 beforeAll(async () => {
   authority = await openTestAuthority();
   newer = await demoArchive(authority, "0.162.0");
@@ -36,7 +40,10 @@ afterAll(async () => {
   removeAuthority(authority);
   await archives.close();
 });
-beforeEach(async () => void (container = await ContainerHost.create(archives, authority, "0.161.0")));
+beforeEach(async () => {
+  container = await ContainerHost.create(archives, authority, "0.161.0");
+  container.host.programs = programs;
+});
 afterEach(async () => await container.destroy());
 
 const { attributes } = BRAND;
@@ -175,6 +182,7 @@ describe.skipIf(namespaceFlags === undefined)("process 1", () => {
 
   it.skipIf(process.getuid?.() !== 0)("runs on a read-only root and as another account", async () => {
     container.giveTo(65_534);
+    container.host.programs = FROM_SOURCE; // the executables are in a folder that is closed to that account
     // only the volume can be written to, apart from /tmp of its own (and /proc, which is the namespace's)
     const { root } = container.host;
     const mounts = [

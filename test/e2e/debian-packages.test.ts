@@ -22,6 +22,7 @@ import {
   stepOf,
   untilPrinted,
 } from "../support/page-steps.ts";
+import { cachedExecutable } from "../support/processes/executable.ts";
 import { startOne } from "../support/setup/services.ts";
 
 const canBuild = MACHINE !== undefined && hasLinuxTools("dpkg-deb", "bash");
@@ -88,7 +89,8 @@ async function startUnit(name: string): Promise<Child> {
 describe.skipIf(!canBuild)("Debian packages (skipped without dpkg-deb)", { timeout: 2 * PATIENCE_MS }, () => {
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "myriarch-deb-"));
-    for (const part of ["updater", "server"] as const) debs[part] = await buildDeb(part, folder, "none");
+    for (const part of ["updater", "server"] as const)
+      debs[part] = await buildDeb(part, folder, "none", cachedExecutable);
   }, 2 * PATIENCE_MS);
   afterAll(async () => await rm(folder, { recursive: true, force: true }));
 

@@ -18,6 +18,7 @@ import { buildRpm } from "../../scripts/build-rpm.ts";
 import { MACHINE } from "../../scripts/packaging/deb-contents.ts";
 import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
 import { hasLinuxTools, PATIENCE_MS } from "../support/page-steps.ts";
+import { cachedExecutable } from "../support/processes/executable.ts";
 
 const UNIT = "myriarch-updater.service";
 let folder: string;
@@ -49,7 +50,7 @@ function transact(...args: string[]): string[] {
 describe.skipIf(MACHINE === undefined || !hasLinuxTools("rpm", "rpmbuild"))("RPM package (skipped without rpm)", () => {
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "myriarch-rpm-"));
-    rpm = await buildRpm(folder, "none");
+    rpm = await buildRpm(folder, "none", cachedExecutable);
   }, 2 * PATIENCE_MS);
   afterAll(async () => await rm(folder, { recursive: true, force: true }));
 

@@ -16,7 +16,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { parse } from "yaml";
 import { CONTRACT_DEFAULTS } from "../../src/domain/brand.ts";
 import { writeSum } from "../../scripts/build-executable.ts";
-import { builtExecutable } from "../support/processes/executable.ts";
+import { BUILD_MS, sharedExecutable } from "../support/processes/executable.ts";
 import { absentNotifyTool, openNotifySocket } from "../support/fakes/notify-socket.ts";
 import type { SigningAuthority } from "../../src/demo/signing/authority.ts";
 import {
@@ -29,14 +29,14 @@ import {
 import { demoArchive, ProcessHost } from "../support/processes/updater-process.ts";
 
 const readPage = (name: string): string => readFileSync(join(import.meta.dirname, "../../docs/operate", name), "utf8");
-let built: Awaited<ReturnType<typeof builtExecutable>>;
+let executable: string;
 let authority: SigningAuthority;
 let good: Archive;
 let archives: ArchiveServer;
 let host: ProcessHost;
 
+beforeAll(async () => void (executable = await sharedExecutable()), BUILD_MS);
 beforeAll(async () => {
-  built = await builtExecutable();
   authority = await openTestAuthority();
   good = await demoArchive(authority, "0.161.0");
   archives = await serveArchives([good]);
@@ -44,24 +44,23 @@ beforeAll(async () => {
 afterAll(async () => {
   removeAuthority(authority);
   await archives.close();
-  built.remove();
 });
 beforeEach(async () => void (host = await ProcessHost.create(archives, authority)));
 afterEach(async () => await host.destroy());
 
 /** No Node to be found, and options that would end one: neither matters to the executable. */
 const BARE = { PATH: "", NODE_OPTIONS: "--require /nowhere/to/be/found.cjs" };
-const bare = (...args: string[]) => spawnSync(built.path, args, { cwd: "/", env: BARE, encoding: "utf8" });
+const bare = (...args: string[]) => spawnSync(executable, args, { cwd: "/", env: BARE, encoding: "utf8" });
 
 describe("the executable, on a host without Node", () => {
   it("contains no fault injection", () => {
-    const bytes = readFileSync(built.path);
+    const bytes = readFileSync(executable);
     expect(bytes.includes("prepare-supervisor")).toBe(true); // the script is stored as readable text
     expect(bytes.includes("MYRIARCH_FAULT")).toBe(false);
   });
 
   it("is one file that says its version, checks a configuration, judges a bundle and prints the licences", () => {
-    expect(basename(built.path)).toMatch(/^myriarch-updater-\d+\.\d+\.\d+-\w+-\w+$/);
+    expect(basename(executable)).toMatch(/^myriarch-updater-\d+\.\d+\.\d+-\w+-\w+$/);
     expect(bare("--version")).toMatchObject({
       status: 0,
       stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) as string,
@@ -106,7 +105,7 @@ function onFolder(block: string, folder: string): string {
     ["/opt/otelcol", host.installDir],
     ["/usr/local/bin", `${folder}/usr/local/bin`],
     ["/etc/myriarch", `${folder}/etc/myriarch`],
-    ["updater-NEW-linux-x64", basename(built.path).replace("myriarch-", "")],
+    ["updater-NEW-linux-x64", basename(executable).replace("myriarch-", "")],
     ["check-config &&", `check-config --config ${folder}/etc/myriarch/updater.yaml &&`],
     ["install-service --config", `install-service --root ${folder} --config`],
   ];
@@ -119,8 +118,8 @@ describe("the page for operators", () => {
     const folder = join(host.root, "page");
     const here = join(folder, "here"); // where the operator stands
     mkdirSync(here, { recursive: true });
-    copyFileSync(built.path, join(here, basename(built.path)));
-    await writeSum(join(here, basename(built.path)));
+    copyFileSync(executable, join(here, basename(executable)));
+    await writeSum(join(here, basename(executable)));
     copyFileSync(authority.trustedRootFile, join(here, "trusted_root.json"));
     writeFileSync(join(here, "token"), "enrollment-token\n");
     writeFileSync(join(folder, "supervisor.env"), `PATH=${dirname(process.execPath)}:/usr/bin:/bin\n`);

@@ -15,13 +15,17 @@ import {
   type Archive,
   type ArchiveServer,
 } from "../support/worlds/updater-host.ts";
+import { BUILD_MS, executablePrograms } from "../support/processes/executable.ts";
+import type { UpdaterPrograms } from "../support/processes/updater-scripts.ts";
 import { demoArchive, ProcessHost } from "../support/processes/updater-process.ts";
 
+let programs: UpdaterPrograms;
 let authority: SigningAuthority;
 let good: Archive;
 let broken: Archive;
 let archives: ArchiveServer;
 
+beforeAll(async () => void (programs = await executablePrograms()), BUILD_MS);
 beforeAll(async () => {
   authority = await openTestAuthority();
   good = await demoArchive(authority, "0.161.0");
@@ -37,6 +41,7 @@ const it = base.extend<{ host: ProcessHost }>({
   // oxlint-disable-next-line no-empty-pattern -- Vitest reads a fixture's dependencies from this pattern
   host: async ({}, use) => {
     const host = await ProcessHost.create(archives, authority);
+    host.programs = programs;
     await use(host);
     await host.destroy();
   },

@@ -36,7 +36,7 @@ import type { SigningAuthority } from "../../../src/demo/signing/authority.ts";
 import { listProcesses, type HostProcess } from "../../../src/updater/host/processes.ts";
 import { lowPort } from "../low-port.ts";
 import { BINARY, makeArchive, packageOffer, type Archive, type ArchiveServer } from "../worlds/updater-host.ts";
-import { UPDATER, updaterScript } from "./updater-scripts.ts";
+import { FROM_SOURCE, updaterProgram, type UpdaterPrograms } from "./updater-scripts.ts";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
 
 const SUPERVISOR = join(import.meta.dirname, "../../../src/demo/host/supervisor.ts");
@@ -127,8 +127,9 @@ export class ProcessHost {
   readonly stateDir = join(this.root, "state");
   readonly config = join(this.root, "updater.yaml");
   readonly opamp: RecordingOpamp;
-  /** How the updater is started. */
-  command: readonly string[] = [process.execPath, UPDATER, "run", "--config", this.config];
+  programs: UpdaterPrograms = FROM_SOURCE;
+  /** Replaces the whole command line of `start`. */
+  command: readonly string[] | undefined;
   env: NodeJS.ProcessEnv = process.env;
   private readonly archives: ArchiveServer;
   private child: ChildProcess | undefined;
@@ -202,11 +203,15 @@ export class ProcessHost {
     writeFileSync(join(this.root, name), stringify(content), { mode: 0o600 });
   }
 
+  commandLine(command: "run" | "recover", env: Readonly<NodeJS.ProcessEnv>): string[] {
+    return [...updaterProgram(this.programs, env), command, "--config", this.config];
+  }
+
   /** Starts the updater; resolves when it says that it is ready. It is killed at the named point (`fault-points.ts`). */
   async start(killedAt?: string): Promise<void> {
     const fault = killedAt === undefined ? {} : { MYRIARCH_FAULT: `kill:${killedAt}` };
     const env = { ...this.env, ...fault };
-    const [program = "", ...args] = this.command.map((word) => (word === UPDATER ? updaterScript(env) : word));
+    const [program = "", ...args] = this.command ?? this.commandLine("run", env);
     const child = spawn(program, args, {
       env,
       stdio: ["ignore", "pipe", "pipe"],
@@ -227,9 +232,8 @@ export class ProcessHost {
 
   /** Another updater with the same configuration; rejects with what it said when it ends. */
   async startSecond(): Promise<void> {
-    const child = spawn(process.execPath, [UPDATER, "run", "--config", this.config], {
-      stdio: ["ignore", "pipe", "pipe"],
-    });
+    const [program = "", ...args] = this.commandLine("run", {});
+    const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
     let said = "";
     child.stderr.on("data", (part: Buffer) => (said += part.toString()));
     const [code] = (await once(child, "close", { signal: AbortSignal.timeout(DEADLINE_MS) })) as [number | null];
@@ -240,8 +244,7 @@ export class ProcessHost {
   async recover(killedAt?: string): Promise<{ code: number | null; signal: NodeJS.Signals | null; said: string }> {
     const fault = killedAt === undefined ? {} : { MYRIARCH_FAULT: `kill:${killedAt}` };
     const env = { ...this.env, ...fault };
-    const command = this.command.map((word) => (word === UPDATER ? updaterScript(env) : word));
-    const [program = "", ...args] = command.map((word) => (word === "run" ? "recover" : word));
+    const [program = "", ...args] = this.commandLine("recover", env);
     const child = spawn(program, args, { env, stdio: ["ignore", "pipe", "pipe"] });
     let said = "";
     child.stdout.on("data", (part: Buffer) => (said += part.toString()));

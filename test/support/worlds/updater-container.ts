@@ -11,7 +11,6 @@ import { demoBinary, runningPlatform } from "../../../src/demo/host/binary.ts";
 import type { SigningAuthority } from "../../../src/demo/signing/authority.ts";
 import { BINARY, type ArchiveServer } from "./updater-host.ts";
 import { ProcessHost } from "../processes/updater-process.ts";
-import { updaterScript } from "../processes/updater-scripts.ts";
 
 const DEADLINE_MS = 120_000;
 const UNSHARE = ["--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -80,7 +79,7 @@ export class ContainerHost {
   }
 
   launch({ env = {}, before = [] }: StartOptions = {}): void {
-    const command = [...before, process.execPath, updaterScript(env), "run", "--config", this.host.config];
+    const command = [...before, ...this.host.commandLine("run", env)];
     const child = spawn("unshare", [...(namespaceFlags ?? []), ...command], {
       env: { ...process.env, ...env },
       stdio: ["ignore", "pipe", "pipe"],
