@@ -29,7 +29,7 @@ afterAll(async () => {
   await world.close();
   await rm(folder, { recursive: true });
 });
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const remove = (uid: string, ...flags: string[]): Promise<Said> =>
   myrctl(["agents", "delete", uid, "--reason", "decommissioned", ...flags], env);

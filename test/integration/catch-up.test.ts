@@ -17,7 +17,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const changes = (): Promise<number> =>
   one<number>("select count(*)::int from rollouts where fleet = $1 and kind = 'change'");
@@ -45,6 +45,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
   });
 
   test("a host that was away during the rollout and returns; in the window, not before it [F12]", async () => {
+    await world.begin("new");
     await world.hosts.add("away");
     await world.hosts.set("away", { connected: false });
     await addHosts(1);
@@ -74,7 +75,9 @@ describe("each cause brings a host to the proven state, without a rollout", () =
     await world.hosts.add("b0", "0.160.0", { attributes: { test: other } });
     const [fleet, policy, blueprint] = objectsFor(world.fleet, "0.161.0", {}, {}, {});
     const [second] = objectsFor(other, "0.162.0", {}, {}, {});
-    await applySnapshot(world.pool, "a".repeat(40), [fleet, second, policy, blueprint].filter(isThere));
+    const objects = [fleet, second, policy, blueprint].filter(isThere);
+    await world.beforeCommit(objects);
+    await applySnapshot(world.pool, "a".repeat(40), objects);
     await lookNow();
     await world.state(1, "succeeded");
     await world.until(
@@ -126,6 +129,7 @@ describe("each cause brings a host to the proven state, without a rollout", () =
   });
 
   test("a host whose attributes make its configuration another [V37]", async () => {
+    await world.begin("new");
     const detail = { verbosity: "{{ agent.attributes.detail }}" };
     await world.hosts.add("h0", "0.161.0", { attributes: { detail: "basic" } });
     await world.hosts.add("h1", "0.161.0", { attributes: { detail: "basic" } });
@@ -231,7 +235,7 @@ test("a fleet's only successful rollout is not last known good once it is rolled
   await lookNow();
   const outcome = await world.until("the planner has placed the host", async () => {
     const left = await one<string | null>("select left_code from wanted where fleet = $1");
-    const isMovedAgain = (await caught("h0")).slice(1).some(({ to }) => to === "0.161.0");
+    const isMovedAgain = (await caught("h0")).some(({ to }) => to === "0.161.0");
     return left ?? (isMovedAgain && "moved forward again");
   });
   expect(outcome).toBe("held");

@@ -28,7 +28,7 @@ describe("rollouts", () => {
     await world.startWorker();
   });
   afterAll(() => world.close());
-  beforeEach(() => world.begin());
+  beforeEach(() => world.begin("configured"));
 
   /** Of this fleet, the oldest first. */
   const told = async (): Promise<Record<string, unknown>[]> =>

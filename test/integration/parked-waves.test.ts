@@ -23,7 +23,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 beforeEach(async () => {
-  await world.begin();
+  await world.begin("configured");
   for (const name of ["h0", "h1"]) await world.hosts.add(name);
   aheadMs = 0;
   startWaking();

@@ -18,7 +18,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 afterEach(() => transaction(world.pool, (tx) => unrevokeRelease(tx, BAD, entry("the test is over"), new Date())));
 
 const BAD = { distribution: "otelcol-contrib", version: "0.161.0" };

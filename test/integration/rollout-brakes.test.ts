@@ -15,7 +15,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const addHosts = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);

@@ -11,7 +11,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const addHosts = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);
@@ -98,6 +98,7 @@ describe.each(["api", "signal"] as const)("every control by %s [V19]", (by) => {
   });
 
   test("retry offers the targets that failed again [V4]", async () => {
+    await world.begin("new");
     await addHosts(2);
     for (const host of world.hosts.list) host.script = "fails";
     await world.commit("0.161.0", { ...TWO_WAVES, failureThreshold: { wave: 0 } });

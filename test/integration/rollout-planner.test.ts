@@ -17,7 +17,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const addHosts = async (count: number, version = "0.160.0"): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`, version);
@@ -87,6 +87,7 @@ const planAgain = async (name: string): Promise<void> => {
 
 describe("an agent that is deleted", () => {
   test("while it waits ends as cancelled, at once, and the rollout ends without it", async () => {
+    await world.begin("new");
     await addHosts(3);
     await world.commit("0.161.0", GATED);
     await world.state(1, "waiting_approval");

@@ -14,7 +14,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const begins = async (approval: "required" | "two_person", policy: object = {}): Promise<void> => {
   for (const name of ["h0", "h1"]) await world.hosts.add(name);

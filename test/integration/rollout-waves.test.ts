@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
-import { createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
+import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
-import { configureHosts } from "../support/rows/configure-hosts.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -11,7 +10,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const addHosts = async (count: number, version = "0.160.0"): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`, version);
@@ -30,6 +29,7 @@ const held = async (): Promise<unknown> =>
 
 describe("waves", () => {
   test("a commit becomes a rollout in waves, waits for its approval, and every host runs the new version [G47][G53][G54]", async () => {
+    await world.begin("new");
     await addHosts(8);
     await world.commit("0.161.0", { waves: [...CANARY.waves, { name: "half", upTo: "50%", approval: "required" }] });
     const waiting = await world.state(1, "waiting_approval");
@@ -44,6 +44,7 @@ describe("waves", () => {
   });
 
   test("hosts without configuration get their first one by catch-up, and no rollout is needed for it [G53]", async () => {
+    await world.begin("new");
     await addHosts(3, "0.161.0");
     await world.commit("0.161.0");
     await world.until("every host has its configuration", async () => {
@@ -89,6 +90,7 @@ describe("waves", () => {
   });
 
   test("a target that cannot be offered is cancelled with its code and fails nothing [U62]", async () => {
+    await world.begin("new");
     await addHosts(2);
     await world.hosts.add("bare", "0.160.0", { updater: false });
     await world.hosts.add("other", "0.160.0", { serviceName: "otelcol-k8s" });
@@ -156,7 +158,6 @@ describe("failures", () => {
       host?.updater,
       JSON.stringify(told),
     ]);
-    await configureHosts(world.pool, objectsFor(world.fleet, "0.161.0", {}, {}, {}));
     await world.commit("0.161.0");
     await sentPackageTo("h0");
     await world.expire(1, "h0");
@@ -166,7 +167,6 @@ describe("failures", () => {
 
   test("F3: a collector that starts again and again never passes the health wait [V8][F10]", async () => {
     await addHosts(1);
-    await configureHosts(world.pool, objectsFor(world.fleet, "0.161.0", {}, {}, {}));
     await world.commit("0.161.0", { healthWait: "1h" });
     await world.until(
       "its health wait has begun",
@@ -183,7 +183,6 @@ describe("failures", () => {
   test("F5: a host that never answers fails at its deadline, its offer is taken back, and the others go on [V24][F11]", async () => {
     await addHosts(3);
     world.hosts.script("h0", "silent");
-    await configureHosts(world.pool, objectsFor(world.fleet, "0.161.0", {}, {}, {}));
     await world.commit("0.161.0", { failureThreshold: { wave: "50%" } });
     await sentPackageTo("h0");
     await world.expire(1, "h0");
@@ -197,6 +196,7 @@ describe("failures", () => {
 
 describe("changes", () => {
   test("a change of configuration goes through waves; where it fails it is taken back at once", async () => {
+    await world.begin("new");
     await addHosts(3, "0.161.0");
     await world.commit("0.161.0");
     const applied = () =>
@@ -218,6 +218,7 @@ describe("changes", () => {
   });
 
   test("F7: a host that is offline is left behind by its wave and catches up when it is back, without a new rollout [F12]", async () => {
+    await world.begin("new");
     await addHosts(2);
     await world.hosts.add("away");
     await world.hosts.set("away", { connected: false });

@@ -18,7 +18,7 @@ beforeAll(async () => {
   await world.startWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 /** Opens and closes so many minutes from now, every day. */
 function windowNow(opensMin: number, closesMin: number) {
@@ -131,9 +131,6 @@ describe("a window that closes while a wave runs", () => {
 
   test("G5: hosts in flight finish, nothing is begun, and the next opening goes on with the rest [V45]", async () => {
     await addHosts(3);
-    // their first configuration would take the only slot
-    await world.commit("0.160.0");
-    await inPhase(0, "succeeded", 3);
     for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
     await world.commit("0.161.0", withWindow(OPEN(), { maxConcurrent: 1, targetTimeout: "300s" }));
     await inPhase(1, "installing", 1);
