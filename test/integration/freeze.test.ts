@@ -28,7 +28,7 @@ beforeAll(async () => {
   worker = await world.startWorker();
 });
 afterAll(() => at.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 afterEach(() => world.pool.query("update freezes set ended = true"));
 
 const BY = "operator-owner";
@@ -70,6 +70,7 @@ async function withUnsentOffer(): Promise<RowHost> {
 }
 
 test("a freeze stops a fleet created later, says why everywhere, and unfreeze needs no worker", async () => {
+  await world.begin("new");
   await myrctl("freeze", "--reason", "incident 42");
   const host = await addHost("h0");
   await at.commit(NEW);

@@ -18,7 +18,7 @@ beforeAll(async () => {
   await at.world.startWorker();
 });
 afterAll(() => at.close());
-beforeEach(() => at.world.begin());
+beforeEach(() => at.world.begin("configured"));
 
 const FRAME = { choice: { range: ">=0.160.0 <0.163.0", default: "0.161.0" } };
 const url = () => `/api/v1/fleets/${at.world.fleet}/version`;
@@ -45,16 +45,21 @@ const runs = (version: string, count: number) =>
 const twoHosts = async (version = "0.160.0") => {
   for (const name of ["h0", "h1"]) await at.world.hosts.add(name, version);
 };
-/** Both hosts run the default of the frame, by the first rollout. */
-const settle = async (version: object = FRAME, options: object = {}) => {
-  await twoHosts();
-  await at.commit(version, options);
-  await at.world.state(1, "succeeded");
+/** Both hosts run the default version, which is the fleet's last known good state. There was no rollout yet. */
+const settle = async () => {
+  await twoHosts("0.161.0");
+  const commit = await at.commit(FRAME);
+  await at.world.until("the default is last known good", async () => {
+    const text = "select from fleets where name = $1 and baseline->>'commit' = $2";
+    return (await at.world.pool.query(text, [at.world.fleet, commit])).rowCount === 1;
+  });
 };
 
 describe("choosing", () => {
   test("wakes the planner, becomes a rollout that says who and why, and is shown with the fleet", async () => {
-    await settle();
+    await twoHosts();
+    await at.commit(FRAME);
+    await at.world.state(1, "succeeded");
     expect(await choose("0.162.0", "CVE fix")).toMatchObject({ changed: true, version: "0.162.0", woken: true });
     const done = await at.world.state(2, "succeeded");
     expect(done).toMatchObject({ version: "0.162.0", chosenBy: "operator-owner", chosenReason: "CVE fix" });
@@ -90,28 +95,28 @@ describe("choosing", () => {
     await settle();
     await at.commit(FRAME, { policy: { waves: [{ name: "all", upTo: "100%", approval: "required" }] } });
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "waiting_approval");
+    await at.world.state(1, "waiting_approval");
     expect(await choose("0.162.0", "CVE fix")).toMatchObject({ changed: false });
     const { uid } = at.world.hosts.find("h0");
     const waiting = await at.api.app.inject({ url: `/api/v1/agents/${uid}/explain`, headers: at.api.as.viewer });
     expect(waiting.json()).toMatchObject({
       says: expect.stringMatching(/^h0 runs 0\.161\.0\b.* 0\.162\.0 \(chosen by operator-owner\)/) as unknown,
     });
-    await at.world.control("abort", { reason: "not today" }, 2);
+    await at.world.control("abort", { reason: "not today" }, 1);
     const after = await held();
     expect(after.held?.sentence).toMatch(
-      /^blocked: operator-owner chose 0\.162\.0, but hosts run 0\.161\.0 \(2\), because rollout 2 was aborted/,
+      /^blocked: operator-owner chose 0\.162\.0, but hosts run 0\.161\.0 \(2\), because rollout 1 was aborted/,
     );
     expect(await choose("v0.162.0", "now it may")).toMatchObject({ changed: true, version: "0.162.0" });
-    await at.world.state(3, "waiting_approval");
+    await at.world.state(2, "waiting_approval");
     expect(await fleet()).toMatchObject({ held: null, choice: { chosen: { reason: "now it may" } } });
-    await at.world.control("abort", { reason: "the test is over" }, 3);
+    await at.world.control("abort", { reason: "the test is over" }, 2);
   });
 
   test("outlives another default, which is shown; taking it back goes to what Git says", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "succeeded");
+    await at.world.state(1, "succeeded");
     await at.commit({ choice: { ...FRAME.choice, default: "0.160.0" } });
     expect((await at.myrctl("fleets", "show", at.world.fleet)).out).toEqual(
       mentioning("CVE fix", "0.161.0", "0.160.0"),
@@ -122,7 +127,7 @@ describe("choosing", () => {
       mentioning("0.161.0"),
     );
     // one step back is allowed
-    expect(await at.world.state(3, "succeeded")).toMatchObject({ version: "0.161.0", chosenBy: null });
+    expect(await at.world.state(2, "succeeded")).toMatchObject({ version: "0.161.0", chosenBy: null });
     expect(
       (await at.myrctl("fleets", "unchoose", at.world.fleet, "--reason", "again")).out.replaceAll(
         at.world.fleet,
@@ -159,11 +164,11 @@ describe("choosing", () => {
     await settle();
     await at.commit(FRAME, { policy: { waves: [{ name: "all", upTo: "100%", approval: "two_person" }] } });
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "waiting_approval");
+    await at.world.state(1, "waiting_approval");
     const approve = (role: "operator" | "admin") =>
       at.api.app.inject({
         method: "POST",
-        url: `/api/v1/rollouts/${at.world.fleet}/2/approve`,
+        url: `/api/v1/rollouts/${at.world.fleet}/1/approve`,
         headers: at.api.as[role],
         payload: {},
       });
@@ -171,9 +176,9 @@ describe("choosing", () => {
     expect(own.statusCode, own.body).toBe(409);
     expect(own.json().detail).toEqual(mentioning("operator-owner"));
     expect((await approve("admin")).statusCode).toBe(200);
-    expect((await at.world.rollout(2)).state).toBe("waiting_approval");
-    await at.world.control("approve", {}, 2); // ada
-    await at.world.state(2, "succeeded");
+    expect((await at.world.rollout(1)).state).toBe("waiting_approval");
+    await at.world.control("approve", {}, 1); // ada
+    await at.world.state(1, "succeeded");
   });
 });
 
@@ -276,7 +281,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
   test("the choice is dropped at the apply, audited, told once, shown; no forbidden downgrade: the fleet is held [G48][V36]", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "succeeded");
+    await at.world.state(1, "succeeded");
     const because = `Git allows only >=0.160.0 <0.162.0 for ${at.world.fleet}`;
     const commit = await at.commit(NARROW);
     const { held: hold, wants, choice, rollout } = await held();
@@ -287,7 +292,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
     });
     expect(hold).toMatchObject({ n: null });
     expect(hold?.sentence).toEqual(mentioning("0.160.0", "0.162.0", "operator-owner", because, 2));
-    expect(rollout?.n).toBe(2);
+    expect(rollout?.n).toBe(1);
     expect(await audits("fleet.version.drop")).toMatchObject([
       { principal: "system", outcome: "accepted", version: "0.162.0", by: "operator-owner", because, commit },
     ]);
@@ -303,14 +308,14 @@ describe("M4: Git narrows the range below what was chosen", () => {
       );
       return rows.length === 1;
     });
-    expect(await fleet()).toMatchObject({ held: { n: null }, rollout: { n: 2 } });
+    expect(await fleet()).toMatchObject({ held: { n: null }, rollout: { n: 1 } });
     expect(await dropped()).toHaveLength(1);
     expect(await told("change_held")).toMatchObject([{ n: null, because: hold?.because }]);
     expect(await at.world.hosts.versions()).toMatchObject({ "0.161.0": 1, "0.162.0": 2 });
     // the way out: somebody chooses inside the new frame, which leaves those out that may not go
     const said = await at.myrctl("fleets", "choose", at.world.fleet, "0.161.0", "--reason", "as far as it goes");
     expect(said).toMatchObject({ code: 0 });
-    await at.world.state(3, "succeeded");
+    await at.world.state(2, "succeeded");
     await runs("0.161.0", 3);
     expect(await fleet()).toMatchObject({ held: null, choice: { dropped: null, chosen: { version: "0.161.0" } } });
   });
@@ -318,9 +323,9 @@ describe("M4: Git narrows the range below what was chosen", () => {
   test("one step back is no forbidden downgrade: it is planned", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "succeeded");
+    await at.world.state(1, "succeeded");
     await at.commit({ choice: { ...NARROW.choice, default: "0.161.0" } });
-    expect(await at.world.state(3, "succeeded")).toMatchObject({ version: "0.161.0", chosenBy: null });
+    expect(await at.world.state(2, "succeeded")).toMatchObject({ version: "0.161.0", chosenBy: null });
     await runs("0.161.0", 2);
     expect(await fleet()).toMatchObject({ held: null, choice: { dropped: { version: "0.162.0" } } });
   });
@@ -328,11 +333,11 @@ describe("M4: Git narrows the range below what was chosen", () => {
   test("allowDowngrade ends the hold", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "succeeded");
+    await at.world.state(1, "succeeded");
     await at.commit({ target: "0.160.0" });
     expect((await held()).held?.because).toEqual(mentioning(at.world.fleet));
     await at.commit({ target: "0.160.0", allowDowngrade: true });
-    await at.world.state(3, "succeeded");
+    await at.world.state(2, "succeeded");
     await runs("0.160.0", 2);
     expect((await fleet()).held).toBeNull();
   });
@@ -340,7 +345,7 @@ describe("M4: Git narrows the range below what was chosen", () => {
   test("a rename drops it too, and the fleet under its new name is held [V36]", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "succeeded");
+    await at.world.state(1, "succeeded");
     const renamed = `${at.world.fleet}-eu`;
     await at.commit(NARROW, { name: renamed });
     const { held: hold, choice } = await held(renamed);
@@ -353,12 +358,8 @@ describe("M4: Git narrows the range below what was chosen", () => {
   test("plan and preview say beforehand what would be dropped and held, and change nothing", async () => {
     await settle();
     await choose("0.162.0", "CVE fix");
-    await at.world.state(2, "succeeded");
-    await at.repository.git("rm", "-rq", "fleets");
-    const spec = `{selector: {matchLabels: {test: ${at.world.fleet}}}, blueprint: base, rolloutPolicy: quick, version: ${JSON.stringify(NARROW)}}`;
-    await at.repository.push("narrower", {
-      [`fleets/${at.world.fleet}.yaml`]: `apiVersion: myriarch.dev/v1alpha1\nkind: Fleet\nmetadata: {name: ${at.world.fleet}}\nspec: ${spec}\n`,
-    });
+    await at.world.state(1, "succeeded");
+    await at.push(NARROW);
     const { out, code } = await at.myrctl("plan");
     expect(code).toBe(0);
     expect(out).toEqual(mentioning("0.162.0", "operator-owner", "CVE fix", ">=0.160.0 <0.162.0"));

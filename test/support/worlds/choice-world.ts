@@ -1,10 +1,14 @@
-/** A rollout world whose commits come from a real Git repository through the sync's own activities, with the API and myrctl. */
+/**
+ * A rollout world with the API and myrctl, whose commits go through the sync's own activities. The sync reads them from
+ * memory, because Git would take twenty processes for each. Previews read a real repository.
+ */
+import { randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MockActivityEnvironment } from "@temporalio/testing";
-import { createGitRemote } from "../../../src/git/remote.ts";
+import type { GitRemote } from "../../../src/git/remote.ts";
 import { createGitopsActivities } from "../../../src/activities/gitops/gitops.ts";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import { createPlannerWaker } from "../../../src/api/temporal/wake-workflows.ts";
@@ -14,18 +18,21 @@ import { versionChoiceRoutes } from "../../../src/api/routes/fleet/version-choic
 import { createPreview } from "../../../src/server/preview.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { validateRevision } from "../../../src/domain/gitops/validate.ts";
+import { readValidated } from "../../../src/store/gitops/gitops.ts";
 import { createTestApi, type TestApi } from "./api.ts";
-import { CONFIG, createGitRepository, object, type GitRepository } from "./git-repository.ts";
+import { CONFIG, createGitRepository, object } from "./git-repository.ts";
 import { myrctl, type Said } from "../myrctl.ts";
 import { createRolloutWorld, QUICK_POLICY, type World } from "./rollout-world.ts";
 import { patientClient } from "../patient-client.ts";
 
+type Options = { policy?: object; name?: string };
 export type ChoiceWorld = {
   world: World;
   api: TestApi;
-  repository: GitRepository;
-  /** Commits and applies: the fleet of this test with this version, `{range, default}` or the like. `to` renames it. */
-  commit(version: object, options?: { policy?: object; name?: string }): Promise<string>;
+  /** Commits and applies: the fleet of this test with this version, `{range, default}` or the like. `name` renames it. */
+  commit(version: object, options?: Options): Promise<string>;
+  /** Pushes the same files to the repository that previews read, and applies nothing. */
+  push(version: object): Promise<string>;
   /** `myrctl` as the owner of the operator's token. */
   myrctl(...argv: string[]): Promise<Said>;
   close(): Promise<void>;
@@ -55,35 +62,11 @@ export async function createChoiceWorld(): Promise<ChoiceWorld> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-choice-"));
   const tokenFile = join(folder, "operator");
   await writeFile(tokenFile, `${api.tokens.operator}\n`, { mode: 0o600 });
-  const activities = createGitopsActivities({
-    pool: world.pool,
-    remote: createGitRemote({ ...gitops, cloneDir: join(repository.folder, "clones") }),
-    limits: DEFAULT_LIMITS,
-    validate: async (files, of) => validateRevision(files, of),
-    now,
-    log: { info: () => undefined, warn: () => undefined },
-  });
   return {
     world,
     api,
-    repository,
-    commit: async (version, { policy = {}, name = world.fleet } = {}) => {
-      const label = JSON.stringify({ matchLabels: { test: world.fleet } });
-      const spec = `{selector: ${label}, blueprint: base, rolloutPolicy: quick, version: ${JSON.stringify(version)}}`;
-      await repository.git("rm", "-rq", "--ignore-unmatch", "fleets");
-      const commit = await repository.push(`${name} ${JSON.stringify(version)} ${Date.now()}`, {
-        [`fleets/${name}.yaml`]: object("Fleet", name, spec),
-        "policies/quick.yaml": object("RolloutPolicy", "quick", JSON.stringify({ ...QUICK_POLICY, ...policy })),
-        "blueprints/base.yaml": object("Blueprint", "base", `{config: ${CONFIG}}`),
-      });
-      const revision = await run(activities.fetchRevision, { again: false });
-      const judged = await run(activities.validateRevision, revision);
-      if (!judged.valid) throw new Error(`the test's revision is invalid: ${judged.first}`);
-      const applied = await run(activities.applyRevision, revision);
-      if (!applied.applied) throw new Error(`not applied: ${applied.because}`);
-      await pokeReconcile(world.client, "commit");
-      return commit;
-    },
+    commit: (version, options) => sync(world, filesOf(world.fleet, version, options)),
+    push: (version) => repository.push("preview", filesOf(world.fleet, version)),
     myrctl: (...argv) => myrctl(["--server", server, "--token-file", tokenFile, ...argv]),
     close: async () => {
       await api.close();
@@ -92,4 +75,43 @@ export async function createChoiceWorld(): Promise<ChoiceWorld> {
       await repository.remove();
     },
   };
+}
+
+function filesOf(fleet: string, version: object, { policy = {}, name = fleet }: Options = {}): Record<string, string> {
+  const label = JSON.stringify({ matchLabels: { test: fleet } });
+  const spec = `{selector: ${label}, blueprint: base, rolloutPolicy: quick, version: ${JSON.stringify(version)}}`;
+  return {
+    "blueprints/base.yaml": object("Blueprint", "base", `{config: ${CONFIG}}`),
+    [`fleets/${name}.yaml`]: object("Fleet", name, spec),
+    "policies/quick.yaml": object("RolloutPolicy", "quick", JSON.stringify({ ...QUICK_POLICY, ...policy })),
+  };
+}
+
+/** Fetches, validates and applies a new commit with these files, and wakes the planner. */
+async function sync(world: World, texts: Record<string, string>): Promise<string> {
+  const commit = randomBytes(20).toString("hex");
+  const remote: GitRemote = {
+    fetchHead: async () => ({ commit, author: "Kim Tester", subject: "test" }),
+    readRevision: async () =>
+      Object.entries(texts).map(([path, text]) => {
+        const bytes = Buffer.from(text);
+        return { path, mode: "100644", size: bytes.length, bytes };
+      }),
+  };
+  const activities = createGitopsActivities({
+    pool: world.pool,
+    remote,
+    limits: DEFAULT_LIMITS,
+    validate: async (files, limits) => validateRevision(files, limits),
+    now: () => new Date(),
+    log: { info: () => undefined, warn: () => undefined },
+  });
+  const revision = await run(activities.fetchRevision, { again: false });
+  const verdict = await run(activities.validateRevision, revision);
+  if (!verdict.valid) throw new Error(`the test's revision is invalid: ${verdict.first}`);
+  await world.beforeCommit((await readValidated(world.pool, commit))?.objects ?? []);
+  const applied = await run(activities.applyRevision, revision);
+  if (!applied.applied) throw new Error(`not applied: ${applied.because}`);
+  await pokeReconcile(world.client, `snapshot ${commit}`);
+  return commit;
 }
