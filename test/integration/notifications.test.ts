@@ -1,12 +1,10 @@
 /** Notifications to real receivers, from the row to the message, by workers that are killed at the worst moments. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { createHmac, randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { Client, type Connection } from "@temporalio/client";
 import { afterEach, beforeAll, afterAll, beforeEach, describe, expect, test } from "vitest";
@@ -19,7 +17,7 @@ import { listNotifications, noteNotification, noteTest } from "../../src/store/n
 import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { SAMPLES } from "../support/rows/notification-samples.ts";
-import type { NotifyWorkerInput } from "../support/processes/notify-worker.ts";
+import type { Assignment, NotifyWorkerInput } from "../support/processes/notify-worker.ts";
 import { openNamespace, registerWhenReady } from "../support/own-namespace.ts";
 import {
   createMailReceiver,
@@ -29,6 +27,7 @@ import {
 } from "../support/fakes/receivers.ts";
 import { ownServices } from "../support/own-services.ts";
 import { bundleOf } from "../support/workflows/bundles.ts";
+import { untilReady } from "../support/processes/until-ready.ts";
 import { killWorker } from "../support/processes/kill-worker.ts";
 import { mentioning } from "../support/mentioning.ts";
 
@@ -44,26 +43,30 @@ let client: Client;
 let database: TestDatabase;
 let web: WebReceiver;
 let mail: MailReceiver;
-let workers: ChildProcess[];
+/** The only one. It serves the following tests until one of them kills it. */
+let worker: ChildProcess | undefined;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "myriarch-notify-"));
   await writeFile(join(folder, "secret"), `${SECRET}\n`);
-});
-beforeEach(async () => {
-  [database, web, mail] = await Promise.all([createTestDatabase(), createWebReceiver(), createMailReceiver()]);
+  database = await createTestDatabase();
   ({ connection, namespace } = await openNamespace(ownServices().temporalAddress));
   client = new Client({ connection, namespace });
-  workers = [];
   await registerWhenReady(connection, namespace);
 });
+beforeEach(async () => {
+  [web, mail] = await Promise.all([createWebReceiver(), createMailReceiver()]);
+});
 afterEach(async () => {
-  for (const worker of workers) worker.kill("SIGKILL");
+  await database.pool.query("delete from notifications");
   await Promise.all([web.close(), mail.close()]);
+});
+afterAll(async () => {
+  worker?.kill("SIGKILL");
   await connection.close();
   await database.drop();
+  await rm(folder, { recursive: true });
 });
-afterAll(() => rm(folder, { recursive: true }));
 
 const inline = (value: string) => ({ kind: "inline", value }) as const;
 const hook = (events: readonly NotificationKind[] = EVENT_KINDS): NotifyTarget => ({
@@ -90,7 +93,12 @@ const post = (events: readonly NotificationKind[] = EVENT_KINDS): NotifyTarget =
   to: ["ops@example.com"],
 });
 
-async function startWorker(targets: NotifyTarget[], hold?: NotifyWorkerInput["hold"]): Promise<ChildProcess> {
+/** Assigns these targets to the running worker, or to a new one. */
+async function useWorker(targets: NotifyTarget[], hold?: Assignment["hold"]): Promise<ChildProcess> {
+  if (worker?.exitCode === null && worker.signalCode === null) {
+    worker.send({ targets, hold } satisfies Assignment);
+    return untilReady(worker);
+  }
   const address = ownServices().temporalAddress;
   const input: NotifyWorkerInput = {
     databaseUrl: database.url,
@@ -101,13 +109,8 @@ async function startWorker(targets: NotifyTarget[], hold?: NotifyWorkerInput["ho
     targets,
     hold,
   };
-  const worker = spawn(process.execPath, [PROGRAM, JSON.stringify(input)], { stdio: ["ignore", "pipe", "inherit"] });
-  workers.push(worker);
-  await Promise.race([
-    once(createInterface(worker.stdout), "line"),
-    once(worker, "exit").then(() => Promise.reject(new Error("the worker ended"))),
-  ]);
-  return worker;
+  worker = spawn(process.execPath, [PROGRAM, JSON.stringify(input)], { stdio: ["ignore", "ignore", "inherit", "ipc"] });
+  return untilReady(worker);
 }
 
 /** One of each kind. */
@@ -147,12 +150,12 @@ const verifies = ({ headers, body }: WebReceiver["got"][number]): boolean => {
 describe("a worker that is killed", () => {
   test("after receivers have it and before a row says so: each message comes twice with one key, delivered once [G45][V40]", async () => {
     const targets = [hook(), chat(), post()];
-    const first = await startWorker(targets, "sent");
+    const first = await useWorker(targets, "sent");
     const ids = await noteAll();
     await Promise.all([web.count(2 * EVENT_KINDS.length), mail.count(EVENT_KINDS.length)]);
     await killWorker(client, first);
     expect(Array.from(timesSeen().values())).toEqual(Array.from({ length: 3 * EVENT_KINDS.length }, () => 1));
-    await startWorker(targets);
+    await useWorker(targets);
     await Promise.all(ids.map(finished));
     expect(Array.from(timesSeen().values())).toEqual(Array.from({ length: 3 * EVENT_KINDS.length }, () => 2));
     expect(web.got.filter(({ path }) => path.startsWith("/hook")).every(verifies)).toBe(true);
@@ -168,7 +171,7 @@ describe("a worker that is killed", () => {
 
   test("after the row says so and before Temporal knows: each message comes once", async () => {
     const targets = [hook(), chat(), post()];
-    const first = await startWorker(targets, "written");
+    const first = await useWorker(targets, "written");
     const ids = await noteAll();
     const delivered = async () =>
       Array.from((await readDeliveries(database.pool, ids)).values())
@@ -176,7 +179,7 @@ describe("a worker that is killed", () => {
         .filter(({ state }) => state === "delivered");
     await expect.poll(delivered).toHaveLength(3 * EVENT_KINDS.length);
     await killWorker(client, first);
-    await startWorker(targets);
+    await useWorker(targets);
     await Promise.all(ids.map(finished));
     expect(Array.from(timesSeen().values())).toEqual(Array.from({ length: 3 * EVENT_KINDS.length }, () => 1));
     for (const row of Array.from((await readDeliveries(database.pool, ids)).values()).flat())
@@ -186,7 +189,7 @@ describe("a worker that is killed", () => {
 
 describe("what comes", () => {
   test("is what it says, whom it is for, and where to look; the histories name no address and no secret", async () => {
-    await startWorker([hook(), chat(["threshold_reached"]), post(["threshold_reached", "rollout_failed"])]);
+    await useWorker([hook(), chat(["threshold_reached"]), post(["threshold_reached", "rollout_failed"])]);
     const ids = await noteAll();
     await Promise.all(ids.map(finished));
     const bodies = web.got
@@ -223,7 +226,7 @@ describe("what comes", () => {
   });
 
   test("goes to one receiver when it is a test of it; with no receiver at all nothing waits", async () => {
-    await startWorker([hook(["rollout_failed"]), chat()]);
+    await useWorker([hook(["rollout_failed"]), chat()]);
     const id = await noteTest(database.pool, randomBytes(8).toString("hex"), SAMPLES.test, AT);
     await finished(id);
     expect(web.got.map(({ path, body }) => [path, (JSON.parse(body) as { kind: string }).kind])).toEqual([
@@ -250,7 +253,7 @@ describe("a receiver", () => {
       if (path !== "/chat" && (tries += 1) === 1) firstTry.resolve(response);
       else response.writeHead(200).end();
     });
-    await startWorker([hook(), chat()]);
+    await useWorker([hook(), chat()]);
     const id = await one();
     const [unanswered] = await Promise.all([firstTry.promise, web.count(1)]);
     const waiting = await readDelivery(database.pool, id, "hook");
@@ -268,7 +271,7 @@ describe("a receiver", () => {
 
   test("that refuses is not asked again; what it said is not repeated, and the notification is not delivered", async () => {
     web.answer((_, response) => void response.writeHead(404).end("no such hook: /chat"));
-    await startWorker([chat()]);
+    await useWorker([chat()]);
     const id = await one();
     await finished(id);
     expect(web.got).toHaveLength(1);
@@ -285,7 +288,7 @@ describe("a receiver", () => {
 
   test("whose workflow is cancelled in Temporal is given up, and nothing starts it anew", async () => {
     web.answer((_, response) => void response.writeHead(503).end());
-    await startWorker([hook()]);
+    await useWorker([hook()]);
     const id = await one();
     await web.count(1);
     await client.workflow.getHandle(WORKFLOW_IDS.notify(id.toString())).cancel();

@@ -1,8 +1,10 @@
 /**
  * A worker that delivers notifications, as a process of its own that a test kills. With `hold` no delivery comes to its end:
  * `sent`: the receiver has it, and no row says so; `written`: the row says so, and Temporal does not know.
+ * Each message from the test replaces the targets and `hold`.
  */
 import { readFile } from "node:fs/promises";
+import { flushCompileCache } from "node:module";
 import { Client, Connection } from "@temporalio/client";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
 import { createNotifyActivities, type DeliveryRef } from "../../../src/activities/notify/notify.ts";
@@ -16,19 +18,18 @@ import { createListener } from "../../../src/store/listen.ts";
 import { QUEUES } from "../../../src/temporal/messages.ts";
 import { WORKER_TIMES } from "./worker-times.ts";
 
-export type NotifyWorkerInput = {
+export type Assignment = { targets: NotifyTarget[]; hold?: "sent" | "written" | undefined };
+export type NotifyWorkerInput = Assignment & {
   databaseUrl: string;
   address: string;
   namespace: string;
   codePath: string;
   publicUrl: string;
-  targets: NotifyTarget[];
-  hold?: "sent" | "written" | undefined;
 };
 
 const input = JSON.parse(process.argv[2] ?? "") as NotifyWorkerInput;
 Runtime.install({ logger: new DefaultLogger("ERROR") });
-const { address, namespace, hold } = input;
+const { address, namespace } = input;
 const forEver = new Promise<never>(() => undefined);
 const onError = (error: Error): void => console.error(error.message);
 const now = (): Date => new Date();
@@ -40,25 +41,31 @@ const sender = createSender({
   secretOf: (secret) => readSecret(secret, { env: process.env, readFile: (path) => readFile(path, "utf8") }),
 });
 const quiet = (): undefined => undefined;
-const real = createNotifyActivities({
-  pool,
-  now,
-  log: { info: quiet, warn: quiet, error: quiet },
-  targets: input.targets,
-  sender: {
-    send: async (target, message) => {
-      const sent = await sender.send(target, message);
-      return hold === "sent" ? await forEver : sent;
+function activitiesOf({ targets, hold }: Assignment) {
+  const real = createNotifyActivities({
+    pool,
+    now,
+    log: { info: quiet, warn: quiet, error: quiet },
+    targets,
+    sender: {
+      send: async (target, message) => {
+        const sent = await sender.send(target, message);
+        return hold === "sent" ? await forEver : sent;
+      },
     },
-  },
-});
-const activities = {
-  ...real,
-  deliverNotification: async (it: DeliveryRef): Promise<void> => {
-    await real.deliverNotification(it);
-    if (hold === "written") await forEver;
-  },
-};
+  });
+  return {
+    ...real,
+    deliverNotification: async (it: DeliveryRef): Promise<void> => {
+      await real.deliverNotification(it);
+      if (hold === "written") await forEver;
+    },
+  };
+}
+let current: Record<string, (argument: never) => Promise<unknown>> = activitiesOf(input);
+const activities = Object.fromEntries(
+  Object.keys(current).map((name) => [name, async (argument: never) => current[name]?.(argument)]),
+);
 const connection = await NativeConnection.connect({ address });
 const options = { connection, namespace, activities, ...WORKER_TIMES } as const;
 const workers = [
@@ -69,5 +76,10 @@ const runs = workers.map((worker) => worker.run());
 const client = new Client({ connection: await Connection.connect({ address }), namespace });
 const listener = await createListener({ url: input.databaseUrl, channels: Object.values(CHANNELS), onError });
 keepNotifying({ pool, listener, client, now, log: { warn: (fields: unknown) => console.error(fields) } });
-console.log("ready");
+flushCompileCache(); // a killed process does not write it
+process.on("message", (assignment: Assignment) => {
+  current = activitiesOf(assignment);
+  process.send?.("ready");
+});
+process.send?.("ready");
 await Promise.all(runs);
