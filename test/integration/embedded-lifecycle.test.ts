@@ -73,27 +73,24 @@ const startWorkflow = (client: Client) =>
   client.workflow.start("rollout", { taskQueue: "q", workflowId: "kept", args: [] });
 const isRunning = async (client: Client) => (await client.workflow.getHandle("kept").describe()).status.name;
 
-test("everything ends when the host is killed -9, and the next start goes on with the same ports and data", async () => {
-  const first = start([PROGRAM]);
-  const before = await first.ready;
+async function expectKept(ready: HostReady, before: HostReady): Promise<void> {
+  expect(ready).toMatchObject({ temporalAddress: before.temporalAddress, databaseUrl: before.databaseUrl });
+  expect(await query(ready.databaseUrl, "select answer from kept")).toEqual([{ answer: 42 }]);
+  expect(await withTemporal(ready, isRunning)).toBe("RUNNING");
+}
+
+test("after kill -9 of the host, also of its guards, or of everything, the next start has the same ports and data", async () => {
+  const original = start([PROGRAM]);
+  const before = await original.ready;
   await query(before.databaseUrl, "create table kept as select 42 as answer");
   await withTemporal(before, startWorkflow);
   expect(await (await fetch(before.url ?? "")).text()).toBe("ok");
 
-  first.child.kill("SIGKILL");
+  // Only the host: everything else ends too.
+  original.child.kill("SIGKILL");
   await nothingLeft();
-
-  const after = await start([PROGRAM]).ready;
-  expect(after).toMatchObject({ temporalAddress: before.temporalAddress, databaseUrl: before.databaseUrl });
-  expect(await query(after.databaseUrl, "select answer from kept")).toEqual([{ answer: 42 }]);
-  expect(await withTemporal(after, isRunning)).toBe("RUNNING");
-});
-
-test("after kill -9 of host, guards, program and servers in any mixture, the next start goes on", async () => {
   const first = start([PROGRAM]);
-  const before = await first.ready;
-  await query(before.databaseUrl, "create table kept as select 42 as answer");
-  await withTemporal(before, startWorkflow);
+  await expectKept(await first.ready, before);
 
   // Guards first, then the host: the servers are orphans that nobody ends.
   const [postgres, temporal] = [server("postgres"), server("temporal")];
@@ -114,14 +111,33 @@ test("after kill -9 of host, guards, program and servers in any mixture, the nex
   for (const { pid } of [...all, ...guardsOf(all.map(({ pid }) => pid))]) signalProcess(pid, "SIGKILL");
   await second.ended;
 
-  const after = await start().ready;
-  expect(await query(after.databaseUrl, "select answer from kept")).toEqual([{ answer: 42 }]);
-  expect(await withTemporal(after, isRunning)).toBe("RUNNING");
+  await expectKept(await start().ready, before);
 });
 
-test("a server that dies alone is started again on its port; Ctrl-C then ends all of them, in order", async () => {
+async function expectFolderRefused(owner: Host): Promise<void> {
+  const second = start();
+  expect((await second.ended)[0]).not.toBe(0);
+  expect(second.said()).toEqual(mentioning(owner.child.pid ?? 0));
+  expect(second.said()).toContain("MYRIARCH_DATA");
+  expect(await query((await owner.ready).databaseUrl, "select 1 as one")).toEqual([{ one: 1 }]);
+}
+
+async function expectPasswordProtected(url: URL): Promise<void> {
+  expect(url.password.length).toBeGreaterThan(20);
+  for (const { args } of processesOf(dataDir)) expect(args.join(" ")).not.toContain(url.password);
+  for (const file of ["postgres.log", "temporal.log"])
+    expect(await readFile(join(dataDir, "logs", file), "utf8")).not.toContain(url.password);
+  expect((await stat(join(dataDir, "postgres-password"))).mode & 0o777).toBe(0o600);
+  url.password = "wrong";
+  await expect(query(url.href, "select 1")).rejects.toThrow("password authentication failed");
+}
+
+test("a running host keeps its folder and its password, restarts a dead server on its port, and ends in order on Ctrl-C", async () => {
   const host = start([PROGRAM]);
   const { databaseUrl, temporalAddress, temporalUiUrl, url } = await host.ready;
+  await expectFolderRefused(host);
+  await expectPasswordProtected(new URL(databaseUrl));
+
   for (const what of ["postgres", "temporal"] as const) {
     const before = server(what);
     process.kill(before, "SIGKILL");
@@ -177,24 +193,6 @@ test("ports that strangers took meanwhile are replaced, said so; a broken postma
 
 const readHome = async (): Promise<string> =>
   (await readFile(join(dataDir, "postgres-moved-to"), "utf8").catch(() => join(dataDir, "postgres"))).trim();
-
-test("a folder in use is refused in one line that names its owner; no secret is on command lines or in logs", async () => {
-  const first = start();
-  const url = new URL((await first.ready).databaseUrl);
-  const second = start();
-  expect((await second.ended)[0]).not.toBe(0);
-  expect(second.said()).toEqual(mentioning(first.child.pid ?? 0));
-  expect(second.said()).toContain("MYRIARCH_DATA");
-  expect(await query(url.href, "select 1 as one")).toEqual([{ one: 1 }]);
-
-  expect(url.password.length).toBeGreaterThan(20);
-  for (const { args } of processesOf(dataDir)) expect(args.join(" ")).not.toContain(url.password);
-  for (const file of ["postgres.log", "temporal.log"])
-    expect(await readFile(join(dataDir, "logs", file), "utf8")).not.toContain(url.password);
-  expect((await stat(join(dataDir, "postgres-password"))).mode & 0o777).toBe(0o600);
-  url.password = "wrong";
-  await expect(query(url.href, "select 1")).rejects.toThrow("password authentication failed");
-});
 
 test.skipIf(!IS_ROOT)("root below a folder that the database's account cannot enter: the data moves", async () => {
   await chmod(dataDir, 0o700);
