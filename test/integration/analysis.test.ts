@@ -160,7 +160,7 @@ function delayQueries() {
 describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
   beforeEach(async () => {
     beforeQuery = async () => undefined;
-    await world.begin();
+    await world.begin("configured");
     for (const name of ["h0", "h1"]) await world.hosts.add(name);
   });
 

@@ -24,7 +24,7 @@ afterAll(async () => {
   await api.close();
   await world.close();
 });
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const plan = async (approval: "required" | "two_person", hosts = 3): Promise<void> => {
   for (let i = 0; i < hosts; i += 1) await world.hosts.add(`h${i}`);

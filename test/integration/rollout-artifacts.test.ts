@@ -14,6 +14,7 @@ import { poke, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { createArtifactWorld, type ArtifactWorld } from "../support/worlds/artifact-world.ts";
 import { applySnapshot, objectsFor } from "../support/worlds/rollout-world.ts";
 import { createRowHosts, type RowHosts } from "../support/fakes/row-hosts.ts";
+import { configureHosts } from "../support/rows/configure-hosts.ts";
 import { mentioning, patternOf } from "../support/mentioning.ts";
 
 const FLEET = "edge";
@@ -45,8 +46,10 @@ async function given(depots: number, count: number, minCopies = 1): Promise<void
   await world.publish("0.161.0");
 }
 async function commit(policy: Record<string, unknown>): Promise<void> {
-  await applySnapshot(world.pool, randomBytes(20).toString("hex"), objectsFor(FLEET, "0.161.0", policy, {}, {}));
-  await pokeReconcile(world.client, "commit");
+  const [id, objects] = [randomBytes(20).toString("hex"), objectsFor(FLEET, "0.161.0", policy, {}, {})];
+  await configureHosts(world.pool, objects);
+  await applySnapshot(world.pool, id, objects);
+  await pokeReconcile(world.client, `snapshot ${id}`);
 }
 const rolloutWhen = (what: string, holds: (it: RolloutDetail) => boolean): Promise<RolloutDetail> =>
   world.until(what, async () => {

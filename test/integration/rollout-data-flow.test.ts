@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 beforeEach(async () => {
-  await world.begin();
+  await world.begin("configured");
   [collectors, scene, reporting] = [[], {}, Promise.resolve()];
   timer = setInterval(() => void (reporting = reporting.then(() => report(Date.now()))), 500);
 });
@@ -66,10 +66,10 @@ async function report(atMs: number, which = collectors): Promise<void> {
 async function addHosts(count: number): Promise<void> {
   const hosts = await world.hosts.addMany("h", count);
   await world.commit(OLD);
-  await world.until(
-    "they have their configuration",
-    async () => (await getRollout(world.pool, world.fleet, 0))?.counts.succeeded === count,
-  );
+  await world.until("their state is the last known good one", async () => {
+    const text = "select from fleets where name = $1 and baseline is not null";
+    return (await world.pool.query(text, [world.fleet])).rowCount === 1;
+  });
   const added = hosts.map((host) => ({
     host,
     traffic: new Traffic(1, host.name, { pattern: "steady", perSecond: 80 }),

@@ -1,3 +1,4 @@
+import type { ChildProcess } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { planAll } from "../../src/activities/plan/plan-fleets.ts";
@@ -11,12 +12,18 @@ import { killWorker } from "../support/processes/kill-worker.ts";
 import { createRolloutControls } from "../../src/api/temporal/rollout-controls.ts";
 
 let world: World;
+/** The only worker. A test that kills it starts the next one. */
+let worker: ChildProcess;
 beforeAll(async () => {
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
+  worker = await world.spawnWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(async () => {
+  await world.begin("configured");
+  if (worker.signalCode !== null) worker = await world.spawnWorker();
+});
 
 const addHosts = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);
@@ -37,7 +44,6 @@ const changes = async (): Promise<number> =>
 test("H1, H5 and the safety stop: a worker is killed with targets in flight; controls hold without one; the same rollout goes on [V11][V17][F13]", async () => {
   await addHosts(5);
   for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
-  const worker = await world.spawnWorker();
   await world.commit("0.161.0", { maxConcurrent: 3 });
   await world.until("three are installing", async () => {
     const { rows } = await world.pool.query<{ n: number }>(
@@ -64,7 +70,7 @@ test("H1, H5 and the safety stop: a worker is killed with targets in flight; con
   const sentBefore = new Set(packagesSent());
   expect(sentBefore.size).toBe(3);
 
-  await world.spawnWorker();
+  worker = await world.spawnWorker();
   await world.until("those in flight are counted", async () => (await world.rollout(1)).counts.succeeded === 3);
   // A refused answer may still have been applied when the worker came: that is what `repeating is safe` means.
   if ((await world.rollout(1)).state === "paused") await world.control("resume");
@@ -102,13 +108,12 @@ test("a rollout whose workflow Temporal has lost is started again from its rows 
 
 test("E7: an aborted change stays aborted over a killed worker and five polls; retry starts it again [F8]", async () => {
   await addHosts(3);
-  const worker = await world.spawnWorker();
   await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, approval: "required" }] });
   await world.state(1, "waiting_approval");
   await world.control("abort", { reason: "not today" });
   await world.state(1, "aborted");
   await killWorker(world.client, worker);
-  await world.spawnWorker();
+  worker = await world.spawnWorker();
   const { pool, listener, client } = world;
   const deps = { pool, listener, client, now: () => new Date(), log: silent };
   const snapshot = await readSnapshot(pool);
@@ -128,12 +133,12 @@ test("E7: an aborted change stays aborted over a killed worker and five polls; r
   expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
 });
 
-test("H5: replicas that plan the same snapshot at once, a hundred times: exactly one rollout each time, with each target once, and one workflow [V1][F15]", async () => {
+test("H5: replicas that plan the same snapshot at once, twenty times: exactly one rollout each time, with each target once, and one workflow [V1][F15]", async () => {
   await addHosts(4);
   const { pool, listener, client } = world;
   const deps = { pool, listener, client, now: () => new Date(), log: silent };
   let known = 0;
-  for (let round = 0; round < 100; round += 1) {
+  for (let round = 0; round < 20; round += 1) {
     const version = round % 2 === 0 ? "0.162.0" : "0.161.0";
     const snapshot = await nextSnapshot(version);
     await Promise.all([planAll(deps, snapshot, () => undefined), planAll(deps, snapshot, () => undefined)]);

@@ -1,16 +1,20 @@
 /** The cap and the health wait while worker processes are killed. */
+import type { ChildProcess } from "node:child_process";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { killWorker } from "../support/processes/kill-worker.ts";
 
 let world: World;
+/** The only worker at the start and at the end of each test. */
+let worker: ChildProcess;
 beforeAll(async () => {
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
+  worker = await world.spawnWorker();
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const addHosts = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);
@@ -25,20 +29,18 @@ const MOST_IN_FLIGHT = `select max((select count(*) from attempts b where b.flee
 
 test("D8: the cap holds while workers are killed and others come [V6][F4]", async () => {
   await addHosts(8);
-  const first = await world.spawnWorker();
   await world.commit("0.161.0", { maxConcurrent: 2, healthWait: "700ms" });
   await world.until("some are done and some are in flight", () =>
     isPast("from attempts where fleet = $1 and n = 1 and phase = 'succeeded' having count(*) >= 2"),
   );
-  await killWorker(world.client, first);
+  await killWorker(world.client, worker);
   const second = await world.spawnWorker();
-  const third = await world.spawnWorker();
+  worker = await world.spawnWorker();
   await world.until("it went on", () =>
     isPast("from attempts where fleet = $1 and n = 1 and phase = 'succeeded' having count(*) >= 4"),
   );
   await killWorker(world.client, second);
   await world.until("it has succeeded", async () => (await world.rollout(1)).state === "succeeded");
-  await killWorker(world.client, third);
   expect(await number(MOST_IN_FLIGHT)).toBe(2);
   expect((await world.targets(1)).map((target) => target.attempts.length)).toEqual(Array.from({ length: 8 }, () => 1));
 }, 300_000);
@@ -47,12 +49,6 @@ test("the health wait goes on unbroken over a kill of the server, compared with 
   await world.hosts.add("calm");
   await world.hosts.add("restless");
   for (const name of ["calm", "restless"]) await world.hosts.set(name, { unhealthy_components: ["exporter/otlp"] });
-  const first = await world.spawnWorker();
-  // First configurations come one after the other, and would keep the two health waits apart.
-  await world.commit("0.160.0");
-  await world.until("both are configured", () =>
-    isPast("from attempts where fleet = $1 and n = 0 and phase = 'succeeded' having count(*) = 2"),
-  );
   await world.commit("0.161.0", { healthWait: "1h" });
   const waits = async () =>
     (
@@ -66,10 +62,10 @@ test("the health wait goes on unbroken over a kill of the server, compared with 
     const rows = await waits();
     return rows.length === 2 && rows;
   });
-  await killWorker(world.client, first);
+  await killWorker(world.client, worker);
   const restartedAt = new Date();
   await world.hosts.set("restless", { healthy_since: restartedAt });
-  const second = await world.spawnWorker();
+  worker = await world.spawnWorker();
   const [calm, restless] = await world.until("the restart is noticed", async () => {
     const rows = await waits();
     return rows[1]?.from.getTime() === restartedAt.getTime() && rows;
@@ -79,5 +75,4 @@ test("the health wait goes on unbroken over a kill of the server, compared with 
   await world.pool.query("update agents set healthy_since = healthy_since - interval '1 day'");
   for (const name of ["calm", "restless"]) await world.expire(1, name);
   await world.state(1, "succeeded");
-  await killWorker(world.client, second);
 });

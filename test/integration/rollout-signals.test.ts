@@ -23,7 +23,7 @@ beforeAll(async () => {
 afterAll(() => world.close());
 beforeEach(async () => {
   n = 1;
-  await world.begin();
+  await world.begin("configured");
 });
 
 const workflow = (runId?: string): WorkflowHandle =>

@@ -14,7 +14,7 @@ beforeAll(async () => {
   for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
 });
 afterAll(() => world.close());
-beforeEach(() => world.begin());
+beforeEach(() => world.begin("configured"));
 
 const WAVES = [
   { name: "canary", upTo: 1 },
