@@ -178,6 +178,7 @@ test("a database that is older than hosts, depot and Temporal moves no host, als
   await expect(finishRestore(it.db.pool, new Date())).rejects.toMatchObject({ code: "restore_refused" });
 
   await rename(`${origin}.away`, origin);
+  await it.repository.sync();
   await poll(states).toEqual(["superseded", "succeeded"]);
   await followBlock("backup", "audit verify");
   expect(await run("backup", "--finish")).toEqual(mentioning("none"));

@@ -2,19 +2,20 @@
 import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Client } from "@temporalio/client";
+import { Client, NamespaceNotFoundError, WorkflowNotFoundError } from "@temporalio/client";
 import { startChild, type Child } from "../../../src/embedded/child.ts";
 import { buildDemoMirror } from "../../../src/demo/host/archives.ts";
 import { programPath } from "../../../src/embedded/program.ts";
 import { openCredentials } from "../../../src/demo/stage/credentials.ts";
 import { opampOf } from "../../../src/demo/stage/real-host.ts";
-import { editYaml, openDemoRepository } from "../../../src/demo/stage/repository.ts";
+import { editYaml, openDemoRepository, type DemoRepository } from "../../../src/demo/stage/repository.ts";
 import { prepareServer } from "../../../src/demo/stage/server.ts";
 import { openSigningAuthority } from "../../../src/demo/signing/authority.ts";
 import type { JournalEntry } from "../../../src/sim/journal.ts";
 import { startSimulation } from "../../../src/sim/run.ts";
 import { parseScenario } from "../../../src/sim/scenario.ts";
 import { registerDepot } from "../../../src/store/depot/depots.ts";
+import { poke, WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
 import { createTestDatabase } from "../database.ts";
 import { startDepots } from "../processes/depot-process.ts";
 import { lowPort } from "../low-port.ts";
@@ -49,7 +50,8 @@ export async function prepareInstallation(
   await registerDepot(db.pool, { ...depot, zone: "" });
   const tokens = join(depot.disks[0], "../..");
   const credentials = await openCredentials(db.pool, root, () => new Date());
-  const repository = await openDemoRepository(join(root, "git"));
+  const client = new Client({ connection, namespace });
+  const repository = withSync(await openDemoRepository(join(root, "git")), client);
   const published = await publish(root, versions);
   const server = await prepareServer({
     ...published,
@@ -60,6 +62,7 @@ export async function prepareInstallation(
     temporalAddress,
     temporalUiUrl: undefined,
     gitUrl: repository.url,
+    pollInterval: "15s",
     webhookSecretFile: join(root, "server", "webhook-secret"),
     depots: { controlTokenFile: join(tokens, "control"), readTokenFile: join(tokens, "read") },
   });
@@ -98,10 +101,28 @@ export async function prepareInstallation(
     repository,
     server,
     env,
-    client: new Client({ connection, namespace }),
+    client,
     start,
     simulate,
   };
+}
+
+/** Each commit wakes the Git sync, as a webhook would. Polling every second would cost more than the rollouts. */
+function withSync(repository: DemoRepository, client: Client): DemoRepository & { sync(): Promise<void> } {
+  const sync = (): Promise<void> =>
+    client.workflow
+      .getHandle(WORKFLOW_IDS.gitSync)
+      .signal(poke, { cause: "test" })
+      .catch((error: unknown) => {
+        // It fetches when it starts.
+        if (!(error instanceof WorkflowNotFoundError || error instanceof NamespaceNotFoundError)) throw error;
+      });
+  const commit: DemoRepository["commit"] = async (message, edit) => {
+    const id = await repository.commit(message, edit);
+    await sync();
+    return id;
+  };
+  return { ...repository, commit, sync };
 }
 
 async function publish(root: string, names: readonly string[]) {
