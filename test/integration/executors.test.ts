@@ -149,8 +149,9 @@ async function commit(
     },
   ];
   await configureHosts(world.pool, objects);
-  await applySnapshot(world.pool, commits.toString(16).padStart(40, "0"), change(objects));
-  await pokeReconcile(world.client, "commit");
+  const id = commits.toString(16).padStart(40, "0");
+  await applySnapshot(world.pool, id, change(objects));
+  await pokeReconcile(world.client, `snapshot ${id}`);
 }
 
 const awxSpec = (more: Record<string, unknown> = {}) => ({
@@ -452,23 +453,15 @@ describe("AWX", () => {
     expect(awx.launches()).toBe(1);
   });
 
+  // One refusal for each step of a launch. executor-http.test.ts and domain/executor/awx.test.ts have the others.
   test.each<[string, () => void, string]>([
     ["401", () => (awx.token = "marked-other"), mentioning("AWX_TOKEN")],
     ["403", () => (awx.fault = onLaunch({ status: 403 })), mentioning("Execute", "Read", "install-otelcol")],
-    ["404", () => (awx.template.name = "other"), mentioning("install-otelcol")],
-    ["400", () => (awx.template.needs = ["ticket"]), mentioning("ticket", "extraVars")],
-    [
-      "a redirect",
-      () => (awx.fault = onLaunch({ status: 302, headers: { location: "http://127.0.0.1:9/" } })),
-      mentioning(302),
-    ],
     [
       "a limit that is ignored",
       () => (awx.template.ask_limit_on_launch = false),
       mentioning("Prompt on launch", "Limit"),
     ],
-    ["no inventory", () => (awx.template.inventory = null), mentioning("inventory")],
-    ["a page instead of the API", () => (awx.fault = () => ({ status: 200, body: "<html>" })), mentioning("API")],
   ])("%s is told with what to do, and nothing runs [V43]", async (_name, breakIt, says) => {
     await addHosts("h0");
     await ensureWorker();

@@ -5,7 +5,9 @@ import type { AddressInfo } from "node:net";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { createAwxServer, type AwxServer } from "../../../test/support/fakes/awx-server.ts";
 import { createWebReceiver } from "../../../test/support/fakes/receivers.ts";
+import { mentioning } from "../../../test/support/mentioning.ts";
 import { failure } from "../../domain/errors.ts";
+import { whyNotLaunchable } from "../../domain/executor/awx.ts";
 import { SPECS } from "../../domain/gitops/kinds.ts";
 import { createAwx, type Awx } from "./awx-client.ts";
 import { CLOSED_GATE, createExecutorGate } from "./executor-gate.ts";
@@ -65,6 +67,26 @@ test.each<[string, () => void, string, boolean]>([
   breakIt();
   const error = await trouble(awxOf({}, TOKEN, name === "no answer" ? 100 : undefined).findTemplate());
   expect([error.failure.code, isFinal(error)]).toEqual([code, final]);
+});
+
+const redirectLaunch: AwxServer["fault"] = ({ path }) =>
+  path.endsWith("/launch/") ? { status: 302, headers: { location: `${server.url}/elsewhere` } } : undefined;
+
+test.each<[string, () => void, string]>([
+  ["a missing template", () => (server.template.name = "other"), mentioning("install-otelcol")],
+  ["a missing variable", () => (server.template.needs = ["ticket"]), mentioning("ticket", "extraVars")],
+  ["a redirect of the launch", () => (server.fault = redirectLaunch), mentioning(302)],
+  ["a page instead of the API", () => (server.fault = () => ({ status: 200, body: "<html>" })), mentioning("API")],
+])("%s is final, says what to do, and launches nothing [V43]", async (_name, breakIt, says) => {
+  breakIt();
+  const awx = awxOf();
+  const error = await trouble(awx.findTemplate().then((template) => awx.launch(template, ["h0"], {})));
+  expect([isFinal(error), error.failure.message, server.launches()]).toEqual([true, says, 0]);
+});
+
+test("a template without an inventory cannot be launched [V43]", async () => {
+  server.template.inventory = null;
+  expect(whyNotLaunchable(await awxOf().findTemplate(), "install-otelcol")).toEqual(mentioning("inventory"));
 });
 
 test("Retry-After is respected", async () => {
