@@ -3,6 +3,7 @@
  * wait for the next change. Only `reconcile` calls them.
  */
 import { Context } from "@temporalio/activity";
+import { restMsAfter } from "../../domain/rollout/plan/plan-scope.ts";
 import { createPromotions } from "../promotion/follow-promotions.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { timingsOf } from "../rollout/timings.ts";
@@ -11,14 +12,10 @@ import { createPlanner } from "./plan-changes.ts";
 import type { PlanReport } from "./plan-fleets.ts";
 import { createFleetWatcher } from "./watch-fleets.ts";
 
-/** While the hosts of a large fleet keep changing, one plan would follow the other. */
-const REST_PER_PLAN = 5;
-const LONGEST_REST_MS = 30_000;
-
 export type PlanResult = PlanReport & {
   /** Names the snapshot, for `watchFleets`. */
   fingerprint: string;
-  /** How long `watchFleets` lets changes wait: five times what this plan took, and 30 s at most. */
+  /** How long `watchFleets` lets changes wait. */
   restMs: number;
   coalesceMs?: number;
   /** For `ensureWorkflows`: only these fleets can have new targets. */
@@ -36,7 +33,7 @@ export function createPlanActivities(deps: RolloutDeps) {
       const startedMs = now().getTime();
       const { revision, fleets, defers, ...report } = await planner.plan(() => Context.current().heartbeat());
       if (report.created.length + report.superseded.length > 0) log.info(report, "planned");
-      const restMs = Math.min(LONGEST_REST_MS, REST_PER_PLAN * (now().getTime() - startedMs));
+      const restMs = restMsAfter(now().getTime() - startedMs, report.agents);
       // Before the next plan, which may give the leaders another commit.
       await followPromotions(() => Context.current().heartbeat());
       return { ...report, fingerprint: revision, restMs, coalesceMs, ...(defers && fleets !== null && { fleets }) };

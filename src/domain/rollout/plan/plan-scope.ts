@@ -28,6 +28,16 @@ const LONGEST_DEFER_MS = 30_000;
 export const deferMsFor = (agents: number): number =>
   agents < DEFER_FROM_AGENTS ? 0 : Math.min(LONGEST_DEFER_MS, agents * DEFER_MS_PER_AGENT);
 
+const REST_PER_PLAN = 5;
+const LONGEST_REST_MS = { small: 3_000, large: 30_000 };
+
+/**
+ * How long even urgent changes wait after a plan, so that hosts that keep changing do not cause one plan after the other.
+ * In a small installation a slow plan is an exception, such as the first of a process, and does not predict the next.
+ */
+export const restMsAfter = (planMs: number, agents: number): number =>
+  Math.min(REST_PER_PLAN * planMs, LONGEST_REST_MS[agents < DEFER_FROM_AGENTS ? "small" : "large"]);
+
 /** A clock that went back counts as time that has passed. */
 export const needsFullPass = (last: FullPass | undefined, revision: string, nowMs: number): boolean =>
   last?.revision !== revision || Math.abs(nowMs - last.atMs) >= FULL_PASS_MS;
