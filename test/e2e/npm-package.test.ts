@@ -7,9 +7,9 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
 import { sourcesHash } from "../../src/server/workflow-bundle.ts";
-import { lowPort } from "../support/low-port.ts";
 import { CLONE, startAt, untilPrinted } from "../support/page-steps.ts";
 import { MACHINE_PATH } from "../support/processes/machine-node.ts";
+import { reserveStagePorts } from "../support/stage-ports.ts";
 
 /** An install from Git first installs the build tools and builds the package. */
 const PATIENCE_MS = 900_000;
@@ -64,14 +64,13 @@ async function expectWorkingPrograms(cwd: string, bin: string, modules: string):
 
 /** Starts the demo in `cwd`, and takes its first rollout to the end with the installed myrctl. */
 async function expectRollout(cwd: string): Promise<void> {
-  const ports = { server: await lowPort(), metrics: await lowPort() };
-  await writeFile(join(cwd, ".myriarch/ports.json"), JSON.stringify(ports));
+  const port = await reserveStagePorts(join(cwd, ".myriarch"));
   const PATH = `${prefix}/bin${delimiter}${MACHINE_PATH}`;
   const env = environment({ PATH, MYRIARCH_TEMPORAL_BIN: (await ensureTemporal(console.error)).path });
   const demo = await startAt({ cwd, env, logs: folder }, "demo", ["myriarchd", "demo", "--hosts", "6"]);
   onTestFinished(async () => void (await demo.stop()));
   await untilPrinted(demo, "rollouts approve demo/1");
-  const page = await fetch(`http://127.0.0.1:${ports.server}/`, { headers: { accept: "text/html" } });
+  const page = await fetch(`http://127.0.0.1:${port}/`, { headers: { accept: "text/html" } });
   expect(await page.text()).toContain("/assets/");
   // Exit code 3: no worker answered within ten seconds.
   const approve = "myrctl rollouts approve demo/1 --wave quarter --idempotency-key once";
@@ -102,7 +101,7 @@ test(
 );
 
 test(
-  "from a Git URL, in an empty folder: the programs run, and are those of the tarball",
+  "from a Git URL, in a folder without package.json: the programs run, and are those of the tarball",
   async () => {
     const project = join(folder, "project");
     // The working tree, which may differ from the checkout's last commit. Its cached web UI and workflows save a build.
@@ -112,6 +111,8 @@ test(
       git -c user.name=Ada -c user.email=ada@example.com commit -q -m one`;
     await sh(folder, commit, { GIT_CONFIG_GLOBAL: "/dev/null" });
     await mkdir(project);
+    // npm keeps the dependencies that it finds, and removes those that the package does not ask for.
+    await sh(project, `cp -al "${prefix}/lib/node_modules/myriarch/node_modules" .`);
     await sh(project, `npm install --prefix . "git+file://${folder}/origin"`);
     await expectWorkingPrograms(project, join(project, "node_modules/.bin"), join(project, "node_modules"));
     const same = "diff -rq --exclude=node_modules . ../../../global/lib/node_modules/myriarch";

@@ -11,6 +11,7 @@ import { findProcesses } from "../../src/embedded/processes.ts";
 import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
 import { eventually } from "../support/eventually.ts";
 import { lowPort } from "../support/low-port.ts";
+import { reserveStagePorts } from "../support/stage-ports.ts";
 
 const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
 /** Temporal's CLI 1.7.0 neither lists nor accepts it. */
@@ -23,8 +24,7 @@ let said: string;
 
 beforeAll(async () => {
   dataDir = await mkdtemp(join(tmpdir(), "myriarch-start-"));
-  serverPort = await lowPort();
-  await writeFile(join(dataDir, "ports.json"), JSON.stringify({ server: serverPort, metrics: await lowPort() }));
+  serverPort = await reserveStagePorts(dataDir);
   const { path } = await ensureTemporal(console.error);
   const olderTemporal = `#!/bin/sh
 case "$*" in

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { reserveStagePorts } from "../support/stage-ports.ts";
 
 const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
 /** The tour takes five minutes, and has taken fifteen on an overloaded machine. */
@@ -14,6 +15,7 @@ test(
   "npm run quickstart -- --once: one commit after the other updates the demo hosts, and every fact holds [V17]",
   async () => {
     const dataDir = await mkdtemp(join(tmpdir(), "myriarch-tour-"));
+    await reserveStagePorts(dataDir);
     const tour = spawn(process.execPath, [QUICKSTART, "--once"], {
       // The tour's servers are its own, whatever this shell points at.
       env: { ...process.env, MYRIARCH_DATA: dataDir, DATABASE_URL: "", TEMPORAL_ADDRESS: "" },
