@@ -11,7 +11,7 @@ import { createLoginLink } from "../store/auth/sessions.ts";
 import { CLONE, MYRCTL } from "../embedded/clone.ts";
 import { defaultDataDir } from "../embedded/data-folder.ts";
 import { explainFailure } from "./explain-failure.ts";
-import { EXAMPLE_TRAFFIC, openStage, type Stage } from "./stage/stage.ts";
+import { EXAMPLE_TRAFFIC, LEAN_TEMPORAL, openStage, type Stage } from "./stage/stage.ts";
 import { createTourApi } from "./tour/api.ts";
 import { showLive } from "./tour/screen.ts";
 import { beginFleet } from "./tour/begin.ts";
@@ -102,7 +102,10 @@ async function onStage(
       log: say,
       simulated,
       postgresMajor: "any",
-      hosts: { simArgs: EXAMPLE_TRAFFIC },
+      // The tour needs a new data folder, and asks for a sync after each push.
+      ...(values.once && { temporalSettings: LEAN_TEMPORAL, pollInterval: "30s" }),
+      // The first rollout waits for the apply timeout twice, for the first configurations of the demo hosts.
+      hosts: { simArgs: EXAMPLE_TRAFFIC, applyTimeout: "1s" },
       beforeServer: buildPages,
       step,
       signal,

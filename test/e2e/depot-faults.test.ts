@@ -12,12 +12,13 @@ import type { z } from "zod";
 import type { artifactList, depotStatus } from "../../src/domain/rest/artifact.ts";
 import type { copyMatrix, replicationHistory } from "../../src/domain/rest/depot.ts";
 import { editYaml } from "../../src/demo/stage/repository.ts";
-import { openStage, startHosts, type Stage } from "../../src/demo/stage/stage.ts";
+import { LEAN_TEMPORAL, openStage, startHosts, type Stage } from "../../src/demo/stage/stage.ts";
 import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
 import { FLEET, setVersion, waitingWave } from "../../src/demo/tour/parts.ts";
 import { poke, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { followEvents, type EventStream } from "../support/event-stream.ts";
 import { flipByte } from "../support/flip-byte.ts";
+import { reserveStagePorts } from "../support/stage-ports.ts";
 
 const SIMULATED = 9;
 /** One with an updater, a supervisor and a collector that it really installs. */
@@ -34,17 +35,20 @@ let temporal: Connection;
 
 beforeAll(async () => {
   dataDir = await mkdtemp(join(tmpdir(), "myriarch-depot-faults-"));
+  await reserveStagePorts(dataDir);
   stage = await openStage({
     dataDir,
     log: () => undefined,
     simulated: SIMULATED,
+    temporalSettings: LEAN_TEMPORAL,
+    pollInterval: "1h",
     // The canary would fill the cache, and no later download would meet a broken depot.
     configureServer: (file) => editYaml(file, ["artifacts", "downloadCacheSize"], 0),
   });
   api = createTourApi(stage.server.url, stage.credentials.adminToken);
   temporal = await Connection.connect({ address: stage.services.temporalAddress });
   events = await followEvents(stage.server.url, stage.credentials.adminToken);
-  await startHosts(stage, { realHosts: [DEMO_HOST], healthTimeout: "2m" });
+  await startHosts(stage, { realHosts: [DEMO_HOST], healthTimeout: "2m", applyTimeout: "1s" });
 }, LIMIT_MS);
 afterAll(async () => {
   await events?.close();
@@ -117,6 +121,7 @@ async function beginRollout(): Promise<string> {
     await editYaml(join(work, "policies/demo.yaml"), ["spec", "waves", 0, "selector"], undefined);
     await setVersion(work, VERSION);
   });
+  await api.syncGit();
   await until("the canary succeeded, the second wave waits", () => isIn("waiting_approval"));
   const sha256 = await until("the archive is on every disk of every depot", isReplicated);
   await until("that is told", () => isToldLast("replicated", sha256));

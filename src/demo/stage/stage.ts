@@ -35,6 +35,7 @@ export type StageOptions = {
   simulated?: number;
   postgresMajor?: ServicesOptions["postgresMajor"];
   postgresSettings?: ServicesOptions["postgresSettings"];
+  temporalSettings?: readonly string[];
   pollInterval?: ServerOptions["pollInterval"];
   /** Starts these hosts too, while the server's worker is still starting. */
   hosts?: HostOptions;
@@ -62,6 +63,13 @@ export type Stage = {
   stop(): Promise<void>;
 };
 
+/** Saves Temporal idle work. Only for a new data folder: an earlier run may have left tasks in the other partitions. */
+export const LEAN_TEMPORAL = [
+  "matching.numTaskqueueReadPartitions=1",
+  "matching.numTaskqueueWritePartitions=1",
+  "worker.perNamespaceWorkerCount=0",
+];
+
 const SIMULATED = 60;
 /** Hosts are let in a few at a time. */
 const SIMULATOR_READY_MS = 180_000;
@@ -71,7 +79,8 @@ const now = (): Date => new Date();
 /** Starts everything up to the server, and `options.hosts`. On failure nothing keeps running. */
 export async function openStage(options: StageOptions): Promise<Stage> {
   const { dataDir, log, simulated = SIMULATED, step = () => undefined, postgresMajor, signal } = options;
-  const { postgresSettings = {} } = options;
+  const { postgresSettings = {}, temporalSettings = [] } = options;
+  const wanted = { dataDir, log, postgresMajor, postgresSettings, temporalSettings };
   const programs = new Map<string, Program>();
   const hosts: RealHost[] = [];
   let services: Services | undefined;
@@ -87,7 +96,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
     step("Starting PostgreSQL and Temporal");
     await together(
       [
-        async (it) => (services = await startServices({ dataDir, log, postgresMajor, postgresSettings, signal: it })),
+        async (it) => (services = await startServices({ ...wanted, signal: it })),
         async (it) => options.beforeServer?.(it),
       ],
       signal,
@@ -171,14 +180,15 @@ async function startServerAndHosts(stage: Stage, { hosts, step, signal }: StageO
 /** Simulated traffic that matches the pipeline of the example repository. */
 export const EXAMPLE_TRAFFIC = ["--traffic=steady", "--traffic-signal=metrics", "--traffic-exporter=debug"];
 
-export type HostOptions = { realHosts?: readonly string[]; simArgs?: readonly string[]; healthTimeout?: string };
+type HostTimeouts = { healthTimeout?: string | undefined; applyTimeout?: string | undefined };
+export type HostOptions = HostTimeouts & { realHosts?: readonly string[]; simArgs?: readonly string[] };
 
 /** Starts the demo hosts and the simulator; the simulator is ready when all of its hosts are connected. */
 export async function startHosts(stage: Stage, options: HostOptions = {}, signal?: AbortSignal): Promise<void> {
-  const { realHosts: names = demoHostNames(stage.services.folder.path), healthTimeout } = options;
+  const { realHosts: names = demoHostNames(stage.services.folder.path), healthTimeout, applyTimeout } = options;
   await together(
     [
-      ...names.map((name) => (it: AbortSignal) => startHost(stage, name, { signal: it, healthTimeout })),
+      ...names.map((name) => (it: AbortSignal) => startHost(stage, name, { signal: it, healthTimeout, applyTimeout })),
       async (it) => stage.programs.set("sim", await startSimulator(stage, options.simArgs ?? [], it)),
     ],
     signal,
@@ -192,15 +202,13 @@ const demoHostNames = (dataDir: string): string[] =>
 /** The tour waits this out for its bad release. A good release must start within it, also on a busy machine. */
 const HEALTH_TIMEOUT = "20s";
 
-type DemoHostOptions = Pick<RealHostOptions, "signal" | "env" | "updaterScript"> & {
-  healthTimeout?: string | undefined;
-};
+type DemoHostOptions = Pick<RealHostOptions, "signal" | "env" | "updaterScript"> & HostTimeouts;
 
 /** Starts a demo host, for the first time or again: with the same folder, ports and identity. */
 export async function startHost(
   stage: Stage,
   name: string,
-  { healthTimeout = HEALTH_TIMEOUT, ...options }: DemoHostOptions = {},
+  { healthTimeout = HEALTH_TIMEOUT, applyTimeout, ...options }: DemoHostOptions = {},
 ): Promise<void> {
   const { path, ports } = stage.services.folder;
   const folder = join(path, "hosts", name);
@@ -228,6 +236,7 @@ export async function startHost(
       ...demoSoftware(FIRST_VERSION),
       collectorArgs: ["--set=service.telemetry.metrics.level=basic"],
       healthTimeout,
+      ...(applyTimeout !== undefined && { applyTimeout }),
     },
     log: stage.log,
     ...options,

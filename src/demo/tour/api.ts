@@ -21,6 +21,8 @@ export type TourApi = {
   agents(): Promise<Agent[]>;
   agent(uid: string): Promise<z.output<typeof agentDetail>>;
   fleet(name: string): Promise<FleetView | undefined>;
+  /** Has the server fetch the repository now. */
+  syncGit(): Promise<void>;
   /** The status alone: refusals are facts too. */
   put(path: string, body: object): Promise<number>;
   control(fleet: string, n: number, name: Control, body: object): Promise<z.output<typeof controlAnswer>>;
@@ -76,6 +78,7 @@ export function createTourApi(url: string, token: string): TourApi {
     agent: (uid) => get(`/api/v1/agents/${uid}`),
     fleet: async (name) =>
       (await get<z.output<typeof fleets>>("/api/v1/fleets")).items.find((fleet) => fleet.name === name),
+    syncGit: async () => void (await call("POST", "/api/v1/gitops/sync")),
     put: async (path, body) => {
       const { status, body: said } = await send("PUT", path, body);
       await said?.cancel();

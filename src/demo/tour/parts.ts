@@ -1,5 +1,6 @@
 /** Queries and waits that several chapters of the tour share. */
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import type { Client } from "@temporalio/client";
 import { editYaml } from "../stage/repository.ts";
 import type { Stage } from "../stage/stage.ts";
@@ -9,6 +10,8 @@ import { hostComplaints } from "./host-facts.ts";
 
 export const FLEET = "demo";
 export const FLEET_FILE = "fleets/demo.yaml";
+/** Between two requests of a wait that takes many seconds. */
+const SLOW_MS = 500;
 const VERSION_PATH = ["spec", "version", "target"];
 
 export type Tour = { stage: Stage; api: TourApi; facts: Facts; temporal: Client };
@@ -60,7 +63,7 @@ export const waitForApproval = (tour: Tour, n: number): Promise<string> =>
       if (hasStopped({ state, holds })) throw new FactFailed(await describeRollout(tour, n));
       return state === "waiting_approval" && waves.find((wave) => wave.state === "waiting_approval")?.name;
     },
-    { seen: () => describeRollout(tour, n) },
+    { againMs: SLOW_MS, seen: () => describeRollout(tour, n) },
   );
 
 /** Waits for the end of a rollout; another end than the wanted one, or a pause, is told at once. */
@@ -72,7 +75,7 @@ export const finish = (tour: Pick<Tour, "api" | "facts">, n: number, state: Roll
       if (now.state !== state && hasStopped(now)) throw new FactFailed(await describeRollout(tour, n));
       return now.state === state;
     },
-    { withinMs: 240_000, seen: () => describeRollout(tour, n) },
+    { withinMs: 240_000, againMs: SLOW_MS, seen: () => describeRollout(tour, n) },
   );
 const UNWANTED: readonly Rollout["state"][] = ["paused", "failed", "aborted", "superseded", "rolled_back", "succeeded"];
 /** Paused or ended: waiting brings no progress. A hold for lack of evidence lifts when the hosts have reconnected. */
@@ -108,9 +111,12 @@ export async function historyIsClosed({ facts, temporal }: Tour, n: number): Pro
   });
 }
 
-export async function pollsPlanNothing({ facts, api }: Tour, polls: number): Promise<void> {
-  for (let i = 0; i < polls; i += 1) {
+/** About a second apart, which gives the planner time to start a rollout that it should not. */
+export async function syncAgain({ facts, api }: Tour, times: number): Promise<void> {
+  for (let i = 0; i < times; i += 1) {
     const before = (await gitStatus(api)).checkedAt;
-    await facts.until("another poll", async () => (await gitStatus(api)).checkedAt !== before, { quiet: true });
+    await api.syncGit();
+    await delay(1_000);
+    await facts.until("another sync", async () => (await gitStatus(api)).checkedAt !== before, { quiet: true });
   }
 }

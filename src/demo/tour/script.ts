@@ -5,10 +5,10 @@
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
 import { DIRECT } from "../../temporal/direct.ts";
-import { editYaml } from "../stage/repository.ts";
+import { editYaml, type DemoRepository } from "../stage/repository.ts";
 import { FIRST_VERSION } from "../stage/real-host.ts";
 import type { Stage } from "../stage/stage.ts";
-import { createTourApi } from "./api.ts";
+import { createTourApi, type TourApi } from "./api.ts";
 import { chooseVersion } from "./choose-version.ts";
 import { createFacts } from "./facts.ts";
 import { hostComplaints } from "./host-facts.ts";
@@ -23,10 +23,10 @@ import {
   FLEET_FILE,
   gitStatus,
   historyIsClosed,
-  pollsPlanNothing,
   removeTypo,
   rolloutCount,
   setVersion,
+  syncAgain,
   updating,
   waitForApproval,
   type Tour,
@@ -40,10 +40,11 @@ import { waitForWindow } from "./wait-for-window.ts";
 export async function runTour(stage: Stage, say: (line: string) => void, recordTo?: string): Promise<void> {
   const facts = createFacts(say, () => performance.now());
   const connection = await Connection.connect({ ...DIRECT, address: stage.services.temporalAddress });
+  const api = createTourApi(stage.server.url, stage.credentials.adminToken);
   const tour: Tour = {
-    stage,
+    stage: { ...stage, repository: syncAfterPush(stage.repository, api) },
     facts,
-    api: createTourApi(stage.server.url, stage.credentials.adminToken),
+    api,
     temporal: new Client({ connection }),
   };
   try {
@@ -63,6 +64,16 @@ export async function runTour(stage: Stage, say: (line: string) => void, recordT
   }
   say("");
   for (const { title, seconds } of facts.times()) say(`${seconds.toFixed(1).padStart(7)} s  ${title}`);
+}
+
+/** Does the job of a webhook, so that the server need not poll every second. */
+function syncAfterPush(repository: DemoRepository, api: TourApi): DemoRepository {
+  const sync = (commit: string): Promise<string> => api.syncGit().then(() => commit);
+  return {
+    ...repository,
+    commit: (message, edit) => repository.commit(message, edit).then(sync),
+    revert: (count) => repository.revert(count).then(sync),
+  };
 }
 
 // ---------------------------------------------------------------- the chapters
@@ -193,8 +204,8 @@ async function badRelease(tour: Tour): Promise<void> {
     "the fleet is blocked: 0.163.0 is desired, and the hosts run 0.162.0",
     async () => (await api.fleet(FLEET))?.held?.n === 3,
   );
-  await pollsPlanNothing(tour, 5);
-  await facts.check("five more Git polls start no rollout", () => rolloutCount(tour, 3));
+  await syncAgain(tour, 5);
+  await facts.check("five more Git syncs start no rollout", () => rolloutCount(tour, 3));
 }
 
 async function revertLiftsHold(tour: Tour): Promise<void> {
@@ -207,7 +218,7 @@ async function revertLiftsHold(tour: Tour): Promise<void> {
       (await gitStatus(api)).appliedCommit === commit && fleet?.held === null && fleet.wants?.version === "0.162.0"
     );
   });
-  await pollsPlanNothing(tour, 2);
+  await syncAgain(tour, 2);
   await facts.check("no rollout was needed", () => rolloutCount(tour, 3));
   await everybodyRuns(tour, "0.162.0");
 }
