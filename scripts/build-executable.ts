@@ -33,23 +33,19 @@ const V8_FLAGS = [
   "--expose-gc",
 ];
 
-/** Writes the script that the executable runs. Returns the folders of the npm packages in it. */
-export const bundleUpdater = (file: string, entry = "src/bin/myriarch-updater.ts"): Promise<string[]> =>
-  bundle(entry, file, {
-    target: "node24",
-    format: "cjs",
-    logOverride: { "empty-import-meta": "silent" }, // used only when it runs from source
-  });
-
 export type BuildExecutable = typeof buildExecutable;
 
 /** Makes the executable in `folder`; the result is its path. */
-export async function buildExecutable(folder: string, entry?: string): Promise<string> {
+export async function buildExecutable(folder: string, entry = "src/bin/myriarch-updater.ts"): Promise<string> {
   const { version } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8")) as { version: string };
   await mkdir(folder, { recursive: true });
   const work = await mkdtemp(join(folder, ".build-"));
   try {
-    const packages = await bundleUpdater(join(work, "updater.cjs"), entry);
+    const packages = await bundle(entry, join(work, "updater.cjs"), {
+      target: "node24",
+      format: "cjs",
+      logOverride: { "empty-import-meta": "silent" }, // used only when it runs from source
+    });
     await writeFile(join(work, "version"), version);
     await writeFile(join(work, "licences"), await licensesOf(ROOT, packages));
     const program = join(work, "program");

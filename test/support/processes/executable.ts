@@ -1,8 +1,9 @@
 /** The updater's executable for tests. A build takes many seconds, and several tiers need the same one. */
-import { constants, copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { buildExecutable, bundleUpdater } from "../../../scripts/build-executable.ts";
+import { hash } from "node:crypto";
+import { globSync, readFileSync } from "node:fs";
+import { constants, copyFile, mkdir, readdir, rm, stat, utimes } from "node:fs/promises";
+import { join, relative } from "node:path";
+import { buildExecutable } from "../../../scripts/build-executable.ts";
 import { ROOT } from "../../../scripts/packaging/bundle.ts";
 import { cacheFolder } from "../../../src/embedded/tool-folders.ts";
 import { cached } from "../cache.ts";
@@ -11,16 +12,15 @@ import { FAULTY_UPDATER, type UpdaterPrograms } from "./updater-scripts.ts";
 /** The timeout of a hook that may have to build. */
 export const BUILD_MS = 600_000;
 const NAME = "updater-executable";
-/** What decides the executable's content, apart from the bundled script and Node.js. */
+/** More than what goes into an executable: hashing all of it costs less than bundling to find out. */
 const INPUTS = [
-  "scripts/build-executable.ts",
-  "scripts/packaging/licenses.ts",
-  "package.json",
-  "package-lock.json",
-  "LICENSE",
+  "src/**/*.{ts,js,mjs,json}",
+  "test/support/**/*.ts",
+  "scripts/{build-executable,packaging/bundle,packaging/licenses}.ts",
+  "{package.json,package-lock.json,tsconfig.json,LICENSE}",
 ];
-/** Every change to the updater leaves another 130 MB in the cache. */
-const KEEP_MS = 24 * 3_600_000;
+/** Every change to the sources leaves another 130 MB in the cache. */
+const KEEP_UNUSED_MS = 2 * 3_600_000;
 
 /** Like `buildExecutable`, but copies the result of an earlier build from the same sources. */
 export async function cachedExecutable(folder: string, entry?: string): Promise<string> {
@@ -40,32 +40,22 @@ export const executablePrograms = async (): Promise<UpdaterPrograms> => ({
 });
 
 async function inCache(entry: string | undefined): Promise<{ name: string; path: string }> {
-  const inputs = await Promise.all(INPUTS.map((path) => readFile(join(ROOT, path), "utf8")));
-  // With the day in the recipe, a build that is in use is never old enough to be removed.
-  const recipe = [await scriptOf(entry), inputs, process.version, Math.floor(Date.now() / KEEP_MS)];
-  const folder = await cached(NAME, recipe, async (path) => {
-    await removeOldBuilds();
+  const files = globSync(INPUTS, { cwd: ROOT }).filter((path) => !path.endsWith(".test.ts"));
+  const sources = files.toSorted().map((path) => [path, hash("sha256", readFileSync(join(ROOT, path)))]);
+  const folder = await cached(NAME, [entry && relative(ROOT, entry), sources, process.version], async (path) => {
+    await removeUnused();
     await buildExecutable(path, entry);
   });
+  await utimes(folder, new Date(), new Date());
   const [name = ""] = await readdir(folder);
   return { name, path: join(folder, name) };
 }
 
-async function scriptOf(entry: string | undefined): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), `${NAME}-`));
-  try {
-    await bundleUpdater(join(folder, "updater.cjs"), entry);
-    return await readFile(join(folder, "updater.cjs"), "utf8");
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
-}
-
-async function removeOldBuilds(): Promise<void> {
+async function removeUnused(): Promise<void> {
   for (const name of await readdir(cacheFolder())) {
     const path = join(cacheFolder(), name);
     const found = name.startsWith(`${NAME}-`) ? await stat(path).catch(() => undefined) : undefined;
-    if (found !== undefined && Date.now() - found.mtimeMs > 2 * KEEP_MS)
+    if (found !== undefined && Date.now() - found.mtimeMs > KEEP_UNUSED_MS)
       await rm(path, { recursive: true, force: true });
   }
 }
