@@ -10,13 +10,15 @@ import { reserveStagePorts } from "../support/stage-ports.ts";
 const QUICKSTART = fileURLToPath(new URL("../../src/demo/quickstart.ts", import.meta.url));
 /** The tour takes five minutes, and has taken fifteen on an overloaded machine. */
 const LIMIT_MS = 30 * 60_000;
+/** Enough for three waves, and for ten control hosts beside the canary. */
+const SIMULATED = 16;
 
 test(
   "npm run quickstart -- --once: one commit after the other updates the demo hosts, and every fact holds [V17]",
   async () => {
     const dataDir = await mkdtemp(join(tmpdir(), "myriarch-tour-"));
     await reserveStagePorts(dataDir);
-    const tour = spawn(process.execPath, [QUICKSTART, "--once"], {
+    const tour = spawn(process.execPath, [QUICKSTART, "--once", "--hosts", String(SIMULATED)], {
       // The tour's servers are its own, whatever this shell points at.
       env: { ...process.env, MYRIARCH_DATA: dataDir, DATABASE_URL: "", TEMPORAL_ADDRESS: "" },
       stdio: ["ignore", "pipe", "pipe"],

@@ -63,11 +63,13 @@ export type Stage = {
   stop(): Promise<void>;
 };
 
-/** Saves Temporal idle work. Only for a new data folder: an earlier run may have left tasks in the other partitions. */
+/** Saves Temporal work. Only for a new data folder: an earlier run may have left tasks in the other partitions. */
 export const LEAN_TEMPORAL = [
   "matching.numTaskqueueReadPartitions=1",
   "matching.numTaskqueueWritePartitions=1",
   "worker.perNamespaceWorkerCount=0",
+  "system.enableActivityEagerExecution=true",
+  'history.timerProcessorMaxTimeShift="250ms"',
 ];
 
 const SIMULATED = 60;

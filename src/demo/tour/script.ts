@@ -228,6 +228,9 @@ async function rollbackInTheMiddle(tour: Tour): Promise<void> {
   facts.chapter("0.161.0 rolls out in one wave and is rolled back midway");
   await stage.repository.commit("Back to 0.161.0, all at once", async (work) => {
     await editYaml(join(work, FLEET_FILE), ["spec", "rolloutPolicy"], "at-once");
+    // About twelve rounds for any number of hosts, so that the rollback comes long before the end.
+    const atOnce = Math.max(1, Math.round((stage.simulated + stage.hosts.length) / 12));
+    await editYaml(join(work, "policies/at-once.yaml"), ["spec", "maxConcurrent"], atOnce);
     await setVersion(work, "0.161.0");
   });
   await facts.until(
@@ -235,7 +238,7 @@ async function rollbackInTheMiddle(tour: Tour): Promise<void> {
     async () => {
       const { counts, total } = await api.rollout(FLEET, 4);
       const done = counts.succeeded ?? 0;
-      return done >= 3 && done < total;
+      return done >= Math.min(3, total / 12) && done < total;
     },
     { seen: () => describeRollout(tour, 4) },
   );
