@@ -37,6 +37,8 @@ export type Files = {
   /** Names in a folder; none when it does not exist. */
   list: (path: string) => Promise<string[]>;
   readLink: (path: string) => Promise<string | undefined>;
+  /** Whether it is a regular file. A link is not followed. */
+  isFile: (path: string) => Promise<boolean>;
   /** SHA-256 in hex; undefined when there is no regular file. */
   hash: (path: string) => Promise<string | undefined>;
   /** Opens a new file; fails when something is there already. */
@@ -58,13 +60,24 @@ async function absentAs<T>(work: Promise<T>, otherwise: T, codes: readonly strin
   }
 }
 
+const isFile = async (path: string): Promise<boolean> =>
+  (await absentAs(lstat(path), undefined, ["ENOENT", "ENOTDIR"]))?.isFile() === true;
+
 async function hash(path: string): Promise<string | undefined> {
-  const found = await absentAs(lstat(path), undefined, ["ENOENT", "ENOTDIR"]);
-  if (found === undefined) return undefined;
-  if (!found.isFile()) return undefined;
+  if (!(await isFile(path))) return undefined;
   const sum = createHash("sha256");
-  for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 })) sum.update(chunk as Buffer);
-  return sum.digest("hex");
+  // A stream would allocate a buffer for each read, which costs more than hashing it.
+  const buffer = Buffer.allocUnsafe(1 << 20);
+  const file = await open(path, "r");
+  try {
+    for (;;) {
+      const { bytesRead } = await file.read(buffer, 0, buffer.length);
+      if (bytesRead === 0) return sum.digest("hex");
+      sum.update(buffer.subarray(0, bytesRead));
+    }
+  } finally {
+    await file.close();
+  }
 }
 
 /** Adds the file and its disk to an out-of-space error: the error of a write to an open file names neither. */
@@ -95,6 +108,7 @@ export function createFiles(plainCalls: FileCalls): Files {
     makeFolder: (path, mode = 0o755) => makeFolder(calls, path, mode),
     list: (path) => absentAs<string[]>(readdir(path), []),
     readLink: (path) => absentAs<string | undefined>(readlink(path), undefined, ["ENOENT", "EINVAL", "UNKNOWN"]),
+    isFile,
     hash,
     freeBytes: async (path) => {
       const { bavail, bsize } = await statfs(path);

@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import {
   existsSync,
@@ -84,6 +85,26 @@ describe("the active version", () => {
     expect(Object.keys(seen).toSorted()).toEqual(["versions/0.160.0", "versions/0.161.0"]);
     expect([reads >= 200_000, swaps >= 50]).toEqual([true, true]);
   }, 120_000);
+
+  it.each(["symlink", "copy"] as const)("has the same name with and without its hash, by %s", async (activation) => {
+    const layout = layoutOf(activation);
+    const both = async () => [await layout.activeVersion(), (await layout.active())?.version];
+    expect(await both()).toEqual([undefined, undefined]);
+    await layout.activate("0.161.0");
+    expect(await both()).toEqual(["0.161.0", "0.161.0"]);
+    rmSync(layout.versionBinary("0.161.0"));
+    expect(await both()).toEqual([undefined, undefined]);
+    symlinkSync(layout.versionBinary("0.160.0"), layout.versionBinary("0.161.0"));
+    expect(await both()).toEqual([undefined, undefined]);
+  });
+
+  it("has the hash of all its bytes, also when they take several reads", async () => {
+    const content = "0123456789".repeat(250_000);
+    put("0.162.0", content);
+    const layout = layoutOf("symlink");
+    await layout.activate("0.162.0");
+    expect((await layout.active())?.binarySha256).toBe(createHash("sha256").update(content).digest("hex"));
+  });
 
   it("is activated again on a full disk: nothing has to change", async () => {
     await layoutOf("symlink").activate("0.160.0");

@@ -107,6 +107,13 @@ export class Layout {
     return { version, binarySha256, ...(marker === undefined ? {} : { marker }) };
   }
 
+  /** The version of `active()`. With a symlink it is known without reading the binary, which has hundreds of megabytes. */
+  async activeVersion(): Promise<string | undefined> {
+    if (this.settings.activation === "copy") return await this.copiedVersion();
+    const version = await this.linkedVersion();
+    return version !== undefined && (await this.files.isFile(this.versionBinary(version))) ? version : undefined;
+  }
+
   private async linkedVersion(): Promise<string | undefined> {
     const target = await this.files.readLink(join(this.settings.installDir, "current"));
     const name =
@@ -223,9 +230,9 @@ export class Layout {
 
   /** Removes the oldest versions beyond `keep`, never the active one nor the one before it. Answers what went. */
   async prune(keep: number): Promise<string[]> {
-    const now = await this.active();
-    if (now === undefined) return [];
-    const spared = new Set([now.version, now.marker?.previousVersion ?? ""]);
+    const active = await this.activeVersion();
+    if (active === undefined) return [];
+    const spared = new Set([active, (await this.marker(active))?.previousVersion ?? ""]);
     const installed = await this.installed();
     const dated = await Promise.all(
       installed

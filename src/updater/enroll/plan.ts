@@ -66,7 +66,7 @@ export async function planEnrollment(request: EnrollRequest, program: readonly s
   const updater = await readUnit(`${SERVICE}.service`);
   const own = await readUnit(`${settings.binary}.service`);
   const replaced = own.loadState === "loaded" ? own : undefined;
-  const collectorVersion = (await layoutOf(settings).active())?.version;
+  const collectorVersion = await layoutOf(settings).activeVersion();
 
   const problems: string[] = [];
   const check = async <T>(work: Promise<T>): Promise<T | undefined> =>

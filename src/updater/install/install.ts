@@ -191,8 +191,8 @@ async function stage(
  */
 async function holdsBinary(staged: StagedBinary, host: HostDeps): Promise<boolean> {
   const { layout, files, clock } = host;
-  const active = await layout.active();
-  if (active === undefined || active.version !== staged.version) return false;
+  const active = (await layout.activeVersion()) === staged.version ? await layout.active() : undefined;
+  if (active?.version !== staged.version) return false;
   await requireSettled(staged.version, host);
   if (active.binarySha256 !== staged.binarySha256)
     throw new StepError(

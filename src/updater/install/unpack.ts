@@ -23,10 +23,13 @@ export type Unpack = {
   copies?: number;
 };
 
+/** Each chunk crosses threads twice. With zlib's default of 16 KiB, that costs more than inflating it. */
+const CHUNK_BYTES = 256 * 1024;
+
 /** Leaves the executable at `folder/binary`. Throws (class `verification` or `disk_full`); the folder is then unusable. */
 export async function unpack({ archive, binary, folder, maxBytes, copies = 1 }: Unpack, files: Files): Promise<void> {
-  const source = createReadStream(archive);
-  const gunzip = createGunzip();
+  const source = createReadStream(archive, { highWaterMark: CHUNK_BYTES });
+  const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
   const entries = extract();
   // destroying with the error makes the loop below throw it
   source.on("error", (error) => entries.destroy(error));

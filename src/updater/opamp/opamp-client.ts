@@ -131,7 +131,7 @@ export class Updater {
     const { state, host } = this.deps;
     const stored = await state.attempt();
     this.report = stored.state === "ok" ? stored.value : undefined;
-    this.activeVersion = (await host.layout.active())?.version ?? "";
+    this.activeVersion = (await host.layout.activeVersion()) ?? "";
     this.memory = closeStale(await state.packages(), this.report);
     await state.storePackages(this.memory);
   }
@@ -309,7 +309,7 @@ export class Updater {
     });
     if (report === undefined) return; // the attempt stays open, so that no other begins
     this.report = report;
-    this.activeVersion = (await this.deps.host.layout.active())?.version ?? "";
+    this.activeVersion = (await this.deps.host.layout.activeVersion()) ?? "";
     if (report.from === "") {
       // a first install changes both, and the server waits for them
       this.collectorUid = await readCollectorUid(this.deps.settings.supervisor.storageDir);
