@@ -13,17 +13,20 @@ import { stringify } from "yaml";
 import type { z } from "zod";
 import { startRealHost } from "../../src/demo/stage/real-host.ts";
 import { editYaml } from "../../src/demo/stage/repository.ts";
-import { openStage, type Stage } from "../../src/demo/stage/stage.ts";
-import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
+import type { Stage } from "../../src/demo/stage/stage.ts";
+import type { TourApi } from "../../src/demo/tour/api.ts";
 import { enrollmentSnippet } from "../../src/domain/agents/enrollment-snippet.ts";
 import type { agentFlow } from "../../src/domain/rest/flow.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildCollector, buildSupervisor } from "../support/processes/go-peers.ts";
 import { metricsArgs, skipPeers } from "../support/processes/peers.ts";
+import { openInteropStage, syncGit } from "../support/worlds/interop-stage.ts";
 
 const VERSION = "0.164.1";
 const [CANARY, CONTROL] = ["canary", "control"];
 const WINDOW = process.env["FLOW_WINDOW"];
+/** The filter processor would do as well, but its expression language takes long to compile. */
+const SAMPLER = "probabilistic_sampler";
 const WAIT_MS = 240_000;
 const RECORDS = JSON.stringify({
   resourceLogs: [
@@ -56,8 +59,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       supervisor: await buildSupervisor("current"),
       collector: await buildCollector({ version: VERSION, generation: "current" }),
     };
-    stage = await openStage({ dataDir, log: () => undefined, simulated: 0 });
-    api = createTourApi(stage.server.url, stage.credentials.adminToken);
+    ({ stage, api } = await openInteropStage(dataDir));
     closedPort = await stage.services.folder.ports.take("closed");
     await Promise.all([CANARY, CONTROL].map((name) => startHost(name, software)));
     await eventually(
@@ -66,6 +68,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       WAIT_MS,
     );
     await commit({});
+    await syncGit(stage);
     await areDelivering();
   }, 1_800_000);
   afterAll(async () => {
@@ -134,7 +137,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       receivers: {
         otlp: { protocols: { http: { endpoint: '127.0.0.1:{{ agent.attributes["otlp.port"] | default: 4318 }}' } } },
       },
-      processors: { batch: {}, ...(processors.includes("filter") && { filter: { logs: { log_record: ["true"] } } }) },
+      processors: { batch: {}, ...(processors.includes(SAMPLER) && { [SAMPLER]: { sampling_percentage: 0 } }) },
       exporters: {
         otlp_http: {
           endpoint: `http://127.0.0.1:${port}`,
@@ -184,11 +187,12 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
   it.each<[string, () => Change, RegExp]>([
     ["a closed port", () => ({ port: closedPort }), /otlp_http .* to 0\/s; queue at/],
     ["a backend that answers 401", () => ({ token: "unknown" }), /otlp_http .* to 0\/s; \d+\/s fail/],
-    ["a filter that drops everything", () => ({ processors: ["filter", "batch"] }), /otlp_http .* to 0\/s; .*100%/],
+    ["a sampler that drops everything", () => ({ processors: [SAMPLER, "batch"] }), /otlp_http .* to 0\/s; .*100%/],
   ])(
     "stops %s at the canary and reverts it, and data flows again",
     async (name, change, finding) => {
       const sha = await commit(change());
+      await syncGit(stage);
       const { n } = await eventually(
         "the rollout stops",
         async () =>

@@ -19,11 +19,11 @@ export type ReleaseAsset = { name: string; content: Buffer };
 const GZIP_OS_BYTE = 9;
 
 /** A `.tar.gz` of these files in this order. The same files give the same bytes: no clock, no owner, no system. */
-export async function packArchive(files: readonly ArchiveFile[]): Promise<Buffer> {
+export async function packArchive(files: readonly ArchiveFile[], level = 9): Promise<Buffer> {
   const tar = pack();
   for (const { name, content, mode } of files) tar.entry({ name, mode, mtime: new Date(0), uid: 0, gid: 0 }, content);
   tar.finalize();
-  const zipped = gzipSync(await buffer(tar), { level: 9 });
+  const zipped = gzipSync(await buffer(tar), { level });
   zipped[GZIP_OS_BYTE] = 255;
   return zipped;
 }

@@ -1,11 +1,9 @@
 /** The cached inputs of the host tests. Run as a program, it only fills the cache. */
 import { execFile } from "node:child_process";
-import { copyFile, mkdir, rm } from "node:fs/promises";
-import { join } from "node:path";
 import { promisify } from "node:util";
 import { cached } from "../../support/cache.ts";
-import { buildCollector, buildSupervisor } from "../../support/processes/go-peers.ts";
-import { DISTRIBUTION, FIRST, OLD, RELEASES, SECOND, SUPERVISOR_VERSIONS } from "./releases.ts";
+import { buildArchive, buildCollector, buildSupervisor } from "../../support/processes/go-peers.ts";
+import { FIRST, OLD, RELEASES, SECOND, SUPERVISOR_VERSIONS } from "./releases.ts";
 import { buildUpstreamPackage, COLLECTOR_PACKAGE, SUPERVISOR_PACKAGE } from "./upstream-packages.ts";
 
 const run = promisify(execFile);
@@ -54,14 +52,5 @@ async function buildSoftware(): Promise<Omit<Prepared, "rootFs">> {
   }
   return { packages, releases };
 }
-
-const buildArchive = (version: string, binary: string): Promise<string> =>
-  cached(`otelcol-${version}-archive`, binary, async (archive) => {
-    const folder = `${archive}.tree`;
-    await mkdir(folder, { recursive: true });
-    await copyFile(binary, join(folder, DISTRIBUTION));
-    await run("tar", ["-C", folder, "-I", "gzip -1", "-cf", archive, DISTRIBUTION]);
-    await rm(folder, { recursive: true });
-  });
 
 if (import.meta.main) await prepare();

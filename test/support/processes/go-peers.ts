@@ -1,13 +1,16 @@
 /** Builds the Go modules in test/interop/peers, whose go.sum files pin every byte. */
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
-import { appendFile, copyFile } from "node:fs/promises";
+import { appendFile, copyFile, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
+import { packArchive } from "../../../src/demo/signing/release.ts";
 import { cached } from "../cache.ts";
 
 const MODULES = join(import.meta.dirname, "../../interop/peers");
 const SUPERVISOR = "github.com/open-telemetry/opentelemetry-collector-contrib/cmd/opampsupervisor";
+/** Level 9 takes ten times as long. */
+const GZIP_LEVEL = 1;
 
 /** `old` is upstream's 0.149.0, `current` its 0.164.1. */
 export type Generation = "old" | "current";
@@ -39,18 +42,32 @@ export async function buildCollector({ generation, ...claims }: Release): Promis
   });
 }
 
+/** A release archive of a collector. Its README makes it differ from that of another version with the same binary. */
+export const buildArchive = (version: string, binary: string): Promise<string> =>
+  cached(`otelcol-${version}-archive`, [basename(binary), GZIP_LEVEL], async (path) => {
+    const files = [
+      { name: "README.md", content: version, mode: 0o644 },
+      { name: "otelcol-contrib", content: await readFile(binary), mode: 0o755 },
+    ];
+    await writeFile(path, await packArchive(files, GZIP_LEVEL));
+  });
+
 export const GO_BUILD = ["build", "-trimpath", "-ldflags=-s -w"];
+/** The peers mostly wait, so inlining is not worth its compile time. The linker drops the debug information anyway. */
+const PEER_BUILD = [...GO_BUILD, "-gcflags=all=-l -dwarf=false"];
 
 function buildModule(module: string, main: string, localImports: readonly string[] = []): Promise<string> {
-  return cached(module, [GO_BUILD, main, [module, ...localImports].map(sourcesOf)], async (path) => {
+  return cached(module, [PEER_BUILD, main, [module, ...localImports].map(sourcesOf)], async (path) => {
     console.warn(`building test/interop/peers/${module}, which takes minutes the first time`);
-    await goIn(module, [...GO_BUILD, "-o", path, main]);
+    await goIn(module, [...PEER_BUILD, "-o", path, main]);
   });
 }
 
 /** The output of a `go` command in one of the modules. */
 export async function goIn(module: string, args: readonly string[]): Promise<string> {
-  const env = { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly -buildvcs=false", GOWORK: "off" };
+  // The compiler runs briefly for each package, so it collects garbage only near this limit.
+  const memory = { GOGC: "off", GOMEMLIMIT: "768MiB" };
+  const env = { ...process.env, ...memory, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly -buildvcs=false", GOWORK: "off" };
   return (await promisify(execFile)("go", args, { cwd: join(MODULES, module), env })).stdout;
 }
 

@@ -1,4 +1,4 @@
-// A small OpenTelemetry Collector 0.164.1 with the components of examples/starter, a filter, and those that upstream's
+// A small OpenTelemetry Collector 0.164.1 with the components of examples/starter, a sampler, and those that upstream's
 // supervisor needs. Its version and faults come from the package release.
 package main
 
@@ -9,7 +9,7 @@ import (
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/healthcheckextension"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/extension/opampextension"
-	"github.com/open-telemetry/opentelemetry-collector-contrib/processor/filterprocessor"
+	"github.com/open-telemetry/opentelemetry-collector-contrib/processor/probabilisticsamplerprocessor"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/processor/resourceprocessor"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/hostmetricsreceiver"
 	"go.opentelemetry.io/collector/component"
@@ -73,7 +73,7 @@ func components() (otelcol.Factories, error) {
 		),
 		Processors: byType[processor.Factory](
 			batchprocessor.NewFactory(),
-			filterprocessor.NewFactory(),
+			probabilisticsamplerprocessor.NewFactory(),
 			memorylimiterprocessor.NewFactory(),
 			resourceprocessor.NewFactory(),
 		),
