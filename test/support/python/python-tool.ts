@@ -37,23 +37,25 @@ export async function findPythonTool(program: string, variable: string): Promise
   const name = `${program}-${createHash("sha256").update(pins).update(version).digest("hex").slice(0, 12)}`;
   const folder = join(cacheFolder(), "tools", name);
   const path = join(folder, "bin", program);
+  // This also compiles the modules that the program imports, which are far fewer than those that pip would compile.
   const answers = (): Promise<boolean> =>
-    run(path, ["--version"]).then(
+    run(path, ["--version"], { env: { ...process.env, PYTHONDONTWRITEBYTECODE: "" } }).then(
       () => true,
       () => false,
     );
-  if (!(await answers())) await install(folder, requirements);
+  if (await answers()) return { path };
+  await install(folder, requirements);
   if (await answers()) return { path };
   return { path: undefined, why: `it does not run on Python ${version}; set ${variable} to one that does` };
 }
 
-/** Python writes the folder's own path into its programs, so it is made in place. What is not whole has no program that answers. */
+/** Installs in place, because Python writes the folder's path into its programs. An interrupted install is repeated. */
 async function install(folder: string, requirements: string): Promise<void> {
   await rm(folder, { recursive: true, force: true });
   await mkdir(dirname(folder), { recursive: true });
   await run("python3", ["-m", "venv", folder], { timeout: INSTALL_MS });
   const args = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--require-hashes", "--no-deps"];
-  await run(join(folder, "bin", "python"), [...args, "-r", requirements], {
+  await run(join(folder, "bin", "python"), [...args, "--no-compile", "-r", requirements], {
     timeout: INSTALL_MS,
     maxBuffer: 16 * 1024 ** 2,
   });
