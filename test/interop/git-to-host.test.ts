@@ -13,14 +13,15 @@ import { assetName } from "../../src/domain/artifact/asset.ts";
 import { runningPlatform } from "../../src/demo/host/binary.ts";
 import { binaryPath, currentVersion, startRealHost, type RealHost } from "../../src/demo/stage/real-host.ts";
 import { editYaml } from "../../src/demo/stage/repository.ts";
-import { openStage, type Stage } from "../../src/demo/stage/stage.ts";
-import { createTourApi, type Agent, type TourApi } from "../../src/demo/tour/api.ts";
+import type { Stage } from "../../src/demo/stage/stage.ts";
+import type { Agent, TourApi } from "../../src/demo/tour/api.ts";
 import { createFacts } from "../../src/demo/tour/facts.ts";
 import type { GitopsStatus } from "../../src/domain/rest/gitops.ts";
 import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
-import { packArchive, publishRelease } from "../../src/demo/signing/release.ts";
+import { publishRelease } from "../../src/demo/signing/release.ts";
 import { myrctl } from "../support/myrctl.ts";
-import { NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
+import { archiveOf, NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
+import { openInteropStage, syncGit } from "../support/worlds/interop-stage.ts";
 
 const DISTRIBUTION = "otelcol-contrib";
 const NAME = "real-1";
@@ -40,8 +41,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
   beforeAll(async () => {
     peers = await openPeers();
     dataDir = await mkdtemp(join(tmpdir(), "myriarch-interop-"));
-    stage = await openStage({ dataDir, log: () => undefined, simulated: 0 });
-    api = createTourApi(stage.server.url, stage.credentials.adminToken);
+    ({ stage, api } = await openInteropStage(dataDir));
     await publishCollector();
     const { path, ports } = stage.services.folder;
     const folder = join(path, NAME);
@@ -71,9 +71,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
   async function publishCollector(): Promise<void> {
     const { path } = stage.services.folder;
     const [os, arch] = runningPlatform().split("_") as [string, string];
-    const content = await packArchive([
-      { name: "otelcol-contrib", content: await readFile(peers.collector(NEW)), mode: 0o755 },
-    ]);
+    const content = await archiveOf(peers, NEW);
     const name = assetName({ distribution: DISTRIBUTION, version: NEW, os, arch });
     const authority = await openSigningAuthority(join(path, "authority"));
     await publishRelease(join(path, "mirror"), authority, [{ name, content }], { tag: `v${NEW}` });
@@ -96,6 +94,11 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
         },
       },
     });
+  const push: Stage["repository"]["commit"] = async (...args) => {
+    const commit = await stage.repository.commit(...args);
+    await syncGit(stage);
+    return commit;
+  };
   const exportTo = (work: string, exporter: string, settings: object = {}): Promise<void> =>
     writeFile(join(work, "blueprints", "interop.yaml"), blueprint(exporter, settings));
   const collector = (fits: (it: Agent) => boolean): Promise<Agent> =>
@@ -108,7 +111,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
   const effective = (): Promise<string> => readFile(join(host.folder, "supervisor", "effective.yaml"), "utf8");
 
   it("brings version and configuration to the host: the collector itself says so", async () => {
-    await stage.repository.commit(`The fleet runs ${NEW}`, async (work) => {
+    await push(`The fleet runs ${NEW}`, async (work) => {
       await exportTo(work, "debug");
       const fleet = join(work, "fleets", "demo.yaml");
       await editYaml(fleet, ["spec", "blueprint"], "interop");
@@ -139,7 +142,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
 
   it("that names a component which the build has not is not even sent: incompatible", async () => {
     const before = await effective();
-    await stage.repository.commit("An exporter that this build does not have", (work) => exportTo(work, "kafka"));
+    await push("An exporter that this build does not have", (work) => exportTo(work, "kafka"));
     await rolloutIs(2, "failed");
     const [target] = await api.targets("demo", 2);
     expect(target).toMatchObject({ phase: "cancelled", attempts: [{ failureClass: "incompatible", offeredAt: null }] });
@@ -148,9 +151,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
   });
 
   it("whose configuration the collector refuses pauses its rollout, and the host gets back what it had", async () => {
-    await stage.repository.commit("A level of detail that does not exist", (work) =>
-      exportTo(work, "debug", { verbosity: "loud" }),
-    );
+    await push("A level of detail that does not exist", (work) => exportTo(work, "debug", { verbosity: "loud" }));
     await rolloutIs(3, "paused");
     const [target] = await api.targets("demo", 3);
     expect(target?.attempts).toMatchObject([{ failureClass: "configuration" }]);
@@ -169,7 +170,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     const state = async () => [(await api.agent(uid)).remoteConfig.hash, await effective()];
     const before = await state();
     const status = () => api.get<GitopsStatus>("/api/v1/gitops/status");
-    const commit = await stage.repository.commit("A blueprint that is no YAML", (work) =>
+    const commit = await push("A blueprint that is no YAML", (work) =>
       writeFile(
         join(work, "blueprints", "interop.yaml"),
         `apiVersion: myriarch.dev/v1alpha1\nkind: Blueprint\nmetadata: {name: interop}\n${text}`,
@@ -183,6 +184,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     });
     expect(await state()).toEqual(before);
     const good = await stage.repository.revert(1);
+    await syncGit(stage);
     await until("the way back", async () => (await status()).appliedCommit === good);
     expect(await state()).toEqual(before);
   });

@@ -2,11 +2,10 @@
  * Container mode with upstream's supervisor and a collector written in Go: the updater is the first process of a pid
  * namespace, a folder its volume, another the image; versions are offered by the API process of `myriarchd`.
  */
-import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { InteropHost } from "../support/worlds/interop-host.ts";
 import { startInteropServer, type InteropServer } from "../support/worlds/interop-server.ts";
-import { ENDS_EARLY, NEW, OLD, openPeers, skipPeers, type Peers } from "../support/processes/peers.ts";
+import { archiveOf, ENDS_EARLY, NEW, OLD, openPeers, skipPeers, type Peers } from "../support/processes/peers.ts";
 import { namespaceFlags } from "../support/worlds/updater-container.ts";
 
 const flags = namespaceFlags;
@@ -23,8 +22,7 @@ describe.skipIf(skipPeers() !== undefined || flags === undefined)("a container w
     peers = await openPeers();
     server = await startInteropServer();
     for (const version of [NEW, ENDS_EARLY]) {
-      const content = await readFile(peers.collector(version));
-      const { artifact } = await server.release(version, [{ name: "otelcol-contrib", content, mode: 0o755 }]);
+      const { artifact } = await server.release(version, await archiveOf(peers, version));
       artifacts.set(version, artifact);
     }
     host = await InteropHost.prepare({ server, peers, name: "container-1" });

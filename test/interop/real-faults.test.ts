@@ -6,7 +6,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
@@ -15,6 +15,7 @@ import { InteropHost } from "../support/worlds/interop-host.ts";
 import { startInteropServer, type InteropServer } from "../support/worlds/interop-server.ts";
 import { savedRemoteConfig } from "../support/saved-config.ts";
 import {
+  archiveOf,
   ENDS_EARLY,
   NEW,
   OLD,
@@ -47,11 +48,7 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
     server = await startInteropServer();
     const releases = [NEW, WITHOUT_BATCH, WITHOUT_OPAMP, ENDS_EARLY].map((version) => [version, version] as const);
     for (const [version, of] of [...releases, [MISNAMED, NEW] as const]) {
-      const content = await readFile(peers.collector(of));
-      const { artifact } = await server.release(version, [
-        { name: "README.md", content: version, mode: 0o644 }, // no two archives are the same
-        { name: "otelcol-contrib", content, mode: 0o755 },
-      ]);
+      const { artifact } = await server.release(version, await archiveOf(peers, version, of));
       artifacts.set(version, artifact);
     }
   });

@@ -10,7 +10,7 @@ import { currentVersion, startRealHost, type RealHost } from "../../src/demo/sta
 import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
 import { eventually } from "../support/eventually.ts";
-import { NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
+import { archiveOf, NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
 import { signalProcess } from "../../src/embedded/processes.ts";
 
 const APPLIED = 1;
@@ -33,8 +33,7 @@ describe.skipIf(skipPeers() !== undefined)("a host with the real supervisor and 
   beforeAll(async () => {
     peers = await openPeers();
     server = await startInteropServer();
-    const content = await readFile(peers.collector(NEW));
-    ({ artifact } = await server.release(NEW, [{ name: "otelcol-contrib", content, mode: 0o755 }]));
+    ({ artifact } = await server.release(NEW, await archiveOf(peers, NEW)));
   });
   beforeEach(async () => {
     const name = `real-${++n}`;

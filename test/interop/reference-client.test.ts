@@ -4,6 +4,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { packArchive } from "../../src/demo/signing/release.ts";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
 import { eventually } from "../support/eventually.ts";
 import { openPeers, skipPeers, type Peers } from "../support/processes/peers.ts";
@@ -11,6 +12,8 @@ import { startReference, type ReferencePeer } from "../support/processes/referen
 
 const UPDATER = 0x2819;
 const VERSION = "0.150.0";
+
+const archiveWith = (content: string): Promise<Buffer> => packArchive([{ name: "otelcol", content, mode: 0o755 }]);
 
 describe.skipIf(skipPeers() !== undefined)("the reference client", () => {
   let peers: Peers;
@@ -23,7 +26,7 @@ describe.skipIf(skipPeers() !== undefined)("the reference client", () => {
     peers = await openPeers();
     server = await startInteropServer();
     folder = await mkdtemp(join(tmpdir(), "myriarch-reference-"));
-    artifact = await server.release(VERSION, [{ name: "otelcol", content: "a collector", mode: 0o755 }]);
+    artifact = await server.release(VERSION, await archiveWith("a collector"));
   });
   afterEach(async () => {
     await Promise.all(running.splice(0).map((peer) => peer.stop()));
@@ -110,7 +113,7 @@ describe.skipIf(skipPeers() !== undefined)("the reference client", () => {
     // Whatever makes the server look again brings nothing: the next thing that this agent hears is another offer.
     for (let i = 0; i < 5; i++) await server.nudge(uid);
     await server.closeOffer(offer);
-    const other = await server.release("0.151.0", [{ name: "otelcol", content: "another", mode: 0o755 }]);
+    const other = await server.release("0.151.0", await archiveWith("another"));
     await server.offerPackage(uid, "0.151.0", other.artifact);
     await row(
       host,

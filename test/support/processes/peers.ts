@@ -1,9 +1,9 @@
 /** The real OpAMP peers of the interop tests: upstream's supervisor and collector 0.149.0, and the reference library. */
 import { spawnSync } from "node:child_process";
-import { copyFile, mkdir } from "node:fs/promises";
+import { copyFile, mkdir, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { HostSoftware } from "../../../src/demo/stage/real-host.ts";
-import { buildCollector, buildReference, buildSupervisor } from "./go-peers.ts";
+import { buildArchive, buildCollector, buildReference, buildSupervisor } from "./go-peers.ts";
 
 export const OLD = "0.149.0";
 export const NEW = "0.150.0";
@@ -52,6 +52,10 @@ export async function openPeers(): Promise<Peers> {
     },
   };
 }
+
+/** The release archive of `version`, which holds the collector that says it is `of`. */
+export const archiveOf = async ({ collector }: Peers, version: string, of = version): Promise<Buffer> =>
+  await readFile(await buildArchive(version, collector(of)));
 
 /** Arguments that move a real collector's own metrics from port 8888 to `port`, also during the supervisor's bootstrap. */
 export const metricsArgs = (port: number): string[] => [

@@ -17,10 +17,10 @@ import { keptSecret, writeYaml } from "../../../src/embedded/files.ts";
 import { prepareServer } from "../../../src/demo/stage/server.ts";
 import type { PortBook } from "../../../src/embedded/ports.ts";
 import { openSigningAuthority, type SigningAuthority } from "../../../src/demo/signing/authority.ts";
-import { packArchive, type ArchiveFile } from "../../../src/demo/signing/release.ts";
 import { notify, openPool, transaction, type Pool } from "../../../src/store/database.ts";
 import { migrate } from "../../../src/store/migrate.ts";
 import { readIfPresent } from "../../../src/demo/signing/keys.ts";
+import { TEMPORAL_SETTINGS } from "../setup/services.ts";
 
 const DISTRIBUTION = "otelcol-contrib";
 
@@ -66,7 +66,7 @@ export type InteropServer = {
   token: string;
   agents(hostName: string): Promise<AgentRow[]>;
   /** A verified artifact of this version for this machine, its archive signed and in the staging of the API's host. */
-  release(version: string, files: readonly ArchiveFile[]): Promise<{ artifact: string; sha256: string }>;
+  release(version: string, archive: Buffer): Promise<{ artifact: string; sha256: string }>;
   offerPackage(recipient: string, version: string, artifact: string): Promise<string>;
   offerConfig(recipient: string, body: string): Promise<{ offer: string; hash: string }>;
   /** As the rollout engine does when the attempt is over. */
@@ -83,7 +83,13 @@ const sha256 = (bytes: Uint8Array | string): Buffer => createHash("sha256").upda
 /** `settings` are laid over the configuration file, section by section. */
 export async function startInteropServer(settings: object = {}): Promise<InteropServer> {
   const root = await mkdtemp(join(tmpdir(), "myriarch-interop-"));
-  const services = await startServices({ dataDir: root, log: () => undefined, env: {} });
+  const services = await startServices({
+    dataDir: root,
+    log: () => undefined,
+    env: {},
+    postgresSettings: { fsync: "off" },
+    temporalSettings: TEMPORAL_SETTINGS,
+  });
   const { path: dataDir, ports } = services.folder;
   const pool = openPool(services.databaseUrl, () => undefined, 4);
   const ends: (() => Promise<unknown>)[] = [() => pool.end(), () => services.stop()];
@@ -168,9 +174,8 @@ function rows(pool: Pool, authority: SigningAuthority, stagingDir: string) {
   return {
     agents: async (hostName: string): Promise<AgentRow[]> =>
       (await pool.query<AgentRow>(`${AGENTS} where host_name = $1 order by kind`, [hostName])).rows,
-    release: async (version: string, files: readonly ArchiveFile[]) => {
+    release: async (version: string, archive: Buffer) => {
       const [os, arch] = runningPlatform().split("_") as [string, string];
-      const archive = await packArchive(files);
       const digest = sha256(archive);
       const hex = digest.toString("hex");
       await mkdir(stagingDir, { recursive: true });
