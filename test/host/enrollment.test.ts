@@ -1,5 +1,6 @@
 /** Enrollment, adoption and both supervisor generations on booted hosts, by the commands of the docs. */
-import { readFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { describe, it } from "vitest";
 import { stringify } from "yaml";
 import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
@@ -9,7 +10,7 @@ import { collectorConfig, openFleet } from "./support/fleet.ts";
 import { bootHost, DOWNLOADS, type Host } from "./support/host.ts";
 import { EXITS_AFTER_1500_MS, FIRST, OLD, SECOND, SUPERVISOR_VERSIONS } from "./support/releases.ts";
 import { operator, until } from "./support/server.ts";
-import { cannotBoot } from "./support/site.ts";
+import { cannotBoot, site } from "./support/site.ts";
 
 const step = (heading: string): string => stepOf("docs/operate/enrollment.md", heading).trim();
 const HOST_COMMANDS = stepOf("docs/install.md", "A host").trim().split("\n");
@@ -22,10 +23,12 @@ const marked = (value: string): object =>
   collectorConfig({ resource: { attributes: [{ key: "configured.by", value, action: "upsert" }] } });
 
 async function giveToken(host: Host): Promise<string> {
-  const created = await operator(`npx myrctl tokens create enrollment ${host.name}`);
-  const token = /myr_enroll_\S+/.exec(created)?.[0] ?? "";
-  await host.write("/root/token", `${token}\n`);
-  return token;
+  const home = join(site().folder, `operator-${host.name}`);
+  await mkdir(home);
+  await operator(stepOf("docs/first-fleet.md", "Enroll real hosts").replace(" web ", ` ${host.name} `), home);
+  const file = await readFile(join(home, "token"), "utf8");
+  await host.write("/root/token", file);
+  return /myr_enroll_\S+/.exec(file)?.[0] ?? "";
 }
 
 /** Everything that enrollment may change. */

@@ -1,14 +1,11 @@
 /** A managed host in its own fleet: where most scenarios begin. */
-import { mkdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
 import type { TestContext } from "vitest";
 import { parseDocument } from "yaml";
 import { stepOf } from "../../support/page-steps.ts";
 import { openFleet, type Desired, type Fleet } from "./fleet.ts";
 import { bootHost, type Host, type HostOptions } from "./host.ts";
 import { FIRST } from "./releases.ts";
-import { operator } from "./server.ts";
-import { site } from "./site.ts";
+import { api } from "./server.ts";
 
 const UPDATER_CONFIG = "/etc/myriarch/updater.yaml";
 const SUPERVISOR_CONFIG = "/etc/opampsupervisor/config.yaml";
@@ -78,13 +75,14 @@ export async function editSettings(host: Host, file: string, settings: Settings)
   await host.write(file, document.toString());
 }
 
-/** By the commands of the docs. Our releases are signed by a test authority, so its root is put in place first. */
+/**
+ * Enrolls by the last command of the docs; enrollment.test.ts runs all of them. Here dpkg installs the packages, because
+ * apt-get would first compute four checksums of each. Our releases are signed by a test authority, whose root is put in place.
+ */
 async function enroll(host: Host): Promise<void> {
-  const createToken = stepOf("docs/first-fleet.md", "Enroll real hosts").replace(" web ", ` ${host.name} `);
-  const home = join(site().folder, `operator-${host.name}`);
-  await mkdir(home);
-  await operator(createToken, home);
-  await host.write("/root/token", await readFile(join(home, "token"), "utf8"));
-  await host.run("install -D -m 0644 trusted_root.json /etc/myriarch/trusted_root.json");
-  await host.run(stepOf("docs/install.md", "A host"));
+  const { token } = await api<{ token: string }>("/tokens/enrollment", "POST", { name: host.name });
+  await host.write("/root/token", token);
+  await host.run(`install -D -m 0644 trusted_root.json /etc/myriarch/trusted_root.json
+dpkg --install opampsupervisor_*.deb myriarch-updater_*.deb
+${stepOf("docs/install.md", "A host").trim().split("\n").at(-1)}`);
 }

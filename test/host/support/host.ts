@@ -16,12 +16,25 @@ const CA_BUNDLE = "etc/ssl/certs/ca-certificates.crt";
 const MASKED = ["apt-daily.timer", "apt-daily-upgrade.timer", "systemd-timesyncd.service", "console-getty.service"];
 /**
  * A dozen hosts share two cores, but the supervisor fails a configuration if the collector needs more than seconds to
- * start. Where Linux shares the CPU by session, only the session's nice value counts.
+ * start. Where Linux shares the CPU by session, only the session's nice value counts. A separate unit sets it: with
+ * ExecStartPost, `systemctl start` would fail for a supervisor that exits at once, which it does not on a real host.
  */
-const CPU_SHARE = `[Service]
+const CPU_SHARE = {
+  "usr/local/lib/systemd/system/opampsupervisor.service.d/10-cpu-share.conf": `[Unit]
+Wants=test-cpu-share.service
+[Service]
 Nice=-15
-ExecStartPost=-+/bin/sh -c 'echo -15 >/proc/$MAINPID/autogroup'
-`;
+`,
+  "usr/local/lib/systemd/system/test-cpu-share.service": `[Unit]
+DefaultDependencies=no
+After=opampsupervisor.service
+StartLimitIntervalSec=0
+[Service]
+Type=oneshot
+Nice=-15
+ExecStart=-/bin/sh -c 'echo -15 >/proc/$$(systemctl show --value -p MainPID opampsupervisor)/autogroup'
+`,
+};
 
 export type HostOptions = {
   /** Which supervisor package lies in /root, beside ours, `trusted_root.json` and `ca.crt`. Default: current. */
@@ -84,7 +97,7 @@ async function customize(root: string, name: string, options: HostOptions): Prom
     "etc/hostname": `${name}\n`,
     "etc/machine-id": `${randomUUID().replaceAll("-", "")}\n`,
     "etc/dpkg/dpkg.cfg.d/no-sync": "force-unsafe-io\n",
-    "usr/local/lib/systemd/system/opampsupervisor.service.d/10-cpu-share.conf": CPU_SHARE,
+    ...CPU_SHARE,
     // The result of update-ca-certificates, without its seconds of CPU.
     ...(trustsCa && {
       "usr/local/share/ca-certificates/test.crt": ca,

@@ -13,6 +13,7 @@ import { publishRelease } from "../../../src/demo/signing/release.ts";
 import { openPool } from "../../../src/store/database.ts";
 import { registerDepot } from "../../../src/store/depot/depots.ts";
 import { migrate } from "../../../src/store/migrate.ts";
+import { TEMPORAL_SETTINGS } from "../../support/setup/services.ts";
 import { PUBLIC_URL } from "./network.ts";
 import type { Prepared } from "./prepare.ts";
 import { DISTRIBUTION } from "./releases.ts";
@@ -34,7 +35,13 @@ export async function startInstallation(
   releases: Prepared["releases"],
   onEnd: (stop: () => Promise<unknown>) => void,
 ): Promise<Installation> {
-  const services = await startServices({ dataDir, log: () => undefined, env: {}, postgresSettings: { fsync: "off" } });
+  const services = await startServices({
+    dataDir,
+    log: () => undefined,
+    env: {},
+    postgresSettings: { fsync: "off" },
+    temporalSettings: TEMPORAL_SETTINGS,
+  });
   onEnd(() => services.stop());
   const { path, ports } = services.folder;
   const pool = openPool(services.databaseUrl, () => undefined, 2);

@@ -85,7 +85,9 @@ async function start({ name, rootFs, folder, cgroup, mounts }: MachineOptions): 
     const pid = await eventually(`${name} boots`, async () => {
       if (child.exit() !== undefined) throw new Error(`${name} did not boot:\n${logTail(child)}`);
       const [init = ""] = existsSync(procs) ? readFileSync(procs, "utf8").split("\n") : [];
-      return init !== "" && (await execIn(init, "systemctl is-active basic.target")).code === 0 && init;
+      // The bus's socket appears just before basic.target. Until then, a probe starts no process.
+      if (init === "" || !existsSync(`/proc/${init}/root/run/dbus/system_bus_socket`)) return false;
+      return (await execIn(init, "systemctl is-active basic.target")).code === 0 && init;
     });
     return { child, pid };
   } catch (error) {

@@ -15,11 +15,15 @@ export type Agent = z.output<typeof agentDetail>;
 export type Explanation = z.output<typeof explanation>;
 
 /** `eventually` at a pace that costs little CPU, with patience for several hosts on two cores. */
-export const until = <T>(
+export function until<T>(
   what: string,
   probe: () => Promise<T | undefined | false> | T | undefined | false,
   explain?: () => string,
-): Promise<T> => eventually(what, probe, 240_000, { pause: () => delay(500), ...(explain && { explain }) });
+): Promise<T> {
+  let pauses = 0;
+  const pause = (): Promise<void> => delay(Math.min(1_500, 250 * ++pauses));
+  return eventually(what, probe, 240_000, { pause, ...(explain && { explain }) });
+}
 
 /** Calls `/api/v1` + `path` as an admin; throws unless the status is 2xx. */
 export async function api<T>(path: string, method = "GET", body?: object): Promise<T> {

@@ -1,13 +1,13 @@
 /** Global setup of the host tests: builds our package and starts the shared installation. */
 import { spawnSync } from "node:child_process";
-import { chmod, copyFile, link, mkdir, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { chmod, copyFile, link, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestProject } from "vitest/node";
 import { buildDeb } from "../../../scripts/build-deb.ts";
-import { buildExecutable } from "../../../scripts/build-executable.ts";
 import { processStart } from "../../../src/embedded/lock-file.mjs";
 import { createTestAuthority, type Issued } from "../../support/fakes/certificates.ts";
+import { cachedExecutable, sharedExecutable } from "../../support/processes/executable.ts";
 import { FAULTY_UPDATER } from "../../support/processes/updater-scripts.ts";
 import { CGROUPS, removeCgroup } from "./cgroups.ts";
 import { startInstallation, type Installation } from "./installation.ts";
@@ -73,8 +73,8 @@ async function openSite(onEnd: (end: () => Promise<unknown>) => void): Promise<S
   await mkdir(downloads);
 
   const { rootFs, packages, releases } = await prepare();
-  await buildDeb("updater", downloads, "none");
-  await rename(await buildExecutable(downloads, FAULTY_UPDATER), join(downloads, "faulty-updater"));
+  await buildDeb("updater", downloads, "none", cachedExecutable);
+  await linkOrCopy(await sharedExecutable(FAULTY_UPDATER), join(downloads, "faulty-updater"));
   const installation = await startInstallation(join(folder, "server"), releases, onEnd);
 
   const authority = await createTestAuthority();
