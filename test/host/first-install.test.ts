@@ -25,6 +25,8 @@ describe.skipIf(cannotBoot)("a host without a collector", () => {
     const { firstInstall } = await inState(host, "failed");
     expect(firstInstall).toMatchObject({ version: EXITS_AFTER_1500_MS, failures: 1 });
     expect(firstInstall?.lastError).toMatch(/\bhealth:/);
+    // While the collector of the undone install counts as connected, myrctl explains that one.
+    await host.collector(({ connected }) => !connected);
     expect(JSON.parse(await operator(`npx myrctl explain agent ${host.name} -o json`))).toMatchObject({
       verdict: "failed",
     });
