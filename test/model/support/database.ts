@@ -14,6 +14,7 @@ import { openPool, type Pool } from "../../../src/store/database.ts";
 import { migrate } from "../../../src/store/migrate.ts";
 import { putArtifact } from "../../support/fakes/row-hosts.ts";
 import { VERSIONS } from "./repository.ts";
+import { createResultCache, type ResultCache } from "./result-cache.ts";
 
 export type Database = {
   pool: Pool;
@@ -37,7 +38,8 @@ const SETTINGS = {
   plan_cache_mode: "force_generic_plan",
 };
 /** Statements that matter only to other connections, or to tables of thousands of rows. */
-const SKIPPED = /^(begin.*|commit|rollback|lock table .*|discard plans|select set_config\(.*)$/;
+const SKIPPED =
+  /^(begin.*|commit|rollback|lock table .*|discard plans|select (set_config|pg_advisory_xact_lock(_shared)?)\(.*)$/;
 const CLEARS_PER_VACUUM = 25;
 
 export async function startDatabase(): Promise<Database> {
@@ -54,6 +56,7 @@ export async function startDatabase(): Promise<Database> {
   const cleaner = new pg.Client({ connectionString: server.url });
   await cleaner.connect();
   const clearing = await clearingStatement(client);
+  const cache = await createResultCache(client);
   let clears = 0;
   let wakers = new Set<{ channel: string; wake: (payload: string) => void }>();
   await client.query(`listen ${CHANNELS.agents}; listen ${CHANNELS.rollouts}`);
@@ -70,9 +73,10 @@ export async function startDatabase(): Promise<Database> {
       };
       return { on } as Listener;
     },
-    pool: poolOf(client),
+    pool: poolOf(client, cache),
     clear: async () => {
       await cleaner.query(clearing);
+      cache.forget();
       clears += 1;
       if (clears % CLEARS_PER_VACUUM === 0) await cleaner.query("vacuum");
     },
@@ -82,6 +86,7 @@ export async function startDatabase(): Promise<Database> {
         return await work();
       } finally {
         await client.query("rollback");
+        cache.forget();
       }
     },
     stop: async () => {
@@ -116,14 +121,14 @@ async function clearingStatement(client: pg.Client): Promise<string> {
 }
 
 /** Every statement is prepared once. An activity that throws fails the test, so nothing needs to be rolled back. */
-function poolOf(client: pg.Client): Pool {
+function poolOf(client: pg.Client, cache: ResultCache): Pool {
   const names = new Map<string, string>();
   let last: Promise<unknown> = Promise.resolve();
-  const query = (text: string, values?: unknown[]): Promise<unknown> => {
+  const query = (text: string, values: unknown[] = []): Promise<unknown> => {
     if (SKIPPED.test(text)) return Promise.resolve({ rows: [], rowCount: 0 });
     const name = names.get(text) ?? `s${names.size}`;
     names.set(text, name);
-    const run = (): Promise<unknown> => client.query({ name, text, values: values ?? [] });
+    const run = (): Promise<unknown> => cache.get(text, values, () => client.query({ name, text, values }));
     last = last.then(run, run);
     return last;
   };

@@ -54,8 +54,17 @@ const collectorConfig = ({ batch, sampling }: Config): object => ({
   service: { pipelines: { traces: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } } },
 });
 
+const validated = new Map<string, GitObject[]>();
+
 /** The objects of a commit, from the real validator. */
 export function objectsOf(commit: Commit): GitObject[] {
+  const key = JSON.stringify(commit);
+  const objects = validated.get(key) ?? validate(commit);
+  validated.set(key, objects);
+  return objects;
+}
+
+function validate(commit: Commit): GitObject[] {
   const file = (path: string, kind: string, name: string, spec: object) => {
     const bytes = Buffer.from(JSON.stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name }, spec }));
     return { path, mode: "100644", size: bytes.length, bytes };
