@@ -15,10 +15,8 @@ import { startReplicas, type Replicas } from "../support/processes/replicas.ts";
 import { findSchemathesis, runSchemathesis } from "../support/python/schemathesis.ts";
 
 const SEED = 20_261_130;
-/** It spends this on each run, and ends by itself. */
-const BUDGET_S = 70;
-/** Only ends a hang: on a busy machine, loading the description alone can take a minute. */
-const RUN_MS = (BUDGET_S + 300) * 1_000;
+/** Only ends a hang. With `--max-time`, a busy machine would skip cases and an idle one would fuzz until the time is up. */
+const RUN_MS = 900_000;
 const CHECKS = [
   "not_a_server_error",
   "status_code_conformance",
@@ -28,7 +26,7 @@ const CHECKS = [
 ];
 const LIMITS = [
   ["--checks", CHECKS.join(","), "--phases", "coverage,fuzzing", "--max-examples", "10"],
-  ["--max-time", String(BUDGET_S), "--request-timeout", "90", "--seed", String(SEED)],
+  ["--request-timeout", "90", "--seed", String(SEED)],
   ["--continue-on-failure", "--generation-database", "none", "--warnings", "off", "--no-color"],
 ].flat();
 /** A stream has no end, and is tested by itself. */
