@@ -119,6 +119,7 @@ export default defineConfig({
       {
         test: {
           name: "contract",
+          ...SHARED_MODULES,
           include: ["test/contract/**/*.test.ts"],
           globalSetup: ["test/support/setup/services.ts"],
           testTimeout: 180_000,
@@ -129,6 +130,7 @@ export default defineConfig({
       {
         test: {
           name: "browser",
+          ...SHARED_MODULES,
           include: ["test/browser/**/*.test.ts"],
           globalSetup: ["test/support/setup/services.ts", "test/support/setup/built-pages.ts"],
           maxWorkers: 2, // each waits for pages more than it computes; the tour waits for hosts

@@ -8,6 +8,7 @@ import type { Distribution } from "../../src/domain/artifact/distribution.ts";
 import { BRAND, CONTRACT_DEFAULTS, UPDATER_CAPABILITIES } from "../../src/domain/brand.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { dialogAnswer, paragraph } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { TEST_URL } from "../support/worlds/api.ts";
 import {
   BROWSER,
@@ -117,7 +118,7 @@ describe.skipIf(noBrowser)(`adding a host (skipped without ${BROWSER})`, () => {
 
   it("names invalid input, and writes the command for the chosen distribution, on a phone", async () => {
     await opamp.enroll("taken");
-    const { context, page } = await world.visit({ width: 400, dark: true });
+    const { page } = await borrowTab(world, { width: 400, dark: true });
     await page.goto(`${world.base()}/tokens/enrollment`);
     await page.getByRole("button", { name: "Add host" }).click();
     const dialog = page.getByRole("dialog", { name: "Add a host" });
@@ -138,6 +139,5 @@ describe.skipIf(noBrowser)(`adding a host (skipped without ${BROWSER})`, () => {
     );
     expect(await isWider(page)).toBe(0);
     await shot(page, "add-host-phone");
-    await context.close();
   });
 });

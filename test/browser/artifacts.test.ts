@@ -29,6 +29,7 @@ import {
   untilRows,
   type Content,
 } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const RELEASE = "/artifacts/otelcol-contrib/0.162.0";
@@ -75,8 +76,8 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
   });
   afterAll(() => world?.close());
 
-  const open = async (path: string, text: Content, look = {}): Promise<Page> => {
-    const { page } = await world.visit(look);
+  const open = async (path: string, text: Content): Promise<Page> => {
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}${path}`);
     await shown(page, text);
     return page;
@@ -111,7 +112,6 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await untilRows(page, "Missing copies", 2);
     await page.goto(`${world.base()}/depots/none`);
     await placeholder(page, "none").waitFor();
-    await page.context().close();
   });
 
   it("revokes a release only with a reason, and unrevokes it", async () => {
@@ -130,7 +130,6 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     expect(await disabledReason(page, "Revoke")).toContain("ana");
     await act(page, "Unrevoke", withReason("false alarm"));
     await fact(page, "Revoked by", "ana").waitFor({ state: "detached" });
-    await page.context().close();
   });
 
   it("pins a release until a date, which prevents its deletion", async () => {
@@ -142,7 +141,6 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     expect(await disabledReason(page, "Delete")).toMatch(/pinned/i);
     await act(page, "Unpin");
     await untilRows(page, "Uses", 0);
-    await page.context().close();
   });
 
   it("scrubs, queries and drains a depot, and keeps the last answer when a query fails", async () => {
@@ -161,7 +159,6 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await fact(page, "Drain started by", "ana", "new disks").waitFor();
     await act(page, "Undrain");
     await fact(page, "Drain started by", "ana").waitFor({ state: "detached" });
-    await page.context().close();
   });
 
   it("adopts a depot that the server lists as unreachable, as one without a valid configuration is", async () => {
@@ -169,7 +166,6 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     await act(page, "Adopt", withReason("our own disks"));
     const { rows } = await world.api.database.pool.query("select object from audit where action = 'depot.adopt'");
     expect(rows).toEqual([{ object: "depot-3" }]);
-    await page.context().close();
   });
 
   it("adds a depot, and shows an invalid address in the dialog", async () => {
@@ -184,7 +180,6 @@ describe.skipIf(noBrowser)(`artifacts and depots (skipped without ${BROWSER})`, 
     });
     await untilRows(page, "Depots", 4);
     await stateBox(page, "depot-3", "depot-4").waitFor();
-    await page.context().close();
   });
 
   it("disables every action for a viewer, and names the role that it needs", async () => {

@@ -5,6 +5,7 @@ import { appendAudits, type AuditEntry } from "../../src/store/auth/audit.ts";
 import { transaction } from "../../src/store/database.ts";
 import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
 import { alert, paragraph, untilRows } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const ROWS: AuditEntry[] = [
@@ -52,7 +53,7 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
   ])("%s works in every theme and width", (name, path, text) => walkPage(world, name, path, text));
 
   it("filters by the URL, links to the object, and marks a claimed identity", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/audit`);
     await untilRows(page, "Audit log", 50);
     await page.getByRole("button", { name: "Show older" }).click();
@@ -78,11 +79,10 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
     await page.keyboard.press("Enter");
     await paragraph(page, "ana", "2026-11-29T02:14:00Z").waitFor();
     await untilRows(page, "Audit log", 0);
-    await context.close();
   });
 
   it("downloads all entries as JSON lines", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/audit`);
     const coming = page.waitForEvent("download");
     await page.getByRole("link", { name: "Download" }).click();
@@ -92,11 +92,10 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
       principal: "ana",
       hash: expect.stringMatching(/^[0-9a-f]{64}$/),
     });
-    await context.close();
   });
 
   it("says that the chain is intact, and alerts when an entry was changed", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/audit`);
     await paragraph(page, "Intact").waitFor();
     const { pool } = world.api.database;
@@ -111,6 +110,5 @@ describe.skipIf(noBrowser)(`audit (skipped without ${BROWSER})`, () => {
     const first = page.getByRole("table", { name: "Audit log" }).getByRole("row").nth(1);
     await expect.poll(() => first.innerText()).toContain("rollout.abort");
     expect(new URL(page.url()).search).toBe(`?row=${rows[0]?.seq}`);
-    await context.close();
   });
 });

@@ -11,6 +11,7 @@ import {
   placeholder,
   shown,
 } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 import { insertGateway } from "../support/rows/fleet-contents.ts";
 import { insertFleetPages, SECRET } from "../support/rows/fleet-rows.ts";
@@ -40,7 +41,7 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
   });
 
   it("shows the pipelines with their rates, and marks a selected component's lines", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/fleets`);
     await page.getByRole("link", { name: "gateway", exact: true }).click();
     const logs = page.getByRole("group", { name: "Pipeline logs, logs/audit" });
@@ -72,11 +73,10 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     expect(await chain.getByRole("link").allInnerTexts()).toEqual(["staging", "prod"]);
     await page.goto(`${world.base()}/fleets/nobody`);
     await placeholder(page, "nobody").waitFor();
-    await context.close();
   });
 
   it("shows what would change on a host, and no secret that somebody wrote into Git [G6]", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/fleets/demo`);
     await page.getByRole("link", { name: "Render and diff" }).click();
     await page.getByLabel("Render for").selectOption({ label: "edge-1" });
@@ -91,11 +91,10 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     await diff.waitFor();
     await page.getByLabel("Find a host").fill("nobody");
     await placeholder(page, "demo", "nobody").waitFor();
-    await context.close();
   });
 
   it("chooses a version with a reason, marks who, when and why, and ends the choice [G11]", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/fleets/demo/version`);
     await shown(page, "Allowed");
     await disabledReason(page, "End choice");
@@ -126,7 +125,6 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
       "fleet.version.choose accepted",
       "fleet.version.unchoose accepted",
     ]);
-    await context.close();
   });
 
   it("tells a viewer which role may choose a version", async () => {
@@ -149,13 +147,12 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
       "update attempts set phase = 'cancelled', finished_at = now() where fleet = 'demo' and phase = 'pending'",
     );
     await pool.query("update fleets set held = $1 where name = 'demo'", [JSON.stringify(held)]);
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/fleets/demo`);
     await paragraph(page, "0.162.0", "ana aborted demo/1").waitFor();
     await page.getByRole("group", { name: "Pipeline traces" }).waitFor();
     await shot(page, "fleet-blocked", true);
     await openAction(page, "Retry");
     await page.getByRole("dialog", { name: /^Retry.*demo/ }).waitFor();
-    await context.close();
   });
 });

@@ -1,15 +1,18 @@
 /** What all pages share: themes, widths, keyboard, menus, charts, sign-in and the event stream. */
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { createLoginLink } from "../../src/store/auth/sessions.ts";
 import { appendEvent } from "../../src/store/events.ts";
 import { mentioning } from "../support/mentioning.ts";
 import { alert, disabledReason, paragraph, shown } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 import {
   BROWSER,
   createPagesWorld,
   focused,
   noBrowser,
+  seriousFindings,
   shot,
   type PagesWorld,
 } from "../support/worlds/browser-pages.ts";
@@ -30,6 +33,7 @@ async function visit(look?: Parameters<PagesWorld["visit"]>[0]): Promise<Page> {
   onTestFinished(() => context.close());
   return page;
 }
+const tab = async (): Promise<Page> => (await borrowTab(world)).page;
 async function open(page: Page, path: string): Promise<Page> {
   await page.goto(`${world.base()}${path}`);
   await shown(page, path === ROLLOUT ? WAITING : "demo #1");
@@ -51,6 +55,12 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
 
   it.each(PAGES)("%s works in every theme and width", (name, path, text) => walkPage(world, name, path, text));
 
+  it("would fail the accessibility check with an unnamed button", async () => {
+    const page = await open(await tab(), "/");
+    await page.evaluate(`document.body.append(document.createElement("button"))`);
+    expect(await seriousFindings(page)).toContainEqual(expect.stringMatching(/^button-name:/));
+  });
+
   it("renders in forced colors, and points to the API without scripts", async () => {
     await shot(await open(await visit({ forcedColors: true }), ROLLOUT), "rollout-forced-colors");
     const html = (await world.api.app.inject({ url: "/", headers: { accept: "text/html" } })).body;
@@ -59,7 +69,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
   });
 
   it("can be used by keyboard: skip link, search, menu and dialog", async () => {
-    const page = await open(await visit(), "/");
+    const page = await open(await tab(), "/");
     const press = async (...keys: string[]): Promise<void> => {
       for (const key of keys) await page.keyboard.press(key);
     };
@@ -91,7 +101,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
   });
 
   it("has shortcuts that are ignored in fields and can be turned off", async () => {
-    const page = await open(await visit(), "/");
+    const page = await open(await tab(), "/");
     await page.keyboard.type("gr");
     await heading(page, "Rollouts").waitFor();
     const field = page.getByRole("main").getByRole("searchbox", { name: "Fleet" });
@@ -154,7 +164,7 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
   it("shows text from the server as text, never as markup", async () => {
     const markup = `<img src=x onerror="document.title='owned'"><script>document.title='owned'</script>`;
     await setReason(markup);
-    const page = await visit();
+    const page = await tab();
     await page.goto(`${world.base()}${ROLLOUT}`);
     await shown(page, markup);
     expect(await page.locator("main img, main script").count()).toBe(0);
@@ -187,6 +197,12 @@ describe.skipIf(noBrowser)(`every page (skipped without ${BROWSER})`, () => {
     await page.goto(`${world.base()}/#${ROLLOUT}?phase=failed`);
     const link = page.getByRole("link", { name: "Sign in" });
     expect(await link.getAttribute("href")).toBe("/login/oidc?return=%2Frollouts%2Fdemo%2F1%3Fphase%3Dfailed");
+  });
+
+  it("signs in with a login link", async () => {
+    const link = await createLoginLink(world.api.database.pool, { principal: "ben", role: "admin", now: new Date() });
+    const page = await open(await visit({ signedIn: false }), `/login?link=${link}`);
+    expect([page.url(), await userMenu(page).count()]).toEqual([`${world.base()}/`, 1]);
   });
 
   it("signs in with a token, opens a notification's page, and signs out only when the server confirms", async () => {

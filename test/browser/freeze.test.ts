@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { readFreezes } from "../../src/store/freeze/freezes.ts";
 import { dialogAnswer, fact, paragraph } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import {
   BROWSER,
   createPagesWorld,
@@ -22,7 +23,7 @@ describe.skipIf(noBrowser)(`freeze (skipped without ${BROWSER})`, () => {
 
   it("is set on the overview, shown on other pages, and lifted from the banner", async () => {
     const { pool } = world.api.database;
-    const { context, page, complaints } = await world.visit();
+    const { page, complaints } = await borrowTab(world);
     const dialog = page.getByRole("dialog");
     const banner = page.getByRole("region", { name: "Freezes" });
     await page.goto(world.base());
@@ -46,7 +47,6 @@ describe.skipIf(noBrowser)(`freeze (skipped without ${BROWSER})`, () => {
     await banner.waitFor({ state: "detached" });
     expect(await readFreezes(pool, new Date())).toEqual([]);
     expect(complaints).toEqual([]);
-    await context.close();
   });
 
   it("freezes one fleet until a given time from a phone, and says when the freezes cannot be loaded", async () => {

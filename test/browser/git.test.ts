@@ -2,6 +2,7 @@
 import type { Locator } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { disabledReason, fact, openAction, stateBox, untilRows } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 import { TEST_REPOSITORY } from "../support/worlds/api.ts";
 import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
@@ -41,7 +42,7 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
   });
 
   it("shows the rejected and the applied commit, and links an issue to its line", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/git`);
     await stateBox(page, short(commits.rejected)).waitFor();
     await fact(page, "Applied commit", short(commits.applied), "Newer collectors at the edge", "Kim Tester").waitFor();
@@ -57,11 +58,10 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     await page.getByRole("heading", { name: "demo", level: 1 }).waitFor();
     await page.goto(`${world.base()}/git/objects/Fleet/nobody`);
     await page.getByTestId("empty").filter({ hasText: "nobody" }).waitFor();
-    await context.close();
   });
 
   it("filters issues through the URL", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/git`);
     const issues = page.getByRole("listitem").filter({ hasText: /\.yaml:\d+:\d+/ });
     await page.getByLabel("Code").selectOption("unknown_field");
@@ -71,11 +71,10 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     expect(new URL(page.url()).search).toBe("?code=unknown_field&severity=warning");
     await page.getByRole("button", { name: "Clear filters" }).click();
     await issues.nth(1).waitFor();
-    await context.close();
   });
 
   it("finds objects by kind and name, and links to their source, references and fleet [G6]", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/git/objects`);
     await page.getByLabel("Kind").selectOption("Blueprint");
     await untilRows(page, "Objects", 2);
@@ -89,11 +88,10 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     await page.getByRole("table", { name: "Uses" }).getByRole("link", { name: "edge", exact: true }).click();
     await page.getByRole("table", { name: "Used by" }).getByRole("link", { name: "demo", exact: true }).click();
     expect(await hrefOf(page.getByRole("main"), "Open fleet")).toBe("/fleets/demo");
-    await context.close();
   });
 
   it("previews an unknown, an invalid and a valid revision", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/git/preview`);
     const field = page.getByLabel("Branch, tag or commit");
     await field.fill("nowhere");
@@ -110,7 +108,6 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     await waves.getByText("1 host", { exact: true }).click();
     await waves.getByRole("link", { name: "edge-1" }).waitFor();
     await page.getByRole("table", { name: "Skipped hosts of demo" }).getByText("Updater missing").waitFor();
-    await context.close();
   });
 
   it("shows each distinct change of a rollout, and hides no line without saying so", async () => {
@@ -122,7 +119,7 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
          stored as (insert into configs (hash, body) select sha256(body), body from texts, unnest(array[before, after]) as body)
        update targets t set from_config_hash = sha256(before), to_config_hash = sha256(after) from texts x where x.host = t.host`,
     );
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/rollouts/demo/1`);
     await page
       .getByRole("list", { name: "Version changes" })
@@ -141,11 +138,10 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     await shot(page, "rollout-changes", true);
     await page.getByRole("button", { name: "Show all 65 lines" }).click();
     await expect.poll(hiddenPixels).toEqual([0, 0]);
-    await context.close();
   });
 
   it("syncs on request, and updates live when a valid commit is applied", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/git`);
     await page.getByTestId("live").waitFor();
     await openAction(page, "Sync now");
@@ -157,7 +153,6 @@ describe.skipIf(noBrowser)(`the Git pages (skipped without ${BROWSER})`, () => {
     await requested.waitFor({ state: "detached" });
     expect(await page.getByRole("region", { name: "State" }).getAttribute("data-tone")).toBe("ok");
     await shot(page, "git-synced", true);
-    await context.close();
   });
 
   it("does not let a viewer sync, and says why", async () => {

@@ -11,6 +11,7 @@ import {
   type PagesWorld,
 } from "../support/worlds/browser-pages.ts";
 import { shown } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 let world: PagesWorld;
@@ -31,7 +32,7 @@ describe.skipIf(noBrowser)(`notices (skipped without ${BROWSER})`, () => {
     walkPage(world, "notices", "/notices", "otelcol-contrib 0.165.0"));
 
   it("counts open notices live, and moves an acknowledged one out of the list and the count", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/notices`);
     await shown(page, "otelcol-contrib 0.165.0");
     const counted = (count: number): Promise<void> =>
@@ -55,6 +56,5 @@ describe.skipIf(noBrowser)(`notices (skipped without ${BROWSER})`, () => {
     await page.getByText("planned for Monday").waitFor({ state: "detached" });
     await page.getByRole("button", { name: "Clear filters" }).click();
     await shown(page, "otelcol-contrib 0.165.0");
-    await context.close();
   });
 });

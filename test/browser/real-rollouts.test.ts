@@ -5,13 +5,13 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { chromium, type Browser, type Locator, type Page } from "playwright-core";
+import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { editYaml } from "../../src/demo/stage/repository.ts";
 import { openStage, type Stage } from "../../src/demo/stage/stage.ts";
 import { createTourApi, type TourApi } from "../../src/demo/tour/api.ts";
 import { FLEET, FLEET_FILE, setVersion } from "../../src/demo/tour/parts.ts";
-import { BROWSER, isWider, noBrowser, seriousFindings, shot } from "../support/worlds/browser-pages.ts";
+import { BROWSER, isWider, launchBrowser, noBrowser, seriousFindings, shot } from "../support/worlds/browser-pages.ts";
 import { dialogAnswer, fact, openAction } from "../support/page-parts.ts";
 import { eventually } from "../support/eventually.ts";
 
@@ -50,7 +50,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
       hosts: { realHosts: ["demo-1"], simArgs: [`--scenario=${scenario}`] },
     });
     api = createTourApi(stage.server.url, stage.credentials.adminToken);
-    browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu"] });
+    browser = await launchBrowser();
     page = await signIn(stage.credentials.adminToken);
   });
   afterEach(async ({ task }) => {

@@ -1,5 +1,5 @@
 /** The rollout page and list over prepared rows. `real-rollouts.test.ts` runs the engine. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { Locator, Page } from "playwright-core";
 import { failure } from "../../src/domain/errors.ts";
 import { appendEvent } from "../../src/store/events.ts";
@@ -13,8 +13,8 @@ import {
   noBrowser,
   seriousFindings,
   shot,
+  type Look,
   type PagesWorld,
-  type Visit,
 } from "../support/worlds/browser-pages.ts";
 import {
   actionResult,
@@ -27,6 +27,7 @@ import {
   shown,
   untilRows,
 } from "../support/page-parts.ts";
+import { borrowTab, type Tab } from "../support/page-tabs.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 const PAUSED = ["/rollouts/edge-us/9", "25 failures in wave 10%, 24 allowed"] as const;
@@ -47,12 +48,11 @@ const CHECK = {
 };
 let world: PagesWorld;
 
-async function open(path: string, text: string, look?: Parameters<PagesWorld["visit"]>[0]): Promise<Visit> {
-  const visit = await world.visit(look);
-  onTestFinished(() => visit.context.close());
-  await visit.page.goto(`${world.base()}${path}`);
-  await shown(visit.page, text);
-  return visit;
+async function open(path: string, text: string, look?: Look): Promise<Tab> {
+  const tab = await borrowTab(world, look);
+  await tab.page.goto(`${world.base()}${path}`);
+  await shown(tab.page, text);
+  return tab;
 }
 
 async function isOnFirstScreen(page: Page, what: Locator): Promise<boolean> {

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
 import { paragraph, shown, stateBox } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { patternOf } from "../support/mentioning.ts";
 import { walkPage } from "../support/page-walk.ts";
 
@@ -16,7 +17,7 @@ describe.skipIf(noBrowser)(`the system page (skipped without ${BROWSER})`, () =>
   it("works in every theme and width", () => walkPage(world, "system", "/system", ["database", "Temporal"]));
 
   it("links each count to exactly those agents, and omits zeros", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/system`);
     await shown(page, "0.0.0-test");
     const counts = page.getByRole("region", { name: "Agents" }).getByRole("link");
@@ -35,12 +36,11 @@ describe.skipIf(noBrowser)(`the system page (skipped without ${BROWSER})`, () =>
       await counts.first().waitFor();
     }
     expect(found).toEqual(["2", "1", "1"]);
-    await context.close();
   });
 
   it("says that Temporal is unreachable and that no worker runs", async () => {
     world.api.temporalReachable(false);
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/system`);
     await stateBox(page, "Temporal").waitFor();
     expect(await page.getByRole("region", { name: "State" }).getAttribute("data-tone")).not.toBe("ok");
@@ -48,6 +48,5 @@ describe.skipIf(noBrowser)(`the system page (skipped without ${BROWSER})`, () =>
     await paragraph(page.getByRole("region", { name: "Workers" }), "No", "worker").waitFor();
     await shot(page, "system-degraded");
     world.api.temporalReachable(true);
-    await context.close();
   });
 });

@@ -1,16 +1,11 @@
-/** What an operator learns of a rollout who has nothing but the Temporal UI: what happens, who approved, why it stands. */
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { chromium, type Browser, type BrowserContext, type Page } from "playwright-core";
+/** What the Temporal UI alone tells an operator about a rollout: its state, who approved it, and why it is paused. */
+import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { BROWSER, noBrowser } from "../support/worlds/browser-pages.ts";
+import { BROWSER, launchBrowser, noBrowser, shot } from "../support/worlds/browser-pages.ts";
 import { ownServices } from "../support/own-services.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 
-/** Kept where this names a folder, else written to a temporary one. */
-const KEPT = process.env["MYRIARCH_SCREENSHOTS"];
 const WAVES = [
   { name: "canary", upTo: 1 },
   { name: "rest", upTo: "100%", approval: "required" },
@@ -21,7 +16,6 @@ let browser: Browser;
 let context: BrowserContext;
 let page: Page;
 let uiUrl: string;
-let folder: string;
 
 describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () => {
   beforeAll(async () => {
@@ -29,14 +23,11 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     world = await createRolloutWorld();
     for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
     await world.startWorker();
-    browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu"] });
-    folder = KEPT ?? (await mkdtemp(join(tmpdir(), "myriarch-screenshots-")));
-    await mkdir(folder, { recursive: true });
+    browser = await launchBrowser();
   });
   afterAll(async () => {
     await browser?.close();
     await world?.close();
-    if (KEPT === undefined && folder !== undefined) await rm(folder, { recursive: true, force: true });
   });
   beforeEach(async () => {
     await world.begin();
@@ -58,7 +49,6 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
     await frame.getByText(`Fleet ${world.fleet}, rollout 1 → v0.161.0`).waitFor({ timeout: 60_000 });
     return frame.locator("body").innerText();
   };
-  const shot = (name: string) => page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
 
   it("says why a rollout is paused, by whom, and what comes next", async () => {
     await world.commit("0.161.0", { waves: WAVES });
@@ -74,7 +64,7 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
       /rest\W+waiting_approval\D+0\D+1\b/,
     ])
       expect(text).toMatch(said);
-    await shot("temporal-paused");
+    await shot(page, "temporal-paused", true);
     await open("timeline");
     for (const said of [/\bpause\b.*\bada\b/, new RegExp(`${world.fleet}.*0\\.161\\.0.*canary`)])
       await page.getByText(said).first().waitFor({ timeout: 60_000 });
@@ -95,6 +85,6 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
       commit.slice(0, 12),
     ])
       expect(text).toMatch(said);
-    await shot("temporal-approved");
+    await shot(page, "temporal-approved", true);
   });
 });

@@ -11,6 +11,7 @@ import {
   type PagesWorld,
 } from "../support/worlds/browser-pages.ts";
 import { alert, dialogAnswer, disabledReason, placeholder, shown } from "../support/page-parts.ts";
+import { borrowTab } from "../support/page-tabs.ts";
 import { walkPage } from "../support/page-walk.ts";
 
 const SUBJECT = "edge-1.example.com";
@@ -45,7 +46,7 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
   );
 
   it("shows a new API token only until it is saved, and revokes it", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/tokens`);
     await shown(page, "test-viewer");
     await page.getByRole("button", { name: "Create token" }).click();
@@ -79,11 +80,10 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     await row.getByText("Revoked", { exact: true }).waitFor();
     expect(await row.getByRole("button").count()).toBe(0);
     expect((await me(secret)).statusCode).toBe(401);
-    await context.close();
   });
 
   it("rotates an enrollment token, and puts the new one into a host's files until it is saved", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/tokens/enrollment`);
     await shown(page, "site=fra");
     await page.getByRole("button", { name: "Create token" }).click();
@@ -111,11 +111,10 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     const supervisor = page.getByRole("group", { name: "supervisor file" });
     await supervisor.getByText('"http://fleet.example.com/v1/opamp"').waitFor();
     await page.getByRole("group", { name: "command", exact: true }).getByText("--transport http").waitFor();
-    await context.close();
   });
 
   it("allows and denies certificates, and ends a session", async () => {
-    const { context, page } = await world.visit();
+    const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/tokens/certificates`);
     await shown(page, SUBJECT);
     await page.getByRole("button", { name: "Allow" }).click();
@@ -138,7 +137,6 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     await other.page.reload();
     await other.page.getByLabel("API token").waitFor();
     await other.context.close();
-    await context.close();
   });
 
   it("tells a viewer and an operator which role they need, and sends no request that would be refused", async () => {

@@ -2,8 +2,9 @@
 import { expect } from "vitest";
 import { isWider, seriousFindings, shot, type PagesWorld } from "./worlds/browser-pages.ts";
 import { shown, type Content } from "./page-parts.ts";
+import { borrowTab } from "./page-tabs.ts";
 
-/** One browser context for the desktop and one for phones, so that a page is loaded only twice. */
+/** One tab for the desktop and one for phones, so that a page is loaded only twice. */
 const LOOKS = [
   [
     { width: 1280, dark: false },
@@ -16,7 +17,7 @@ const LOOKS = [
   ],
 ] as const;
 
-/** The looks of one browser have the same markup. After the first, only these rules of axe can say something new. */
+/** The looks of one tab have the same markup. After the first, only these rules of axe can say something new. */
 const STYLE_RULES = ["color-contrast", "link-in-text-block", "scrollable-region-focusable"];
 
 /** The elements that overflow the screen, for the failure message. */
@@ -35,7 +36,7 @@ export async function walkPage(
   { missing = false } = {},
 ): Promise<void> {
   for (const looks of LOOKS) {
-    const { context, page, complaints } = await world.visit(looks[0]);
+    const { page, complaints } = await borrowTab(world, looks[0]);
     await page.goto(`${world.base()}${path}`);
     await shown(page, text);
     await page.locator("[data-loading]").first().waitFor({ state: "detached" });
@@ -43,7 +44,8 @@ export async function walkPage(
       const look = `${name} at ${width} pixels, ${dark ? "dark" : "light"}`;
       await page.setViewportSize({ width, height: 800 });
       await page.emulateMedia({ colorScheme: dark ? "dark" : "light" });
-      expect(await isWider(page), `${look}: ${await page.evaluate<string>(WIDE)}`).toBe(0);
+      const overflow = await isWider(page);
+      expect(overflow, `${look}: ${overflow === 0 ? "" : await page.evaluate<string>(WIDE)}`).toBe(0);
       expect(await seriousFindings(page, index === 0 ? undefined : STYLE_RULES), look).toEqual([]);
       if (width !== 320) await shot(page, `${name}-${width}-${dark ? "dark" : "light"}`, true);
     }
@@ -51,6 +53,5 @@ export async function walkPage(
       complaints.filter((it) => !missing || !NOT_FOUND.test(it)),
       name,
     ).toEqual([]);
-    await context.close();
   }
 }

@@ -1,5 +1,5 @@
 /** Chromium and the real API on a database of its own, for the tests of the web UI. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -17,16 +17,20 @@ const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
 export const BROWSER =
   process.env["MYRIARCH_BROWSER"] ?? (existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "/usr/bin/chromium");
 export const noBrowser = !existsSync(BROWSER);
+/** A test's page is gone before V8's optimizing compilers pay off. Benchmarks keep them. */
+const JS_FLAGS = process.env["VITEST"] ? ["--js-flags=--no-maglev --no-turbofan --no-flush-bytecode"] : [];
+export const launchBrowser = (): Promise<Browser> =>
+  chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu", ...JS_FLAGS] });
 /** Where the screenshots of the acceptance walk go; none are written without it. */
 const SCREENSHOTS = process.env["MYRIARCH_SCREENSHOTS"];
 
 export type Visit = { context: BrowserContext; page: Page; complaints: string[] };
-type Look = { width?: number; height?: number; dark?: boolean; forcedColors?: boolean };
+export type Look = { width?: number; height?: number; dark?: boolean; forcedColors?: boolean };
 
 export type PagesWorld = {
   api: TestApi;
   base: () => string;
-  /** A browser of its own, signed in as `ana`, an admin, unless told otherwise. */
+  /** A new browser context, by default signed in as `ana`, an admin. `borrowTab` is much cheaper. */
   visit: (look?: Look & { signedIn?: boolean }) => Promise<Visit>;
   /** The server ends as with SIGTERM, and starts again at the same address. */
   stopServer: () => Promise<void>;
@@ -68,7 +72,7 @@ export async function createPagesWorld(
   };
   await startServer();
   const base = (): string => `http://127.0.0.1:${port}`;
-  const browser = await chromium.launch({ executablePath: BROWSER, args: ["--no-sandbox", "--disable-gpu"] });
+  const browser = await launchBrowser();
   const link = await createLoginLink(pool, { principal: "ana", role: "admin", now: now() });
   const cookies = await signInOnce(browser, `${base()}/login?link=${link}`);
   return {
@@ -90,12 +94,13 @@ export async function createPagesWorld(
 /** Sign-ins are rate limited, so all visits share one session. */
 async function signInOnce(browser: Browser, url: string): Promise<Awaited<ReturnType<BrowserContext["cookies"]>>> {
   const context = await browser.newContext();
-  const page = await context.newPage();
-  await page.goto(url);
+  await context.request.get(url);
   const cookies = await context.cookies();
   await context.close();
   return cookies;
 }
+
+export const isPhone = (width: number): boolean => width < 700;
 
 async function openVisit(
   browser: Browser,
@@ -108,7 +113,7 @@ async function openVisit(
     forcedColors: forcedColors ? "active" : "none",
     locale: "en-GB",
     timezoneId: "Europe/Berlin",
-    ...(width < 700 && { hasTouch: true, isMobile: true }),
+    ...(isPhone(width) && { hasTouch: true, isMobile: true }),
   });
   context.setDefaultTimeout(90_000); // only ends a hang, like `eventually`
   await context.addCookies(cookies);
@@ -128,10 +133,16 @@ export async function shot(page: Page, name: string, whole = false): Promise<voi
   await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: whole });
 }
 
+/** Defines `loadAxe()` in a page. */
+export const AXE_LOADER = `window.loadAxe = () => {${readFileSync(new URL("../../../node_modules/axe-core/axe.min.js", import.meta.url), "utf8")}\n}; undefined`;
+
 /** What axe finds that is serious or critical, one line each. By default it applies every rule. */
 export async function seriousFindings(page: Page, rules?: string[]): Promise<string[]> {
-  // The default mode opens a second page for each run, for the sake of frames. Our pages have none.
-  const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ["violations"] });
+  if (await page.evaluate("!window.loadAxe")) await page.evaluate(AXE_LOADER);
+  // The builder evaluates its source twice per run. The default mode also opens a second page, for frames that we do not have.
+  const axe = new AxeBuilder({ page, axeSource: "void (window.axe ?? loadAxe())" })
+    .setLegacyMode()
+    .options({ resultTypes: ["violations"], reporter: "no-passes" });
   const { violations } = await (rules === undefined ? axe : axe.withRules(rules)).analyze();
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
