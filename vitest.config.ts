@@ -73,8 +73,8 @@ export default defineConfig({
           name: "e2e",
           include: ["test/e2e/**/*.test.ts"],
           testTimeout: 300_000,
-          hookTimeout: 180_000,
-          fileParallelism: false,
+          hookTimeout: 300_000,
+          maxWorkers: 2,
         },
       },
       {
@@ -90,15 +90,17 @@ export default defineConfig({
       {
         test: {
           name: "interop",
+          ...SHARED_MODULES,
           include: ["test/interop/**/*.test.ts"],
           testTimeout: 300_000,
           hookTimeout: 1_800_000, // the first run builds the peers
-          fileParallelism: false,
+          maxWorkers: 2,
         },
       },
       {
         test: {
           name: "host",
+          ...SHARED_MODULES,
           include: ["test/host/**/*.test.ts"],
           globalSetup: ["test/host/support/setup.ts"],
           testTimeout: 600_000,

@@ -99,7 +99,7 @@ export const TIERS: Readonly<Record<string, Tier>> = {
   compat: project("compat", 0.5),
   contract: project("contract", 1),
   browser: project("browser", 1.25),
-  interop: project("interop", 0.5),
+  interop: project("interop", 0.75),
   host: project("host", 1.75),
   compose: project("compose", 1),
   "chaos-updater": chaos("updater --seed 1 --seconds 30", 0.5),

@@ -14,6 +14,7 @@ import { FLEET, FLEET_FILE, setVersion } from "../../src/demo/tour/parts.ts";
 import { BROWSER, isWider, launchBrowser, noBrowser, seriousFindings, shot } from "../support/worlds/browser-pages.ts";
 import { dialogAnswer, fact, openAction } from "../support/page-parts.ts";
 import { eventually } from "../support/eventually.ts";
+import { reserveStagePorts } from "../support/stage-ports.ts";
 
 const ROLLOUT_MS = 240_000;
 const TEST_MS = 2 * ROLLOUT_MS;
@@ -43,6 +44,7 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
     dataDir = await mkdtemp(join(tmpdir(), "myriarch-pages-"));
     const scenario = join(dataDir, "scenario.yaml");
     await writeFile(scenario, JSON.stringify({ groups: GROUPS }));
+    await reserveStagePorts(join(dataDir, "stage"));
     stage = await openStage({
       dataDir: join(dataDir, "stage"),
       log: (line) => process.stderr.write(`${line}\n`),

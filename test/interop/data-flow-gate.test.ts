@@ -20,7 +20,7 @@ import type { agentFlow } from "../../src/domain/rest/flow.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildCollector, buildSupervisor } from "../support/processes/go-peers.ts";
 import { metricsArgs, skipPeers } from "../support/processes/peers.ts";
-import { openInteropStage, syncGit } from "../support/worlds/interop-stage.ts";
+import { openInteropStage } from "../support/worlds/interop-stage.ts";
 
 const VERSION = "0.164.1";
 const [CANARY, CONTROL] = ["canary", "control"];
@@ -68,7 +68,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       WAIT_MS,
     );
     await commit({});
-    await syncGit(stage);
+    await api.syncGit();
     await areDelivering();
   }, 1_800_000);
   afterAll(async () => {
@@ -192,7 +192,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
     "stops %s at the canary and reverts it, and data flows again",
     async (name, change, finding) => {
       const sha = await commit(change());
-      await syncGit(stage);
+      await api.syncGit();
       const { n } = await eventually(
         "the rollout stops",
         async () =>

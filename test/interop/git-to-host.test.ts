@@ -21,7 +21,7 @@ import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { publishRelease } from "../../src/demo/signing/release.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { archiveOf, NEW, OLD, openPeers, realSoftware, skipPeers, type Peers } from "../support/processes/peers.ts";
-import { openInteropStage, syncGit } from "../support/worlds/interop-stage.ts";
+import { openInteropStage } from "../support/worlds/interop-stage.ts";
 
 const DISTRIBUTION = "otelcol-contrib";
 const NAME = "real-1";
@@ -96,7 +96,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     });
   const push: Stage["repository"]["commit"] = async (...args) => {
     const commit = await stage.repository.commit(...args);
-    await syncGit(stage);
+    await api.syncGit();
     return commit;
   };
   const exportTo = (work: string, exporter: string, settings: object = {}): Promise<void> =>
@@ -184,7 +184,7 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     });
     expect(await state()).toEqual(before);
     const good = await stage.repository.revert(1);
-    await syncGit(stage);
+    await api.syncGit();
     await until("the way back", async () => (await status()).appliedCommit === good);
     expect(await state()).toEqual(before);
   });

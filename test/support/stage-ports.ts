@@ -1,5 +1,5 @@
 /** Ports for a data folder of the quickstart. Those that it chooses itself can be taken by another test before it listens. */
-import { writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { lowPort } from "./low-port.ts";
 
@@ -13,6 +13,7 @@ const NAMES = [
 export async function reserveStagePorts(dataDir: string): Promise<number> {
   const ports: Record<string, number> = {};
   for (const name of NAMES) ports[name] = await lowPort();
+  await mkdir(dataDir, { recursive: true });
   await writeFile(join(dataDir, "ports.json"), JSON.stringify(ports));
   return ports["server"] ?? 0;
 }

@@ -25,6 +25,14 @@ const LONGEST = [
   "test/workflow/rollout-long.test.ts",
   "test/workflow/rollout-model.test.ts",
   "test/e2e/tour.test.ts",
+  "test/e2e/npm-package.test.ts",
+  "test/e2e/updater.test.ts",
+  "test/e2e/container.test.ts",
+  "test/e2e/compose.test.ts",
+  "test/interop/real-faults.test.ts",
+  "test/interop/data-flow-gate.test.ts",
+  "test/interop/git-to-host.test.ts",
+  "test/browser/real-rollouts.test.ts",
 ];
 
 export class LongestFirst extends BaseSequencer {
