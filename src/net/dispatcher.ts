@@ -54,7 +54,9 @@ const forwardPlainHttp =
     const proxy = isSecure(url) ? undefined : proxyFor(url, env);
     if (proxy === undefined || proxy instanceof ProxyError) return dispatch(request, handler);
     const headers = [...pairsOf(request.headers), ...Object.entries(proxy.headers)].flat();
-    return dispatch({ ...request, path: url.origin + request.path, headers }, failingOn407(handler, proxy));
+    // tinyproxy closes the connection after each response without saying so, which would fail the next request on it.
+    const forwarded = { ...request, path: url.origin + request.path, headers, reset: true };
+    return dispatch(forwarded, failingOn407(handler, proxy));
   };
 
 function pairsOf(headers: Dispatcher.DispatchOptions["headers"]): [string, string][] {
