@@ -6,7 +6,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { controlSignals, controlUpdates, progress, QUEUES, type Control } from "../../src/temporal/messages.ts";
 import type { RolloutInput, RolloutResult } from "../../src/workflows/rollout.ts";
 import { createMemoryRollout, type MemoryRollout, type MemoryWave } from "../support/fakes/memory-rollout.ts";
-import { createTimeSkippingEnvironment, openTimeSkipping } from "../support/workflows/time-skipping.ts";
+import { createRealEnvironment } from "../support/workflows/real-server.ts";
+import { openTimeSkipping } from "../support/workflows/time-skipping.ts";
 import { withWorkers } from "../support/workflows/workflow-run.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Bundle } from "../support/workflows/bundles.ts";
@@ -144,12 +145,15 @@ test("a message with anything in it is refused and audited, and the next one is 
     expect(await handle.result()).toEqual({ state: "succeeded" });
   }));
 
-/** The server that skips time does not tell a parent that its child was terminated: that is tested on the real one. */
+/** The time-skipping server hangs if a cancellation crosses the completion of an activity, so these use the real one. */
 describe("cancelled in Temporal", () => {
-  /** An activity of a closed workflow stops the clock of this server for good: the tests that follow get another one. */
-  afterAll(async () => {
-    await env.teardown();
-    env = await createTimeSkippingEnvironment();
+  beforeAll(async () => {
+    const timeSkipping = env;
+    env = await createRealEnvironment();
+    return async () => {
+      await env.teardown();
+      env = timeSkipping;
+    };
   });
   const wave = () => env.client.workflow.getHandle("rollout/demo/1/wave/0");
   /** Its row says so a moment before its workflow is there. */
