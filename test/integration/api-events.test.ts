@@ -82,12 +82,14 @@ describe("the event stream", () => {
     await emit(10);
     await expect.poll(() => numbers(first)).toEqual([10]);
     const id = changes(first)[0]?.id ?? "";
-    first.close();
     await emit(11);
     await emit(12);
     const second = await resume(id);
     await emit(13);
     await expect.poll(() => numbers(second)).toEqual([11, 12, 13]);
+    // A resumed stream reads ahead of the shared reader, which must not pass these events to the next test.
+    await expect.poll(() => numbers(first)).toEqual([10, 11, 12, 13]);
+    first.close();
     second.close();
   });
 
