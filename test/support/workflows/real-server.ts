@@ -12,14 +12,14 @@ export async function createRealEnvironment(): Promise<TestWorkflowEnvironment> 
   quietRuntime();
   const dataDir = await mkdtemp(join(tmpdir(), "myriarch-temporal-"));
   const log = (line: string): void => console.error(line);
-  const { ports, release } = await openDataFolder(dataDir, log);
-  const temporal = await startTemporal({ dataDir, ports, log, headless: true });
+  const folder = await openDataFolder(dataDir, log);
+  const temporal = await startTemporal({ dataDir, ports: folder.ports, log, headless: true });
   const environment = await TestWorkflowEnvironment.createFromExistingServer({ address: temporal.address });
   const teardown = environment.teardown.bind(environment);
   environment.teardown = async () => {
     await teardown();
     await temporal.stop();
-    release();
+    folder.release();
     await rm(dataDir, { recursive: true });
   };
   return environment;
