@@ -52,6 +52,18 @@ const SETTINGS = [
   'system.namespaceCacheRefreshInterval="500ms"',
 ];
 
+/** Settings that save work. Only for a new data folder: an earlier run may have left tasks in the other partitions. */
+export const LEAN_TEMPORAL = [
+  // By default, each namespace gets four partitions per task queue, and a worker for schedules.
+  "matching.numTaskqueueReadPartitions=1",
+  "matching.numTaskqueueWritePartitions=1",
+  "worker.perNamespaceWorkerCount=0",
+  // The default since Temporal 1.32. A worker gets its activity in the answer to its workflow task, without a poll.
+  "system.enableActivityEagerExecution=true",
+  // Every task has a timeout, so a busy server reads its timers once per such interval. No timer fires sooner.
+  'history.timerProcessorMaxTimeShift="250ms"',
+];
+
 /** Starts the server. Afterwards workflows can be started, search attributes exist, and the UI answers. */
 export async function startTemporal(options: TemporalOptions): Promise<Temporal> {
   const folder = join(options.dataDir, "temporal");

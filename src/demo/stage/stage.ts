@@ -63,15 +63,6 @@ export type Stage = {
   stop(): Promise<void>;
 };
 
-/** Saves Temporal work. Only for a new data folder: an earlier run may have left tasks in the other partitions. */
-export const LEAN_TEMPORAL = [
-  "matching.numTaskqueueReadPartitions=1",
-  "matching.numTaskqueueWritePartitions=1",
-  "worker.perNamespaceWorkerCount=0",
-  "system.enableActivityEagerExecution=true",
-  'history.timerProcessorMaxTimeShift="250ms"',
-];
-
 const SIMULATED = 60;
 /** Hosts are let in a few at a time. */
 const SIMULATOR_READY_MS = 180_000;

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import type { TestProject } from "vitest/node";
 import { processStart } from "../../../src/embedded/lock-file.mjs";
 import { startServices } from "../../../src/embedded/services.ts";
+import { LEAN_TEMPORAL } from "../../../src/embedded/temporal.ts";
 import { ensureTemporal } from "../../../src/embedded/temporal-program.ts";
 
 declare module "vitest" {
@@ -21,14 +22,7 @@ export type ServiceAddresses = { databaseUrl: string; temporalAddress: string; t
 
 const PREFIX = "myriarch-test-";
 export const TEMPORAL_SETTINGS = [
-  // Every test has a namespace of its own. Each would get four partitions per task queue, and a worker for schedules.
-  "matching.numTaskqueueReadPartitions=1",
-  "matching.numTaskqueueWritePartitions=1",
-  "worker.perNamespaceWorkerCount=0",
-  // The default since Temporal 1.32. A worker gets its activity in the answer to its workflow task, without a poll.
-  "system.enableActivityEagerExecution=true",
-  // Every task has a timeout, so a busy server reads its timers once per such interval. No timer fires sooner.
-  'history.timerProcessorMaxTimeShift="250ms"',
+  ...LEAN_TEMPORAL,
   "history.visibilityProcessorMaxPollRPS=10",
   // Deleting a history waits for these, 30 s by default.
   'history.transferProcessorUpdateAckInterval="1s"',
