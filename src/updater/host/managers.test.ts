@@ -529,7 +529,7 @@ describe("a supervisor as a child", () => {
       binary: "otelcol",
       logFile: join(root, "log"),
       stopTimeoutMs: 600_000,
-      // Only the first wait ends by itself.
+      // The first wait returns at once. Later ones last until they are canceled.
       clock: {
         ...clock,
         sleep: async (_ms, signal) =>
