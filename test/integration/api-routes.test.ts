@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { failure } from "../../src/domain/errors.ts";
 import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
@@ -348,6 +349,18 @@ describe("deleting an agent", () => {
     expect(body["items"]).toMatchObject([
       { principal: "admin-owner", object: HOSTS.core, outcome: "accepted", detail: force },
     ]);
+  });
+  it("leaves its updater shown as not linked", async () => {
+    const [host, updater] = [randomUUID(), randomUUID()];
+    await api.database.pool.query(
+      `insert into agents (uid, kind, kind_reason, credential, host_name, collector_uid, link)
+       values ($1, 'collector', '', 'token:t', 'old-1', null, 'none'), ($2, 'updater', '', 'token:t', 'old-1', $1, 'linked')`,
+      [host, updater],
+    );
+    const link = async () => (await get(`/api/v1/agents/${updater}`)).body["link"];
+    expect(await link()).toMatchObject({ state: "linked" });
+    expect((await remove(host, { reason: "scrapped" })).statusCode).toBe(200);
+    expect(await link()).toMatchObject({ state: "none" });
   });
 });
 

@@ -100,6 +100,9 @@ const FLEET = "coalesce(w.fleet, i.fleet)";
 const LACKS_COLLECTOR = `(a.kind = 'updater' and (i.updater is not null
   or (a.link = 'none' and not exists (select from agents m where m.uid = a.collector_uid))))`;
 
+/** The stored link outlives a deleted collector, so that a deletion does not start a first install on the host. */
+const LOST_COLLECTOR = `(a.link = 'linked' and not exists (select from agents m where m.uid = a.collector_uid))`;
+
 const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "hostName", a.service_name as "serviceName",
   a.version, a.os, a.arch, a.connected, a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.healthy,
   a.healthy_since as "healthySince", a.health_status as "healthStatus", a.last_error as "lastError",
@@ -123,9 +126,9 @@ const VIEW = `a.uid, a.kind, a.kind_reason as "kindReason", a.host_name as "host
   case when o.id is null then null else jsonb_build_object('kind', o.kind, 'version', o.version, 'openedAt', o.opened_at,
     'sentAt', o.sent_at) end as offer,
   p.phase, p.since as "phaseSince",
-  case when a.kind = 'collector' then coalesce(u.link, 'none') else a.link end as link,
-  case when a.kind = 'collector' then coalesce(u.link_reason, 'no updater has reported for this collector') else a.link_reason end
-    as "linkReason",
+  case when a.kind = 'collector' then coalesce(u.link, 'none') when ${LOST_COLLECTOR} then 'none' else a.link end as link,
+  case when a.kind = 'collector' then coalesce(u.link_reason, 'no updater has reported for this collector')
+    when ${LOST_COLLECTOR} then 'the updater''s collector was deleted' else a.link_reason end as "linkReason",
   case when u.link = 'linked' then u.connected end as "updaterConnected",
   case when a.kind = 'collector' then u.uid else a.collector_uid end as "linkUid"`;
 const FROM = `${PLANNED}
