@@ -57,7 +57,7 @@ describe("effects of controls", () => {
   });
   it("of an approval name the wave and its size", () => {
     const asked = { ...facts, waiting: { name: "10%", expected: 1 } };
-    expect(describeEffect("approve", asked, CHANGE)).toBe("Lets wave 10% start with 1 host.");
+    expect(describeEffect("approve", asked, CHANGE)).toBe("Lets wave 10% start with up to 1 host.");
   });
   it("of a resume say that a revoked release still stops offers", () => {
     const entry = { at: "2026-11-29T01:08:01.000Z", by: "ada", reason: "" };

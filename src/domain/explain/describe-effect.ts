@@ -10,7 +10,7 @@ import { formatTime } from "../format-time.ts";
 export type EffectFacts = {
   counts: PhaseCounts;
   holds: Holds;
-  /** Name of the wave that waits for an approval, and how many targets it would take; null: none waits. */
+  /** Name of the wave that waits for an approval, and how many targets it would take at most; null: none waits. */
   waiting: { name: string; expected: number } | null;
   /** What `retry` would try again. */
   unsuccessful: number;
@@ -43,7 +43,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
   approve: ({ waiting }) => [
     waiting === null
       ? CONTROL_EFFECTS.approve
-      : `Lets wave ${waiting.name} start with ${plural(waiting.expected, "host")}.`,
+      : `Lets wave ${waiting.name} start with up to ${plural(waiting.expected, "host")}.`,
   ],
   pause: ({ counts }) => [
     CONTROL_EFFECTS.pause,
