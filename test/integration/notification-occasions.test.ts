@@ -5,6 +5,7 @@ import type { SeenCertificate } from "../../src/activities/notify/read-certifica
 import { appendAudit } from "../../src/store/auth/audit.ts";
 import { transaction } from "../../src/store/database.ts";
 import { registerDepot } from "../../src/store/depot/depots.ts";
+import { newestRollouts } from "../../src/store/fleet/fleet-counts.ts";
 import { listNotifications, noteChoiceDropped } from "../../src/store/notify/notifications.ts";
 import { revokeRelease, unrevokeRelease } from "../../src/store/artifact/releases.ts";
 import {
@@ -103,6 +104,22 @@ describe("rollouts", () => {
       ["change_held", 1],
       ["rollout_rolled_back", 1],
     ]);
+  });
+
+  test("a rollback that an updater undoes counts its host as not rolled back", async () => {
+    await addHosts(2);
+    await world.commit("0.161.0", { failureThreshold: { wave: "100%", rollout: "100%" } });
+    await world.state(1, "succeeded");
+    for (const host of world.hosts.list.slice(1)) host.script = "rolls_back";
+    await world.control("rollback", { reason: "bad release" });
+    const ended = await world.state(1, "rolled_back");
+    expect(await world.hosts.versions()).toEqual({ "0.160.0": 1, "0.161.0": 1 });
+    expect(ended).toMatchObject({ back: 1, notRolledBack: 1, counts: { succeeded: 1, failed: 1, rolled_back: 0 } });
+    expect((await newestRollouts(world.pool)).find(({ fleet }) => fleet === world.fleet)).toMatchObject({
+      back: 1,
+      notRolledBack: 1,
+    });
+    expect((await told()).at(-1)).toMatchObject({ kind: "rollout_rolled_back", notRolledBack: 1 });
   });
 
   test("no host updated: failed, and held", async () => {

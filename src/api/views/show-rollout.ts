@@ -61,6 +61,7 @@ export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
     total: it.total,
     counts: it.counts,
     back: it.back,
+    notRolledBack: it.notRolledBack,
     createdAt: it.createdAt.toISOString(),
     startedAt: it.startedAt?.toISOString() ?? null,
     finishedAt: it.finishedAt?.toISOString() ?? null,
@@ -201,7 +202,7 @@ function effectFacts(
   };
 }
 
-/** The size of each wave. For a wave that has not started, the size that it would have now. */
+/** The size of each wave. For a wave that has not started, an estimate that includes hosts that cannot be updated. */
 async function expectedSizes(
   pool: Pool,
   it: RolloutDetail,

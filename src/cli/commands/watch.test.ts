@@ -4,8 +4,9 @@ import type { Api } from "../../client/client.ts";
 import { NoAnswer } from "../../client/client.ts";
 import type { StreamNews } from "../../client/events.ts";
 import { noCounts, type PhaseCounts, type RolloutState } from "../../domain/rollout/phases.ts";
+import { countsText } from "../output/rollout-text.ts";
 import { widthOf } from "../output/terminal.ts";
-import { bar, frame, logLine, type Live, type Look, type Rollout } from "../output/watch-text.ts";
+import { bar, frame, logLine, outcomeText, type Live, type Look, type Rollout } from "../output/watch-text.ts";
 import { lines, screen, watch, type View } from "./watch.ts";
 
 const counts = (some: Partial<PhaseCounts>): PhaseCounts => ({ ...noCounts(), ...some });
@@ -56,6 +57,7 @@ const rollout = (over: Partial<Rollout> = {}): Rollout => ({
   waveCount: 4,
   total: 2_410,
   counts: counts({ succeeded: 179, health_wait: 16, downloading: 21, failed: 24, rolled_back: 1, pending: 2_169 }),
+  notRolledBack: 0,
   createdAt: "2026-11-29T01:00:00.000Z",
   startedAt: "2026-11-29T01:00:01.000Z",
   finishedAt: null,
@@ -209,6 +211,25 @@ const seen = (): { view: View; log: string[] } => {
 };
 const path = { fleet: "edge-us", n: 9 };
 const at = (state: RolloutState): Rollout => rollout({ state });
+
+test("a rollback counts restored hosts apart from updated ones, and names those that it missed", async () => {
+  const ended = (some: Partial<PhaseCounts>, back: number, notRolledBack: number) =>
+    rollout({
+      state: "rolled_back",
+      reason: "…",
+      next: null,
+      wave: null,
+      total: 8,
+      counts: counts(some),
+      back,
+      notRolledBack,
+    });
+  const text = [
+    ended({ succeeded: 3, cancelled: 5 }, 3, 0),
+    ended({ succeeded: 1, failed: 2, cancelled: 5 }, 1, 2),
+  ].flatMap((it) => [countsText(it), logLine(it, it.createdAt), outcomeText(it)]);
+  await expect(`${text.join("\n")}\n`).toMatchFileSnapshot("../golden/watch-rollback.txt");
+});
 
 test.each<[RolloutState, number]>([
   ["succeeded", 0],

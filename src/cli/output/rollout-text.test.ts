@@ -83,6 +83,7 @@ const DETAIL: Detail = {
   waveCount: 2,
   total: 20,
   counts: { ...noCounts(), succeeded: 8, rolled_back: 7, failed: 1, cancelled: 4 },
+  notRolledBack: 0,
   createdAt: "2026-11-29T02:00:00.000Z",
   startedAt: "2026-11-29T02:01:00.000Z",
   finishedAt: null,

@@ -62,9 +62,20 @@ export const nextText = ({ what, at }: NonNullable<Detail["next"]>): string =>
 export const pauseLines = ({ holds }: Detail): string[] =>
   Object.entries(holds).map(([hold, { by, at, reason }]) => `by ${by} at ${shortTime(at)} (${hold})${suffix(reason)}`);
 
+type RollbackCounts = Pick<Detail, "back" | "notRolledBack">;
+/** A server of 0.1.0 sends neither field. */
+export const rollbackCounts = ({ back = 0, notRolledBack = 0 }: Partial<RollbackCounts>): RollbackCounts => ({
+  back,
+  notRolledBack,
+});
+
 /** `20 (8 succeeded, 12 pending)`. */
-export function countsText({ total, counts }: Detail): string {
-  const parts = PHASES.filter((phase) => counts[phase] > 0).map((phase) => `${counts[phase]} ${phase}`);
+export function countsText(it: Detail): string {
+  const { total, counts } = it;
+  const { back } = rollbackCounts(it);
+  const byPhase = { ...counts, succeeded: counts.succeeded - back };
+  const parts = PHASES.filter((phase) => byPhase[phase] > 0).map((phase) => `${byPhase[phase]} ${phase}`);
+  if (back > 0) parts.unshift(`${back} restored`);
   return parts.length === 0 ? String(total) : `${total} (${parts.join(", ")})`;
 }
 

@@ -5,7 +5,7 @@ import { isFinalState, isInFlight, PHASES, type FinalState } from "../../domain/
 import { plural } from "../../domain/plural.ts";
 import { analysisLines } from "./analysis-text.ts";
 import { cut, plain, shortTime } from "./print.ts";
-import { countsText, nextText, pauseLines } from "./rollout-text.ts";
+import { countsText, nextText, pauseLines, rollbackCounts } from "./rollout-text.ts";
 import { widthOf, type Paint } from "./terminal.ts";
 
 export type Rollout = Schemas["RolloutDetail"];
@@ -147,7 +147,9 @@ export function logLine(it: Rollout, at: string): string {
   const wave = it.wave === null ? undefined : it.waves[it.wave];
   const where = wave === undefined ? ":" : `  wave ${wave.k + 1} of ${it.waves.length} ${wave.name} ${wave.state}:`;
   const { counts } = it;
-  const numbers = `${counts.succeeded} of ${it.total} succeeded, ${inFlight(counts)} in progress, ${failures(counts)} failed`;
+  const { back } = rollbackCounts(it);
+  const restored = back === 0 ? "" : `${back} restored, `;
+  const numbers = `${counts.succeeded - back} of ${it.total} succeeded, ${restored}${inFlight(counts)} in progress, ${failures(counts)} failed`;
   const lines = flowLines(it);
   const flow = lines.length === 0 ? "" : `; data flow in ${lines.join(" | ")}`;
   return plain(`${shortTime(at)}  ${it.state}${where} ${numbers}; ${it.reason}; next: ${nextStep(it)}${flow}`);
@@ -172,15 +174,21 @@ export const OUTCOME_EXIT: Readonly<Record<FinalState, number>> = {
   superseded: 13,
 };
 
-/** The last line: the outcome, with the number of failed and cancelled hosts. */
+/** The last line: the outcome, with the number of failed and cancelled hosts, or of those that a rollback missed. */
 export function outcomeText(it: Rollout): string {
   const { counts } = it;
+  const { back, notRolledBack } = rollbackCounts(it);
+  const details = `. For details, run: myrctl describe rollout ${it.fleet}/${it.n}`;
+  const head = `${it.fleet}/${it.n} ${it.state}`;
+  if (notRolledBack > 0)
+    return plain(`${head}: ${plural(notRolledBack, "host")} NOT restored, ${back} restored${details}`);
   const missed = failures(counts) + counts.cancelled;
-  const rest =
-    missed === 0
-      ? ""
-      : `; ${failures(counts)} failed, ${counts.cancelled} cancelled. For details, run: myrctl describe rollout ${it.fleet}/${it.n}`;
-  return plain(`${it.fleet}/${it.n} ${it.state}: ${counts.succeeded} of ${plural(it.total, "host")} succeeded${rest}`);
+  const rest = missed === 0 ? "" : `; ${failures(counts)} failed, ${counts.cancelled} cancelled${details}`;
+  const done =
+    back > 0
+      ? `${back} of ${plural(it.total, "host")} restored`
+      : `${counts.succeeded} of ${plural(it.total, "host")} succeeded`;
+  return plain(`${head}: ${done}${rest}`);
 }
 
 export const finalOf = ({ state }: Rollout): FinalState | undefined => (isFinalState(state) ? state : undefined);

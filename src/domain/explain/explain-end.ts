@@ -51,8 +51,9 @@ function drifted(at: Situation): string {
 function describeFailure(at: Situation): Explained {
   const { attempt } = at;
   const cause = textOf(at);
+  // Release 0.1.0 also stored a failed rollback as `rolled_back`.
   const what =
-    attempt.phase === "rolled_back"
+    attempt.phase === "rolled_back" && attempt.direction === "forward"
       ? `the update failed and the host rolled back to ${revertedText(at)}: ${cause}`
       : attempt.failureClass === "rollback_failed"
         ? `the update failed, and so did the rollback: ${cause}`

@@ -206,6 +206,10 @@ const CASES: [string, Situation][] = [
   ["succeeded, runs something else now", at("succeeded", { host: { ...HOST, version: "0.160.0" } })],
   ["regressed", at("succeeded", failed("regressed", ""))],
   ["back again", at("succeeded", { attempt: { direction: "back" }, host: { ...HOST, version: "0.161.0" } })],
+  [
+    "rollback undone by the updater, as stored by 0.1.0",
+    at("rolled_back", { attempt: { direction: "back", failureClass: "health", error: "health: 503" } }),
+  ],
   ["failed, health", at("failed", failed("health", "health: unhealthy: pipeline:traces"))],
   ["failed, class not in the text", at("failed", failed("install", "the supervisor did not stop"))],
   [

@@ -46,7 +46,14 @@ const RULES: Rules = {
   rollout_succeeded: (end) =>
     ended(end, "succeeded", "No action is needed. The rollout's page lists any failed hosts."),
   rollout_failed: (end) => ended(end, "failed", WHY_AND_AGAIN),
-  rollout_rolled_back: (end) => ended(end, "was rolled back", WHY_AND_AGAIN),
+  rollout_rolled_back: (end) =>
+    end.notRolledBack === undefined
+      ? ended(end, "was rolled back", WHY_AND_AGAIN)
+      : ended(
+          end,
+          "was not fully rolled back",
+          `Run \`myrctl rollouts show ${end.fleet}/${end.n}\` to see which hosts may still have the change, and why.`,
+        ),
   rollout_aborted: (end) => ended(end, "was aborted", WHY_AND_AGAIN),
   change_held: ({ fleet, n, because }) => ({
     title: `The change to fleet ${fleet} is blocked: ${because}`,

@@ -4,7 +4,15 @@
  */
 import type { WaveFlow } from "../rollout/flow/wave-flow.ts";
 type Release = { distribution: string; version: string };
-type RolloutEnd = { fleet: string; n: number; version: string | null; commit: string; reason: string };
+type RolloutEnd = {
+  fleet: string;
+  n: number;
+  version: string | null;
+  commit: string;
+  reason: string;
+  /** Hosts that a rollback did not restore. Absent if there are none. */
+  notRolledBack?: number;
+};
 type Copies = { count: number; artifacts: readonly string[]; sha256: readonly (string | null)[] };
 
 export type NotificationData = {

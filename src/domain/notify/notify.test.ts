@@ -19,6 +19,13 @@ test("each kind says what happened and what to do, without a hole", () => {
   }
 });
 
+test("a rollback that missed hosts is not announced like a complete one", () => {
+  const complete = describeNotification("rollout_rolled_back", SAMPLES.rollout_rolled_back);
+  const missed = describeNotification("rollout_rolled_back", { ...SAMPLES.rollout_rolled_back, notRolledBack: 2 });
+  expect(missed.title).not.toBe(complete.title);
+  expect(missed.todo).toContain("myrctl rollouts show edge/3");
+});
+
 test("the commands that it names exist", async () => {
   const commands = new Set(
     told.flatMap(({ todo }) => Array.from(todo.matchAll(/`myrctl ([a-z-]+ [a-z-]+)/g), ([, it = ""]) => it)),

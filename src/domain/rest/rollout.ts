@@ -67,6 +67,9 @@ export const rolloutSummary = z.object({
   total: z.int(),
   counts,
   back,
+  notRolledBack: z
+    .int()
+    .describe("Targets whose rollback failed or was cancelled. The state can be `rolled_back` in spite of them."),
   createdAt: time,
   startedAt: timeOrNull,
   finishedAt: timeOrNull,
@@ -92,7 +95,11 @@ const wave = z.object({
   bakeMs: z.int(),
   state: z.enum(["pending", "skipped", "waiting_approval", "running", "baking", "ended", "cancelled"]),
   size: z.int().nullable().describe("Number of targets, fixed when the wave starts. Null until then."),
-  expected: z.int().describe("Number of targets that the wave has, or would have if it started now."),
+  expected: z
+    .int()
+    .describe(
+      "Number of targets that the wave has. Before it starts, an estimate that includes hosts that cannot be updated; `…/next-wave` has the exact number.",
+    ),
   askedAt: timeOrNull.describe("When approval was requested."),
   approvalUntil: timeOrNull.describe(
     "When the rollout pauses if the wave is not approved. Null if there is no timeout.",

@@ -2,6 +2,7 @@
 import type { Phase } from "../../domain/rollout/phases.ts";
 import { IS_HEALTHY_AGENT } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
+import { ROLLBACK_COUNTS, type RollbackCounts } from "../rollout/counts.ts";
 
 export type FleetCounts = {
   fleet: string | null;
@@ -90,14 +91,13 @@ export async function countOpenOffers(db: Db): Promise<OfferCounts[]> {
   return rows;
 }
 
-export type NewestRollout = {
+export type NewestRollout = RollbackCounts & {
   fleet: string;
   n: number;
   state: string;
   reason: string;
   createdAt: Date;
   finishedAt: Date | null;
-  back: number;
   /** Current attempts. Phases without any are absent. */
   counts: Partial<Record<Phase, number>>;
 };
@@ -106,11 +106,10 @@ export type NewestRollout = {
 export async function newestRollouts(db: Db): Promise<NewestRollout[]> {
   const { rows } = await db.query<NewestRollout>(
     `select r.*, (select coalesce(jsonb_object_agg(phase, count), '{}') from (select phase, sum(count) as count
-           from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) group by phase) x) as counts,
-         (select coalesce(sum(count), 0)::int from attempt_counts c
-           where (c.fleet, c.n) = (r.fleet, r.n) and direction = 'back' and phase = 'succeeded') as back
+           from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) group by phase) x) as counts, b.*
        from (select distinct on (fleet) fleet, n, state, reason, created_at as "createdAt",
-           finished_at as "finishedAt" from rollouts where kind = 'change' order by fleet, n desc) r`,
+           finished_at as "finishedAt" from rollouts where kind = 'change' order by fleet, n desc) r
+         cross join lateral (select ${ROLLBACK_COUNTS} from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n)) b`,
   );
   return rows;
 }

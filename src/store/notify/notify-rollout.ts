@@ -4,7 +4,7 @@ import type { FinalState } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { readLatestWaveFlow } from "../flow/wave-flow.ts";
 import { noteNotification } from "./notifications.ts";
-import type { HeldChange, RolloutRow, WaveRow } from "../rollout/rollouts.ts";
+import type { HeldChange, RolloutRow, RolloutSummary, WaveRow } from "../rollout/rollouts.ts";
 
 type Name = Pick<RolloutRow, "fleet" | "n">;
 const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
@@ -61,17 +61,19 @@ const ENDS = {
   superseded: null,
 } as const satisfies Record<FinalState, string | null>;
 
+type Ended = Pick<RolloutSummary, "kind" | "fleet" | "n" | "run" | "version" | "commit" | "notRolledBack">;
+
 /** The end of a rollout of a change, once per run: one that is taken up again ends again. */
 export async function noteRolloutEnd(
   tx: Db,
-  { kind, fleet, n, run, version, commit }: Pick<RolloutRow, "kind" | "fleet" | "n" | "run" | "version" | "commit">,
+  { kind, fleet, n, run, version, commit, notRolledBack }: Ended,
   outcome: FinalState,
   reason: string,
   at: Date,
 ): Promise<void> {
   const told = ENDS[outcome];
   if (kind !== "change" || told === null) return;
-  const data = { fleet, n, version, commit, reason };
+  const data = { fleet, n, version, commit, reason, ...(notRolledBack > 0 && { notRolledBack }) };
   await noteNotification(tx, { key: `rollout_end:${nameOf({ fleet, n })}:${run}`, kind: told, at, data });
 }
 

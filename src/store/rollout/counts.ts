@@ -29,3 +29,9 @@ export async function countByPhase(db: Db, at: WaveScope): Promise<Partial<Recor
   );
   return Object.fromEntries(rows.map((row) => [row.phase, row.count]));
 }
+
+/** Targets whose rollback succeeded, and those whose rollback ended otherwise. */
+export type RollbackCounts = { back: number; notRolledBack: number };
+/** Selects `RollbackCounts` from rows of `attempt_counts`. */
+export const ROLLBACK_COUNTS = `coalesce(sum(count) filter (where direction = 'back' and phase = 'succeeded'), 0)::int as back,
+  coalesce(sum(count) filter (where direction = 'back' and phase in ('failed', 'rolled_back', 'cancelled')), 0)::int as "notRolledBack"`;

@@ -1,6 +1,7 @@
 /** The end of a rollout: pending targets are closed, the change is blocked or becomes the last known good, and the reason is announced. */
 import { jsonb } from "../jsonb.ts";
 import type { HeldChange } from "./rollouts.ts";
+import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
 import { holdsTheEnd } from "../../domain/rollout/holds.ts";
 import type { FinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
@@ -37,7 +38,8 @@ export async function endRolloutRow(
       where fleet = $1 and n = $2 and state not in ('ended', 'skipped')`,
     [fleet, n, now],
   );
-  const reason = because ?? (await sentence(tx, row, outcome));
+  const ended = await getRollout(tx, fleet, n);
+  const reason = because ?? (ended === undefined ? outcome : describeOutcome(ended, outcome));
   await tx.query(
     `update rollouts set state = $3, reason = $4, next_what = null, next_at = null, wave = null, finished_at = $5,
         ending = case when $3 = 'aborted' then 'abort' when $3 = 'superseded' then 'supersede' else ending end
@@ -56,7 +58,7 @@ export async function endRolloutRow(
     { principal: "system", action: "rollout.end", object, outcome: "accepted", detail: { outcome, reason } },
     now,
   );
-  await noteRolloutEnd(tx, row, outcome, reason, now);
+  await noteRolloutEnd(tx, { ...row, notRolledBack: ended?.notRolledBack ?? 0 }, outcome, reason, now);
   await announce(tx, fleet, n, outcome);
 }
 
@@ -74,37 +76,6 @@ async function cancelWaiting(tx: Db, { fleet, n }: RolloutRow, code: string, now
         and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
     [fleet, n, code, now],
   );
-}
-
-async function sentence(tx: Db, row: RolloutRow, outcome: FinalState): Promise<string> {
-  const { fleet, n } = row;
-  const counts = (await getRollout(tx, fleet, n))?.counts;
-  if (counts === undefined) return outcome;
-  const back = row.ending === "rollback" ? await countBack(tx, row) : 0;
-  counts.succeeded -= back;
-  const phases = (["succeeded", "failed", "rolled_back", "cancelled", "pending"] as const)
-    .filter((phase) => counts[phase] > 0)
-    .map((phase) => `${counts[phase]} ${phase === "pending" ? "left offline" : phase.replace("_", " ")}`);
-  const parts = back === 0 ? phases : [`${back} returned to the previous state`, ...phases];
-  const list = parts.length === 0 ? "no hosts" : parts.join(", ");
-  return outcome === "failed" ? `no host was updated successfully: ${list}` : `${whoEnded(row, outcome)}${list}`;
-}
-
-/** Hosts that rolled back. Their phase is `succeeded` too, but they must not be counted as updated. */
-async function countBack(tx: Db, { fleet, n }: RolloutRow): Promise<number> {
-  const { rows } = await tx.query<{ back: number }>(
-    `select count(*)::int as back from targets t join attempts a using (fleet, n, host, attempt)
-      where t.fleet = $1 and t.n = $2 and a.direction = 'back' and a.phase = 'succeeded'`,
-    [fleet, n],
-  );
-  return rows[0]?.back ?? 0;
-}
-
-/** Who asked for this end, and why. A rollback that was aborted names who aborted it. */
-function whoEnded({ ending, endedBy }: RolloutRow, outcome: FinalState): string {
-  if (endedBy === null || outcome === "succeeded" || ending === null) return "";
-  const why = endedBy.reason === "" ? "" : `: ${endedBy.reason}`;
-  return `${endedBy.by === "system" ? `automatically${why}` : `by ${endedBy.by}${why}`}; `;
 }
 
 /** The same wanted state is not planned again until someone changes their mind; the fleet's page says so. */

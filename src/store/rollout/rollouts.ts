@@ -22,7 +22,7 @@ import type { StepReport } from "../../domain/update/health-report.ts";
 import type { ShownCheck } from "../../domain/rollout/flow/wave-flow.ts";
 import type { Db } from "../database.ts";
 import { TARGET_FLOW, toShownCheck, type StoredCheck } from "../flow/target-flow.ts";
-import { IN_FLIGHT_PHASES, ITS_TARGET, NOTABLE_ATTEMPT } from "./counts.ts";
+import { IN_FLIGHT_PHASES, ITS_TARGET, NOTABLE_ATTEMPT, ROLLBACK_COUNTS, type RollbackCounts } from "./counts.ts";
 
 export type RolloutName = { fleet: string; n: number };
 export type RolloutRow = {
@@ -100,7 +100,7 @@ export type WaveRow = {
 };
 export type WaveView = WaveRow & { counts: PhaseCounts };
 /** `counts` has every phase, of the current attempt of each target. `back`: succeeded rollbacks. */
-export type RolloutSummary = RolloutRow & { counts: PhaseCounts; total: number; back: number };
+export type RolloutSummary = RolloutRow & RollbackCounts & { counts: PhaseCounts; total: number };
 export type RolloutDetail = RolloutSummary & { waves: WaveView[]; control: ControlView };
 
 export type AttemptView = {
@@ -234,32 +234,39 @@ export async function getRollout(db: Db, fleet: string, n: number): Promise<Roll
   return { ...summary(row, counts), waves, control: await readControlView(db, row, waves) };
 }
 
-type Counts = Map<string, { byWave: Map<number | null, PhaseCounts>; back: number }>;
-type CountRow = { fleet: string; n: number; wave: number | null; phase: Phase; count: number; back: number };
+type Counts = Map<string, RollbackCounts & { byWave: Map<number | null, PhaseCounts> }>;
+type CountRow = RollbackCounts & { fleet: string; n: number; wave: number | null; phase: Phase; count: number };
 
 async function countPhases(db: Db, of: readonly { fleet: string; n: number }[]): Promise<Counts> {
   const { rows } = await db.query<CountRow>(
-    `select fleet, n, wave, phase, sum(count)::int as count,
-         coalesce(sum(count) filter (where direction = 'back' and phase = 'succeeded'), 0)::int as back
+    `select fleet, n, wave, phase, sum(count)::int as count, ${ROLLBACK_COUNTS}
        from attempt_counts join unnest($1::text[], $2::int[]) as asked(fleet, n) using (fleet, n) group by 1, 2, 3, 4`,
     [of.map((one) => one.fleet), of.map((one) => one.n)],
   );
   const counts: Counts = new Map();
-  for (const { fleet, n, wave, phase, count, back } of rows) {
-    const before = counts.get(`${fleet}/${n}`) ?? { byWave: new Map<number | null, PhaseCounts>(), back: 0 };
+  for (const { fleet, n, wave, phase, count, back, notRolledBack } of rows) {
+    const before = counts.get(`${fleet}/${n}`) ?? {
+      byWave: new Map<number | null, PhaseCounts>(),
+      back: 0,
+      notRolledBack: 0,
+    };
     const one = before.byWave.get(wave) ?? noCounts();
     one[phase] += count;
-    counts.set(`${fleet}/${n}`, { byWave: before.byWave.set(wave, one), back: before.back + back });
+    counts.set(`${fleet}/${n}`, {
+      byWave: before.byWave.set(wave, one),
+      back: before.back + back,
+      notRolledBack: before.notRolledBack + notRolledBack,
+    });
   }
   return counts;
 }
 
 function summary(row: RolloutRow, all: Counts): RolloutSummary {
   const counts = noCounts();
-  const { byWave, back = 0 } = all.get(`${row.fleet}/${row.n}`) ?? {};
+  const { byWave, back = 0, notRolledBack = 0 } = all.get(`${row.fleet}/${row.n}`) ?? {};
   for (const one of byWave?.values() ?? [])
     for (const [phase, count] of Object.entries(one)) counts[phase as Phase] += count;
-  return { ...row, counts, back, total: Object.values(counts).reduce((sum, count) => sum + count, 0) };
+  return { ...row, counts, back, notRolledBack, total: Object.values(counts).reduce((sum, count) => sum + count, 0) };
 }
 
 /**

@@ -196,6 +196,7 @@ const rolloutView = (it: NewestRollout | undefined): FleetView["rollout"] =>
         createdAt: it.createdAt.toISOString(),
         finishedAt: it.finishedAt?.toISOString() ?? null,
         back: it.back,
+        notRolledBack: it.notRolledBack,
         total: Object.values(it.counts).reduce((total, count) => total + count, 0),
         counts: { ...noCounts(), ...it.counts },
       };

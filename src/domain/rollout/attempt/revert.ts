@@ -38,8 +38,10 @@ export function failOrRevert(
   error: string,
   end: "failed" | "rolled_back" = "failed",
 ): Transition {
-  const first = at.attempt.direction === "back" ? undefined : firstToRevert(at);
   const cause = { failureClass, error, close: end };
+  // An updater that undoes a rollback returns to the rollout's change, so its host is not rolled back.
+  if (at.attempt.direction === "back") return { phase: "failed", ...cause };
+  const first = firstToRevert(at);
   return first === undefined ? { phase: end, ...cause } : { ...revert(at, first), ...cause, healthFromMs: null };
 }
 

@@ -3,16 +3,22 @@ import type { Rollout, RolloutSummary } from "../../api/api-types.ts";
 import { isFinal, IN_FLIGHT, number, plural } from "../../format/counts.ts";
 import { labelOf } from "../../format/labels.ts";
 
+type Shown = { state: string; label: string };
+
+/** For a `Badge`. A rollback ends as `rolled_back` even if it restored no host. */
+export const outcomeState = ({ state, notRolledBack }: Pick<RolloutSummary, "state" | "notRolledBack">): Shown =>
+  state === "rolled_back" && notRolledBack > 0
+    ? { state: "failed", label: "Rollback incomplete" }
+    : { state, label: labelOf(state) };
+
 /** For a `Badge`. The API's state alone would misdescribe a promotion wait and an idle catch-up. */
-export function displayState({ state, kind, holds, counts, waitsFor }: RolloutSummary): {
-  state: string;
-  label: string;
-} {
+export function displayState(rollout: RolloutSummary): Shown {
+  const { state, kind, holds, counts, waitsFor } = rollout;
   if (state === "paused" && Object.keys(holds).join() === "promotion")
     return { state: waitsFor === "person" ? "waiting_approval" : "baking", label: "Waiting for promotion" };
   const isBusy = counts.pending > 0 || IN_FLIGHT.some((phase) => counts[phase] > 0);
   if (kind === "catch_up" && state === "running" && !isBusy) return { state: "pending", label: "Idle" };
-  return { state, label: labelOf(state) };
+  return outcomeState(rollout);
 }
 
 /** For example "Wave 2 of 3: quarter". Null unless the rollout is moving forward through waves. */

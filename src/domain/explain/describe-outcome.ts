@@ -1,0 +1,40 @@
+/** The reason that a finished rollout shows: who ended it, and what became of its hosts. */
+import { plural } from "../plural.ts";
+import type { HoldEntry } from "../rollout/holds.ts";
+import type { Ending, FinalState, PhaseCounts } from "../rollout/phases.ts";
+
+export type EndedRollout = {
+  ending: Ending | null;
+  endedBy: HoldEntry | null;
+  counts: PhaseCounts;
+  /** Hosts whose rollback succeeded. `counts.succeeded` includes them. */
+  back: number;
+  /** Hosts whose rollback failed or was cancelled. */
+  notRolledBack: number;
+};
+
+export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
+  if (outcome === "failed") return `no host was updated successfully: ${hostsText(it)}`;
+  // First, because lists cut the reason short.
+  const missed = it.notRolledBack === 0 ? "" : `the rollback did not restore ${plural(it.notRolledBack, "host")}; `;
+  return `${missed}${whoEnded(it, outcome)}${hostsText(it)}`;
+}
+
+function hostsText({ counts, back }: EndedRollout): string {
+  const parts = [
+    [back, "returned to the previous state"],
+    [counts.succeeded - back, "succeeded"],
+    [counts.failed, "failed"],
+    [counts.rolled_back, "rolled back"],
+    [counts.cancelled, "cancelled"],
+    [counts.pending, "left offline"],
+  ] as const;
+  return parts.flatMap(([count, what]) => (count > 0 ? `${count} ${what}` : [])).join(", ") || "no hosts";
+}
+
+/** A rollback that was aborted names who aborted it. */
+function whoEnded({ ending, endedBy }: EndedRollout, outcome: FinalState): string {
+  if (endedBy === null || outcome === "succeeded" || ending === null) return "";
+  const why = endedBy.reason === "" ? "" : `: ${endedBy.reason}`;
+  return `${endedBy.by === "system" ? "automatically" : `by ${endedBy.by}`}${why}; `;
+}
