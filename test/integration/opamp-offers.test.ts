@@ -3,7 +3,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { readDownloadToken } from "../../src/api/downloads/download-token.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import type { AgentState } from "../../src/protocol/agent-client.ts";
-import type { ServerToAgent } from "../../src/protocol/messages.ts";
+import { PACKAGE_STATUS, type ServerToAgent } from "../../src/protocol/messages.ts";
+import { closeWithdrawals } from "../../src/store/offer/offers.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { description, health, HOUR_TOKENS, newUid, startAgent, startOpamp } from "../support/worlds/opamp.ts";
@@ -424,5 +425,51 @@ describe("a configuration offer", () => {
     await eventually("the next offer", () => offersIn(second).length > 0);
     expect(offersIn(second)).toHaveLength(1);
     expect(Buffer.from(offersIn(second)[0]?.remoteConfig?.config.get("")?.body ?? []).toString()).toBe("service: {}\n");
+  });
+});
+
+describe("a withdrawal", () => {
+  const versions = {
+    agentHasVersion: "0.162.0",
+    agentHasHash: sha256("archive"),
+    serverOfferedVersion: "0.162.0",
+    serverOfferedHash: sha256("archive"),
+  };
+  const installed = {
+    packages: new Map([["", { name: "", ...versions, status: PACKAGE_STATUS.installed, errorMessage: "" }]]),
+    serverProvidedAllPackagesHash: sha256("set"),
+    errorMessage: "",
+  };
+  const closeReason = async (offer: string): Promise<unknown> => {
+    await closeWithdrawals(db.pool, new Date());
+    return (await db.pool.query("select close_reason from offers where id = $1", [offer])).rows[0]?.["close_reason"];
+  };
+  /** Its last stored status is from before the update that is withdrawn. */
+  async function startInstalled(): Promise<TestAgent> {
+    const agent = start(UPDATER, "myriarch-updater", newUid(), opamp.endpoint, { packageStatuses: installed });
+    await described(agent);
+    return agent;
+  }
+  const WITHDRAWAL = { kind: "withdraw", direction: "withdraw" };
+
+  it("stays open until the updater answers it, so that a host past the swap can still download it", async () => {
+    const agent = await startInstalled();
+    const offer = await open(agent.client.instanceUid, WITHDRAWAL);
+    await eventually("the withdrawal", () => offersIn(agent).length === 1);
+    expect(await closeReason(offer)).toBeNull();
+    agent.report({ health: health(false) });
+    await eventually("a write of the whole status", async () => {
+      const { rows } = await db.pool.query("select healthy from agents where uid = $1", [agent.client.instanceUid]);
+      return rows[0]?.["healthy"] === false;
+    });
+    expect(await closeReason(offer)).toBeNull();
+    agent.report({ packageStatuses: installed });
+    await eventually("its end", async () => (await closeReason(offer)) === "installed");
+  });
+
+  it("stays open while it has not been sent", async () => {
+    const agent = await startInstalled();
+    await agent.stop();
+    expect(await closeReason(await open(agent.client.instanceUid, WITHDRAWAL))).toBeNull();
   });
 });

@@ -180,6 +180,17 @@ describe("failures", () => {
     expect((await world.targets(1))[0]?.attempts.at(-1)).toMatchObject({ phase: "failed", failureClass: "health" });
   });
 
+  test("an abort does not count a host as withdrawn whose collector already reports the new version", async () => {
+    await addHosts(2);
+    for (const host of world.hosts.list) host.script = "silent";
+    await world.commit("0.161.0", { maxConcurrent: 2 });
+    await Promise.all([sentPackageTo("h0"), sentPackageTo("h1")]);
+    await world.hosts.set("h0", { version: "0.161.0" });
+    await world.control("abort", { reason: "wrong" });
+    await world.state(1, "aborted");
+    expect(await phases(1)).toEqual({ h0: expect.not.stringMatching("cancelled"), h1: "cancelled" });
+  });
+
   test("F5: a host that never answers fails at its deadline, its offer is taken back, and the others go on [V24][F11]", async () => {
     await addHosts(3);
     world.hosts.script("h0", "silent");

@@ -248,13 +248,15 @@ export async function withdrawBeforeStop(
 ): Promise<number> {
   const hosts = only === undefined ? await hostsInFlight(tx, row.fleet, row.n) : [...only];
   const moves = (await readInFlight(tx, row.fleet, row.n, hosts))
-    .filter(({ facts, offer, target, updater }) => {
+    .filter(({ facts, offer, target, collector, updater }) => {
       // The phase follows the host's steps with a delay.
       const reported = matchHostAttempt({ attempt: facts, target, updater })?.status ?? "offered";
       // A target between its two parts goes on: taking back one of them would leave it with neither state.
       const isFirstPart = facts.part === "package" && partsOf(target, "forward")[0] === "package";
       return (
         isFirstPart &&
+        // The updater's steps are stored later than the collector's version.
+        collector?.version !== target.toVersion &&
         isWithdrawable(offer?.handover ?? null) &&
         offer?.direction !== "take_back" &&
         facts.direction === "forward" &&

@@ -47,18 +47,20 @@ export async function noteConfigsSent(tx: Db, sent: readonly SentConfig[], now: 
   );
 }
 
-/** An older failure of these sets says nothing of the offer that leaves now. */
-export async function forgetPackageFailures(
-  tx: Db,
-  offers: readonly { recipient: string; packagesHash: string }[],
-): Promise<void> {
-  if (offers.length === 0) return;
-  const uids = offers.map((one) => one.recipient);
-  await lockAgents(tx, uids);
+/** A set of packages that is sent for the first time, and the older statuses of that set that would pass for its answer. */
+export type NewPackageOffer = { recipient: string; packagesHash: string; stale: readonly string[] };
+
+export async function forgetPackageStatuses(tx: Db, offers: readonly NewPackageOffer[]): Promise<void> {
+  const rows = offers.flatMap((offer) => offer.stale.map((status) => ({ ...offer, status })));
+  if (rows.length === 0) return;
+  await lockAgents(
+    tx,
+    offers.map((one) => one.recipient),
+  );
   await tx.query(
-    `update agents a set package_status = null from unnest($1::uuid[], $2::text[]) as o(uid, hash)
-      where a.uid = o.uid and a.package_status->>'status' = 'install_failed' and a.package_status->>'allPackagesHash' = o.hash`,
-    [uids, offers.map((one) => one.packagesHash)],
+    `update agents a set package_status = null from unnest($1::uuid[], $2::text[], $3::text[]) as o(uid, hash, status)
+      where a.uid = o.uid and a.package_status->>'status' = o.status and a.package_status->>'allPackagesHash' = o.hash`,
+    [rows.map((one) => one.recipient), rows.map((one) => one.packagesHash), rows.map((one) => one.status)],
   );
 }
 

@@ -279,7 +279,7 @@ export async function openWithdrawals(
   await insertOffers(tx, scope, offers);
 }
 
-/** A withdrawal is over when the host reports that set installed, or after this time. */
+/** A withdrawal is over when the host answers that its set is installed, or after this time. Sending it clears an older status. */
 const WITHDRAWAL_MS = 300_000;
 
 /** Closes withdrawals that are over, and wakes their rollouts: the hosts are free for another offer. */
@@ -289,7 +289,8 @@ export async function closeWithdrawals(db: Db, now: Date): Promise<void> {
        update offers o set closed_at = $1, close_reason = case when o.opened_at <= $2 then 'deadline' else 'installed' end
         where o.kind = 'withdraw' and o.closed_at is null
           and exists (select from agents u where u.uid = o.recipient and (o.opened_at <= $2
-            or u.package_status->>'status' = 'installed' and u.package_status->>'allPackagesHash' = encode(o.packages_hash, 'hex'))
+            or o.sent_at is not null and u.package_status->>'status' = 'installed'
+              and u.package_status->>'allPackagesHash' = encode(o.packages_hash, 'hex'))
             offset 0)
         returning o.fleet, o.n)
      select pg_notify($3, fleet || '/' || n) from (select distinct fleet, n from closed) x`,

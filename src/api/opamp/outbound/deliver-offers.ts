@@ -16,9 +16,10 @@ import { AGENT_CAPABILITY, hasBit, REMOTE_CONFIG_STATUS } from "../../../protoco
 import type { ServerToAgent } from "../../../protocol/messages.ts";
 import {
   forgetConfigsSent,
-  forgetPackageFailures,
+  forgetPackageStatuses,
   lockAgents,
   noteConfigsSent,
+  type NewPackageOffer,
   type SentConfig,
 } from "../../../store/agent/agent-config.ts";
 import type { AgentRecord } from "../../../store/agent/agents.ts";
@@ -147,7 +148,7 @@ async function deliver(uids: readonly string[], deps: Deps): Promise<void> {
     const leaving = ready.filter(({ offer }) => sent.has(offer.id));
     await noteHandovers(tx, leaving);
     await noteConfigsSent(tx, leaving.flatMap(configOf), deps.now());
-    await forgetPackageFailures(tx, leaving.flatMap(newPackageOf));
+    await forgetPackageStatuses(tx, leaving.flatMap(newPackageOf));
     return leaving;
   });
   for (const { uid, offer, what, record, connection } of parcels) {
@@ -173,20 +174,29 @@ const configOf = ({ uid, offer, what }: Parcel): SentConfig[] =>
     ? [{ uid, hash: what.configHash, by: offer.direction === "take_back" ? "take_back" : "offer" }]
     : [];
 
-const newPackageOf = ({ uid, offer, what }: Parcel): { recipient: string; packagesHash: string }[] =>
+const newPackageOf = ({ uid, offer, what }: Parcel): NewPackageOffer[] =>
   what.kind === "package" && offer.sentAt === null
-    ? [{ recipient: uid, packagesHash: what.packagesHash.toString("hex") }]
+    ? [{ recipient: uid, packagesHash: what.packagesHash.toString("hex"), stale: staleStatuses(offer) }]
     : [];
 
-/** An older failure of the same thing says nothing of the offer that leaves now. */
+/**
+ * A withdrawal offers the set that the host had before its update, so `installed` may date from then. If that closed the
+ * withdrawal, a host that is already past the swap would be refused the download and keep the new version.
+ */
+const staleStatuses = ({ kind }: OpenOffer): readonly string[] =>
+  kind === "withdraw" ? ["install_failed", "installed"] : ["install_failed"];
+
+/** An older result of the same thing says nothing of the offer that leaves now. */
 function forgetOlder(record: AgentRecord, offer: OpenOffer, what: Sendable): void {
   if (what.kind === "config") noteSent(record, what.configHash);
-  else if (offer.sentAt === null && hasFailed(record, what.packagesHash)) record.packageStatus = null;
+  else if (offer.sentAt === null && staleStatuses(offer).includes(statusOf(record, what.packagesHash)))
+    record.packageStatus = null;
 }
 
-const hasFailed = ({ packageStatus }: AgentRecord, packagesHash: Buffer): boolean => {
-  const status = packageStatus as PackageStatusView | null;
-  return status?.status === "install_failed" && status.allPackagesHash === packagesHash.toString("hex");
+/** Empty unless the agent's last package status is about this set. */
+const statusOf = ({ packageStatus }: AgentRecord, packagesHash: Buffer): string => {
+  const reported = packageStatus as PackageStatusView | null;
+  return reported?.allPackagesHash === packagesHash.toString("hex") ? reported.status : "";
 };
 
 /** None when nothing leaves for this agent now. */
@@ -248,7 +258,7 @@ function isNews(offer: OpenOffer, what: Sendable, { sent }: Connection, record: 
     );
   const tokenAtMs = sent?.offer === offer.id ? sent.tokenAtMs : (offer.tokenAt?.getTime() ?? 0);
   // The host has it and failed: its backoff decides when it tries again, a reconnect is no reason to send it once more.
-  if (sent?.offer !== offer.id && !hasFailed(record, what.packagesHash)) return true;
+  if (sent?.offer !== offer.id && statusOf(record, what.packagesHash) !== "install_failed") return true;
   return tokenIsHalfSpent(tokenAtMs, deps.settings.downloadTokenTtlMs, deps.now().getTime());
 }
 
