@@ -39,6 +39,7 @@ import { noticeRoutes } from "./routes/notify/notices.ts";
 import { notificationRoutes } from "./routes/notify/notifications.ts";
 import { overviewRoutes } from "./routes/overview.ts";
 import { pageRoutes } from "./routes/page.ts";
+import { rollbackRoutes } from "./routes/rollout/rollback.ts";
 import { rolloutChangeRoutes } from "./routes/rollout/rollout-changes.ts";
 import { rolloutPageRoutes } from "./routes/rollout/rollout-pages.ts";
 import { rolloutRoutes, type RolloutRouteDeps } from "./routes/rollout/rollouts.ts";
@@ -175,6 +176,7 @@ const apiV1 =
     await api.register(flowRoutes(deps));
     await api.register(fleetRenderRoutes(deps));
     await api.register(rolloutRoutes({ ...deps, temporalLinks: deps.settings.temporal }));
+    await api.register(rollbackRoutes({ ...deps, temporalLinks: deps.settings.temporal }));
     await api.register(freezeRoutes(deps));
     await api.register(overviewRoutes({ ...deps, temporalLinks: deps.settings.temporal }));
     await api.register(searchRoutes(deps));

@@ -24,6 +24,7 @@ export const BRAND = {
     collectorInstalled: "dev.myriarch.updater.collector_installed",
     /** Comma-separated values of `features`. */
     features: "dev.myriarch.updater.features",
+    allowDowngrade: "dev.myriarch.updater.allow_downgrade",
   },
   features: { configHandover: "config_handover", dataFlow: "data_flow" },
   /** The custom message that carries a configuration along with a package offer. */

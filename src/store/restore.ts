@@ -5,14 +5,13 @@
  */
 import { platformOf, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { failure } from "../domain/errors.ts";
+import { RESTORE_PRINCIPAL } from "../domain/rollout/blockers.ts";
 import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
 import { appendAudit } from "./auth/audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
 import { changeRollout } from "./rollout/rollout-state.ts";
 
-/** Tells the pauses of a restore from those of people. */
-const BY = "after-restore";
 const AUDITED = { principal: "system", object: "installation", outcome: "accepted" } as const;
 type Name = { fleet: string; n: number };
 const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
@@ -29,7 +28,7 @@ export async function readRestoreHolds(db: Db): Promise<Holds> {
  * Returns the open rollouts, all paused now.
  */
 export async function beginRestore(pool: Pool, depotGeneration: number, now: Date): Promise<string[]> {
-  const hold = jsonb({ at: now.toISOString(), by: BY, reason: "the database was restored" });
+  const hold = jsonb({ at: now.toISOString(), by: RESTORE_PRINCIPAL, reason: "the database was restored" });
   return transaction(pool, async (tx) => {
     await tx.query("update installation set restore_hold = $1", [hold]);
     // A catch-up that has ended is opened again with the holds that it had.
@@ -105,12 +104,12 @@ export async function finishRestore(pool: Pool, now: Date): Promise<string[]> {
       `update rollouts r set holds = holds - 'operator' where kind = 'catch_up' and holds->'operator'->>'by' = $1
           and not exists (select from attempts a where (a.fleet, a.n) = (r.fleet, r.n) and a.finished_at is null)
         returning fleet, n`,
-      [BY],
+      [RESTORE_PRINCIPAL],
     );
     for (const name of idle.rows) await changeRollout(tx, name, now);
     const { rows } = await tx.query<Name>(
       "select fleet, n from rollouts where finished_at is null and holds->'operator'->>'by' = $1 order by fleet, n",
-      [BY],
+      [RESTORE_PRINCIPAL],
     );
     await appendAudit(tx, { ...AUDITED, action: "restore.finish", detail: { paused: rows.length } }, now);
     return rows.map(nameOf);

@@ -58,7 +58,8 @@ async function drive(book: WorkflowState, fleet: string): Promise<void> {
       await short.endRollout.executeWithOptions({ summary: "end: aborted" }, [
         { fleet, n: 0, outcome: "aborted", because: null, run: view.run },
       ]);
-    else if (isHeld(view.holds) && view.inFlight === 0) await condition(() => book.stale || book.isFlooded);
+    else if (isHeld(view.holds) && view.inFlight === 0 && view.hasUnblocked !== true)
+      await condition(() => book.stale || book.isFlooded);
     else if ((await round(fleet, HOLDS.filter((hold) => view.holds[hold] !== undefined).join(","))) === "again")
       book.stale = true;
     if (!book.stale && !book.isFlooded) {

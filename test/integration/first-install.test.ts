@@ -183,7 +183,9 @@ test("a paused rollout stops its own version, and a later one leaves the last kn
     world.fleet,
     holds,
   ]);
-  expect((await lockOpenOffer(world.pool, updater.client.instanceUid))?.holds).toEqual(holds);
+  expect((await lockOpenOffer(world.pool, updater.client.instanceUid))?.blockedBy).toMatchObject([
+    { kind: "operator", by: "ada" },
+  ]);
 });
 
 test("a version that waits for promotion is not installed, but the last promoted one is", async () => {

@@ -266,7 +266,9 @@ test("a renamed fleet stays frozen, and unfreezing the new name lifts the old on
     async () => (await readRollout(world.pool, name, 1))?.state === "waiting_window",
   );
   expect(packagesSent(host)).toBe(1);
-  expect(await readFrozen(world.pool, name, new Date())).toMatchObject({ freezes: [{ by: BY, fleet: name }] });
+  expect(await readFrozen(world.pool, { fleet: name, n: 0 }, new Date())).toMatchObject({
+    freezes: [{ by: BY, fleet: name }],
+  });
   await myrctl("unfreeze", "--fleet", name);
   expect(await get("/freezes")).toEqual({ items: [] });
 });
@@ -279,7 +281,7 @@ test("freezes add up, repeat safely, and are lifted one scope at a time", async 
   expect((await post("/freezes", body)).json()).toMatchObject({ changed: false });
   await myrctl("freeze", "--fleet", world.fleet, "--reason", "shorter", "--until", "1h");
   await myrctl("freeze", "--reason", "everything");
-  expect((await readFrozen(world.pool, world.fleet, new Date()))?.freezes).toHaveLength(3);
+  expect((await readFrozen(world.pool, { fleet: world.fleet, n: 0 }, new Date()))?.freezes).toHaveLength(3);
   expect((await post("/freezes/lift", {})).json()).toMatchObject({
     lifted: [{ fleets: null }],
     remaining: [{ reason: "incident 42" }, { reason: "shorter" }],

@@ -1,12 +1,12 @@
 /** A watcher reads the hosts that notifications name, and a lost notification only delays. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createAgendas } from "../../src/activities/rollout/agendas.ts";
-import { withdrawBeforeStop } from "../../src/activities/rollout/open-offers.ts";
 import type { RolloutDeps } from "../../src/activities/rollout/rollout-deps.ts";
 import { watchWave } from "../../src/activities/rollout/watch-wave.ts";
 import { CHANNELS } from "../../src/domain/channels.ts";
 import { transaction } from "../../src/store/database.ts";
 import type { Listener } from "../../src/store/listen.ts";
+import { withdrawBeforeStop } from "../../src/store/offer/withdraw-offers.ts";
 import { readRollout } from "../../src/store/rollout/rollouts.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { insertManyTargets } from "../support/rows/rollout-rows.ts";

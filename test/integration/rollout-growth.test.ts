@@ -6,14 +6,16 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { offerBatch } from "../../src/activities/rollout/open-offers.ts";
 import { planAll } from "../../src/activities/plan/plan-fleets.ts";
 import { advanceAttempts } from "../../src/activities/rollout/advance-attempts.ts";
+import { blocker } from "../../src/domain/rollout/blockers.ts";
 import { openPool, transaction, type Pool } from "../../src/store/database.ts";
 import { readSnapshot } from "../../src/store/gitops/gitops.ts";
 import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
 import { openRollouts } from "../../src/store/rollout/open-rollouts.ts";
 import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
+import { changeRollout } from "../../src/store/rollout/rollout-state.ts";
 import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
 import { readEvidence, rolloutsWithRegressions } from "../../src/store/rollout/evidence.ts";
-import { openBackAttempts } from "../../src/store/rollout/rollback-targets.ts";
+import { openBackAttempts } from "../../src/store/rollback/rollback-targets.ts";
 import {
   assignWave,
   countReady,
@@ -95,7 +97,7 @@ async function plan(): Promise<void> {
 async function look(n: number, now: Date): Promise<void> {
   await advanceAttempts(pool, fleet, n, now);
   await countWave(pool, { fleet, n, k: 0, direction: "forward" });
-  await countReady(pool, { fleet, n, k: 0, direction: "forward", now, limit: HOSTS, isFirstOnly: false });
+  await countReady(pool, { fleet, n, k: 0, direction: "forward", now, limit: HOSTS, intents: ["forward"] });
   await readWaveFacts(pool, { fleet, n, failuresFrom: null, ending: null }, now);
   await openRollouts(pool, now);
   await rolloutsWithRegressions(pool);
@@ -110,7 +112,9 @@ async function offerAll(n: number, now: Date): Promise<void> {
       offerBatch(tx, { fleet, n, k: 0, direction: "forward" }, HOSTS / 2, now, async () => null),
     );
   await offerHalf();
-  await withdrawUnsentOffers(pool, { fleet, n }, now);
+  await changeRollout(pool, { fleet, n }, now, (row) =>
+    withdrawUnsentOffers(pool, row, [blocker("operator", "rollout")], now),
+  );
   await offerHalf();
   await look(n, now);
   await plan();
@@ -153,7 +157,7 @@ async function goBackAndAbort(n: number, now: Date): Promise<void> {
   expect(await openBackAttempts(pool, fleet, n, now)).toBe(HOSTS);
   const back = { fleet, n, k: null, direction: "back", now } as const;
   await countWave(pool, back);
-  await readCandidates(pool, { ...back, limit: HOSTS });
+  await readCandidates(pool, { ...back, limit: HOSTS, intents: ["rollback"] });
   await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, "aborted", null, now));
 }
 

@@ -59,7 +59,7 @@ const NEVER_PLANNED: Omit<FleetRows, "name"> = {
   changeKey: null,
   plannedKey: null,
   held: null,
-  lastSucceeded: null,
+  lastGood: null,
   newest: null,
   catchUp: null,
   isRestoring: false,

@@ -1,8 +1,14 @@
 /** Keeps a workflow running for each open rollout, without asking Temporal about hundreds of them in every round. */
 import { Context } from "@temporalio/activity";
+import { allows, blockersOf } from "../../domain/rollout/blockers.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction } from "../../store/database.ts";
-import { openRollouts, type OpenRollout } from "../../store/rollout/open-rollouts.ts";
+import {
+  openRollouts,
+  rolloutsNeedingSignal,
+  setNeedsSignal,
+  type OpenRollout,
+} from "../../store/rollout/open-rollouts.ts";
 import { fetchForWaiting } from "../rollout/prepare-artifacts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { startRollout, tellChanged, wakeCatchUp } from "../start-workflows.ts";
@@ -32,13 +38,19 @@ export function createWorkflowKeeper(
     const started: string[] = [];
     for (const rollout of open) {
       const { fleet, n, kind } = rollout;
-      if (kind === "catch_up" && !isWoken(fleet, atMs)) await wakeCatchUp(client, fleet);
+      // A catch-up on hold sleeps until it is signaled.
+      const hasUnblocked = rollout.waiting.some((intent) => allows(blockersOf(rollout), intent));
+      if (kind === "catch_up" && (hasUnblocked || !isWoken(fleet, atMs))) await wakeCatchUp(client, fleet);
       else if (!trusted.has(rollout) && (await startRollout(client, rollout))) {
         started.push(`${fleet}/${n}`);
         if (rollout.isBegun) await auditRestart(deps, `rollout/${fleet}/${n}`);
       } else if (rollout.isOver) await tellChanged(client, rollout, "ending");
       else if (rollout.isDue) await tellChanged(client, rollout, "window");
       Context.current().heartbeat();
+    }
+    for (const ended of await rolloutsNeedingSignal(pool)) {
+      await tellChanged(client, { ...ended, kind: "change" }, "ending");
+      await setNeedsSignal(pool, ended, false);
     }
     seenMs = new Map(open.map((one) => [keyOf(one), trusted.has(one) ? (seenMs.get(keyOf(one)) ?? 0) : atMs]));
     const isWhole = fleets === undefined || atMs - fetchedMs >= RECHECK_MS;

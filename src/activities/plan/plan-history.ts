@@ -1,17 +1,25 @@
 /** What a plan takes over from earlier rollouts, also from those under a fleet's former name. */
-import { parse } from "yaml";
-import { changesBetween, settingsOf, type Settings } from "../../domain/rollout/plan/config-changes.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { NewestRollout, PlanInput } from "../../domain/rollout/plan/plan.ts";
-import { stopCauseOf, type RolloutChange, type Stop } from "../../domain/rollout/plan/stops.ts";
+import {
+  mergeStops,
+  stopCauseOf,
+  stopsOfHosts,
+  type RolloutChange,
+  type Stop,
+} from "../../domain/rollout/plan/stops.ts";
 import type { Db } from "../../store/database.ts";
-import { readConfigPairs, readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
+import { readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
+import { readChanges, readStops } from "../../store/rollout/rollout-change.ts";
 import type { FleetRow, RolloutName } from "../../store/rollout/rollouts.ts";
-import { hex } from "./plan-render.ts";
 
-/** `formerFleets`: of each of its hosts, the fleet that it was in last. */
-export type AskedFleet = { row: FleetRow; formerFleets: readonly (string | null)[]; isSeen: boolean };
+export type AskedFleet = {
+  row: FleetRow;
+  /** Its hosts by the fleet that they were in last. */
+  formerFleets: ReadonlyMap<string | null, readonly string[]>;
+  isSeen: boolean;
+};
 export type FleetHistory = Pick<PlanInput, "active" | "newest" | "stops" | "bakes" | "pause" | "awaits"> & {
   /** With what it takes over from its predecessors. */
   row: FleetRow;
@@ -27,44 +35,73 @@ export async function readFleetHistories(
   asked: readonly AskedFleet[],
   inGit: ReadonlySet<string>,
 ): Promise<Map<string, FleetHistory>> {
-  const sources = asked.map(sourcesOf);
-  const sourceRows = await readFleetRows(db, sources.flat());
-  const numbers = await readNewest(db, [...asked.map(({ row }) => row.name), ...sources.flat()]);
+  const others = await readFleetRows(
+    db,
+    asked.flatMap(({ row, formerFleets }) =>
+      [...formerFleets.keys()].flatMap((name) => (name === null || name === row.name ? [] : name)),
+    ),
+  );
+  const rows = [...asked.map(({ row }) => row), ...others.values()];
+  const numbers = await readNewest(
+    db,
+    rows.map(({ name }) => name),
+  );
   const lastOf = ({ name, predecessors }: FleetRow): RolloutName[] => {
-    const n = numbers.get(name);
+    const n = numbers.get(name)?.n;
     return predecessors.length > 0 || n === undefined ? predecessors : [{ fleet: name, n }];
   };
-  const fleets = asked.map(({ row, isSeen, formerFleets }, i) => {
-    const from = (sources[i] ?? []).flatMap((name) => sourceRows.get(name) ?? []);
-    const replaces = from.find(({ name }) => !inGit.has(name)) ?? null;
-    const taken = replaces === null ? {} : { baseline: replaces.baseline, plannedKey: replaces.plannedKey };
-    const renamed = from.length === 0 ? row : { ...row, ...taken, predecessors: from.flatMap(lastOf) };
-    const deleted = formerFleets.flatMap((name) => (name === null || inGit.has(name) ? [] : name));
-    const freezesFrom = [...new Set([...from.map(({ name }) => name), ...deleted])];
-    return { row: renamed, isSeen, isRenamed: from.length > 0, replaces, freezesFrom };
-  });
-  const own = [...numbers].map(([fleet, n]) => ({ fleet, n }));
-  const earlier = await readEarlier(db, [...own, ...fleets.flatMap(({ row }) => row.predecessors)]);
+  const older = [...numbers].flatMap(([fleet, { open }]) => (open === null ? [] : { fleet, n: open }));
+  const earlier = await readEarlier(db, [
+    ...new Map([...older, ...rows.flatMap(lastOf)].map((one) => [`${one.fleet}/${one.n}`, one])).values(),
+  ]);
+  const readLast = (row: FleetRow): EarlierRollout[] =>
+    lastOf(row).flatMap(({ fleet, n }) => earlier.get(`${fleet}/${n}`) ?? []);
   const histories = new Map<string, FleetHistory>();
-  for (const { isSeen, ...fleet } of fleets) {
-    const { row } = fleet;
-    const last = lastOf(row).flatMap(({ fleet: name, n }) => earlier.get(`${name}/${n}`) ?? []);
-    const mayChange = !isSeen || row.changeKey !== row.plannedKey;
+  for (const one of asked) {
+    const { formerFleets, isSeen } = one;
+    const from = sourcesOf(one).flatMap((name) => others.get(name) ?? []);
+    const replaces = from.find(({ name }) => !inGit.has(name)) ?? null;
+    const received = [one.row, ...from].flatMap(({ receivedStops }) => receivedStops);
+    // Predecessors hide the fleet's own newest rollout, but not its stops.
+    if (from.length > 0) received.push(...(await readUnfinished(db, readLast(one.row))).stops);
+    for (const [name, hosts] of formerFleets) {
+      const left = name === one.row.name ? undefined : others.get(name ?? "");
+      if (left === undefined || from.includes(left)) continue;
+      received.push(
+        ...stopsOfHosts([...(await readUnfinished(db, readLast(left))).stops, ...left.receivedStops], hosts),
+      );
+    }
+    const row = {
+      ...one.row,
+      ...(from.length > 0 && { predecessors: from.flatMap(lastOf) }),
+      ...(replaces && takenFrom(replaces)),
+      receivedStops: mergeStops(received),
+    };
+    const last = readLast(row);
+    const mayChange = !isSeen || row.changeKey !== row.plannedKey || received.length > 0;
+    const ofHosts = last.flatMap(({ earlierStops }) => earlierStops.filter(({ hosts }) => hosts !== undefined));
+    const { stops, bakes } = mayChange ? await readUnfinished(db, last) : { stops: ofHosts, bakes: [] };
+    const deleted = [...formerFleets.keys()].flatMap((name) => (name === null || inGit.has(name) ? [] : name));
     histories.set(row.name, {
-      ...fleet,
-      ...summarize(row, earlier.get(`${row.name}/${numbers.get(row.name) ?? 0}`), last, inGit),
-      ...(await readUnfinished(db, mayChange ? last : [])),
+      ...summarize(row, earlier.get(`${row.name}/${numbers.get(row.name)?.open ?? 0}`), last, inGit),
+      ...{ row, replaces, bakes, isRenamed: from.length > 0 },
+      freezesFrom: [...new Set([...from.map(({ name }) => name), ...deleted])],
+      stops: mergeStops([...stops, ...row.receivedStops.map((stop) => ({ ...stop, isReceived: true }))]),
     });
   }
   return histories;
 }
 
+const takenFrom = ({ name, nextN, baseline, plannedKey, formerNames }: FleetRow): Partial<FleetRow> => ({
+  baseline,
+  plannedKey,
+  formerNames: { ...formerNames, [name]: nextN - 1 },
+});
+
 /** The fleets that a commit took all its hosts from, the one with the most hosts first. */
 function sourcesOf({ row, formerFleets, isSeen }: AskedFleet): string[] {
-  if (isSeen || formerFleets.includes(row.name)) return [];
-  return [...Map.groupBy(formerFleets, (name) => name)]
-    .toSorted(([, a], [, b]) => b.length - a.length)
-    .flatMap(([name]) => name ?? []);
+  if (isSeen || formerFleets.has(row.name)) return [];
+  return [...formerFleets].toSorted(([, a], [, b]) => b.length - a.length).flatMap(([name]) => name ?? []);
 }
 
 function summarize(
@@ -91,11 +128,11 @@ function configOf(rollout: EarlierRollout): NonNullable<NewestRollout["config"]>
   return stopCauseOf(rollout) === null && rollout.state !== "failed" ? "changed" : "stopped";
 }
 
-/** Older stops than these are forgotten. */
-const KEPT_STOPS = 100;
-
 /** The stops and the interrupted bakes that these rollouts pass on. */
-async function readUnfinished(db: Db, last: readonly EarlierRollout[]): Promise<Pick<PlanInput, "stops" | "bakes">> {
+async function readUnfinished(
+  db: Db,
+  last: readonly EarlierRollout[],
+): Promise<Required<Pick<PlanInput, "stops" | "bakes">>> {
   const stops: Stop[] = [];
   const bakes: { until: string; of: RolloutChange | null }[] = [];
   for (const rollout of last) {
@@ -103,28 +140,9 @@ async function readUnfinished(db: Db, last: readonly EarlierRollout[]): Promise<
     stops.push(...earlierStops);
     if (inheritedBakeUntil !== null) bakes.push({ until: inheritedBakeUntil.toISOString(), of: null });
     const cause = stopCauseOf(rollout);
-    if (cause === null && bakeUntil === null) continue;
-    const change = await readChange(db, rollout);
-    if (bakeUntil !== null) bakes.push({ until: bakeUntil.toISOString(), of: change });
-    if (cause !== null && (change.version !== null || change.configs.length > 0))
-      stops.push({ ...cause, ...change, rollout: `${rollout.fleet}/${rollout.n}` });
+    if (cause !== null) stops.push(...(await readStops(db, rollout, cause)));
+    if (bakeUntil !== null)
+      for (const change of await readChanges(db, rollout)) bakes.push({ until: bakeUntil.toISOString(), of: change });
   }
-  return { stops: stops.slice(-KEPT_STOPS), bakes };
+  return { stops, bakes };
 }
-
-async function readChange(db: Db, rollout: EarlierRollout): Promise<RolloutChange> {
-  const pairs = rollout.changesConfig ? await readConfigPairs(db, rollout) : [];
-  const all = pairs.map(({ hosts, before, after }) => ({
-    hosts,
-    changes: changesBetween(readSettings(before), readSettings(after)),
-  }));
-  const configs = [...Map.groupBy(all, ({ changes }) => JSON.stringify(changes)).values()].map((same) => ({
-    hosts: same.flatMap(({ hosts }) => hosts),
-    changes: same[0]?.changes ?? [],
-  }));
-  return { version: rollout.changedVersion, configs };
-}
-
-const digest = (text: string): string => hex(text).slice(0, 16);
-export const readSettings = (bytes: Uint8Array | null | undefined): Settings =>
-  settingsOf(bytes == null ? {} : parse(Buffer.from(bytes).toString("utf8")), digest);

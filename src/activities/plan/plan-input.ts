@@ -1,9 +1,15 @@
 /** Reads all planner input for a set of fleets at once. The preview reads the same and writes nothing. */
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import { followsOf, isRedefined } from "../../domain/promotion/follows.ts";
-import type { Settings } from "../../domain/rollout/plan/config-changes.ts";
-import type { ActiveRollout, PlanHost, PlanInput, WantedState } from "../../domain/rollout/plan/plan.ts";
+import { ownGoodOf } from "../../domain/rollout/plan/host-goal.ts";
+import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
+import type { ActiveRollout, PlanHost, PlanInput } from "../../domain/rollout/plan/plan.ts";
+import type { Stop } from "../../domain/rollout/plan/stops.ts";
+import type { Downgrades } from "../../domain/rollout/way-back.ts";
+import { compareVersions } from "../../domain/update/version.ts";
 import type { Db } from "../../store/database.ts";
+import { readHostFreezes, type HostFreeze } from "../../store/freeze/freezes.ts";
+import { readBaselineStates, type BaselineStates, type Configs } from "../../store/plan/baseline-states.ts";
 import {
   buildText,
   readHistories,
@@ -11,11 +17,12 @@ import {
   readTargetHosts,
   type HostHistory,
 } from "../../store/plan/plan-read.ts";
-import { readOrigins, type Origin } from "../../store/plan/plan-history.ts";
+import { readDowngrades, readOrigins } from "../../store/rollout/host-history.ts";
+import { createSettingsReader } from "../../store/rollout/rollout-change.ts";
 import type { FleetRow } from "../../store/rollout/rollouts.ts";
-import { readSnapshotOf, type DesiredState } from "../../store/fleet/desired-state.ts";
-import { readFleetHistories, readSettings, type FleetHistory } from "./plan-history.ts";
-import { createProven, hex, type Configs, type FleetWork, type Rendered } from "./plan-render.ts";
+import { readSnapshotOf, type DesiredState, type PlanAgent } from "../../store/fleet/desired-state.ts";
+import { readFleetHistories, type FleetHistory } from "./plan-history.ts";
+import { hex, type FleetWork, type Rendered } from "./plan-render.ts";
 
 export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   work: FleetWork;
@@ -26,6 +33,8 @@ export type FleetInput = Pick<FleetHistory, "replaces" | "freezesFrom"> & {
   configs: Configs;
   /** What was written of a host last. */
   wantedOf: (uid: string) => DesiredState | null;
+  /** The freezes that hosts bring along with this plan. */
+  covered: { freeze: string; hosts: readonly string[] }[];
 };
 export type InputContext = {
   commit: string;
@@ -52,7 +61,14 @@ export async function readFleetInputs(
   const asked = works.map(({ fleet, hosts, choice }) => {
     const row = mustFind(rows, fleet.name);
     const isSeen = row.seenCommit === context.commit && row.seenChoice === (choice?.id ?? null);
-    return { row, isSeen, formerFleets: hosts.map(({ agent }) => historyOf(agent.uid).formerFleet) };
+    return {
+      row,
+      isSeen,
+      formerFleets: Map.groupBy(
+        hosts.map(({ agent }) => agent.uid),
+        (uid) => historyOf(uid).formerFleet,
+      ),
+    };
   });
   const histories = await readFleetHistories(db, asked, context.fleets);
   // What targets ran before is not needed while a rollout runs normally.
@@ -65,20 +81,83 @@ export async function readFleetInputs(
   const actives = [...histories].flatMap(([fleet, { active }]) => (active === null ? [] : [{ fleet, n: active.n }]));
   const targets = await readTargetHosts(db, actives);
   const offerable = await readOfferable(db);
+  const downgrades = await readDowngrades(
+    db,
+    works.flatMap((work) => mayGoDown(work, mustFind(histories, work.fleet.name).row, origins)),
+  );
+  const shared = {
+    historyOf,
+    offerable,
+    origins,
+    targets,
+    downgrades,
+    freezes: await readHostFreezes(db, context.now),
+  };
   const inputs: FleetInput[] = [];
-  for (const work of works) {
-    const history = mustFind(histories, work.fleet.name);
-    const { row, active, replaces, freezesFrom } = history;
-    const states = await readProven(db, row, work, context);
-    const follows = await readFollows(db, row, work, context);
-    const plan = {
-      ...toPlanInput({ history, work, states, historyOf, offerable, origins, targets }, context),
-      follows,
-    };
-    const wantedOf = (uid: string): DesiredState | null => historyOf(uid).wanted;
-    inputs.push({ work, row, plan, active, replaces, freezesFrom, configs: states.configs, wantedOf });
-  }
+  for (const work of works)
+    inputs.push(await readFleetInput(db, work, mustFind(histories, work.fleet.name), shared, context));
   return inputs;
+}
+
+/** The hosts whose step down a plan can need. */
+const mayGoDown = ({ hosts }: FleetWork, { baseline }: FleetRow, origins: Facts["origins"]): string[] =>
+  hosts.flatMap(({ agent: { uid, version }, want }) => {
+    const isAbove = (other: string | null = null): boolean =>
+      other !== null && version !== "" && other !== version && compareVersions(version, other) > 0;
+    return origins.has(uid) || isAbove(want.version) || isAbove(baseline?.version) ? uid : [];
+  });
+
+type Shared = Omit<Facts, "history" | "work" | "states">;
+
+async function readFleetInput(
+  db: Db,
+  work: FleetWork,
+  history: FleetHistory,
+  shared: Shared,
+  context: InputContext,
+): Promise<FleetInput> {
+  const { row, active, replaces, freezesFrom, stops = [] } = history;
+  const { historyOf, origins } = shared;
+  const wantedOf = (uid: string): DesiredState | null => historyOf(uid).wanted;
+  const isArriving = (uid: string): boolean => wantedOf(uid) !== null && wantedOf(uid)?.fleet !== row.name;
+  const states = await readProven(
+    db,
+    row,
+    work,
+    context,
+    ({ uid, hasConfig }) =>
+      hasConfig && (isArriving(uid) || historyOf(uid).hasMoved || origins.get(uid)?.isNewcomer === true),
+  );
+  const arriving = Map.groupBy(
+    work.hosts.map(({ agent }) => agent.uid).filter(isArriving),
+    (uid) => historyOf(uid).formerFleet,
+  );
+  const foreign = shared.freezes.filter(({ fleet }) => fleet !== null && fleet !== row.name);
+  // A freeze that is copied to the whole fleet need not follow each host too.
+  const bring = ({ fleet, policy }: HostFreeze): string[] =>
+    policy === null && freezesFrom.includes(fleet ?? "") ? [] : (arriving.get(fleet) ?? []);
+  const covered = foreign.map((one) => ({ freeze: one.id, hosts: bring(one) })).filter(({ hosts }) => hosts.length > 0);
+  const freezes = foreign
+    .map((one) => ({ ...one, hosts: new Set([...one.hosts, ...bring(one)]) }))
+    .filter(({ hosts }) => hosts.size > 0);
+  const input = toPlanInput({ ...shared, history, work, states, freezes }, context);
+  const rendered = (config: string): Uint8Array | undefined =>
+    context.configs.get(config) ?? states.configs.get(config);
+  const settingsOf = await createSettingsReader(db, ownConfigsToCompare(stops, input.hosts), rendered);
+  const plan = { ...input, settingsOf, follows: await readFollows(db, row, work, context) };
+  return { work, row, plan, active, replaces, freezesFrom, covered, configs: states.configs, wantedOf };
+}
+
+/** The good configurations of the hosts on which `markStop` compares these stops. */
+function ownConfigsToCompare(stops: readonly Stop[], all: readonly PlanHost[]): string[] {
+  return stops.flatMap((stop) => {
+    const own = stop.hosts && new Set(stop.hosts);
+    const hosts = own === undefined ? all : all.filter(({ uid }) => own.has(uid));
+    const compared = stop.configs.flatMap(
+      ({ hosts: known }) => hosts.find(({ uid }) => known.includes(uid)) ?? hosts[0] ?? [],
+    );
+    return compared.flatMap((host) => ownGoodOf(host).config ?? []);
+  });
 }
 
 async function readFollows(
@@ -106,23 +185,23 @@ type Facts = {
   /** Of each fleet's active rollout. */
   targets: ReadonlyMap<string, ReadonlySet<string>>;
   work: FleetWork;
-  states: Proven;
+  states: BaselineStates;
+  downgrades: ReadonlyMap<string, Downgrades>;
+  freezes: readonly HostFreeze[];
   historyOf: (uid: string) => HostHistory;
   offerable: ReadonlySet<string>;
 };
 
 function toPlanInput(
   { history: { row, ...history }, work: { fleet, hosts, wants, choice }, states, historyOf, ...facts }: Facts,
-  { commit, successors, drops, configs }: InputContext,
+  { commit, successors, drops }: InputContext,
 ): PlanInput {
-  const settings = new Map<string, Settings>();
-  const settingsOf = (config: string): Settings => {
-    const read = settings.get(config) ?? readSettings(configs.get(config));
-    settings.set(config, read);
-    return read;
-  };
+  const rollback = hosts
+    .map(({ agent }) => facts.origins.get(agent.uid)?.owed)
+    .find((owed) => owed?.isOpen === true && owed.fleet !== fleet.name);
   return {
     ...history,
+    awaits: history.awaits ?? (rollback ? `${rollback.fleet}/${rollback.n}` : null),
     fleet: fleet.name,
     commit,
     choice: choice?.id ?? null,
@@ -132,7 +211,14 @@ function toPlanInput(
       const { uid, serviceName, os, arch } = host.agent;
       const hasArchive = (of: string): boolean =>
         facts.offerable.has(buildText({ distribution: serviceName, version: of, os, arch }));
+      const { wanted } = historyOf(uid);
+      const mayDowngradeNow = wanted?.left?.code === "downgrade_not_allowed" && wants?.allowDowngrade === true;
       return toPlanHost(host, historyOf(uid), {
+        stepDown: facts.downgrades.get(uid)?.stepDown ?? null,
+        allowsDowngrade: facts.downgrades.get(uid)?.allowsDowngrade ?? null,
+        isAdmitted: wanted !== null && (wanted.fleet !== fleet.name || mayDowngradeNow),
+        isNewcomer: states.newcomers.has(uid) || facts.origins.get(uid)?.isNewcomer === true,
+        freezes: facts.freezes.filter((freeze) => freeze.hosts.has(uid)),
         isTarget: facts.targets.get(fleet.name)?.has(uid) === true,
         supersededBy: successors.get(uid) ?? null,
         origin: facts.origins.get(uid) ?? null,
@@ -141,9 +227,8 @@ function toPlanInput(
     }),
     state: row,
     version: wants?.version ?? null,
-    settingsOf,
     hasProvenRun: row.baseline?.hasRun ?? false,
-    proven: states.of,
+    proven: row.baseline === null ? null : states.of,
     order: (uid) => hex(`${fleet.name}/${uid}`),
     keyOf: hex,
   };
@@ -151,8 +236,11 @@ function toPlanInput(
 
 function toPlanHost(
   { agent, want, error, matches, missing }: Rendered,
-  { wanted, last, stepDown, refused, failed, aborted, openIn, waiting }: HostHistory,
-  facts: Required<Pick<PlanHost, "isTarget" | "supersededBy" | "origin" | "hasArchive">>,
+  { wanted, last, refused, failed, aborted, openIn, waiting }: HostHistory,
+  facts: Required<
+    Pick<PlanHost, "isTarget" | "supersededBy" | "origin" | "hasArchive" | "isAdmitted" | "isNewcomer" | "freezes"> &
+      Downgrades
+  >,
 ): PlanHost {
   const isSame = (to: string | null, wanted: string | null): boolean => to === null || to === wanted;
   const hasEndedBadly =
@@ -168,23 +256,16 @@ function toPlanHost(
     isConnected: agent.live ?? true,
     matches,
     unhealthy: agent.unhealthy,
-    stepDown,
     wayBack: facts.hasArchive(agent.version) ? "yes" : "no_way_back",
     hasFailed: hasEndedBadly && isSame(last.toVersion, want.version) && isSame(last.toConfig, want.config),
     refused,
     failed,
     aborted,
-    supersededBy: facts.supersededBy,
     openIn,
     waiting,
-    isTarget: facts.isTarget,
-    origin: facts.origin,
-    hasArchive: facts.hasArchive,
+    ...facts,
   };
 }
-
-/** `of` null: the fleet has no baseline. */
-type Proven = { of: ((uid: string) => WantedState | null) | null; configs: Configs };
 
 /** The last known good state of each host. */
 async function readProven(
@@ -192,17 +273,21 @@ async function readProven(
   { baseline }: FleetRow,
   { fleet, hosts, wants }: FleetWork,
   { commit, proven }: InputContext,
-): Promise<Proven> {
-  if (baseline === null) return { of: null, configs: new Map() };
-  const { version, renderVersion } = baseline;
-  // The baseline is the applied commit, which is rendered already.
-  if (baseline.commit === commit && baseline.fleet === fleet.name && renderVersion === (wants?.version ?? null)) {
-    const states = new Map(hosts.map(({ agent, want }) => [agent.uid, { ...want, version }]));
-    return { of: (uid) => states.get(uid) ?? null, configs: new Map() };
-  }
-  const snapshot = await proven(db, baseline.commit);
-  if (snapshot === undefined) return { of: () => null, configs: new Map() };
-  return createProven(snapshot, baseline, hosts);
+  hasMoved: (agent: PlanAgent) => boolean,
+): Promise<BaselineStates> {
+  const isApplied =
+    baseline?.commit === commit && baseline.fleet === fleet.name && baseline.renderVersion === (wants?.version ?? null);
+  if (!isApplied)
+    return readBaselineStates(
+      db,
+      baseline,
+      hosts.map(({ agent }) => agent),
+      hasMoved,
+      proven,
+    );
+  // The applied commit is rendered already.
+  const states = new Map(hosts.map(({ agent, want }) => [agent.uid, { ...want, version: baseline.version }]));
+  return { of: (uid) => states.get(uid) ?? null, newcomers: new Set(), configs: new Map() };
 }
 
 /** Snapshots that were proven, or are about to be; undefined when it is not kept any more. */

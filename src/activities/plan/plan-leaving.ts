@@ -2,6 +2,7 @@
 import type { Assignment } from "../../domain/fleet/assign.ts";
 import { checkMembership } from "../../domain/rollout/attempt/check-membership.ts";
 import { transaction } from "../../store/database.ts";
+import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
 import {
   cancelLeaving,
   lockRollout,
@@ -9,7 +10,6 @@ import {
   type Leaving,
   type OpenAttempt,
 } from "../../store/plan/stray-targets.ts";
-import { withdrawBeforeStop } from "../rollout/open-offers.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 
 type Facts = {
@@ -42,12 +42,13 @@ export async function endLeaving(
 
 function groupLeaving(opened: readonly OpenAttempt[], { assigned, successors }: Facts): Group[] {
   const groups = new Map<string, Group>();
-  for (const { fleet, n, host, phase, code } of opened) {
+  for (const { fleet, n, host, phase, code, direction } of opened) {
     const assignment = assigned.get(host);
     const verdict = checkMembership(fleet, phase, {
       isKnown: assignment !== undefined,
       successor: successors.get(host) ?? null,
       fleet: assignment?.fleet ?? null,
+      isRollback: direction === "back",
     });
     if (verdict === undefined || (verdict.finishes && code === "moved")) continue;
     const key = `${fleet}/${n}`;

@@ -16,6 +16,7 @@ import { buildKey, pairingKey, readComponentNames, type Pairing } from "../../st
 import { readChoices, readOpenDrops } from "../../store/fleet/choices.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
+import type { Configs } from "../../store/plan/baseline-states.ts";
 import { readOfferFacts } from "../../store/plan/offer-facts.ts";
 import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
 import { readRevokedHolds } from "../../store/plan/plan-create.ts";
@@ -23,7 +24,7 @@ import { readFleetRows } from "../../store/plan/plan-read.ts";
 import { readPlanAgents } from "../../store/fleet/desired-state.ts";
 import { findDrops } from "../gitops/drop-choices.ts";
 import { createProvenSnapshots, readFleetInputs, type FleetInput } from "./plan-input.ts";
-import { noteMissing, renderAll, type Configs } from "./plan-render.ts";
+import { noteMissing, renderAll } from "./plan-render.ts";
 
 export type Preview = {
   agents: number;

@@ -3,17 +3,15 @@ import { hash } from "node:crypto";
 import { chosenIn, type Choice, type Choices } from "../../domain/choice/choice.ts";
 import { identifier, type Assignment } from "../../domain/fleet/assign.ts";
 import { desiredVersion, type DesiredVersion } from "../../domain/fleet/desired-version.ts";
-import { renderConfig } from "../../domain/fleet/render.ts";
 import { matches } from "../../domain/fleet/selector.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
-import { findObject, fleets, policyOf, type Objects } from "../../domain/gitops/snapshot.ts";
+import { fleets, policyOf, type Objects } from "../../domain/gitops/snapshot.ts";
 import type { WantedState } from "../../domain/rollout/plan/plan.ts";
 import { freezePolicy, type FrozenPolicy } from "../../domain/rollout/policy.ts";
 import { pairingKey, type Pairing } from "../../store/agent/agent-components.ts";
-import type { Baseline } from "../../store/rollout/rollouts.ts";
+import { renderInto, type Configs } from "../../store/plan/baseline-states.ts";
 import type { PlanAgent } from "../../store/fleet/desired-state.ts";
 
-export const sha256 = (bytes: Uint8Array): Uint8Array => hash("sha256", bytes, "buffer");
 export const hex = (text: string): string => hash("sha256", text, "hex");
 /** Agents that are rendered between two heartbeats: rendering keeps the thread busy. */
 const CHUNK = 200;
@@ -35,8 +33,6 @@ export type FleetWork = {
   /** The version choice that says so; null: Git alone does. */
   choice: Choice | null;
 };
-/** Bytes by their hash, hexadecimal. */
-export type Configs = Map<string, Uint8Array>;
 
 /** Renders for every agent that has a fleet, or one of `only`. `beat` is called between chunks of work. */
 export async function renderAll(
@@ -77,22 +73,6 @@ export async function renderAll(
   return { work: [...work.values()], configs };
 }
 
-/** Renders for one agent and keeps the bytes. `version`: what the fleet gives; without one the agent's own counts. */
-function renderInto(
-  configs: Configs,
-  snapshot: Objects,
-  fleet: Fleet,
-  agent: PlanAgent,
-  version: string | null,
-  identity: ReturnType<ReturnType<typeof identifier>>,
-): { config: string | null; error: string | null } {
-  const rendered = renderConfig(snapshot, fleet, agent, version ?? agent.version, sha256, identity);
-  if (!rendered.ok) return { config: null, error: rendered.message };
-  const config = Buffer.from(rendered.hash.buffer, rendered.hash.byteOffset, rendered.hash.length).toString("hex");
-  configs.set(config, rendered.bytes);
-  return { config, error: null };
-}
-
 /** Chunks let this process serve heartbeats and connections in between. */
 const yieldThread = (beat: () => void): Promise<void> =>
   new Promise((resolve) => {
@@ -120,35 +100,3 @@ const pairingOf = ({ agent: { credential, componentsHash }, want }: Rendered): P
   want.config === null || componentsHash === null
     ? undefined
     : { config: want.config, credential, components: componentsHash };
-
-export type ProvenStates = {
-  /** Rendered when it is asked for; null for a host that is not among them. */
-  of: (uid: string) => WantedState | null;
-  /** Bytes of what was asked for. Kept before a target refers to them. */
-  configs: Configs;
-};
-
-/** What another snapshot wants of these hosts of a fleet: the state that catch-up goes to while a change is under way or held. */
-export function createProven(
-  proven: Objects,
-  { fleet: name, version, renderVersion }: Baseline,
-  hosts: readonly Rendered[],
-): ProvenStates {
-  const fleet = findObject(proven, "Fleet", name);
-  const configs: Configs = new Map();
-  if (fleet === undefined) return { of: () => null, configs };
-  // Most fleets run their last known good state, so this is rarely needed.
-  let agents: Map<string, PlanAgent> | undefined;
-  let identify: ReturnType<typeof identifier> | undefined;
-  return {
-    configs,
-    of: (uid) => {
-      agents ??= new Map(hosts.map(({ agent }) => [agent.uid, agent]));
-      identify ??= identifier(proven, [...agents.values()]);
-      const agent = agents.get(uid);
-      if (agent === undefined) return null;
-      const { config } = renderInto(configs, proven, fleet, agent, renderVersion, identify(agent));
-      return { version, config };
-    },
-  };
-}

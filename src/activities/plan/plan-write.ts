@@ -8,8 +8,9 @@ import { revertPolicy } from "../../domain/rollout/policy.ts";
 import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
 import { closeDrops, tellChoice } from "../../store/fleet/choices.ts";
 import type { Db } from "../../store/database.ts";
-import { carryFreeze } from "../../store/freeze/freeze-changes.ts";
+import { carryFreeze, coverHosts } from "../../store/freeze/freeze-changes.ts";
 import { noteHeld } from "../../store/notify/notify-rollout.ts";
+import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
 import { createRollouts, type NewRollout } from "../../store/plan/plan-create.ts";
 import { addMarks, dropOwnMarks, type NewMark } from "../../store/plan/plan-marks.ts";
 import {
@@ -22,10 +23,11 @@ import {
   type FleetDecision,
 } from "../../store/plan/plan-write.ts";
 import { readRestoreHolds } from "../../store/restore.ts";
+import { recordReturns } from "../../store/rollback/rollback-targets.ts";
+import { settleHosts } from "../../store/rollout/host-history.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { readRollout, type Baseline, type HeldChange } from "../../store/rollout/rollouts.ts";
 import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../store/fleet/desired-state.ts";
-import { withdrawBeforeStop } from "../rollout/open-offers.ts";
 import type { FleetInput } from "./plan-input.ts";
 
 export type PlannedFleet = FleetInput & { decided: FleetPlan };
@@ -45,6 +47,12 @@ export async function writePlans(
   const entries: AuditEntry[] = [];
   for (const { freezesFrom, work } of planned)
     for (const from of freezesFrom) entries.push(...(await carryFreeze(tx, from, work.fleet.name)));
+  for (const { freeze, hosts } of planned.flatMap(({ covered }) => covered)) await coverHosts(tx, freeze, hosts);
+  await settleHosts(
+    tx,
+    planned.flatMap(({ decided }) => decided.settled),
+    now,
+  );
   const decisions = planned.flatMap((one) => decisionOf(one, context));
   await writeFleetStates(tx, decisions);
   await tellHolds(tx, decisions);
@@ -67,6 +75,11 @@ export async function writePlans(
     if (reverted !== undefined) await withdrawBeforeStop(tx, reverted, "the change was reverted", now);
     superseded.push(`${name}/${action.n}`);
   }
+  await recordReturns(
+    tx,
+    planned.flatMap(({ decided }) => decided.returned),
+    now,
+  );
   await markFollowUps(tx, planned, new Set(desired.map(({ fleet }) => fleet)), now);
   // Last: whoever appends waits for this transaction from here on, and may hold a rollout that is needed above.
   await appendAudits(tx, entries, now);
@@ -94,9 +107,10 @@ async function markFollowUps(
     const { fleet: key, hosts } = one.plan;
     // A new rollout takes its joiners in the next plan.
     const isUrgent = one.decided.action.do === "create";
+    const hasWritten = rewritten.has(key) || one.decided.settled.length + one.decided.returned.length > 0;
     const hasRefusal = hosts.some(({ refused = null }) => refused !== null);
     return [
-      ...(isUrgent || rewritten.has(key) ? [{ kind: "fleet" as const, key, isUrgent }] : []),
+      ...(isUrgent || hasWritten ? [{ kind: "fleet" as const, key, isUrgent }] : []),
       ...(hasRefusal ? [{ kind: "timer" as const, key, at: new Date(now.getTime() + REFUSAL_CHECK_MS) }] : []),
     ];
   });
@@ -130,7 +144,8 @@ const commonOf = ({ work: { fleet, policy, wants } }: PlannedFleet, commit: stri
 function rolloutOf(one: PlannedFleet, commit: string): NewRollout[] {
   const { action, changeKey } = one.decided;
   if (action.do !== "create") return [];
-  const { targets, leftOut, isRevert, holds, stops } = action;
+  const { targets, leftOut, isRevert, holds } = action;
+  const stops = action.stops.map(({ isReceived: _taken, ...stop }) => stop);
   const { choice } = one.work;
   // A rollout that changes no version has no version choice.
   const chosen = choice !== null && targets.some(({ toVersion }) => toVersion !== null) ? choice : null;
@@ -177,13 +192,16 @@ function decisionOf(one: PlannedFleet, { commit, now }: WriteContext): FleetDeci
   const isSeen = row.seenCommit === commit && row.seenChoice === choice && isSaid;
   const isWritten = isSeen && !isNew && (!isPlanned || row.plannedKey === changeKey);
   const baseline = baselineOf(one, commit);
-  if (isWritten && isDeepStrictEqual(baseline, row.baseline)) return [];
+  const mayBringStops = row.receivedStops.length > 0 && one.plan.hosts.some(({ isAdmitted }) => isAdmitted === true);
+  if (isWritten && !mayBringStops && isDeepStrictEqual(baseline, row.baseline)) return [];
   const keepsAbort = replaces !== null && replaces.catchUpAbortedKey === replaces.changeKey;
-  const { predecessors, plannedKey } = row;
+  const { predecessors, plannedKey, receivedStops, formerNames } = row;
   const kept = {
     baseline,
     predecessors,
     plannedKey,
+    receivedStops,
+    formerNames,
     catchUpAbortedKey: keepsAbort ? changeKey : row.catchUpAbortedKey,
   };
   return [{ fleet: work.fleet.name, commit, choice, changeKey, isPlanned, isNew, hold, ...kept }];

@@ -8,7 +8,7 @@ import { changesBetween } from "../../domain/rollout/plan/config-changes.ts";
 import type { Db } from "../../store/database.ts";
 import { writeFollower, type Comparison, type FollowerState } from "../../store/promotion/followers.ts";
 import { readDesiredConfigs, readPendingConfigs } from "../../store/promotion/promotion-facts.ts";
-import { readSettings } from "../plan/plan-history.ts";
+import { readSettings } from "../../store/rollout/rollout-change.ts";
 
 type Seen = Omit<Observation, "hasChange"> & {
   follower: FleetStanding;

@@ -2,21 +2,19 @@
  * Evaluates attempts in flight against their hosts' reports, writes the result, and stops the rollout as soon as too many
  * have failed.
  */
+import { holdsOfRollback } from "../../domain/rollout/blockers.ts";
 import { describeThreshold } from "../../domain/rollout/threshold.ts";
 import { evaluateAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
 import type { Evidence } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { nextEvaluationMs } from "../../domain/rollout/attempt/next-evaluation.ts";
-import { holdsOfRollback } from "../../domain/rollout/holds.ts";
 import { isFinalState, isInFlight } from "../../domain/rollout/phases.ts";
 import { applyMoves, hostsInFlight, readInFlight, type InFlight, type Move } from "../../store/rollout/attempts.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
-import { setEnding, setHolds } from "../../store/rollout/controls.ts";
 import { indexTransaction, type Db, type Pool } from "../../store/database.ts";
 import { markRegressed } from "../../store/rollout/evidence.ts";
 import { noteThreshold } from "../../store/notify/notify-rollout.ts";
-import { changeRollout, evaluateTallies } from "../../store/rollout/rollout-state.ts";
+import { changeRollout, evaluateTallies, setEnding, setHolds } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
-import { withdrawUnsentOffers } from "../../store/offer/withdraw-offers.ts";
 import { checkDataFlow } from "./check-data-flow.ts";
 
 export type Advanced = {
@@ -63,8 +61,14 @@ export async function advanceHosts(
   return advanced;
 }
 
-function evidenceOf({ target, facts, offer, collector, updater }: InFlight, row: RolloutRow, now: Date): Evidence {
-  return { target, attempt: facts, offer, collector, updater, timing: row.policy, nowMs: now.getTime() };
+function evidenceOf(
+  { target, facts, offer, collector, updater, isStepBack }: InFlight,
+  row: RolloutRow,
+  now: Date,
+): Evidence {
+  // The host has run the version of a step back before, and leaves it at once.
+  const timing = isStepBack ? { ...row.policy, healthWaitMs: 0 } : row.policy;
+  return { target, attempt: facts, offer, collector, updater, timing, nowMs: now.getTime() };
 }
 
 async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
@@ -105,7 +109,6 @@ export async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date
   if (action === "pause") await setHolds(tx, row, { ...row.holds, threshold: entry });
   else await setEnding(tx, row, action, entry);
   if (action === "rollback") await setHolds(tx, row, holdsOfRollback(row.holds), now);
-  await withdrawUnsentOffers(tx, row, now);
   const object = `rollout/${row.fleet}/${row.n}`;
   const detail = { reason, action };
   await appendAudit(tx, { principal: "system", action: "rollout.threshold", object, outcome: "accepted", detail }, now);

@@ -1,5 +1,7 @@
 /** One check of a wave: is it over, must a decision be carried out, or can offers be opened? */
+import { blockersOf } from "../../domain/rollout/blockers.ts";
 import { heldBy, type Holds } from "../../domain/rollout/holds.ts";
+import { offerQueues } from "../../domain/rollout/offer-queues.ts";
 import { hasInFlight, isFinalState, type Direction, type Phase } from "../../domain/rollout/phases.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { indexTransaction, transaction, type Db, type Pool } from "../../store/database.ts";
@@ -7,14 +9,13 @@ import { countByPhase } from "../../store/rollout/counts.ts";
 import { lastOfferAt } from "../../store/rollout/last-offer.ts";
 import { noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
 import { changeRollout, endRound, readSlots } from "../../store/rollout/rollout-state.ts";
-import { openBackAttempts } from "../../store/rollout/rollback-targets.ts";
+import { openBackAttempts } from "../../store/rollback/rollback-targets.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { countReady, countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { readWindowGate } from "../../store/rollout/window-gate.ts";
 import { advanceAnalysis, type DueCheck } from "../analysis/analysis-gate.ts";
-import { mayOffer } from "./open-offers.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
-import { advanceWave, holdForOffline, readDecision, type Decided } from "./wave-decisions.ts";
+import { advanceWave, readDecision, type Decided } from "./wave-decisions.ts";
 
 export type WatchInput = {
   fleet: string;
@@ -109,14 +110,8 @@ async function hasForwardInFlight(db: Db, { fleet, n }: RolloutRow): Promise<boo
 
 /** Returns whether nothing is left to watch. */
 async function carryOut(pool: RolloutDeps["pool"], row: RolloutRow, decided: Decided, now: Date): Promise<boolean> {
-  const { decision, wave, facts } = decided;
+  const { wave } = decided;
   if (wave !== undefined) return advanceWave(pool, row, wave.k, now);
-  if (decision.do === "hold_offline") {
-    await transaction(pool, (tx) =>
-      changeRollout(tx, row, now, (locked) => holdForOffline(tx, locked, facts.offline, now)),
-    );
-    return false;
-  }
   // A rollback also returns the hosts that are still on their way forward.
   if (row.kind === "change") return row.ending !== "rollback" || !(await hasForwardInFlight(pool, row));
   await endRound(pool, row, now);
@@ -150,18 +145,20 @@ async function freeSlots(
   gate: WindowGate,
   now: Date,
 ): Promise<Free> {
-  const may = mayOffer(row, direction, gate);
-  const cannot = { can: false, nextMs: gate.open ? gate.untilMs : gate.opensMs };
-  if (may === "none" || phases.pending === undefined) return cannot;
-  const { cap, inFlight } = await readSlots(pool, row);
-  const free = cap - inFlight;
-  if (free <= 0) return cannot;
-  const { spacingMs } = row.policy;
-  const spacedMs = spacingMs > 0 ? ((await lastOfferAt(pool, fleet, n))?.getTime() ?? -spacingMs) + spacingMs : 0;
-  if (now.getTime() < spacedMs) return { can: false, nextMs: soonest(cannot.nextMs, spacedMs) };
-  // Fewer slots are enough when they take all that are ready.
-  const isBatch = spacingMs > 0 || free >= Math.ceil(cap / 10);
-  const asked = { fleet, n, k, direction, now, limit: isBatch ? 1 : free + 1, isFirstOnly: may === "first_configs" };
-  const { count, nextBeforeMs } = await indexTransaction(pool, (tx) => countReady(tx, asked));
-  return { can: count > 0 && count <= free, nextMs: soonest(cannot.nextMs, nextBeforeMs), lacksHosts: count === 0 };
+  const free: Free = { can: false, nextMs: gate.open ? gate.untilMs : gate.opensMs };
+  if (phases.pending === undefined) return free;
+  const slots = await readSlots(pool, row);
+  for (const { intents, room, takesSlots } of offerQueues(row, direction, blockersOf(row, gate), slots)) {
+    const spacingMs = takesSlots ? row.policy.spacingMs : 0;
+    const spacedMs = spacingMs > 0 ? ((await lastOfferAt(pool, fleet, n))?.getTime() ?? -spacingMs) + spacingMs : 0;
+    if (now.getTime() < spacedMs) return { ...free, nextMs: soonest(free.nextMs, spacedMs) };
+    // Fewer slots are enough when they take all that are ready.
+    const isBatch = !takesSlots || spacingMs > 0 || room >= Math.ceil(slots.cap / 10);
+    const asked = { fleet, n, k, direction, now, limit: isBatch ? 1 : room + 1, intents };
+    const { count, nextBeforeMs } = await indexTransaction(pool, (tx) => countReady(tx, asked));
+    if (count > 0) return { ...free, can: count <= room };
+    free.nextMs = soonest(free.nextMs, nextBeforeMs);
+    free.lacksHosts = true;
+  }
+  return free;
 }

@@ -4,18 +4,18 @@ import { carrierOf, UPDATER, type CarrierKind, type FleetExecutor } from "../../
 import { goalOf, openingOf, partsOf, CONFIG_STATUS, type Goal } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { acceptsHandover, isPaired, isStaleHalf } from "../../domain/rollout/attempt/config-handover.ts";
 import { failure } from "../../domain/errors.ts";
-import { isHeld, isResumable } from "../../domain/rollout/holds.ts";
+import { allows, blockersOf, intentOf, type Blocker } from "../../domain/rollout/blockers.ts";
 import { refuseOffer } from "../../domain/rollout/attempt/check-offer.ts";
-import { BEFORE_STOP, isFinalState, type Direction, type Part } from "../../domain/rollout/phases.ts";
-import { matchHostAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
-import { isWithdrawable } from "../../domain/rollout/attempt/evaluate-handover.ts";
+import { offerQueues } from "../../domain/rollout/offer-queues.ts";
+import { isFinalState, type Direction, type Part } from "../../domain/rollout/phases.ts";
 import { fallbackConfigOf } from "../../domain/rollout/attempt/revert.ts";
-import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
-import { applyMoves, hostsInFlight, readInFlight, type Move } from "../../store/rollout/attempts.ts";
+import { stepBackOf, type StepBack } from "../../domain/rollout/way-back.ts";
+import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
+import { beginMarkedRollback } from "../../store/rollback/begin-rollback.ts";
 import type { Db } from "../../store/database.ts";
 import { noteExecutorProblem, readExecutor } from "../../store/offer/executor-jobs.ts";
 import { openOffers, type NewOffer } from "../../store/offer/offers.ts";
-import { openBackAttempts } from "../../store/rollout/rollback-targets.ts";
+import { openBackAttempts } from "../../store/rollback/rollback-targets.ts";
 import { changeRollout, readSlots } from "../../store/rollout/rollout-state.ts";
 import { lockFleet, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import {
@@ -46,6 +46,7 @@ export async function offerBatch(
   whyUnusable: ExecutorGate["whyUnusable"],
   { postponeMs } = timingsOf(),
 ): Promise<Offered> {
+  if (at.direction === "back") await beginMarkedRollback(tx, at, now);
   // The cap is the fleet's: its rollout and its catch-up count their slots one after the other.
   await lockFleet(tx, at.fleet);
   const offered: Offered = { opened: 0, cancelled: 0 };
@@ -55,14 +56,15 @@ export async function offerBatch(
       await withdrawBeforeStop(tx, row, "rolled back", now);
       await openBackAttempts(tx, at.fleet, at.n, now);
     }
-    const may = mayOffer(row, at.direction, await readWindowGate(tx, row, now));
-    if (may === "none") return false;
-    const { cap, inFlight } = await readSlots(tx, row);
-    const room = Math.min(limit, cap - inFlight, row.policy.spacingMs > 0 ? 1 : limit);
-    if (room <= 0) return false;
-    const read = await readCandidates(tx, { ...at, now, limit: room, isFirstOnly: may === "first_configs" });
+    const blockers = blockersOf(row, await readWindowGate(tx, row, now));
+    const read: Candidate[] = [];
+    for (const { intents, room, takesSlots } of offerQueues(row, at.direction, blockers, await readSlots(tx, row))) {
+      const most = Math.min(limit - read.length, takesSlots && row.policy.spacingMs > 0 ? 1 : room);
+      read.push(...(await readCandidates(tx, { ...at, now, limit: most, intents })));
+    }
+    if (read.length === 0) return false;
     const { executor, carrier, isNews } = await chooseCarrier(tx, at, read, whyUnusable);
-    const candidates = await separateFirstConfigs(tx, row, read, may === "all" ? carrier : undefined);
+    const candidates = await separateFirstConfigs(tx, row, read, carrier, blockers);
     const sorted = sortOut(row, at.direction, candidates, carrier);
     offered.cancelled = await cancelPending(tx, at.fleet, at.n, sorted.cancel, now);
     const { begun, impossible } = await begin(tx, row, at.direction, sorted.begin, executor, now);
@@ -73,35 +75,29 @@ export async function offerBatch(
   return offered;
 }
 
-/** A hold stops forward offers and a rollback's; only a revoked release does not stop going back. */
-export function mayOffer(row: RolloutRow, direction: Direction, gate: WindowGate): "all" | "first_configs" | "none" {
-  if (direction === "back") return row.ending === "rollback" && !isResumable(row.holds) ? "all" : "none";
-  if (row.ending !== null || isHeld(row.holds)) return "none";
-  if (gate.open) return "all";
-  return row.kind === "catch_up" ? "first_configs" : "none";
-}
-
 /**
  * A first configuration goes with its version where that can be offered now, and otherwise alone: the next plan brings the
- * version. Only one that needs the new build waits for it. `carrier` undefined: a window or a freeze stops versions.
+ * version. Only one that needs the new build waits for it.
  */
 async function separateFirstConfigs(
   tx: Db,
   row: RolloutRow,
   candidates: readonly Candidate[],
-  carrier: CarrierKind | undefined,
+  carrier: CarrierKind,
+  blockers: readonly Blocker[],
 ): Promise<Candidate[]> {
-  const split = { alone: [] as string[], together: [] as string[] };
+  const split = { alone: [] as string[], waiting: [] as string[] };
   const offerable = candidates.flatMap((candidate): Candidate[] => {
-    if (!candidate.isFirstConfig || !movesVersion(candidate)) return [candidate];
-    const isPossible =
-      carrier !== undefined &&
-      IS_READY[carrier](candidate) &&
-      refusalOf(row, "forward", candidate, carrier) === undefined;
-    const isAlone = !isPossible && (candidate.missing ?? []).length === 0;
-    split[isAlone ? "alone" : "together"].push(candidate.host);
+    const { intent } = candidate;
+    const ofVersion = intentOf(row, { direction: "forward", intent, part: "package" });
+    if (intent === null || intent === ofVersion || !movesVersion(candidate)) return [candidate];
+    const isAllowed = allows(blockers, ofVersion);
+    if (isAllowed && IS_READY[carrier](candidate) && refusalOf(row, "forward", candidate, carrier) === undefined)
+      return [candidate];
+    const isAlone = (candidate.missing ?? []).length === 0;
+    split[isAlone ? "alone" : "waiting"].push(candidate.host);
     if (isAlone) return [{ ...candidate, target: { ...candidate.target, toVersion: null } }];
-    return carrier === undefined ? [] : [candidate];
+    return isAllowed ? [candidate] : [];
   });
   await splitFirstConfigs(tx, row.fleet, split);
   return offerable;
@@ -127,7 +123,11 @@ export const problemText = ({ name }: FleetExecutor, because: string): string =>
 
 const movesVersion = ({ target }: Candidate): boolean => target.toVersion !== null;
 
-type Sorted = { begin: { candidate: Candidate; part: Part | null }[]; cancel: Cancellation[]; later: string[] };
+type Sorted = {
+  begin: { candidate: Candidate; part: Part | null; stepBack: StepBack | undefined }[];
+  cancel: Cancellation[];
+  later: string[];
+};
 
 /** What a version needs before it is offered. Without a usable executor it waits, and the rollout says why. */
 const IS_READY: Record<CarrierKind, (candidate: Candidate) => boolean> = {
@@ -144,13 +144,15 @@ function sortOut(
 ): Sorted {
   const sorted: Sorted = { begin: [], cancel: [], later: [] };
   for (const read of candidates) {
-    const goal = goalOf(read.target, direction);
-    const candidate = { ...read, target: { ...read.target, paired: isPaired(goal, read.updaterFeatures, carrier) } };
-    const refusal = refusalOf(row, direction, candidate, carrier);
+    const stepBack = carrier === "updater" ? stepBackOf(read, read.target.toVersion) : undefined;
+    const target = { ...read.target, ...stepBack };
+    const goal = goalOf(target, direction);
+    const candidate = { ...read, target: { ...target, paired: isPaired(goal, read.updaterFeatures, carrier) } };
+    const refusal = refusalOf(row, direction, stepBack === undefined ? candidate : read, carrier);
     const part = nextPart(candidate, direction, goal);
     if (refusal !== undefined) sorted.cancel.push({ host: candidate.host, ...refusal });
     else if (part === "package" && !IS_READY[carrier](candidate)) sorted.later.push(candidate.host);
-    else sorted.begin.push({ candidate, part });
+    else sorted.begin.push({ candidate, part, stepBack });
   }
   return sorted;
 }
@@ -209,23 +211,23 @@ async function begin(
   if (begun.some(({ fallback }) => fallback === BASE_CONFIG.hash))
     await putConfigs(tx, new Map([[BASE_CONFIG.hash, Buffer.from(BASE_CONFIG.body)]]));
   await beginAttempts(tx, row.fleet, row.n, begun, now, deadlines(row, now));
-  if (direction === "forward")
-    await startFlowChecks(
-      tx,
-      row,
-      begun.map(({ host }) => host),
-      now,
-    );
+  // The data flow check never delays a return to a good state.
+  const checked = begins.flatMap(({ candidate: { host, intent }, stepBack }) =>
+    failed.has(host) || intent === "rollback" || stepBack !== undefined ? [] : host,
+  );
+  if (direction === "forward") await startFlowChecks(tx, row, checked, now);
   return { begun: begun.length, impossible: [...failed] };
 }
 
 /** A host that is where it should be has only its health to show. */
-const toBegin = ({ candidate, part }: Sorted["begin"][number], direction: Direction): Begin => ({
+const toBegin = ({ candidate, part, stepBack }: Sorted["begin"][number], direction: Direction): Begin => ({
   host: candidate.host,
   attempt: candidate.attempt,
   part,
   phase: part === null ? "health_wait" : "offered",
   unhealthy: candidate.unhealthy,
+  version: candidate.version,
+  stepBack,
   paired: candidate.target.paired === true,
   fallback: direction === "forward" ? fallbackConfigOf(candidate.target, candidate) : null,
 });
@@ -234,38 +236,3 @@ const deadlines = ({ policy }: RolloutRow, now: Date) => ({
   offered: new Date(now.getTime() + policy.targetTimeoutMs),
   healthWait: new Date(now.getTime() + policy.targetTimeoutMs + policy.healthWaitMs),
 });
-
-/**
- * Takes back what the hosts (all of the rollout, or `only` these) have not stopped their supervisor for: each is offered what
- * it runs. Returns how many.
- */
-export async function withdrawBeforeStop(
-  tx: Db,
-  row: RolloutRow,
-  why: string,
-  now: Date,
-  only?: ReadonlySet<string>,
-): Promise<number> {
-  const hosts = only === undefined ? await hostsInFlight(tx, row.fleet, row.n) : [...only];
-  const moves = (await readInFlight(tx, row.fleet, row.n, hosts))
-    .filter(({ facts, offer, target, collector, updater }) => {
-      // The phase follows the host's steps with a delay.
-      const reported = matchHostAttempt({ attempt: facts, target, updater })?.status ?? "offered";
-      // A target between its two parts goes on: taking back one of them would leave it with neither state.
-      const isFirstPart = facts.part === "package" && partsOf(target, "forward")[0] === "package";
-      return (
-        isFirstPart &&
-        // The updater's steps are stored later than the collector's version.
-        collector?.version !== target.toVersion &&
-        isWithdrawable(offer?.handover ?? null) &&
-        offer?.direction !== "take_back" &&
-        facts.direction === "forward" &&
-        [facts.phase, reported].every((phase) => BEFORE_STOP.some((before) => before === phase))
-      );
-    })
-    .map((from): Move => ({
-      from,
-      to: { phase: "cancelled", failureClass: "withdrawn", error: `withdrawn: ${why}`, close: why, withdraw: true },
-    }));
-  return moves.length === 0 ? 0 : (await applyMoves(tx, row.fleet, row.n, moves, now)).length;
-}

@@ -2,13 +2,12 @@
 import { platformOf, platformText, type Platform } from "../../domain/artifact/asset.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { artifactReadiness, type Readiness } from "../../store/artifact/artifacts.ts";
-import { setHolds } from "../../store/rollout/controls.ts";
 import { transaction } from "../../store/database.ts";
 import { noteExecutorProblem, readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readRevokedHolds } from "../../store/plan/plan-create.ts";
 import { evaluateArtifacts, noteArtifacts, type Needed } from "../../store/rollout/needed-artifacts.ts";
 import { hasFailedSince, missingArtifacts } from "../../store/rollout/rollout-artifacts.ts";
-import { changeRollout } from "../../store/rollout/rollout-state.ts";
+import { changeRollout, setHolds } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { findNeeded, recallNeeded } from "./artifacts-note.ts";
 import { problemText } from "./open-offers.ts";

@@ -2,14 +2,19 @@
 import type { FinalState } from "../../domain/rollout/phases.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
-import { setHolds } from "../../store/rollout/controls.ts";
 import { transaction, type Db } from "../../store/database.ts";
-import { changeRollout, markPrepared, readView, type RolloutView } from "../../store/rollout/rollout-state.ts";
+import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
+import {
+  changeRollout,
+  markPrepared,
+  readView,
+  setHolds,
+  type RolloutView,
+} from "../../store/rollout/rollout-state.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { readControlView, readRollout, readWaves, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { prepareArtifacts, type Prepared } from "./prepare-artifacts.ts";
 import { pokeReconcile } from "../start-workflows.ts";
-import { withdrawBeforeStop } from "./open-offers.ts";
 import { mustView, type RolloutDeps } from "./rollout-deps.ts";
 import { createChangeWaiter } from "../wait-for-change.ts";
 

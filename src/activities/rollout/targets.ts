@@ -2,7 +2,7 @@
  * Activities of a wave: who is in it, opening offers in bounded batches, and watching the rows until a decision is needed.
  * Never one activity or signal per host (docs/adr/0005).
  */
-import { isHeld } from "../../domain/rollout/holds.ts";
+import { allows, blockersOf } from "../../domain/rollout/blockers.ts";
 import { isApproved } from "../../domain/rollout/check-control.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { passGates } from "../../domain/rollout/policy.ts";
@@ -60,7 +60,7 @@ export function createTargetActivities(deps: RolloutDeps) {
 /** The rollout, if nothing in its row keeps wave `k` from starting. */
 async function readStartable(db: Db, { fleet, n, k }: WaveRef): Promise<RolloutRow | undefined> {
   const row = await readRollout(db, fleet, n);
-  if (row === undefined || isFinalState(row.state) || row.ending !== null || isHeld(row.holds)) return undefined;
+  if (row === undefined || isFinalState(row.state) || !allows(blockersOf(row), "forward")) return undefined;
   const wave = (await readWaves(db, fleet, n)).find((one) => one.k === k);
   return wave?.state === "pending" || wave?.state === "waiting_approval" ? row : undefined;
 }
@@ -85,7 +85,7 @@ async function startWave(
   now: Date,
 ): Promise<void> {
   const { fleet, n } = row;
-  if (isFinalState(row.state) || row.ending !== null || isHeld(row.holds)) return;
+  if (isFinalState(row.state) || !allows(blockersOf(row), "forward")) return;
   const waves = await readWaves(tx, fleet, n);
   const wave = waves.find((one) => one.k === k);
   if (wave === undefined || (wave.state !== "pending" && wave.state !== "waiting_approval")) return;

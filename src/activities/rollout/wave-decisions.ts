@@ -1,5 +1,6 @@
 /** Reads what `decideWave` needs and carries out its decision. */
 import { plural } from "../../domain/plural.ts";
+import { RULES } from "../../domain/rollout/blockers.ts";
 import {
   decideWave,
   describeNoEvidence,
@@ -7,14 +8,13 @@ import {
   type WaveDecision,
   type WaveFacts,
 } from "../../domain/rollout/decide-wave.ts";
-import { HOLD_NAMES, withoutHold, type Hold } from "../../domain/rollout/holds.ts";
+import { withoutHold, type Hold, type HoldEntry } from "../../domain/rollout/holds.ts";
 import { hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
-import { setHolds } from "../../store/rollout/controls.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
 import { extendBake, readEvidence } from "../../store/rollout/evidence.ts";
 import { notePaused } from "../../store/notify/notify-rollout.ts";
-import { changeRollout, setWave } from "../../store/rollout/rollout-state.ts";
+import { changeRollout, setHolds, setWave } from "../../store/rollout/rollout-state.ts";
 import { readWaves, type RolloutName, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { checkRegressions } from "./advance-attempts.ts";
@@ -45,12 +45,20 @@ export async function readDecision(
     offline,
     holds: row.holds,
     gates: wave === undefined ? {} : await readGates(db, { row, wave, isWorking: hasWork({ phases, offline }), now }),
-    // A revert waits for no offline host: catch-up returns it to the same state.
-    policy: row.isRevert ? { action: "skip", afterMs: 0 } : row.policy.offline,
+    policy: offlinePolicyOf(row),
     startedMs: ((wave === undefined ? row.failuresFrom : wave.waitsFrom) ?? now).getTime(),
     nowMs: now.getTime(),
   };
   return { decision: decideWave(facts), facts, wave };
+}
+
+const ROLLBACK_WAIT_MS = 10 * 60_000;
+
+/** Catch-up returns the hosts that a revert or a rollback misses, so an offline host must not delay the next change. */
+function offlinePolicyOf({ isRevert, ending, policy: { offline } }: RolloutRow): WaveFacts["policy"] {
+  if (ending === "rollback")
+    return { action: "skip", afterMs: Math.min(offline.afterMs ?? Infinity, ROLLBACK_WAIT_MS) };
+  return isRevert ? { action: "skip", afterMs: 0 } : offline;
 }
 
 export const needsEvidence = (row: RolloutRow, wave: WaveRow): boolean => !row.isRevert && !wave.isEvidenceWaived;
@@ -89,7 +97,7 @@ export async function hold(tx: Db, row: RolloutRow, kind: Hold, reason: string, 
   if (holds[kind] !== undefined) return;
   // A threshold has notified people already.
   if (holds.threshold === undefined)
-    await notePaused(tx, row, kind === "no_evidence" ? reason : `${HOLD_NAMES[kind]}: ${reason}`, now);
+    await notePaused(tx, row, kind === "no_evidence" ? reason : `${RULES[kind].name}: ${reason}`, now);
   const entry = { principal: "system", action: `rollout.${kind}`, object: `rollout/${fleet}/${n}` };
   await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason } }, now);
 }
@@ -99,8 +107,9 @@ async function lift(tx: Db, row: RolloutRow, k: number, kind: Hold, now: Date): 
   await setHolds(tx, row, withoutHold(row.holds, kind));
 }
 
-export async function holdForOffline(tx: Db, row: RolloutRow, offline: number, now: Date): Promise<void> {
-  const operator = {
+async function holdForOffline(tx: Db, row: RolloutRow, offline: number, now: Date): Promise<void> {
+  const operator: HoldEntry = {
+    cause: "offline",
     at: now.toISOString(),
     by: "system",
     reason: `${plural(offline, "offline host")} did not reconnect in time`,

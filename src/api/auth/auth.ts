@@ -110,8 +110,8 @@ function countRequests(app: FastifyInstance, limits: Limits): (request: FastifyR
 
 const stopsSomething = (request: FastifyRequest): boolean => {
   const { control } = (request.params ?? {}) as { control?: unknown };
-  const isFreeze = request.method === "POST" && request.routeOptions.url?.endsWith("/freezes") === true;
-  return isFreeze || control === "pause" || control === "abort";
+  const isStop = request.method === "POST" && /\/(freezes|rollback)$/.test(request.routeOptions.url ?? "");
+  return isStop || control === "pause" || control === "abort" || control === "rollback";
 };
 
 /** The principal of a guarded request. */

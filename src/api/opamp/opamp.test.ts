@@ -113,11 +113,7 @@ describe("what an offer becomes on the wire", () => {
     artifact,
     sentAt: null,
     tokenAt: null,
-    holds: {},
-    ending: null,
-    waitsForWindow: false,
-    isFrozen: false,
-    isFirstConfig: false,
+    blockedBy: [],
     isSecondPart: false,
     ...more,
   });

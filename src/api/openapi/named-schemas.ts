@@ -15,6 +15,7 @@ import * as notification from "../../domain/rest/notification.ts";
 import * as overview from "../../domain/rest/overview.ts";
 import * as plan from "../../domain/rest/plan.ts";
 import { problem } from "../../domain/rest/problem.ts";
+import { rollbackPreview } from "../../domain/rest/rollback.ts";
 import * as release from "../../domain/rest/release.ts";
 import * as retention from "../../domain/rest/retention.ts";
 import * as pages from "../../domain/rest/rollout-pages.ts";
@@ -82,6 +83,7 @@ const NAMED = {
   RolloutLog: pages.rolloutLog,
   RolloutChanges: pages.rolloutChanges,
   ControlAnswer: rollout.controlAnswer,
+  RollbackPreview: rollbackPreview,
   Me: system.me,
   System: system.system,
   CreatedApiToken: token.createdApiToken,

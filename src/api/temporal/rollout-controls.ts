@@ -1,6 +1,6 @@
 /**
- * Rollout controls for the API: validated, committed, audited, and answered after the workflow accepts them. `pause`
- * and `abort` are committed here first, so they take effect even without a worker. The others take effect in the
+ * Rollout controls for the API: validated, committed, audited, and answered after the workflow accepts them. `pause`,
+ * `abort` and `rollback` are committed here first, so they take effect even without a worker. The others take effect in the
  * workflow.
  */
 import {
@@ -32,7 +32,7 @@ import {
   type ControlRequest,
 } from "../../temporal/messages.ts";
 
-export type ControlInput = { reason?: string | undefined; wave?: string | undefined };
+export type ControlInput = { reason?: string | undefined; wave?: string | undefined; isWhole?: boolean };
 /** 202 with `pending`: the hold is committed and stops every offer, the workflow follows when it can. */
 export type ControlResult = { status: 200 | 202; answer: ControlAnswer & { pending?: true } };
 export type RolloutControls = {
@@ -64,11 +64,11 @@ const START_AGAIN_MS = 200;
 
 export function createRolloutControls(deps: ControlDeps): RolloutControls {
   return {
-    control: async (fleet, n, control, { reason, wave }, principal, key, signIn) => {
-      const call: ControlCall = { fleet, n, control, reason, wave, principal, key, signIn, via: "api" };
+    control: async (fleet, n, control, { reason, wave, isWhole }, principal, key, signIn) => {
+      const call: ControlCall = { fleet, n, control, reason, wave, principal, key, signIn, isWhole, via: "api" };
       const before = await recallControl(deps.pool, call);
       if (before === undefined) await refuseEarly(deps, call);
-      if (control === "pause" || control === "abort") return holdFirst(deps, call);
+      if (control === "pause" || control === "abort" || control === "rollback") return holdFirst(deps, call);
       if (n === 0) return controlCatchUp(deps, call);
       if (before?.outcome === "applied" && !before.reopened) return { status: 200, answer: answerOf(before) };
       const row = await readRollout(deps.pool, fleet, n);
@@ -127,7 +127,9 @@ async function holdFirst(deps: ControlDeps, call: ControlCall): Promise<ControlR
   // A standing catch-up has a workflow only while there is something to do: its row is all there is to hold.
   if (!applied.changed || (call.n === 0 && call.control === "pause")) return { status: 200, answer };
   try {
-    await (call.n === 0 ? wakeCatchUp(deps, call) : call.control === "pause" ? tell(deps, call) : ask(deps, call));
+    if (applied.reopened) await startAgain(deps, call);
+    else if (call.n === 0) await wakeCatchUp(deps, call);
+    else await (call.control === "pause" ? tell : ask)(deps, call);
     return { status: 200, answer };
   } catch (error) {
     if (!isFailure(error)) throw error;

@@ -152,6 +152,7 @@ export function whyNow(agent: AgentView, now: Date): string {
   const config = stateOf(agent, now);
   if (CONFIG_TROUBLE.includes(config.state)) return `configuration ${config.state}: ${config.text}`;
   if (agent.offer !== null) return `open offer: ${offerText(agent.offer)}`;
+  if (agent.leftCode === "no_way_back") return `keeps a rolled-back change: ${agent.leftNote}`;
   if (agent.wantedVersion !== null && agent.wantedVersion !== agent.version)
     return `should run ${agent.wantedVersion}; ${leftText(agent) || "not offered yet"}`;
   if (agent.drift !== null && agent.drift.length > 0) return `configuration drifted: ${namesText(agent.drift)}`;

@@ -14,8 +14,11 @@ import {
   type Brought,
   type HostAttempt,
 } from "../../domain/explain/explain-walk.ts";
+import { holdsAgainst, intentOf } from "../../domain/rollout/blockers.ts";
 import { isHeld } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
+import { owedBy } from "../../domain/rollout/plan/host-goal.ts";
+import { whyNotReturned } from "../../domain/rollout/plan/plan-stragglers.ts";
 import type { AgentDetailView } from "../../store/agent/agent-list.ts";
 import { isOperatorBridge } from "../../domain/agents/classify.ts";
 import { artifactFor } from "../../store/artifact/artifacts.ts";
@@ -24,6 +27,8 @@ import { readChoices } from "../../store/fleet/choices.ts";
 import type { Pool } from "../../store/database.ts";
 import { readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readFirstInstalled } from "../../store/agent/first-installs.ts";
+import { buildText, readOfferable } from "../../store/plan/plan-read.ts";
+import { readDowngrades, readOrigins } from "../../store/rollout/host-history.ts";
 import { readHostAttempts, readNamesakes } from "../../store/views/host-attempts.ts";
 import {
   getRollout,
@@ -55,7 +60,9 @@ export async function explainWhole(
   const unfinished = fleet === undefined ? null : await readUnfinished(pool, fleet);
   const install = firstInstallOf(agent);
   const { verdict, says, next, waitsFor, todo } =
-    install !== null ? explainFirstInstall(install, facts) : explainHost({ ...facts, chosenBy, carrier, unfinished });
+    install !== null
+      ? explainFirstInstall(install, facts)
+      : explainHost({ ...facts, chosenBy, carrier, unfinished, owed: await readOwed(pool, agent) });
   return {
     uid: agent.uid,
     hostName: agent.hostName,
@@ -66,6 +73,22 @@ export async function explainWhole(
     todo,
     ...(await readWalks(pool, agent, attempts)),
     because: explainAgent(agent, now),
+  };
+}
+
+async function readOwed(
+  pool: Pool,
+  { uid, version, configHash, serviceName, os, arch }: AgentDetailView,
+): Promise<NonNullable<HostFacts["owed"]> | null> {
+  const is = { version, config: configHash, hasConfig: true };
+  const owed = owedBy({ baseline: () => null }, { uid, is, origin: (await readOrigins(pool, [uid])).get(uid) ?? null });
+  if (owed === null) return null;
+  const offerable = await readOfferable(pool);
+  const hasArchive = (of: string): boolean =>
+    offerable.has(buildText({ distribution: serviceName, version: of, os, arch }));
+  return {
+    ...owed,
+    why: whyNotReturned(owed, { stepDown: null, ...(await readDowngrades(pool, [uid])).get(uid), is, hasArchive }),
   };
 }
 
@@ -103,7 +126,9 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
     goal: isBack
       ? { version: row.fromVersion, config: row.fromConfig }
       : { version: row.toVersion, config: row.toConfig },
-    isHeld: isHeld(rollout.holds) && !isFinalState(rollout.state),
+    isHeld:
+      isHeld(holdsAgainst(rollout, intentOf(rollout, { ...currentOf(row), part: null }))) &&
+      !isFinalState(rollout.state),
     explained: explainRow(row, await readExplainedRollout(pool, rollout, now), now),
   };
 }

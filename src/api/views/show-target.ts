@@ -36,8 +36,9 @@ export const readExplainedRollout = async (db: Db, it: RolloutDetail, now: Date)
 /** The target in sentences. Its last attempt is the current one. */
 export function explainRow(it: TargetView, rollout: ExplainRollout, now: Date): Explained {
   const current = currentOf(it);
-  return explainTarget({
-    target: it,
+  const stepBack = current.offeredAt === null ? null : (current.stepBack ?? null);
+  const explained = explainTarget({
+    target: { ...it, ...stepBack },
     attempt: {
       ...current,
       sinceMs: current.since.getTime(),
@@ -59,6 +60,12 @@ export function explainRow(it: TargetView, rollout: ExplainRollout, now: Date): 
           },
     nowMs: now.getTime(),
   });
+  return stepBack === null
+    ? explained
+    : {
+        ...explained,
+        what: `the host first returns to ${stepBack.toVersion ?? ""}, so that this change stays reversible: ${explained.what}`,
+      };
 }
 
 export function currentOf({ host, attempts }: TargetView): AttemptView {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { blocker, blockersOf, blocking, intentOf, type Blocker } from "../rollout/blockers.ts";
 import { classifyAgent } from "./classify.ts";
 import { healthAfter, unhealthyComponents } from "./health-since.ts";
 import { EARLY_MESSAGES, evaluateOwnership, needsFullState, type Claim, type Owner } from "./identity.ts";
@@ -224,32 +225,31 @@ describe("the gate of an offer", () => {
     withdraw: [true, true, true, true, true],
   };
   it.each(Object.entries(TABLE) as [OfferDirection, boolean[]][])("%s", (direction, expected) => {
+    const leaves = (blockers: Blocker[]) =>
+      mayLeave({
+        direction,
+        blockedBy: blocking(blockers, intentOf({ kind: "change" }, { direction })),
+        sentBefore: false,
+      });
     const cells = ["none", "operator", "threshold", "revoked"].map((hold) =>
-      mayLeave({ direction, holds: HOLDS[hold] ?? {}, ending: false, sentBefore: false }),
+      leaves(blockersOf({ holds: HOLDS[hold] ?? {} })),
     );
-    const ending = mayLeave({ direction, holds: {}, ending: true, sentBefore: false });
-    expect([...cells, ending]).toEqual(expected);
-    const outside = mayLeave({ direction, holds: {}, ending: false, outside: true, sentBefore: false });
-    expect(outside).toBe(direction !== "forward");
+    expect([...cells, leaves(blockersOf({ holds: {}, ending: "rollback" }))]).toEqual(expected);
+    expect(leaves([blocker("window", "fleet")])).toBe(direction !== "forward");
   });
-  it("the configuration that follows its package passes every hold", () => {
-    const held = { direction: "forward", holds: HOLDS["operator"] ?? {}, ending: true, sentBefore: false } as const;
-    expect(mayLeave({ ...held, followsPackage: true })).toBe(true);
+  const blocked = { direction: "forward", blockedBy: [blocker("operator", "rollout")], sentBefore: false } as const;
+  it("the second part of a change passes every blocker", () => {
+    expect(mayLeave({ ...blocked, isSecondPart: true })).toBe(true);
   });
-  it("one that was sent before may be repeated: the host may have begun it", () => {
-    expect(mayLeave({ direction: "forward", holds: HOLDS["operator"] ?? {}, ending: true, sentBefore: true })).toBe(
-      true,
-    );
+  it("an offer that was sent before may be repeated", () => {
+    expect(mayLeave({ ...blocked, sentBefore: true })).toBe(true);
   });
-  it("one that was sent and never arrived is lost once a hold or an end came; what mends or returns a host is not", () => {
-    const operator = HOLDS["operator"] ?? {};
-    const sent = { direction: "forward", holds: operator, ending: false, sentBefore: true } as const;
+  it("only a blocked forward offer that was sent and never arrived is lost", () => {
+    const sent = { ...blocked, sentBefore: true };
     expect(isLost(sent, false)).toBe(true);
-    expect(isLost({ ...sent, holds: {}, ending: true }, false)).toBe(true);
-    expect(isLost({ ...sent, holds: {}, outside: true }, false)).toBe(true);
     expect(isLost(sent, true)).toBe(false);
-    expect(isLost({ ...sent, holds: {} }, false)).toBe(false);
-    expect(isLost({ ...sent, sentBefore: false }, false)).toBe(false);
+    expect(isLost({ ...sent, blockedBy: [] }, false)).toBe(false);
+    expect(isLost(blocked, false)).toBe(false);
     for (const direction of ["back", "take_back", "withdraw"] as const)
       expect(isLost({ ...sent, direction }, false)).toBe(false);
   });

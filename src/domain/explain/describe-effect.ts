@@ -1,7 +1,8 @@
 /** What a control would do, with numbers of hosts. The web UI and myrctl show it before the control is sent. */
 import { plural } from "../plural.ts";
+import { clearedHolds, RULES } from "../rollout/blockers.ts";
 import { describeAllowance, type Allowance } from "../rollout/flow/flow-policy.ts";
-import { clearedHolds, HOLD_NAMES, heldBy, type Holds } from "../rollout/holds.ts";
+import { heldBy, type Holds } from "../rollout/holds.ts";
 import { type ControlView, CONTROL_EFFECTS, type ControlName } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
@@ -94,7 +95,7 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
 
 /** The holds that `resume` and `retry` clear. */
 const clearedNames = (holds: Holds): string[] =>
-  heldBy(holds).flatMap((hold) => (hold in clearedHolds(holds) ? [] : [HOLD_NAMES[hold]]));
+  heldBy(holds).flatMap((hold) => (hold in clearedHolds(holds) ? [] : [RULES[hold].name]));
 
 function abortForward({ counts }: EffectFacts, kind: Rollout["kind"]): string[] {
   const inFlight = sumOf(counts, isInFlight);

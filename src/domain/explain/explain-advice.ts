@@ -51,6 +51,7 @@ export const TARGET_CODES = [
   "catch_up_aborted",
   "awaiting_first_host",
   "held",
+  "frozen",
   "updater_missing",
   "updater_mismatch",
   "wrong_distribution",
@@ -168,6 +169,12 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     waitsFor: "person",
     todo: "retry the blocked rollout, or commit another change",
   },
+  frozen: {
+    says: "a freeze of the host's former fleet still covers it",
+    next: "the host is updated when the freeze ends",
+    waitsFor: "person",
+    todo: "lift the freeze of the former fleet; `myrctl freezes list` shows it",
+  },
   updater_missing: {
     says: "no updater is linked to this collector",
     next: AFTER_FIX,
@@ -214,7 +221,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     says: "the server has no signed archive of the previous version",
     next: null,
     waitsFor: "person",
-    todo: "upload the host's previous release and roll back again, or update the host with the next change",
+    todo: "upload or unrevoke the previous release, or set update.allowDowngrade on the host if it refuses; or commit a fix",
   },
   downgrade_not_allowed: {
     says: "this is a downgrade, and the fleet does not allow it",

@@ -6,6 +6,7 @@ import { NEEDS_UPDATER, type CarrierKind } from "../executor/executors.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { HealthVerdict } from "../agents/evaluate-health.ts";
 import type { ConfigState } from "../agents/config-state.ts";
+import type { OwedReturn } from "../rollout/plan/plan-target.ts";
 import { BRING_BACK, isTargetCode, textOfCode } from "./explain-advice.ts";
 import type { Explained } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
@@ -75,6 +76,8 @@ export type HostFacts = {
   unfinished?: string | null;
   /** Who chose the wanted version by hand; null: Git says it. */
   chosenBy?: string | null;
+  /** A rollback has not returned the host yet. `why`: what keeps it, if no attempt is open. */
+  owed?: (OwedReturn & { why: string | null }) | null;
 };
 
 type Cause = HostExplained | undefined;
@@ -93,6 +96,7 @@ export function explainHost(it: HostFacts): HostExplained {
 function firstCause(it: HostFacts): HostExplained {
   return (
     ofKind(it) ??
+    ofOwed(it) ??
     ofFleet(it) ??
     ofFlight(it) ??
     (isAsWanted(it) ? ofWanted(it) : undefined) ??
@@ -139,6 +143,31 @@ function ofFleet({ hostName, fleet, fleetReason, isPlanned }: HostFacts): Cause 
   };
 }
 
+/** Git may still specify the rolled-back change, so this comes before the comparison with Git. */
+function ofOwed(it: HostFacts): Cause {
+  const { owed = null, target } = it;
+  if (owed === null) return undefined;
+  const open =
+    owed.why === null || (target !== null && isInFlight(target.phase)) ? (ofFlight(it) ?? ofWaiting(it)) : undefined;
+  if (open !== undefined) return open;
+  if (owed.why !== null)
+    return {
+      ...textOfCode("no_way_back", ""),
+      verdict: "failed",
+      says: `${gapText(it)}. It has not returned: ${owed.why}`,
+    };
+  const next = { what: "catch-up returns the host once it is connected and the rollback has ended", atMs: null };
+  if (it.fleet !== null)
+    return { verdict: "waiting", says: gapText(it), next, waitsFor: it.connected ? "server" : "host", todo: null };
+  return {
+    verdict: "unassigned",
+    says: `${gapText(it)}. It is in no fleet, so no catch-up returns it`,
+    next: null,
+    waitsFor: "person",
+    todo: "add the host to a fleet in Git",
+  };
+}
+
 const ofFlight = (it: HostFacts): Cause =>
   it.target !== null && isInFlight(it.target.phase) ? ofTarget(it, it.target, "in_progress") : undefined;
 
@@ -155,8 +184,18 @@ function ofTarget(it: HostFacts, { rollout, explained }: HostTarget, verdict: Ho
 
 const SHORT = 12;
 /** The running state, and the desired state where it differs. */
-function gapText({ hostName, version, wantedVersion, wantedConfig, configHash, chosenBy = null }: HostFacts): string {
+function gapText({
+  hostName,
+  version,
+  wantedVersion,
+  wantedConfig,
+  configHash,
+  chosenBy = null,
+  owed = null,
+}: HostFacts): string {
   const runs = `${hostName} runs ${version || "an unreported version"}`;
+  if (owed !== null)
+    return `${runs} and has the rolled-back change of ${owed.fleet}/${owed.n}; it should return to ${owed.version ?? "its previous configuration"}`;
   if (wantedVersion !== null && wantedVersion !== version)
     return `${runs} but should run ${wantedVersion}${chosenBy === null ? "" : ` (chosen by ${chosenBy})`}`;
   if (wantedConfig !== null && wantedConfig !== configHash)

@@ -1,11 +1,20 @@
 /** Why an attempt has not started: the first obstacle, in the order in which the engine checks them. */
+import {
+  allows,
+  describeHolds,
+  freezeBlockers,
+  holdsAgainst,
+  intentOf,
+  needsReasonToResume,
+} from "../rollout/blockers.ts";
+import { NEW_HOST_INTENTS } from "../rollout/offer-queues.ts";
 import { BRING_BACK } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
 import { formatTime } from "../format-time.ts";
 import { frozenText, liftAllText } from "../rollout/freeze.ts";
 import { nextOfWait, promotionWait } from "../promotion/promotion.ts";
-import { describeHolds, heldBy, needsReasonToResume, type Hold, type Holds } from "../rollout/holds.ts";
+import { heldBy, type Hold } from "../rollout/holds.ts";
 import { isFinalState, isOver, type WaveState } from "../rollout/phases.ts";
 
 type Cause = Explained | undefined;
@@ -17,13 +26,19 @@ export function explainPending(at: Situation): Explained {
     ofEnd(at) ??
     ofEnding(at) ??
     ofHold(at) ??
-    (at.attempt.direction === "forward" && at.target.firstConfig !== true ? (ofFreeze(at) ?? ofWave(at)) : undefined) ??
+    ofFreeze(at) ??
+    (isUrgent(at) ? undefined : ofWave(at)) ??
     ofOffline(at) ??
     ofBackoff(at) ??
     ofArtifact(at) ??
+    ofNewHost(at) ??
     ofSlot(at)
   );
 }
+
+/** It belongs to no wave that it has to wait for, and no window delays it. */
+const isUrgent = ({ rollout, attempt }: Situation): boolean =>
+  allows([{ kind: "window" }, { kind: "wave" }], intentOf(rollout, attempt));
 
 const ofGone = ({ host }: Situation): Cause =>
   host === null
@@ -61,11 +76,10 @@ function ofEnding({ rollout: { ending }, attempt: { direction } }: Situation): C
   };
 }
 
-/** Every hold but `revoked` also stops a rollback. */
 function ofHold({ rollout, attempt, ...at }: Situation): Cause {
-  const holds = heldBy(rollout.holds).filter((hold) => attempt.direction === "forward" || hold !== "revoked");
+  const shown = holdsAgainst(rollout, intentOf(rollout, attempt));
+  const holds = heldBy(shown);
   if (holds.length === 0) return undefined;
-  const shown: Holds = Object.fromEntries(holds.map((hold) => [hold, rollout.holds[hold]]));
   const since = holds.map((hold) => rollout.holds[hold]?.at ?? "").toSorted()[0] ?? "";
   const what = `the rollout has been paused since ${formatTime(since)} (${describeHolds(shown)})${awayNote(at.host)}`;
   const wait = promotionWait(shown);
@@ -99,8 +113,8 @@ function liftingOf(holds: readonly Hold[], { fleet, n, kind, canRollBack = true,
   return `${retry}myrctl rollouts resume ${fleet}/${n}${reason}, or myrctl rollouts abort ${fleet}/${n} --reason TEXT${rollback}${again}`;
 }
 
-function ofFreeze({ rollout: { frozen = null }, host }: Situation): Cause {
-  if (frozen === null) return undefined;
+function ofFreeze({ rollout: { frozen = null, ...rollout }, attempt, host }: Situation): Cause {
+  if (frozen === null || allows(freezeBlockers(frozen), intentOf(rollout, attempt))) return undefined;
   const { endsMs } = frozen;
   return {
     what: `${frozenText(frozen)}${awayNote(host)}`,
@@ -197,11 +211,17 @@ function ofArtifact({ host, rollout: { artifacts = null } }: Situation): Cause {
   };
 }
 
+function ofNewHost({ attempt: { intent = null } }: Situation): Cause {
+  if (intent === null || !NEW_HOST_INTENTS.includes(intent)) return undefined;
+  const what = `the host is about to get its first configuration${intent === "first_trial" ? ", which one host tries at a time" : ""}`;
+  return { what, next: { what: "the host gets the offer", atMs: null }, waitsFor: "server", todo: null };
+}
+
 const ofSlot = (at: Situation): Explained => ({
   what:
     at.attempt.direction === "back"
       ? `the host is waiting to roll back to ${goalText(at)}; later waves roll back first, and it needs a free slot`
-      : "the wave has started and the host is waiting for a free slot (see maxConcurrent and spacing in the policy); first configurations have priority",
+      : "the wave has started and the host is waiting for a free slot (see maxConcurrent and spacing in the policy)",
   next: { what: "the host gets the offer when an earlier host finishes", atMs: null },
   waitsFor: "server",
   todo: null,

@@ -2,6 +2,7 @@
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
+import type { Intent } from "../rollout/blockers.ts";
 import { describeCheck, type ShownCheck } from "../rollout/flow/wave-flow.ts";
 import type { Frozen } from "../rollout/freeze.ts";
 import type { Holds } from "../rollout/holds.ts";
@@ -55,14 +56,13 @@ export type Situation = {
     fromConfig: string | null;
     toConfig: string | null;
     awaitsBake?: boolean;
-    /** Windows and freezes do not delay it. */
-    firstConfig?: boolean;
     /** The data flow check of its latest forward attempt. */
     flow?: ShownCheck | null;
   };
   attempt: {
     phase: Phase;
     direction: Direction;
+    intent?: Intent | null;
     part: Part | null;
     wave: number | null;
     sinceMs: number;

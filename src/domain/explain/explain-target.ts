@@ -2,6 +2,7 @@
  * Explains a target. Every unfinished target shows its state, the cause, what happens next and when, and what it waits
  * for. There is one rule per phase.
  */
+import { describeHolds } from "../rollout/blockers.ts";
 import { describeEnd } from "./explain-end.ts";
 import { explainPending } from "./explain-pending.ts";
 import {
@@ -14,7 +15,7 @@ import {
 } from "./explain-situation.ts";
 import { instantText, lengthText } from "./explain-time.ts";
 import { isUndecided } from "../rollout/flow/check-host.ts";
-import { describeHolds, isHeld } from "../rollout/holds.ts";
+import { isHeld } from "../rollout/holds.ts";
 import { isFinalState, type Phase } from "../rollout/phases.ts";
 
 /** What this phase waits for, or why it ended so. */

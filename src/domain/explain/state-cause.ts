@@ -26,7 +26,7 @@ type Standing = { state: RolloutState; holds: Holds; endedBy: HoldEntry | null }
 
 /** Null for an automatic change. With several holds, the earliest one counts. */
 export function broughtBy({ state, holds, endedBy }: Standing): string | null {
-  if (state === "paused" || (isHeld(holds) && !isFinalState(state))) {
+  if (state === "paused" || (isHeld(holds) && !isFinalState(state) && state !== "rolling_back")) {
     const set = heldBy(holds)
       .flatMap((hold) => holds[hold] ?? [])
       .toSorted((a, b) => (a.at < b.at ? -1 : a.at > b.at ? 1 : 0));

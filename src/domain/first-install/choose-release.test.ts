@@ -13,7 +13,7 @@ const EMPTY: FleetFacts = {
   changeKey: "k2",
   plannedKey: "k2",
   held: null,
-  lastSucceeded: null,
+  lastGood: null,
   newest: null,
   catchUp: null,
   isRestoring: false,
@@ -31,19 +31,14 @@ const rollout = (change: Partial<ChangeFacts> = {}): { newest: ChangeFacts } => 
     ...change,
   },
 });
-const good = { lastSucceeded: release(GOOD) };
+const good = { lastGood: release(GOOD) };
 const paused = { state: "paused", holds: { operator: HOLD } } as const;
 const earlier = { wantedKey: "k1", version: GOOD, state: "succeeded" } as const;
 
 test.each<[string, Partial<FleetFacts>, string | undefined, string | undefined]>([
   ["a new fleet", {}, DESIRED, undefined],
   ["its first rollout runs", rollout(), DESIRED, undefined],
-  [
-    "a rollout has succeeded",
-    { lastSucceeded: release(DESIRED), ...rollout({ state: "succeeded" }) },
-    DESIRED,
-    undefined,
-  ],
+  ["a rollout has succeeded", { lastGood: release(DESIRED), ...rollout({ state: "succeeded" }) }, DESIRED, undefined],
   ["a later rollout runs", { ...good, ...rollout() }, GOOD, undefined],
   ["a later rollout is paused", { ...good, ...rollout(paused) }, GOOD, undefined],
   ["a later rollout has failed", { ...good, ...rollout({ state: "failed" }) }, GOOD, undefined],
@@ -57,22 +52,17 @@ test.each<[string, Partial<FleetFacts>, string | undefined, string | undefined]>
   ],
   [
     "the last success was another distribution",
-    { lastSucceeded: { distribution: "otelcol", version: GOOD }, ...rollout() },
+    { lastGood: { distribution: "otelcol", version: GOOD }, ...rollout() },
     DESIRED,
     undefined,
   ],
   [
     "a configuration change of the good version is paused",
-    { lastSucceeded: release(DESIRED), ...rollout({ ...paused, movesVersion: false }) },
+    { lastGood: release(DESIRED), ...rollout({ ...paused, movesVersion: false }) },
     DESIRED,
     undefined,
   ],
-  [
-    "a rollout of the good version is paused",
-    { lastSucceeded: release(DESIRED), ...rollout(paused) },
-    DESIRED,
-    "blocked",
-  ],
+  ["a rollout of the good version is paused", { lastGood: release(DESIRED), ...rollout(paused) }, DESIRED, "blocked"],
   ["its first rollout is paused", rollout(paused), DESIRED, "blocked"],
   ["its first rollout is being aborted", rollout({ ending: "abort" }), DESIRED, "blocked"],
   ["its first rollout was aborted", rollout({ state: "aborted" }), DESIRED, "blocked"],

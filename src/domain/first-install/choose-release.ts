@@ -1,6 +1,7 @@
 /** Which release the new hosts of a fleet install, and what stops them. A first install bypasses no stop of a rollout. */
 import type { CarrierKind } from "../executor/executors.ts";
-import { describeHolds, isHeld, withoutHold, type Holds } from "../rollout/holds.ts";
+import { blocker, blockersOf, blocking, describeBlockers, type Blocker, type Intent } from "../rollout/blockers.ts";
+import type { Holds } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type Ending, type RolloutState } from "../rollout/phases.ts";
 import type { Status } from "./state.ts";
 
@@ -16,6 +17,8 @@ export type ChangeFacts = {
   movesVersion: boolean;
   /** One of its waves has not been approved yet. */
   needsApproval: boolean;
+  /** The version that most of its hosts ran before, among those with an archive. */
+  ranBefore?: string | null;
 };
 export type FleetFacts = {
   name: string;
@@ -29,8 +32,8 @@ export type FleetFacts = {
   plannedKey: string | null;
   /** `n` null: Git dropped a version choice. */
   held: { n: number | null; because: string } | null;
-  /** What the newest successful rollout installed. */
-  lastSucceeded: Release | null;
+  /** The fleet's last known good release. */
+  lastGood: Release | null;
   /** The newest rollout of a change. */
   newest: ChangeFacts | null;
   /** Null: it has never run, or has ended. */
@@ -56,15 +59,20 @@ export function chooseRelease(fleet: FleetFacts): Chosen {
   const isUnchecked = fleet.newest === null || (fleet.isFollower === true && good === null);
   if (!fleet.isCompared || (isUnchecked && fleet.held === null && fleet.changeKey !== fleet.plannedKey))
     return nothing("pending", `The newest change of fleet ${name} has not been planned yet.`);
-  const release = good ?? desired;
-  const because = whyFleetStops(fleet) ?? whyRolloutStops(fleet, release.version, good !== null);
-  return because === undefined ? { release } : { release, stop: { state: "blocked", message: because } };
+  const stopped = installBlockers(fleet, (good ?? desired).version);
+  // Before a fleet's first success, the good version is the one that its hosts ran.
+  const before = good === null && stopped.length > 0 ? (fleet.newest?.ranBefore ?? null) : null;
+  const release = before === null ? (good ?? desired) : { ...desired, version: before };
+  const blockers = installBlockers(fleet, release.version);
+  if (blockers.length === 0) return { release };
+  const message = blockers.map((one) => `${one.of}: ${describeBlockers([one])}.`).join(" ");
+  return { release, stop: { state: "blocked", message } };
 }
 
 const nothing = (state: Status["state"], message: string): Chosen => ({ release: null, stop: { state, message } });
 
 /** A change that needed no rollout, as in a fleet without hosts, counts as good: catch-up moves hosts to it too. */
-function lastKnownGood({ newest, changeKey, plannedKey, lastSucceeded }: FleetFacts, desired: Release): Release | null {
+function lastKnownGood({ newest, changeKey, plannedKey, lastGood }: FleetFacts, desired: Release): Release | null {
   const isSettled =
     newest === null ||
     (newest.wantedKey === changeKey
@@ -72,29 +80,48 @@ function lastKnownGood({ newest, changeKey, plannedKey, lastSucceeded }: FleetFa
       : isFinalState(newest.state) && plannedKey === changeKey);
   const hasEndedBadly = newest?.version === desired.version && hasFailed(newest);
   if (isSettled && !hasEndedBadly) return desired;
-  return lastSucceeded?.distribution === desired.distribution ? lastSucceeded : null;
+  return lastGood?.distribution === desired.distribution ? lastGood : null;
 }
 
 const hasFailed = ({ state }: ChangeFacts): boolean => (HELD_STATES as readonly string[]).includes(state);
 
-function whyFleetStops({ name, isRestoring, held, catchUp }: FleetFacts): string | undefined {
-  if (isRestoring) return "The database was restored, and the restore is not finished.";
-  if (held !== null && held.n === null) return `Fleet ${name} is blocked: ${held.because}.`;
-  if (catchUp === null) return undefined;
-  if (catchUp.ending !== null) return `The catch-up ${name}/0 is being aborted.`;
-  // That hold is about the desired release. The chosen one is checked by itself.
-  const holds = withoutHold(catchUp.holds, "revoked");
-  return isHeld(holds) ? `The catch-up ${name}/0 is paused (${describeHolds(holds)}).` : undefined;
+type InstallFacts = Pick<FleetFacts, "name" | "isRestoring" | "held" | "catchUp" | "newest" | "lastGood">;
+
+/** A first install is part of its fleet's catch-up. Installing a version that is being rolled out is also a forward move. */
+export function installBlockers(fleet: InstallFacts | undefined, version: string | null): (Blocker & { of: string })[] {
+  if (fleet === undefined) return [];
+  const { name, isRestoring, held, catchUp, newest, lastGood } = fleet;
+  const named = (of: string, blockers: Blocker[], intent: Intent) =>
+    blocking(blockers, intent).map((one) => ({ ...one, of }));
+  const isGood = lastGood?.version === version;
+  // A stopped configuration change says nothing against a version that is known to be good.
+  const isChange = newest !== null && newest.version === version && (!isGood || newest.movesVersion);
+  return [
+    ...named(
+      "The installation",
+      isRestoring ? [blocker("restore", "installation", { reason: "the database restore is not finished" })] : [],
+      "first_install",
+    ),
+    ...named(
+      `Catch-up ${name}/0`,
+      catchUp === null ? [] : blockersOf({ ...catchUp, kind: "catch_up" }),
+      "first_install",
+    ),
+    ...named(
+      `Fleet ${name}`,
+      held?.n === null ? [blocker("blocked", "fleet", { reason: held.because })] : [],
+      "forward",
+    ),
+    ...(isChange
+      ? named(`Rollout ${name}/${newest.n} of ${version ?? ""}`, changeBlockers(newest, isGood), "forward")
+      : []),
+  ];
 }
 
-function whyRolloutStops({ name, newest }: FleetFacts, version: string, isGood: boolean): string | undefined {
-  if (newest === null || newest.version !== version) return undefined;
-  // A stopped configuration change says nothing against a version that is known to be good.
-  if (isGood && !newest.movesVersion) return undefined;
-  const rollout = `Rollout ${name}/${newest.n} of ${version}`;
-  if (hasFailed(newest)) return `${rollout} ended as ${newest.state}.`;
-  if (isFinalState(newest.state)) return undefined;
-  if (newest.ending !== null) return `${rollout} is ending (${newest.ending}).`;
-  if (isHeld(newest.holds)) return `${rollout} is paused (${describeHolds(newest.holds)}).`;
-  return newest.needsApproval && !isGood ? `${rollout} has a wave that is not approved yet.` : undefined;
+function changeBlockers(change: ChangeFacts, isGood: boolean): Blocker[] {
+  if (hasFailed(change)) return [blocker("blocked", "fleet", { reason: `it ended as ${change.state}` })];
+  if (isFinalState(change.state)) return change.state === "superseded" && !isGood ? blockersOf(change) : [];
+  const unapproved =
+    change.needsApproval && !isGood ? [blocker("wave", "rollout", { reason: "a wave is not approved yet" })] : [];
+  return [...blockersOf(change), ...unapproved];
 }

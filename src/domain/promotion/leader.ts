@@ -1,5 +1,6 @@
 /** The state of a fleet that others follow. Times in ms since 1970. */
-import { describeHolds, heldBy, withoutHold, type HoldEntry, type Holds } from "../rollout/holds.ts";
+import { describeHolds } from "../rollout/blockers.ts";
+import { heldBy, withoutHold, type HoldEntry, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "../rollout/phases.ts";
 import type { Promotion } from "./promotion.ts";
 

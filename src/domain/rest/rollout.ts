@@ -69,7 +69,9 @@ export const rolloutSummary = z.object({
   back,
   notRolledBack: z
     .int()
-    .describe("Targets whose rollback failed or was cancelled. The state can be `rolled_back` in spite of them."),
+    .describe(
+      "Hosts whose rollback failed or was cancelled, and that have not returned since. The state can be `rolled_back` in spite of them.",
+    ),
   createdAt: time,
   startedAt: timeOrNull,
   finishedAt: timeOrNull,

@@ -3,7 +3,8 @@
  * the web UI's buttons all use this one function, so they cannot disagree.
  */
 import { plural } from "../plural.ts";
-import { isHeld, isResumable, needsReasonToResume, type Holds } from "./holds.ts";
+import { blockersOf, holdsAgainst, isResumable, needsReasonToResume } from "./blockers.ts";
+import { isHeld, type Holds } from "./holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
@@ -39,6 +40,12 @@ export type ControlView = {
   /** The rollout has ended, and all its hosts have since moved to other fleets, such as this one. */
   movedTo?: string | null;
   isRevert?: boolean;
+  /** The older rollout whose rollback undid this one. */
+  undoneBy?: string | null;
+  /** A newer rollout has reached a host. */
+  isOvertaken?: boolean;
+  /** Newer rollouts have left nothing of its change on any host. */
+  isReplaced?: boolean;
 };
 export type RequestedControl = {
   control: ControlName;
@@ -47,6 +54,8 @@ export type RequestedControl = {
   principal: string;
   via: ControlVia;
   signIn?: SignIn | undefined;
+  /** Of a rollback: the user asked for the state before this rollout, even if no host has its own change anymore. */
+  isWhole?: boolean | undefined;
 };
 export type Verdict =
   | { do: "apply" }
@@ -60,23 +69,34 @@ const APPLY: Verdict = { do: "apply" };
 /** Checks one control. `nothing` succeeds with `changed: false`; `refuse` is 409 or 400 (a raw signal is ignored). */
 export function checkControl(view: ControlView, ask: RequestedControl): Verdict {
   if (isFinalState(view.state)) return checkFinal(view, ask);
-  return JUDGES[ask.control](view, ask);
+  return CHECKS[ask.control](view, ask);
 }
 
-function checkFinal(view: ControlView, { control }: RequestedControl): Verdict {
+function checkFinal(view: ControlView, { control, isWhole = false }: RequestedControl): Verdict {
+  if (typeof view.undoneBy === "string") return conflict(`the rollback of ${view.undoneBy} has undone this rollout`);
+  if (control === "rollback") return checkFinalRollback(view, isWhole);
   if (view.state === "superseded") return conflict("a newer change superseded this rollout");
-  if (control !== "retry" && control !== "rollback") return conflict(`the rollout has ended (${view.state})`);
+  if (control !== "retry") return conflict(`the rollout has ended (${view.state})`);
   if (!view.newest) return conflict("this fleet has a newer rollout");
   // The other fleet's catch-up would undo it at once.
   if (typeof view.movedTo === "string")
     return conflict(`the hosts of this rollout now belong to fleet ${view.movedTo}; change that fleet in Git instead`);
-  if (view.kind === "catch_up" && control === "rollback") return conflict(NOTHING_BEHIND);
   const { returning = 0 } = view;
   // They would end where they came from, and the rollout would say that it succeeded.
-  if (control === "retry" && returning > 0)
+  if (returning > 0)
     return conflict(`the rollback of ${plural(returning, "host")} is still in progress; retry when it has finished`);
-  if (control === "retry") return checkFinalRetry(view);
-  return view.state === "rolled_back" ? conflict("the rollout is already rolled back") : checkRollback(view);
+  return checkFinalRetry(view);
+}
+
+function checkFinalRollback(view: ControlView, isWhole: boolean): Verdict {
+  const { kind, state, updated, isOvertaken = false, isReplaced = false, isRevert = false } = view;
+  if (kind === "catch_up") return conflict(NOTHING_BEHIND);
+  // An incomplete rollback can be repeated.
+  if (state === "rolled_back" && (updated === 0 || isOvertaken)) return conflict("the rollout is already rolled back");
+  if (isReplaced && !isWhole)
+    return conflict("no host has this change anymore; to undo the later ones too, use myrctl rollback FLEET --to N");
+  // After a success, catch-up may have updated hosts that the rollout did not reach.
+  return state === "succeeded" && !isRevert ? APPLY : checkRollback(view);
 }
 
 /** Retrying is also how a person unblocks a change, so it needs no failed target then. */
@@ -97,11 +117,13 @@ const ENDING: Record<Ending, string> = {
   rollback: "the rollout is rolling back",
   supersede: "a newer change is superseding this rollout",
 };
-type Judge = (view: ControlView, ask: RequestedControl) => Verdict;
-const JUDGES: Record<ControlName, Judge> = {
-  pause: ({ holds }) => (holds.operator === undefined ? APPLY : nothing("the rollout is already paused")),
-  resume: ({ holds }, { reason = "" }) => {
-    if (!isHeld(holds)) return nothing("the rollout is not paused");
+type Check = (view: ControlView, ask: RequestedControl) => Verdict;
+const CHECKS: Record<ControlName, Check> = {
+  pause: (view) =>
+    blockersOf(view).some(({ kind }) => kind === "operator") ? nothing("the rollout is already paused") : APPLY,
+  resume: ({ holds, ending }, { reason = "" }) => {
+    if (!isHeld(ending === "rollback" ? holdsAgainst({ holds }, "rollback") : holds))
+      return nothing("the rollout is not paused");
     if (!isResumable(holds) && holds.promotion !== undefined)
       return conflict("the rollout is waiting for promotion, which resume does not skip; use promote with a reason");
     if (!isResumable(holds)) return nothing("the rollout's release is revoked; unrevoke it or choose another version");
@@ -123,7 +145,6 @@ const JUDGES: Record<ControlName, Judge> = {
     const { ending, kind } = view;
     if (kind === "catch_up") return conflict(NOTHING_BEHIND);
     if (ending === "rollback") return nothing("the rollout is already rolling back");
-    if (ending === "abort") return conflict(ENDING[ending]);
     return checkRollback(view);
   },
   promote: checkPromote,

@@ -25,7 +25,16 @@ type Rollout = {
 type Wave = { k: number; name: string; approval: Approval; state: WaveState };
 export type ControlFacts = Pick<
   ControlView,
-  "updated" | "unsuccessful" | "newest" | "returning" | "isCurrent" | "movedTo" | "isRevert"
+  | "updated"
+  | "unsuccessful"
+  | "newest"
+  | "returning"
+  | "isCurrent"
+  | "movedTo"
+  | "isRevert"
+  | "undoneBy"
+  | "isOvertaken"
+  | "isReplaced"
 >;
 
 export function controlViewOf(rollout: Rollout, waves: readonly Wave[], facts: ControlFacts): ControlView {

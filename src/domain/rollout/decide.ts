@@ -2,7 +2,8 @@
  * Decides what a rollout does next. The workflow loop, its query and the displayed state share this answer. It depends
  * only on stored rows, so a lost workflow can be started again.
  */
-import { describeHolds, holdsTheEnd, isHeld, type Holds } from "./holds.ts";
+import { allows, blockersOf, describeHolds } from "./blockers.ts";
+import { holdsTheEnd, type Holds } from "./holds.ts";
 import { isApproved, type ApprovalEntry } from "./check-control.ts";
 import {
   isFinalState,
@@ -57,7 +58,7 @@ export function stepOf<W extends StepWave>(facts: StepFacts<W>): Step<W> {
   // A wave that has begun is watched also while it is held: what a host has begun it finishes.
   if (wave.state === "running" || wave.state === "baking") return { at: "run_wave", wave };
   if (!facts.prepared) return { at: "prepare" };
-  if (isHeld(facts.holds)) return { at: "hold" };
+  if (!allows(blockersOf(facts), "forward")) return { at: "hold" };
   if (wave.state === "waiting_approval" && !isApproved(wave.approval, facts.approvals[String(wave.k)] ?? []))
     return { at: "approval", wave };
   return { at: facts.isOutsideWindow ? "window" : "open_wave", wave };

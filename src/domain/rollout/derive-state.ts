@@ -3,9 +3,10 @@ import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { plural } from "../plural.ts";
 import { describeMeasuring, mayRecover, type StartedCheck } from "./analysis/progress.ts";
 import { nextOfWait, promotionWait } from "../promotion/promotion.ts";
+import { allows, blockersOf, describeHolds, holdsAgainst } from "./blockers.ts";
 import { stepOf } from "./decide.ts";
 import { isOutage } from "./flow/wave-flow.ts";
-import { describeHolds, isHeld, type Holds } from "./holds.ts";
+import { isHeld, type Holds } from "./holds.ts";
 import type { ApprovalEntry } from "./check-control.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
@@ -65,7 +66,17 @@ export function deriveState(facts: StateFacts): Derived {
   return { state: "waiting_window", reason: why, next: { what: opening, atMs: facts.closedUntilMs } };
 }
 
-function paused({ holds, waves }: StateFacts): Derived {
+function paused({ kind, holds, waves }: StateFacts): Derived {
+  if (kind === "catch_up") {
+    const newHosts = allows(blockersOf({ kind, holds }), "first_config")
+      ? "; new hosts still get a known good state"
+      : "";
+    return {
+      state: "paused",
+      reason: describeHolds(holds),
+      next: { what: `an operator resumes or aborts${newHosts}`, atMs: null },
+    };
+  }
   const wait = promotionWait(holds);
   if (wait !== undefined) return { state: "paused", reason: describeHolds(holds), next: nextOfWait(wait) };
   const returns = holds.no_evidence === undefined ? "" : "a host of the wave becomes healthy, or ";
@@ -125,7 +136,8 @@ function running({ executorProblem = null, note = null, kind }: StateFacts, wave
   };
 }
 
-function rollingBack({ holds, executorProblem = null }: StateFacts): Derived {
+function rollingBack({ executorProblem = null, ...facts }: StateFacts): Derived {
+  const holds = holdsAgainst(facts, "rollback");
   if (!isHeld(holds) && executorProblem !== null)
     return { state: "rolling_back", reason: executorProblem, next: USABLE };
   return isHeld(holds)

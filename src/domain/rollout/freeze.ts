@@ -20,9 +20,14 @@ export type Frozen = { freezes: readonly Freeze[]; endsMs: number | null };
 export const isActive = ({ policy, startsMs, endsMs }: Freeze, nowMs: number): boolean =>
   (policy === null || startsMs <= nowMs) && (endsMs === null || nowMs < endsMs);
 
-/** Null when the fleet is not frozen. The end includes scheduled periods that follow without a gap. */
-export function frozenAt(all: readonly Freeze[], fleet: string, nowMs: number): Frozen | null {
-  const own = all.filter((freeze) => freeze.fleet === null || freeze.fleet === fleet);
+export const frozenAt = (all: readonly Freeze[], fleet: string, nowMs: number): Frozen | null =>
+  frozenBy(
+    all.filter((freeze) => freeze.fleet === null || freeze.fleet === fleet),
+    nowMs,
+  );
+
+/** Null when none is active. The end includes scheduled periods that follow without a gap. */
+export function frozenBy(own: readonly Freeze[], nowMs: number): Frozen | null {
   const freezes = own.filter((freeze) => isActive(freeze, nowMs));
   return freezes.length === 0 ? null : { freezes, endsMs: firstFreeMoment(own, nowMs) };
 }

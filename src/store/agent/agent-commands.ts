@@ -2,8 +2,10 @@
  * Operator commands to one agent, as a row plus a notification. Whichever replica has the agent's connection runs the
  * command. Commands are not queued: one that times out is never run later.
  */
+import { resyncConfig, type ResyncFacts } from "../../domain/agents/resync.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
+import { readHostBlockers } from "./host-blockers.ts";
 
 export type CommandKind = "restart" | "resync";
 export type CommandAnswer = "sent" | "not_connected" | "not_supported";
@@ -21,29 +23,39 @@ export type CommandTarget = {
   missing: string[] | null;
 };
 
-/**
- * What a resync sends: the desired configuration if this agent was sent it before, else the last one sent. A resync
- * never delivers a configuration ahead of its rollout, or one that belongs to another version.
- */
-const RESYNC_CONFIG = `case
-  when w.version <> a.version then coalesce(a.sent_config_hash, a.remote_config_hash)
-  when w.config_hash in (a.sent_config_hash, a.remote_config_hash, a.applied_config_hash, a.failed_config_hash)
-    or exists (select from offers o where o.recipient = a.uid and o.config_hash = w.config_hash and o.sent_at is not null)
-  then w.config_hash else coalesce(a.sent_config_hash, a.remote_config_hash) end`;
+type Resync = Pick<TakenCommand, "config" | "body"> & Pick<CommandTarget, "missing">;
+const NO_RESYNC: Resync = { config: null, body: null, missing: null };
+
+async function readResync(db: Db, uid: string, now: Date): Promise<Resync> {
+  const facts = await db.query<ResyncFacts>(
+    `select case when coalesce(w.version = a.version, true) then encode(w.config_hash, 'hex') end as desired,
+        (w.config_hash in (a.sent_config_hash, a.remote_config_hash, a.applied_config_hash, a.failed_config_hash)
+          or exists (select from offers o where o.recipient = a.uid and o.config_hash = w.config_hash and o.sent_at is not null)) is true as "wasSent",
+        encode(coalesce(a.sent_config_hash, a.remote_config_hash), 'hex') as "lastSent", encode(a.applied_config_hash, 'hex') as "lastApplied"
+       from agents a left join wanted w on w.host = a.uid where a.uid = $1`,
+    [uid],
+  );
+  if (facts.rows[0] === undefined) return NO_RESYNC;
+  const { rows } = await db.query<Resync>(
+    `select c.hash as config, c.body, missing_components(c.hash, a.credential, a.components_hash) as missing
+       from agents a, configs c where a.uid = $1 and c.hash = decode($2, 'hex')`,
+    [uid, resyncConfig(facts.rows[0], await readHostBlockers(db, uid, now))],
+  );
+  return rows[0] ?? NO_RESYNC;
+}
 
 /** Locks the agent until the transaction ends. */
-export async function lockCommandTarget(tx: Db, uid: string): Promise<CommandTarget | undefined> {
-  const { rows } = await tx.query<CommandTarget>(
+export async function lockCommandTarget(tx: Db, uid: string, now = new Date()): Promise<CommandTarget | undefined> {
+  const { rows } = await tx.query<Omit<CommandTarget, "missing">>(
     `select a.uid, a.host_name as "hostName", a.kind, a.connected, a.capabilities,
         (select p.phase from attempts p where p.host = h.host and p.finished_at is null and p.phase <> 'pending' limit 1) as phase,
-        (select o.kind from offers o where o.host = h.host and o.closed_at is null limit 1) as offer,
-        missing_components(${RESYNC_CONFIG}, a.credential, a.components_hash) as missing
-       from agents a left join wanted w on w.host = a.uid
+        (select o.kind from offers o where o.host = h.host and o.closed_at is null limit 1) as offer
+       from agents a
          cross join lateral (select case when a.kind = 'updater' then a.collector_uid else a.uid end as host) h
       where a.uid = $1 for update of a`,
     [uid],
   );
-  return rows[0];
+  return rows[0] && { ...rows[0], missing: (await readResync(tx, uid, now)).missing };
 }
 
 /** The command waits from now on for whoever holds the agent's connection. Returns its id. */
@@ -68,16 +80,16 @@ const KEPT_MS = 24 * 3_600_000;
 export type TakenCommand = { id: string; uid: string; kind: CommandKind; config: Buffer | null; body: Buffer | null };
 
 /** Locks what waits for these agents and was not given up; for each resync with what it sends. */
-export async function lockCommands(tx: Db, uids: readonly string[], since: Date): Promise<TakenCommand[]> {
-  const { rows } = await tx.query<TakenCommand>(
-    `with taken as (select id, uid, kind from agent_commands
-       where answer is null and uid = any($1::uuid[]) and requested_at > $2 order by requested_at for update skip locked)
-     select t.id, t.uid, t.kind, c.hash as config, c.body from taken t join agents a using (uid)
-       left join wanted w on w.host = a.uid
-       left join configs c on t.kind = 'resync' and c.hash = ${RESYNC_CONFIG}`,
+export async function lockCommands(tx: Db, uids: readonly string[], since: Date, now: Date): Promise<TakenCommand[]> {
+  const { rows } = await tx.query<Pick<TakenCommand, "id" | "uid" | "kind">>(
+    `select id, uid, kind from agent_commands where answer is null and uid = any($1::uuid[]) and requested_at > $2
+      order by requested_at for update skip locked`,
     [uids, since],
   );
-  return rows;
+  const taken: TakenCommand[] = [];
+  for (const row of rows)
+    taken.push({ ...row, ...(row.kind === "resync" ? await readResync(tx, row.uid, now) : NO_RESYNC) });
+  return taken;
 }
 
 export type Answered = { id: string; answer: CommandAnswer; config: Buffer | null };

@@ -97,11 +97,16 @@ export async function readFleetFacts(db: Db, names: readonly string[]): Promise<
          f.planned_key as "plannedKey", f.held, (select restore_hold is not null from installation) as "isRestoring",
          (select jsonb_build_object('holds', r.holds, 'ending', r.ending) from rollouts r
            where r.fleet = f.name and r.n = 0 and r.finished_at is null) as "catchUp",
-         (select jsonb_build_object('distribution', r.distribution, 'version', r.version) from rollouts r
-           where r.fleet = f.name and r.kind = 'change' and r.state = 'succeeded' order by r.n desc limit 1) as "lastSucceeded",
+         (select jsonb_build_object('distribution', o#>>'{spec,version,distribution}', 'version', f.baseline->>'version')
+            from snapshots s, jsonb_array_elements(s.objects) o
+           where s.commit = f.baseline->>'commit' and o->>'kind' = 'Fleet' and o->>'name' = f.baseline->>'fleet'
+             and f.baseline->>'version' is not null) as "lastGood",
          (select jsonb_build_object('n', r.n, 'wantedKey', r.wanted_key, 'version', r.version, 'state', r.state,
              'holds', r.holds, 'ending', r.ending,
-             'movesVersion', exists (select from targets t where t.fleet = r.fleet and t.n = r.n and t.to_version is not null),
+             'ranBefore', (select mode() within group (order by a.version) from targets t join artifacts a
+                on (a.distribution, a.version, a.state) = (r.distribution, coalesce(t.back_version, t.from_version), 'verified')
+               where (t.fleet, t.n) = (r.fleet, r.n) and f.baseline->>'version' is null and r.state <> 'succeeded'),
+             'movesVersion', r.version is distinct from f.baseline->>'version' and exists (select from targets t where t.fleet = r.fleet and t.n = r.n and t.to_version is not null),
              'needsApproval', exists (select from waves w where w.fleet = r.fleet and w.n = r.n and w.approval <> 'none'
                and w.state in ('pending', 'waiting_approval')))
            from rollouts r where r.fleet = f.name and r.kind = 'change' order by r.n desc limit 1) as newest

@@ -6,16 +6,14 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { withoutHold, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
-import { setHolds } from "../rollout/controls.ts";
 import { notify, type Db } from "../database.ts";
 import { appendEvent } from "../events.ts";
 import { openNotice } from "../notify/notices.ts";
 import { noteNotification } from "../notify/notifications.ts";
-import { changeRollout } from "../rollout/rollout-state.ts";
+import { changeRollout, setHolds } from "../rollout/rollout-state.ts";
 import { lockRelease } from "./release-pins.ts";
 import { usersOf, type ReleaseUser } from "./release-users.ts";
 import { lockFleet } from "../rollout/rollouts.ts";
-import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 import { removeFromDesiredSet } from "./desired-set.ts";
 
 export type ReleaseName = { distribution: string; version: string };
@@ -98,9 +96,7 @@ async function changeHolds(
     await lockFleet(tx, fleet);
     await changeRollout(tx, { fleet, n }, now, async (row) => {
       if (isFinalState(row.state)) return; // it ended before its row was ours
-      const holds = change(row.holds);
-      await setHolds(tx, row, holds);
-      if (holds.revoked !== undefined) await withdrawUnsentOffers(tx, row, now);
+      await setHolds(tx, row, change(row.holds));
     });
   }
   return rows;

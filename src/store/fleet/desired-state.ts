@@ -143,6 +143,7 @@ export async function writeDesired(tx: Db, rows: readonly DesiredState[], now: D
   // A plain update costs half of an upsert, and a commit rewrites every row.
   const { rowCount } = await tx.query(
     `update wanted o set (${DESIRED_COLUMNS}) = (${DESIRED_VALUES}),
+       has_moved = o.has_moved or o.fleet is distinct from w.fleet,
        since = case when (o.version, o.config_hash) is not distinct from (w.version, decode(w.config, 'hex')) then o.since else $2 end
        from ${DESIRED_ROWS} where o.host = w.host`,
     [json, now],

@@ -96,6 +96,11 @@ export async function carryFreeze(tx: Db, fromFleet: string, toFleet: string): P
   return rows.map(({ by, reason }) => auditOf("system", "freeze.carry", toFleet, { from: fromFleet, by, reason }));
 }
 
+/** Keeps hosts that have left a frozen fleet under its freeze. */
+export async function coverHosts(tx: Db, freeze: string, hosts: readonly string[]): Promise<void> {
+  await tx.query("update freezes set hosts = hosts || $2::uuid[] where id = $1", [freeze, hosts]);
+}
+
 /** Makes the web UI read the freezes again. */
 export const announceFreezes = (db: Db): Promise<void> => appendEvent(db, "freezes", {});
 

@@ -1,5 +1,5 @@
 /** Reads freezes, and holds the lock that orders a new freeze against offers that are being sent. */
-import { frozenAt, type Freeze, type Frozen } from "../../domain/rollout/freeze.ts";
+import { frozenBy, type Freeze, type Frozen } from "../../domain/rollout/freeze.ts";
 import type { Db } from "../database.ts";
 
 const LOCK = 7_319_047;
@@ -17,9 +17,33 @@ export async function readFreezes(db: Db, now: Date, fleets?: readonly string[])
   return rows;
 }
 
-/** Null when the fleet is not frozen. */
-export const readFrozen = async (db: Db, fleet: string, now: Date): Promise<Frozen | null> =>
-  frozenAt(await readFreezes(db, now, [fleet]), fleet, now.getTime());
+/** The freezes of a rollout's fleet, and those that its pending hosts brought along. Catch-up never plans such a host. */
+export async function readFrozen(
+  db: Db,
+  { fleet, n }: { fleet: string; n: number },
+  now: Date,
+): Promise<Frozen | null> {
+  const { rows } = await db.query<Freeze>(
+    `select ${FREEZE_COLUMNS} from freezes f
+      where not ended and (ends_at is null or ends_at > $1) and (fleet is null or fleet = $2 or $3 > 0 and hosts <> '{}' and exists (
+        select from attempts a where a.fleet = $2 and a.n = $3 and a.host = any(f.hosts) and a.phase = 'pending' and a.finished_at is null))
+      order by starts_at, fleet nulls first, id`,
+    [now, fleet, n],
+  );
+  return frozenBy(rows, now.getTime());
+}
+
+/** `hosts`: those that left its fleet and are still covered. */
+export type HostFreeze = Freeze & { hosts: ReadonlySet<string> };
+
+/** A freeze counts here until its end is recorded, which also wakes the planner. */
+export async function readHostFreezes(db: Db, now: Date): Promise<HostFreeze[]> {
+  const { rows } = await db.query<Freeze & { hosts: string[] }>(
+    `select ${FREEZE_COLUMNS}, hosts from freezes where not ended and (policy is null or starts_at <= $1) order by starts_at, id`,
+    [now],
+  );
+  return rows.map((row) => ({ ...row, hosts: new Set(row.hosts) }));
+}
 
 /**
  * Takes the lock of a transaction that marks offers as sent. A freeze then either commits first and is seen, or answers only

@@ -5,13 +5,13 @@ import { changeRollout } from "../rollout/rollout-state.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 
 export type OpenRolloutName = Pick<RolloutRow, "fleet" | "n" | "kind">;
-/** `ended`: its time is over or it was lifted. `expired`: the end is not recorded yet. */
+/** `fleet` null: it may concern any fleet. `ended`: its time is over or it was lifted. `expired`: the end is not recorded yet. */
 export type FreezeChange = { id: string; fleet: string | null; ended: boolean; expired: boolean };
 
 /** Freezes that began or ended, and whose rollouts' workflows have not been notified of that. */
 export async function readFreezeChanges(db: Db, now: Date): Promise<FreezeChange[]> {
   const { rows } = await db.query<FreezeChange>(
-    `select id, fleet, ended, not ended and coalesce(ends_at <= $1, false) as expired from freezes
+    `select id, case when hosts = '{}' then fleet end as fleet, ended, not ended and coalesce(ends_at <= $1, false) as expired from freezes
       where ended or ends_at <= $1 or not announced and (policy is null or starts_at <= $1)`,
     [now],
   );

@@ -7,7 +7,7 @@ import type { RolloutName } from "../rollout/rollouts.ts";
 
 /**
  * A rollback of the newest success makes the one before it the last known good state, and stops and rollback targets are
- * derived from the rollouts after that one. Rollouts below this horizon cannot be reopened, so they never change.
+ * derived from the rollouts after that one. A rollout below this horizon can be rolled back until it is deleted.
  */
 const HORIZONS = `horizons as materialized (
   select f.name as fleet, coalesce((select s.n from rollouts s where s.fleet = f.name and s.kind = 'change'

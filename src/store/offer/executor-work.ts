@@ -2,16 +2,18 @@
  * Reads and writes an executor job for the activity that runs it. Each write is conditional on the state that it was
  * decided from, so of two concurrent workers the second changes nothing. Lock order: rollout, then job.
  */
-import { mayLeave } from "../../domain/agents/offer-gate.ts";
+import { mayLeave, type OfferDirection } from "../../domain/agents/offer-gate.ts";
 import type { AwxApi, JobKind, AwxJobRef } from "../../domain/executor/awx.ts";
 import type { ExecutorSpec } from "../../domain/executor/executors.ts";
+import { blocking, freezeBlockers, intentOf, type Intent } from "../../domain/rollout/blockers.ts";
+import type { Part } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, notify, type Db, type Pool } from "../database.ts";
 import { CHANNELS } from "../../domain/channels.ts";
-import { lockAgainstFreeze } from "../freeze/freezes.ts";
+import { lockAgainstFreeze, readFrozen } from "../freeze/freezes.ts";
 import { jsonb } from "../jsonb.ts";
 import { readRollout } from "../rollout/rollouts.ts";
-import { readWindowGate } from "../rollout/window-gate.ts";
+import { sendingBlockers } from "./offers-delivery.ts";
 
 export type Job = {
   id: string;
@@ -90,16 +92,28 @@ async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date
   await lockAgainstFreeze(tx);
   const row = await readRollout(tx, job.fleet, job.n, "share");
   if (row === undefined) return [];
-  const window = await readWindowGate(tx, row, now);
-  const outside = row.state === "waiting_window" || (!window.open && window.why === "frozen");
-  const gate = { direction: job.direction, holds: row.holds, ending: row.ending !== null, sentBefore: false, outside };
-  if (!mayLeave(gate)) return [];
+  const blockers = [...sendingBlockers(row), ...freezeBlockers(await readFrozen(tx, row, now))];
+  const offers = await readJobOffers(tx, job, hosts);
+  const allowed = offers.filter((offer) =>
+    mayLeave({ ...offer, sentBefore: false, blockedBy: blocking(blockers, intentOf(row, offer)) }),
+  );
   const { rows } = await tx.query<{ host: string }>(
     `update offers set sent_at = coalesce(sent_at, $3) where job = $1 and host = any($2::uuid[]) and closed_at is null
       returning host`,
-    [job.id, hosts, now],
+    [job.id, allowed.map(({ host }) => host), now],
   );
   return rows.map(({ host }) => host);
+}
+
+type JobOffer = { host: string; direction: OfferDirection; part: Part; intent: Intent | null };
+
+async function readJobOffers(db: Db, job: Job, hosts: readonly string[]): Promise<JobOffer[]> {
+  const { rows } = await db.query<JobOffer>(
+    `select o.host, o.direction, o.kind as part, a.intent from offers o left join attempts a using (fleet, n, host, attempt)
+      where o.job = $1 and o.host = any($2::uuid[]) and o.closed_at is null`,
+    [job.id, hosts],
+  );
+  return rows;
 }
 
 /** Nothing left: it is held, or was closed meanwhile. Else the hosts whose launch begins now, and is noted before it does. */

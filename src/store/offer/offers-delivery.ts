@@ -5,9 +5,21 @@
  */
 import { CHANNELS } from "../../domain/channels.ts";
 import type { GateFacts, OfferDirection } from "../../domain/agents/offer-gate.ts";
+import { installBlockers } from "../../domain/first-install/choose-release.ts";
 import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
+import {
+  blocker,
+  blockersOf,
+  blocking,
+  freezeBlockers,
+  intentOf,
+  type Blockable,
+  type Blocker,
+  type Intent,
+} from "../../domain/rollout/blockers.ts";
 import { frozenAt } from "../../domain/rollout/freeze.ts";
-import type { Holds } from "../../domain/rollout/holds.ts";
+import type { RolloutState } from "../../domain/rollout/phases.ts";
+import { readFleetFacts, type FleetRows } from "../agent/first-installs.ts";
 import type { Db } from "../database.ts";
 import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
 
@@ -30,46 +42,35 @@ export type OpenOffer = {
   artifact: OfferedArtifact | null;
   sentAt: Date | null;
   tokenAt: Date | null;
-  holds: Holds;
-  ending: string | null;
-  waitsForWindow: boolean;
-  /** Its fleet is frozen, and its rollout is not a revert. */
-  isFrozen: boolean;
-  isFirstConfig: boolean;
+  /** The blockers that stop its intent. */
+  blockedBy: Blocker[];
   /** The other part of this attempt was sent before: the host is between the two parts of its change. */
   isSecondPart: boolean;
 };
 
-type Row = Omit<OpenOffer, "artifact" | "body" | "isFrozen"> & {
-  isRevert: boolean;
+type Row = Omit<OpenOffer, "artifact" | "body" | "blockedBy"> & {
+  /** Null: a first install. */
+  rollout: (Blockable & { kind: "change" | "catch_up"; isRevert: boolean; state: RolloutState }) | null;
+  intent: Intent | null;
   recipient: string;
   artifactId: string | null;
 };
 
-/** `r`: the rollout whose hold and end count for the offer. */
-const selectOffers = (join: string): string =>
+const selectOffers = (rollout: string, join: string): string =>
   `select o.id, o.host, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash",
      o.packages_hash as "packagesHash", o.artifact as "artifactId",
-     o.sent_at as "sentAt", o.token_at as "tokenAt", coalesce(r.holds, '{}') as holds, r.ending,
-     coalesce(r.state = 'waiting_window', false) as "waitsForWindow", coalesce(r.is_revert, false) as "isRevert",
-     coalesce((select t.first_config from targets t where t.fleet = o.fleet and t.n = o.n and t.host = o.host), false)
-       as "isFirstConfig",
+     o.sent_at as "sentAt", o.token_at as "tokenAt", ${rollout} as rollout,
+     (select a.intent from attempts a where o.n = 0 and (a.fleet, a.n, a.host, a.attempt) = (o.fleet, o.n, o.host, o.attempt)) as intent,
      exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
        and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null) as "isSecondPart"
    from offers o ${join}
    where o.recipient = any($1::uuid[]) and o.closed_at is null`;
 
-const OF_ROLLOUTS = `${selectOffers("join rollouts r using (fleet, n)")} order by o.fleet, o.n, o.opened_at for share of r`;
+const ROLLOUT =
+  "jsonb_build_object('kind', r.kind, 'holds', r.holds, 'ending', r.ending, 'isRevert', r.is_revert, 'state', r.state)";
+const OF_ROLLOUTS = `${selectOffers(ROLLOUT, "join rollouts r using (fleet, n)")} order by o.fleet, o.n, o.opened_at for share of r`;
 
-/** A first install is stopped with its fleet's catch-up, and with a rollout that moves hosts to the same version. */
-const OF_FIRST_INSTALLS = `with open as materialized (
-    select fleet, n, version, holds - 'revoked' as holds, ending from rollouts where finished_at is null
-      and fleet in (select fleet from offers where recipient = any($1::uuid[]) and closed_at is null and n is null)
-    order by fleet, n for share)
-  ${selectOffers(`left join lateral (select x.holds, x.ending, null::text as state, false as is_revert from open x
-    where x.fleet = o.fleet and (x.holds <> '{}' or x.ending is not null) and (x.n = 0 or (x.version = o.version
-      and exists (select from targets t where t.fleet = x.fleet and t.n = x.n and t.to_version is not null)))
-    limit 1) r on true`)} and o.n is null`;
+const OF_FIRST_INSTALLS = `${selectOffers("null::jsonb", "")} and o.n is null`;
 
 const FLEET_LOCK = 7_319_071;
 
@@ -101,13 +102,33 @@ export async function lockOpenOffers(
   const freezes = rows.length === 0 ? [] : await readFreezes(tx, now, [...new Set(rows.map(({ fleet }) => fleet))]);
   const [artifacts, bodies] = [await readArtifacts(tx, rows), await readBodies(tx, rows)];
   const offers = new Map<string, OpenOffer>();
-  for (const { recipient, artifactId, isRevert, ...offer } of rows) {
+  const fleets = await lockInstallingFleets(tx, ofFirstInstalls.rows);
+  for (const { recipient, artifactId, rollout, intent, ...offer } of rows) {
     const artifact = artifacts.get(artifactId) ?? null;
     const body = bodies.get(offer.configHash?.toString("hex")) ?? null;
-    const isFrozen = !isRevert && frozenAt(freezes, offer.fleet, now.getTime()) !== null;
-    if (!offers.has(recipient)) offers.set(recipient, { ...offer, artifact, body, isFrozen });
+    const frozen = freezeBlockers(frozenAt(freezes, offer.fleet, now.getTime()));
+    const blockedBy =
+      rollout === null
+        ? [...blocking(frozen, "first_install"), ...installBlockers(fleets.get(offer.fleet), offer.version)]
+        : blocking([...sendingBlockers(rollout), ...frozen], intentOf(rollout, { ...offer, intent, part: offer.kind }));
+    if (!offers.has(recipient)) offers.set(recipient, { ...offer, artifact, body, blockedBy });
   }
   return offers;
+}
+
+/** An offer that was opened inside a window may leave until the rollout's state says that the window has closed. */
+export const sendingBlockers = (rollout: Blockable & { state: RolloutState }): Blocker[] => [
+  ...blockersOf(rollout),
+  ...(rollout.state === "waiting_window" ? [blocker("window", "fleet")] : []),
+];
+
+async function lockInstallingFleets(tx: Db, installs: readonly Row[]): Promise<Map<string, FleetRows>> {
+  if (installs.length === 0) return new Map();
+  const fleets = installs.map(({ fleet }) => fleet);
+  await tx.query("select from rollouts where finished_at is null and fleet = any($1) order by fleet, n for share", [
+    fleets,
+  ]);
+  return readFleetFacts(tx, fleets);
 }
 
 /** Most offers of a batch share one artifact, and its signature bundle is much larger than an offer's row. */
@@ -144,14 +165,7 @@ export async function withOpenOffers(db: Db, recipients: readonly string[]): Pro
 }
 
 /** The facts that decide whether this offer may be sent. */
-export const gateOf = (offer: OpenOffer): GateFacts => ({
-  direction: offer.direction,
-  holds: offer.holds,
-  ending: offer.ending !== null,
-  outside: (offer.waitsForWindow || offer.isFrozen) && !offer.isSecondPart && !offer.isFirstConfig,
-  sentBefore: offer.sentAt !== null,
-  followsPackage: offer.isSecondPart && offer.kind === "config",
-});
+export const gateOf = (offer: OpenOffer): GateFacts => ({ ...offer, sentBefore: offer.sentAt !== null });
 
 export type Sending = { offer: string; withToken: boolean };
 

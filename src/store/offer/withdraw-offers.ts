@@ -1,29 +1,80 @@
-/** Withdraws offers that were opened but not sent when a rollout pauses, ends, is frozen or leaves its window. */
+/** Withdraws the offers of a rollout that hosts have not acted on yet. */
+import { partsOf } from "../../domain/rollout/attempt/attempt-facts.ts";
+import { matchHostAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
+import { isWithdrawable } from "../../domain/rollout/attempt/evaluate-handover.ts";
+import { blocking, intentOf, type Blocker, type BlockerKind, type Intent } from "../../domain/rollout/blockers.ts";
+import { BEFORE_STOP, type Direction, type Part } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
+import { applyMoves, hostsInFlight, readInFlight, type Move } from "../rollout/attempts.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
 
-/**
- * Forward offers that were opened and not sent go back to `pending`; a target between its two parts goes on. A window or a
- * freeze leaves first configurations open.
- */
+type Unsent = { id: string; direction: Direction; part: Part; intent: Intent | null };
+
+/** Closes the unsent offers that these blockers stop. Their attempts return to `pending`; a host between two parts continues. */
 export async function withdrawUnsentOffers(
   tx: Db,
-  row: { fleet: string; n: number },
+  row: RolloutRow,
+  blockers: readonly Blocker[],
   now: Date,
-  why: "held" | "its window closed" | "frozen" | "superseded" = "held",
 ): Promise<void> {
+  if (blockers.length === 0) return;
   // Why `offset 0`: store/statistics.
-  await tx.query(
-    `with closed as (
-       update offers o set closed_at = $3, close_reason = $4::text || ' before it was sent'
-        where o.fleet = $1 and o.n = $2 and o.direction = 'forward' and o.sent_at is null and o.closed_at is null
-          and not exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-            and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null offset 0)
-          and not ($5 and exists (select from targets t where t.fleet = o.fleet and t.n = o.n and t.host = o.host
-            and t.first_config offset 0))
-        returning o.host, o.attempt)
-     update attempts a set phase = 'pending', part = null, since = $3, offered_at = null, deadline_at = null
-       from closed where a.fleet = $1 and a.n = $2 and a.host = closed.host and a.attempt = closed.attempt
-        and a.phase = 'offered'`,
-    [row.fleet, row.n, now, why, why === "its window closed" || why === "frozen"],
+  const { rows } = await tx.query<Unsent>(
+    `select o.id, o.direction, o.kind as part,
+        (select a.intent from attempts a where (a.fleet, a.n, a.host, a.attempt) = (o.fleet, o.n, o.host, o.attempt)) as intent
+       from offers o
+      where o.fleet = $1 and o.n = $2 and o.direction in ('forward', 'back') and o.sent_at is null and o.closed_at is null
+        and not exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
+          and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null offset 0)`,
+    [row.fleet, row.n],
   );
+  for (const [kind, offers] of Map.groupBy(rows, (offer) => blocking(blockers, intentOf(row, offer))[0]?.kind)) {
+    if (kind === undefined) continue;
+    await tx.query(
+      `with closed as (
+         update offers set closed_at = $3, close_reason = $4::text || ' before it was sent'
+          where id = any($5::uuid[]) and sent_at is null and closed_at is null returning host, attempt)
+       update attempts a set phase = 'pending', part = null, since = $3, offered_at = null, deadline_at = null from closed
+        where a.fleet = $1 and a.n = $2 and a.host = closed.host and a.attempt = closed.attempt and a.phase = 'offered'`,
+      [row.fleet, row.n, now, CLOSE_REASONS[kind] ?? "held", offers.map(({ id }) => id)],
+    );
+  }
+}
+const CLOSE_REASONS: Partial<Record<BlockerKind, string>> = {
+  window: "its window closed",
+  freeze: "frozen",
+  supersede: "superseded",
+};
+
+/** Offers each host that has not stopped its supervisor yet the version that it runs. Returns how many there are. */
+export async function withdrawBeforeStop(
+  tx: Db,
+  row: RolloutRow,
+  why: string,
+  now: Date,
+  only?: ReadonlySet<string>,
+): Promise<number> {
+  const hosts = only === undefined ? await hostsInFlight(tx, row.fleet, row.n) : [...only];
+  const moves = (await readInFlight(tx, row.fleet, row.n, hosts))
+    .filter(({ facts, offer, target, collector, updater, isReturn }) => {
+      // The phase follows the host's steps with a delay.
+      const reported = matchHostAttempt({ attempt: facts, target, updater })?.status ?? "offered";
+      // A target between its two parts goes on: taking back one of them would leave it with neither state.
+      const isFirstPart = facts.part === "package" && partsOf(target, "forward")[0] === "package";
+      return (
+        isFirstPart &&
+        !isReturn &&
+        // The updater's steps are stored later than the collector's version.
+        collector?.version !== target.toVersion &&
+        isWithdrawable(offer?.handover ?? null) &&
+        offer?.direction !== "take_back" &&
+        facts.direction === "forward" &&
+        [facts.phase, reported].every((phase) => BEFORE_STOP.some((before) => before === phase))
+      );
+    })
+    .map((from): Move => ({
+      from,
+      to: { phase: "cancelled", failureClass: "withdrawn", error: `withdrawn: ${why}`, close: why, withdraw: true },
+    }));
+  return moves.length === 0 ? 0 : (await applyMoves(tx, row.fleet, row.n, moves, now)).length;
 }

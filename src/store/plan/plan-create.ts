@@ -1,7 +1,8 @@
 /** New rollouts of many fleets, each with its waves, targets and those left out: one statement for each kind of row. */
 import { CHANNELS } from "../../domain/channels.ts";
+import { isResumable } from "../../domain/rollout/blockers.ts";
 import { deriveState, type Derived } from "../../domain/rollout/derive-state.ts";
-import { isResumable, type Holds } from "../../domain/rollout/holds.ts";
+import type { Holds } from "../../domain/rollout/holds.ts";
 import type { LeftOut, PlanTarget } from "../../domain/rollout/plan/plan.ts";
 import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
@@ -50,9 +51,10 @@ export async function createRollouts(tx: Db, rollouts: readonly NewRollout[], no
   const all = rollouts.flatMap(({ fleet, n, targets }) => targets.map((target, ord) => ({ ...target, fleet, n, ord })));
   await insertTargets(tx, all, { joined: false, wave: null, now });
   await insertLeftOut(tx, rollouts, now);
-  await tx.query("update fleets set next_n = next_n + 1, predecessors = '[]' where name = any($1)", [
-    rollouts.map(({ fleet }) => fleet),
-  ]);
+  await tx.query(
+    "update fleets set next_n = next_n + 1, predecessors = '[]', received_stops = '[]' where name = any($1)",
+    [rollouts.map(({ fleet }) => fleet)],
+  );
   await announceAll(tx, begun);
   for (const it of begun) if (it.isInheriting) await notePaused(tx, it, it.derived.reason, now);
   return rollouts.map(toAudit);
@@ -148,13 +150,14 @@ export async function insertTargets(
   await tx.query(
     `with t as (
        insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
-         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until)
+         way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until, is_newcomer)
        select t.fleet, t.n, t.host, t."hostName", t.ord, $3, t."fromVersion", decode(t."fromConfig", 'hex'), t."toVersion",
          decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2, t."backVersion",
-         decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false), t."bakeUntil"
+         decode(t."backConfig", 'hex'), coalesce(t."wasChanged", false), t."bakeUntil",
+         coalesce(t."isNewcomer", false)
          from jsonb_to_recordset($1) as t(fleet text, n int, host uuid, "hostName" text, ord int, "fromVersion" text,
            "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[],
-           "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz)
+           "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz, "isNewcomer" boolean)
        on conflict do nothing returning fleet, n, host, attempt, bake_until)
      insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before)
      select fleet, n, host, attempt, 'forward', $3, $4, $4, bake_until from t`,

@@ -60,7 +60,7 @@ export type HostHistory = {
   openIn: "none" | "catch_up" | "rollout";
   /** The goal of its pending catch-up. */
   waiting: TriedChange | null;
-  stepDown: string | null;
+  hasMoved: boolean;
   last: (TriedChange & { phase: Phase; direction: string }) | null;
   /** The goal that its catch-up recently could not offer, for a reason that still applies. */
   refused: TriedChange | null;
@@ -74,7 +74,7 @@ export const NO_HISTORY: HostHistory = {
   formerFleet: null,
   openIn: "none",
   waiting: null,
-  stepDown: null,
+  hasMoved: false,
   last: null,
   refused: null,
   failed: null,
@@ -88,6 +88,8 @@ const LASTING_REFUSALS = [
   "updater_mismatch",
   "wrong_distribution",
   "unsupported_platform",
+  "incompatible",
+  "artifact_incomplete",
 ];
 const UPDATER_REFUSALS = ["updater_missing", "updater_mismatch"];
 const REFUSED_MS = 10 * 60_000;
@@ -102,18 +104,18 @@ export async function readHistories(
   const note = (host: string, facts: Partial<HostHistory>): void => {
     histories.set(host, { ...(histories.get(host) ?? NO_HISTORY), ...facts });
   };
-  for (const { formerFleet, ...wanted } of await readWanted(db, hosts)) note(wanted.host, { wanted, formerFleet });
+  for (const { formerFleet, hasMoved, ...wanted } of await readWanted(db, hosts))
+    note(wanted.host, { wanted, formerFleet, hasMoved });
   for (const { host, ...open } of await readOpen(db, hosts)) note(host, open);
   for (const { host, ...facts } of await readEnded(db, hosts, now)) note(host, facts);
-  for (const { host, stepDown } of await readStepsDown(db, hosts)) note(host, { stepDown });
   return (host) => histories.get(host) ?? NO_HISTORY;
 }
 
-type Former = Pick<HostHistory, "formerFleet">;
+type Former = Pick<HostHistory, "formerFleet" | "hasMoved">;
 
 async function readWanted(db: Db, hosts: readonly string[]): Promise<(DesiredState & Former)[]> {
   const { rows } = await db.query<Omit<DesiredState, "left"> & Former & { leftCode: string | null; leftNote: string }>(
-    `select host, fleet, coalesce(fleet, former_fleet) as "formerFleet", fleet_reason as reason, distribution, version, encode(config_hash, 'hex') as config,
+    `select host, fleet, coalesce(fleet, former_fleet) as "formerFleet", has_moved as "hasMoved", fleet_reason as reason, distribution, version, encode(config_hash, 'hex') as config,
         render_error as "renderError", commit, left_code as "leftCode", left_note as "leftNote"
        from wanted where host = any($1::uuid[])`,
     [hosts],
@@ -148,11 +150,11 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
   const { rows } = await db.query<
     Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted", boolean>
   >(
-    `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and finished_at > $3
+    `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and (code not in ('incompatible', 'artifact_incomplete') or intent = 'rollback') is true and finished_at > $3
           and not (code = any($4) and exists (select from agents u where u.collector_uid = l.host and u.link = 'linked'))
           as "isRefused", n = 0 and phase in ('failed', 'rolled_back') as "isFailed",
         n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted"
-       from (select distinct on (a.host) a.host, a.n, coalesce(a.code, '') as code, a.phase,
+       from (select distinct on (a.host) a.host, a.n, a.intent, coalesce(a.code, '') as code, a.phase,
              coalesce(a.failure_class, '') as failure_class, a.finished_at,
              jsonb_build_object('fromVersion', t.from_version, 'fromConfig', encode(t.from_config_hash, 'hex'), 'phase', a.phase,
                'direction', a.direction, 'toVersion', t.to_version, 'toConfig', encode(t.to_config_hash, 'hex')) as last
@@ -167,19 +169,6 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
     failed: isFailed ? last : null,
     aborted: isAborted ? last : null,
   }));
-}
-
-/** Where the last success of each came from. */
-async function readStepsDown(db: Db, hosts: readonly string[]): Promise<{ host: string; stepDown: string | null }[]> {
-  const { rows } = await db.query<{ host: string; stepDown: string | null }>(
-    `select distinct on (a.host) a.host,
-        case when a.direction = 'back' then t.to_version else t.from_version end as "stepDown"
-       from attempts a join targets t using (fleet, n, host)
-      where a.host = any($1::uuid[]) and a.phase = 'succeeded' and t.to_version is not null
-      order by a.host, a.finished_at desc`,
-    [hosts],
-  );
-  return rows;
 }
 
 /** The targets of each of these rollouts, by fleet. */

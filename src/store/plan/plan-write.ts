@@ -7,9 +7,8 @@ import { jsonb } from "../jsonb.ts";
 import { insertTargets, type NewRollout } from "./plan-create.ts";
 import { readRestoreHolds } from "../restore.ts";
 import { changeRollout } from "../rollout/rollout-state.ts";
-import { readRollout, type Baseline, type HeldChange, type RolloutName } from "../rollout/rollouts.ts";
+import { readRollout, type Baseline, type FleetRow, type HeldChange, type RolloutName } from "../rollout/rollouts.ts";
 import { tellStatistics } from "../statistics.ts";
-import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 
 /**
  * Hosts that came after the plan go to the end of the last wave, and count for no share. Like the other targets, they wait
@@ -98,20 +97,20 @@ export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<v
   await tx.query(
     `with wanted as (
        select * from jsonb_to_recordset($2) as t(host uuid, "hostName" text, ord int, "fromVersion" text, "fromConfig" text,
-           "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], "isFirstConfig" boolean)
+           "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], intent text)
         where not exists (select from attempts a where a.fleet = $1 and a.n = 0 and a.host = t.host and a.finished_at is null)),
      t as (
        insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
          way_back, unhealthy_before, first_config)
        select $1, 0, w.host, w."hostName", w.ord + (select coalesce(max(ord) + 1, 0) from targets where fleet = $1 and n = 0), 0, w."fromVersion", decode(w."fromConfig", 'hex'), w."toVersion",
-         decode(w."toConfig", 'hex'), w."wayBack", w."unhealthyBefore", coalesce(w."isFirstConfig", false) from wanted w
+         decode(w."toConfig", 'hex'), w."wayBack", w."unhealthyBefore", coalesce(w.intent <> 'rollback', false) from wanted w
        on conflict (fleet, n, host) do update set attempt = targets.attempt + 1, host_name = excluded.host_name,
          ord = excluded.ord, from_version = excluded.from_version, from_config_hash = excluded.from_config_hash,
          to_version = excluded.to_version, to_config_hash = excluded.to_config_hash, way_back = excluded.way_back,
          unhealthy_before = excluded.unhealthy_before, first_config = excluded.first_config
        returning host, attempt)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
-     select $1, 0, host, attempt, 'forward', 0, $3, $3 from t`,
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, intent)
+     select $1, 0, host, attempt, 'forward', 0, $3, $3, w.intent from t join wanted w using (host)`,
     [it.fleet, jsonb(it.targets.map((target, ord) => ({ ...target, ord }))), now],
   );
   await tellStatistics(tx, it.targets.length);
@@ -132,12 +131,12 @@ export async function supersedeRollout(
     [fleet, n, jsonb({ at: now.toISOString(), by: "system", reason: because })],
   );
   if (rowCount === 0) return [];
-  await changeRollout(tx, { fleet, n }, now, (row) => withdrawUnsentOffers(tx, row, now, "superseded"));
+  await changeRollout(tx, { fleet, n }, now);
   const object = `rollout/${fleet}/${n}`;
   return [{ principal: "system", action: "rollout.supersede", object, outcome: "accepted", detail: { because } }];
 }
 
-export type FleetDecision = {
+export type FleetDecision = Pick<FleetRow, "receivedStops" | "formerNames"> & {
   fleet: string;
   commit: string;
   /** The version choice that was compared. */
@@ -161,9 +160,11 @@ export async function writeFleetStates(tx: Db, decisions: readonly FleetDecision
     `update fleets f set seen_commit = d.commit, seen_choice = d.choice, change_key = d."changeKey",
         planned_key = case when d."isPlanned" then d."changeKey" else d."plannedKey" end,
         baseline = d.baseline, predecessors = d.predecessors, catch_up_aborted_key = d."catchUpAbortedKey",
+        received_stops = d."receivedStops", former_names = d."formerNames",
         held = case when d.hold is not null then d.hold when d."isNew" or d."isPlanned" then null else f.held end
        from jsonb_to_recordset($1) as d(fleet text, commit text, choice bigint, "changeKey" text, "isPlanned" boolean,
-         "isNew" boolean, hold jsonb, baseline jsonb, predecessors jsonb, "plannedKey" text, "catchUpAbortedKey" text)
+         "isNew" boolean, hold jsonb, baseline jsonb, predecessors jsonb, "plannedKey" text, "catchUpAbortedKey" text,
+         "receivedStops" jsonb, "formerNames" jsonb)
       where f.name = d.fleet`,
     [jsonb(decisions)],
   );

@@ -23,11 +23,14 @@ import { HANDOVER, HANDOVER_JOIN, withdrawFromJobs } from "../offer/executor-job
 import { jsonb } from "../jsonb.ts";
 import { closeOffers, openOffers, openWithdrawals, type NewOffer } from "../offer/offers.ts";
 import { IN_FLIGHT_PHASES, ITS_ATTEMPT } from "./counts.ts";
+import { finishStepsBack, rebaseTargets } from "./host-history.ts";
 
 export type InFlight = {
   host: string;
   attempt: number;
   wave: number | null;
+  isStepBack: boolean;
+  isReturn: boolean;
   target: TargetChange;
   facts: AttemptFacts;
   offer: OfferFacts | null;
@@ -57,6 +60,8 @@ type Row = {
   /** Elements of arrays come as text, unlike single values. */
   taken: (bigint | string)[];
   seenAttempt: string | null;
+  isStepBack: boolean;
+  isReturn: boolean;
   target: TargetChange;
   known: boolean;
   connected: boolean;
@@ -105,7 +110,9 @@ export async function readInFlight(db: Db, fleet: string, n: number, hosts: read
           and (x.fleet, x.n, x.attempt) <> (a.fleet, a.n, a.attempt)) as taken, a.seen_attempt as "seenAttempt",
         jsonb_build_object('fromVersion', t.from_version, 'toVersion', t.to_version,
           'fromConfig', encode(coalesce(t.from_config_hash, a.fallback_config_hash), 'hex'),
-          'toConfig', encode(t.to_config_hash, 'hex'), 'unhealthyBefore', t.unhealthy_before, 'paired', a.paired) as target,
+          'toConfig', encode(t.to_config_hash, 'hex'), 'unhealthyBefore', t.unhealthy_before, 'paired', a.paired)
+          || coalesce(a.step_back, '{}') as target, a.step_back is not null as "isStepBack",
+        a.step_back is not null or a.intent is not distinct from 'rollback' as "isReturn",
         c.uid is not null as known, c.connected, c.version, c.healthy, c.healthy_since as "healthySince",
         c.unhealthy_components as "unhealthyComponents", c.last_seen_at as "lastSeenAt", c.last_error as "lastError",
         encode(c.remote_config_hash, 'hex') as "configHash", c.remote_config_status as "configStatus",
@@ -138,6 +145,8 @@ function toInFlight(row: Row): InFlight {
     host,
     attempt,
     wave,
+    isStepBack: row.isStepBack,
+    isReturn: row.isReturn,
     target,
     facts: {
       phase: row.phase,
@@ -213,6 +222,19 @@ export async function applyMoves(tx: Db, fleet: string, n: number, moves: readon
   const done = new Set(rows.map((row) => `${row.host}/${row.attempt}`));
   const applied = moves.filter(({ from }) => done.has(`${from.host}/${from.attempt}`));
   await moveOffers(tx, fleet, n, applied, now);
+  const returned = applied.flatMap(({ from, to }) => (from.isReturn && to.phase === "succeeded" ? from : []));
+  await finishStepsBack(
+    tx,
+    fleet,
+    n,
+    returned.flatMap(({ host, isStepBack }) => (isStepBack ? host : [])),
+    now,
+  );
+  if (returned.length > 0)
+    await rebaseTargets(
+      tx,
+      returned.map(({ host }) => host),
+    );
   return applied;
 }
 

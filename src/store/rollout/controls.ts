@@ -2,16 +2,8 @@
  * Applies one control in one transaction: checks it against the locked row, applies, audits and announces it, and stores
  * the result under the idempotency key. The API and the worker both call this, so a pause works without a worker.
  */
-import {
-  describeHolds,
-  clearedHolds,
-  holdsOfRollback,
-  isHeld,
-  withoutHold,
-  WAVE_GATES,
-  type HoldEntry,
-  type Holds,
-} from "../../domain/rollout/holds.ts";
+import { clearedHolds, describeHolds, holdsOfRollback, kindOfHold } from "../../domain/rollout/blockers.ts";
+import { isHeld, withoutHold, WAVE_GATES, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
 import {
   countedApprovals,
   checkControl,
@@ -19,18 +11,20 @@ import {
   type RequestedControl,
   type ControlName,
 } from "../../domain/rollout/check-control.ts";
-import { isFinalPhase, isFinalState, type Ending, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
+import { isFinalPhase, isFinalState, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
 import { overridden } from "../../domain/promotion/promotion.ts";
 import { checkPromotionAgain, setPromotion } from "../promotion/promotions.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
+import { beginRollback, lockForRollback, restoreBaseline } from "../rollback/begin-rollback.ts";
+import { readRollbackScope } from "../rollback/rollback-scope.ts";
 import { overrideHoldingChecks, resetChecks } from "./analysis.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
 import { acceptDrops, refreshFlowPolicy } from "../flow/accept-drops.ts";
 import { restartChecks } from "../flow/flow-checks.ts";
 import { jsonb } from "../jsonb.ts";
 import { answerKey, requestIdOf } from "./rollout-requests.ts";
-import { changeRollout } from "./rollout-state.ts";
+import { changeRollout, setEnding, setHolds } from "./rollout-state.ts";
 import {
   IS_CHANGED,
   lockFleet,
@@ -42,7 +36,6 @@ import {
 } from "./rollouts.ts";
 import { countWave } from "./targets.ts";
 import { lockFleetDelivery } from "../offer/offers-delivery.ts";
-import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 import { measureAnew } from "./window-gate.ts";
 
 export type ControlCall = RequestedControl & {
@@ -69,7 +62,8 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     if (before !== undefined) return before;
     if (control === "pause" || control === "abort") await lockFleetDelivery(tx, fleet);
     // Planner, end of a rollout and this take their locks in one order: fleet, then rollout.
-    if (control === "retry" || control === "rollback") {
+    if (control === "rollback") await lockForRollback(tx, call);
+    if (control === "retry") {
       await lockFleet(tx, fleet);
       // Reopening changes the catch-up too, and offer delivery locks a fleet's rollouts in the order of their numbers.
       await readRollout(tx, fleet, 0, "update");
@@ -150,11 +144,11 @@ function describe(control: ControlName, holds: Holds, after: RolloutRow): string
 type Effect = (tx: Db, row: RolloutRow, call: ControlCall, now: Date) => Promise<void>;
 const EFFECTS: Record<ControlName, Effect> = {
   pause: async (tx, row, call, now) => {
-    await setHolds(tx, row, { ...row.holds, operator: entryOf(call, now) });
-    await withdrawUnsentOffers(tx, row, now);
+    const cause = kindOfHold(row, "operator") === "offline" ? "offline" : row.holds.operator?.cause;
+    await setHolds(tx, row, { ...row.holds, operator: { ...entryOf(call, now), ...(cause && { cause }) } });
   },
   resume: async (tx, row, _call, now) => {
-    await liftStops(tx, row);
+    if (row.ending !== "rollback") await liftStops(tx, row);
     // Hosts that were reverted for an intended drop get the change again, and are then the wave's evidence.
     const reverted = await acceptDrops(tx, row);
     if (reverted.length > 0) await retryTargets(tx, row, now, reverted);
@@ -164,7 +158,7 @@ const EFFECTS: Record<ControlName, Effect> = {
     if (reverted.length > 0 && row.holds.analysis === undefined) await resetChecks(tx, row);
     await measureAnew(tx, row, now);
     await setHolds(tx, row, clearedHolds(row.holds), row.holds.threshold === undefined ? undefined : now);
-    if (row.holds.operator?.by === "system")
+    if (row.holds.operator?.by === "system" || row.holds.operator?.cause !== undefined)
       await tx.query("update waves set resumed_at = $3 where fleet = $1 and n = $2 and state = 'running'", [
         row.fleet,
         row.n,
@@ -179,7 +173,6 @@ const EFFECTS: Record<ControlName, Effect> = {
   },
   abort: async (tx, row, call, now) => {
     await setEnding(tx, row, "abort", entryOf(call, now));
-    await withdrawUnsentOffers(tx, row, now);
   },
   approve: async (tx, row, call, now) => {
     const waves = await readWaves(tx, row.fleet, row.n);
@@ -208,10 +201,7 @@ const EFFECTS: Record<ControlName, Effect> = {
   },
   rollback: async (tx, row, call, now) => {
     await setHolds(tx, row, holdsOfRollback(clearedHolds(row.holds)), now);
-    await withdrawUnsentOffers(tx, row, now);
-    const entry = entryOf(call, now);
-    if (isFinalState(row.state)) await reopen(tx, row, now, { ending: "rollback", entry });
-    else await setEnding(tx, row, "rollback", entry);
+    await beginRollback(tx, row, entryOf(call, now), now);
   },
   promote: async (tx, row, call, now) => {
     const promotion = row.promotion && overridden(row.promotion, entryOf(call, now));
@@ -263,59 +253,24 @@ const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
   reason: call.reason ?? "",
 });
 
-/** `countFrom`: both failure counts start at zero from then on. */
-export async function setHolds(tx: Db, row: RolloutRow, holds: Holds, countFrom?: Date): Promise<void> {
+/** A finished rollout runs again, as the next run of the same workflow ID. Approvals from before a stop no longer count. */
+async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> {
+  const { fleet, n } = row;
   await tx.query(
-    "update rollouts set holds = $3, failures_from = coalesce($4, failures_from) where fleet = $1 and n = $2",
-    [row.fleet, row.n, jsonb(holds), countFrom ?? null],
+    `update rollouts set run = run + 1, state = 'preparing', ending = null, ended_by = null, finished_at = null, reopened_at = $3,
+       approvals = case when ending is null then approvals else '{}' end, prepared_at = case when kind = 'catch_up' then prepared_at end
+     where fleet = $1 and n = $2`,
+    [fleet, n, now],
   );
-}
-
-/** `entry`: who or what asked for it, and why. */
-export const setEnding = (tx: Db, row: RolloutRow, ending: Ending, entry: HoldEntry): Promise<unknown> =>
-  tx.query("update rollouts set ending = $3, ended_by = $4 where fleet = $1 and n = $2", [
-    row.fleet,
-    row.n,
-    ending,
-    jsonb(entry),
-  ]);
-
-/** A finished rollout runs again, as the next run of the same workflow id. Its hold on the change is lifted. */
-async function reopen(tx: Db, row: RolloutRow, now: Date, back?: { ending: Ending; entry: HoldEntry }): Promise<void> {
-  const ending = back?.ending ?? null;
   await tx.query(
-    `update rollouts set run = run + 1, state = case when $3::text is null then 'preparing' else 'rolling_back' end,
-        ending = $3, ended_by = $4, finished_at = null, approvals = case when state = 'aborted' then '{}' else approvals end,
-        prepared_at = case when $3::text is null and kind = 'change' then null else prepared_at end
-      where fleet = $1 and n = $2`,
-    [row.fleet, row.n, ending, back === undefined ? null : jsonb(back.entry)],
-  );
-  if (ending === null)
-    await tx.query(
-      `update waves set asked_at = null, bake_until = null, evidence_waived = false, waived_gates = '{}'
-        where fleet = $1 and n = $2`,
-      [row.fleet, row.n],
-    );
-  if (ending === null) await checkPromotionAgain(tx, row, now);
-  if (ending === null && row.policy.dataFlow !== undefined) await restartChecks(tx, row, now);
-  await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [row.fleet, row.n]);
-  if (row.kind === "change" && row.state === "succeeded") await withdrawSuccess(tx, row, now);
-}
-
-/** Its change is no longer known to be good: the baseline before it counts again, and catch-up must not spread it. */
-async function withdrawSuccess(tx: Db, { fleet, n }: RolloutRow, now: Date): Promise<void> {
-  await tx.query(
-    "update fleets set baseline = (select baseline from rollouts where fleet = $1 and n = $2) where name = $1",
+    "update waves set asked_at = null, bake_until = null, evidence_waived = false, waived_gates = '{}' where fleet = $1 and n = $2",
     [fleet, n],
   );
-  await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
-    await withdrawUnsentOffers(tx, catchUp, now, "superseded");
-    await tx.query(
-      `update attempts set phase = 'cancelled', code = 'superseded', error = '', since = $2, finished_at = $2
-        where fleet = $1 and n = 0 and phase = 'pending' and finished_at is null`,
-      [fleet, now],
-    );
-  });
+  await checkPromotionAgain(tx, row, now);
+  if (row.policy.dataFlow !== undefined) await restartChecks(tx, row, now);
+  await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [fleet, n]);
+  if (row.kind === "change" && row.state === "succeeded")
+    await restoreBaseline(tx, fleet, (await readRollbackScope(tx, row)).baseline, now);
 }
 
 /**
@@ -332,9 +287,9 @@ async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: readonly 
         where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
           and a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}
           and ($5::uuid[] is null or t.host = any($5))
-        returning t.host, t.attempt, t.wave, a.not_before)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before)
-     select $1, $2, host, attempt, 'forward', wave, $3, $3, not_before from again`,
+        returning t.host, t.attempt, t.wave, a.not_before, a.intent)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before, intent)
+     select $1, $2, host, attempt, 'forward', wave, $3, $3, not_before, intent from again`,
     [row.fleet, row.n, now, wave, only ?? null],
   );
   // all waves are over and a threshold holds the end: the last one has something to do again

@@ -1,6 +1,9 @@
 /** Rollouts that need a workflow, and those that have ended before some of their hosts. */
+import type { Intent } from "../../domain/rollout/blockers.ts";
+import type { Holds } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
+import type { RolloutName } from "./rollouts.ts";
 
 export type OpenRollout = {
   run: number;
@@ -15,14 +18,24 @@ export type OpenRollout = {
   isDue: boolean;
   /** A change whose workflow has worked on it in this run: one that is started now replaces a lost one. */
   isBegun: boolean;
+  holds: Holds;
+  /** Of a catch-up on hold: the intents of its pending, connected hosts. */
+  waiting: Intent[];
 };
+
+/** Of the catch-up `r`. */
+export const WAITING_INTENTS = `array(select distinct coalesce(a.intent, 'catch_up') from attempts a
+  where a.fleet = r.fleet and a.n = 0 and a.finished_at is null and a.phase = 'pending'
+    and exists (select from agents where uid = a.host and connected offset 0))`;
 
 /** Open changes, and catch-ups that end, or have a host that can be offered now or is in flight. */
 export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
   const { rows } = await db.query<OpenRollout>(
-    `select r.fleet, r.n, r.kind, r.commit, r.version, r.run,
+    `select r.fleet, r.n, r.kind, r.commit, r.version, r.run, r.holds,
+        case when r.n = 0 and r.holds <> '{}' then ${WAITING_INTENTS} else '{}' end as waiting,
         coalesce(r.ending = 'abort' or r.ending = 'rollback' and not exists (select from attempts a
-          where a.fleet = r.fleet and a.n = r.n and a.direction = 'back') or r.ending = 'supersede' and not exists (select from attempts a
+          where a.fleet = r.fleet and a.n = r.n and a.direction = 'back'
+            and a.offered_at >= (r.ended_by->>'at')::timestamptz) or r.ending = 'supersede' and not exists (select from attempts a
           where a.fleet = r.fleet and a.n = r.n and a.finished_at is null and a.phase <> 'pending'), false) as "isOver",
         r.state = 'waiting_window' and coalesce(r.next_at <= $1, false) as "isDue",
         r.kind = 'change' and r.prepared_at is not null and r.ending is null as "isBegun"
@@ -57,4 +70,13 @@ export async function orphanedRollouts(db: Db, fleets: readonly string[]): Promi
     [fleets],
   );
   return rows;
+}
+
+/** Rollouts that a rollback ended while their workflows were waiting. */
+export async function rolloutsNeedingSignal(db: Db): Promise<RolloutName[]> {
+  return (await db.query<RolloutName>("select fleet, n from rollouts where needs_signal")).rows;
+}
+
+export async function setNeedsSignal(db: Db, { fleet, n }: RolloutName, needsSignal: boolean): Promise<void> {
+  await db.query("update rollouts set needs_signal = $3 where fleet = $1 and n = $2", [fleet, n, needsSignal]);
 }

@@ -64,7 +64,8 @@ export async function endRolloutRow(
 
 /** An operator paused, aborted or rolled back after this end was decided. Their control wins. */
 function isOvertaken({ ending, holds }: RolloutRow, outcome: FinalState): boolean {
-  if (outcome === "aborted" || outcome === "rolled_back") return false;
+  if (outcome === "aborted") return ending === "rollback";
+  if (outcome === "rolled_back") return false;
   if (ending === "rollback" || ending === "abort") return true;
   return outcome === "succeeded" && holdsTheEnd(holds);
 }
@@ -78,12 +79,15 @@ async function cancelWaiting(tx: Db, { fleet, n }: RolloutRow, code: string, now
   );
 }
 
+export const whyBlocked = (n: number, outcome: FinalState, reason: string): string =>
+  `rollout ${n} ${outcome === "failed" ? "failed" : `was ${outcome.replace("_", " ")}`} (${reason})`;
+
 /** The same wanted state is not planned again until someone changes their mind; the fleet's page says so. */
 async function holdChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: string, now: Date): Promise<void> {
   const held: HeldChange = {
     n: row.n,
     wantedKey: row.wantedKey,
-    because: `rollout ${row.n} ${outcome === "failed" ? "failed" : `was ${outcome.replace("_", " ")}`} (${reason})`,
+    because: whyBlocked(row.n, outcome, reason),
     at: now.toISOString(),
   };
   await tx.query("update fleets set held = $2 where name = $1", [row.fleet, jsonb(held)]);
@@ -91,7 +95,7 @@ async function holdChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: 
 }
 
 /** The last known good state is that of the newest rollout that succeeded and was not rolled back, if any. */
-async function proveNewest(tx: Db, fleet: string): Promise<void> {
+export async function proveNewest(tx: Db, fleet: string): Promise<void> {
   await tx.query(
     `update fleets set (proven_version, proven_commit) = (select version, commit from rollouts
          where fleet = $1 and kind = 'change' and state = 'succeeded' order by n desc limit 1)

@@ -3,22 +3,26 @@
  * itself (store/rollout/announce).
  */
 import { takeUp } from "../../domain/gitops/share.ts";
+import { allows, blockersOf, type Intent } from "../../domain/rollout/blockers.ts";
 import type { DecideView } from "../../domain/rollout/decide.ts";
 import { deriveState, type StateFacts } from "../../domain/rollout/derive-state.ts";
 import { describeWaveFlow, type WaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
-import type { HoldEntry } from "../../domain/rollout/holds.ts";
+import { isHeld, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
 import type { ControlView } from "../../domain/rollout/check-control.ts";
-import type { PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
+import { NEW_HOST_INTENTS, type Slots } from "../../domain/rollout/offer-queues.ts";
+import type { Ending, PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
 import type { Gates } from "../../domain/rollout/policy.ts";
 import { evaluateThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { closedReason, openingText } from "../../domain/rollout/window/window-text.ts";
+import { jsonb } from "../jsonb.ts";
 import { announce, type Changed } from "./announce.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
 import type { Db } from "../database.ts";
 import { readWaveFlows } from "../flow/wave-flow.ts";
 import { countRegressed } from "./evidence.ts";
 import { noteApprovalNeeded } from "../notify/notify-rollout.ts";
+import { WAITING_INTENTS } from "./open-rollouts.ts";
 import {
   getRollout,
   readRollout,
@@ -54,6 +58,8 @@ export type RolloutView = Omit<DecideView, "waves"> & {
   counts: Partial<PhaseCounts>;
   total: number;
   control: ControlView;
+  /** Of a catch-up on hold: it has hosts that the hold does not block. Absent in older histories. */
+  hasUnblocked?: boolean;
 };
 
 /** Where no window is long enough a hold stops it, not the wait for one. */
@@ -92,7 +98,16 @@ export async function readView(db: Db, fleet: string, n: number, now: Date): Pro
       asked === null || policy.approvalTimeoutMs === null ? null : asked.getTime() + policy.approvalTimeoutMs,
     windowOpensMs: opensMsOf(await readWindowGate(db, found, now)),
     control: found.control,
+    ...(found.kind === "catch_up" && isHeld(found.holds) && { hasUnblocked: await hasUnblocked(db, found) }),
   };
+}
+
+async function hasUnblocked(db: Db, row: RolloutRow): Promise<boolean> {
+  const { rows } = await db.query<{ intents: Intent[] }>(
+    `select ${WAITING_INTENTS} as intents from rollouts r where r.fleet = $1 and r.n = 0`,
+    [row.fleet],
+  );
+  return rows[0]?.intents.some((intent) => allows(blockersOf(row), intent)) === true;
 }
 
 const viewOfWave = ({ k, name, approval, state, bakeMs, size, counts }: WaveView): RolloutView["waves"][number] => ({
@@ -133,12 +148,11 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
   if (row === undefined) return;
   const waves = await readWaves(tx, fleet, n);
   const gate = await readWindowGate(tx, row, now);
-  // What has not left begins in the next window; what a host has begun it finishes.
-  if (!gate.open && row.state === "running" && row.ending === null)
-    await withdrawUnsentOffers(tx, row, now, gate.why === "frozen" ? "frozen" : "its window closed");
+  const holds = await holdWhenNothingFits(tx, row, gate, now);
+  await withdrawUnsentOffers(tx, row, blockersOf({ ...row, holds }, gate), now);
   const derived = deriveState({
     ...row,
-    holds: await holdWhenNothingFits(tx, row, gate, now),
+    holds,
     prepared: row.preparedAt !== null,
     waves: waves.map(toFacts),
     note: row.artifacts,
@@ -161,7 +175,6 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
       now,
     ],
   );
-  if (derived.state === "paused" && row.state !== "paused") await withdrawUnsentOffers(tx, row, now);
   const isAsked = derived.state === "waiting_approval" && row.state !== "waiting_approval";
   if (isAsked && wave !== undefined) await noteApprovalNeeded(tx, row, wave, now);
   await announce(tx, fleet, n, derived.state, derived.state === row.state ? changed : "anything");
@@ -237,6 +250,10 @@ export async function setWave(
   );
 }
 
+/** A host that fails on a known good state, or refuses a downgrade, is no reason to stop the others. */
+export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config', 'first_install', 'rollback')
+  and (direction, failure_class) is distinct from ('back', 'policy_refused')`;
+
 /** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */
 export async function evaluateTallies(tx: Db, row: RolloutRow, k: number | null): Promise<ThresholdVerdict> {
   const { rows } = await tx.query<{ wave: number; rollout: number; size: number | null; returning: number }>(
@@ -245,7 +262,7 @@ export async function evaluateTallies(tx: Db, row: RolloutRow, k: number | null)
         (select count(distinct host)::int from attempts where $5 = 'back' and fleet = $1 and n = $2 and direction = 'back') as returning
        from attempts
       where fleet = $1 and n = $2 and direction = $5 and (phase in ('failed', 'rolled_back') or regressed_at is not null)
-        and coalesce(failure_class, '') <> 'withdrawn' and code is distinct from 'moved' and coalesce(regressed_at, finished_at) > $4`,
+        and coalesce(failure_class, '') <> 'withdrawn' and code is distinct from 'moved' and ${COUNTS_AGAINST_CHANGE} and coalesce(regressed_at, finished_at) > $4`,
     [row.fleet, row.n, k, row.failuresFrom ?? "-infinity", row.ending === "rollback" ? "back" : "forward"],
   );
   const tally = rows[0] ?? { wave: 0, rollout: 0, size: 0, returning: 0 };
@@ -285,14 +302,34 @@ export async function endRound(db: Db, { fleet, n }: RolloutRow, now: Date): Pro
 }
 
 /** How many targets of this fleet may be in flight, and how many are, over all of its rollouts. */
-export async function readSlots(db: Db, row: RolloutRow): Promise<{ cap: number; inFlight: number }> {
-  const { rows } = await db.query<{ hosts: number; inFlight: number }>(
+export async function readSlots(db: Db, row: RolloutRow): Promise<Slots> {
+  const { rows } = await db.query<{ hosts: number; inFlight: number; trials: number }>(
     `select (select coalesce(sum(count), 0)::int from member_counts where fleet = $1) as hosts,
-        (select coalesce(sum(count), 0)::int from attempt_counts where fleet = $1 and takes_slot) as "inFlight"`,
-    [row.fleet],
+        ((select coalesce(sum(count), 0) from attempt_counts where fleet = $1 and takes_slot) - count(*))::int as "inFlight",
+        count(*) filter (where intent = 'first_trial')::int as trials
+       from attempts where fleet = $1 and n = 0 and finished_at is null and phase in ${IN_FLIGHT_PHASES}
+        and intent = any($2) and code is distinct from 'moved'`,
+    [row.fleet, NEW_HOST_INTENTS],
   );
-  const { hosts, inFlight } = rows[0] ?? { hosts: 0, inFlight: 0 };
+  const { hosts, inFlight, trials } = rows[0] ?? { hosts: 0, inFlight: 0, trials: 0 };
   const share = row.policy.maxConcurrent;
   const cap = "count" in share ? Math.max(1, share.count) : takeUp(share, Math.max(hosts, row.size, 1));
-  return { cap, inFlight };
+  return { cap, inFlight, trials };
 }
+
+/** `countFrom`: both failure counts start at zero from then on. */
+export async function setHolds(tx: Db, row: RolloutRow, holds: Holds, countFrom?: Date): Promise<void> {
+  await tx.query(
+    "update rollouts set holds = $3, failures_from = coalesce($4, failures_from) where fleet = $1 and n = $2",
+    [row.fleet, row.n, jsonb(holds), countFrom ?? null],
+  );
+}
+
+/** `entry`: who or what asked for it, and why. */
+export const setEnding = (tx: Db, row: RolloutRow, ending: Ending, entry: HoldEntry): Promise<unknown> =>
+  tx.query("update rollouts set ending = $3, ended_by = $4 where fleet = $1 and n = $2", [
+    row.fleet,
+    row.n,
+    ending,
+    jsonb(entry),
+  ]);

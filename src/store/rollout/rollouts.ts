@@ -3,6 +3,7 @@ import type { ArtifactsNote } from "../../domain/artifact/describe-stands.ts";
 import type { Share } from "../../domain/gitops/share.ts";
 import type { StartedCheck } from "../../domain/rollout/analysis/progress.ts";
 import type { Promotion } from "../../domain/promotion/promotion.ts";
+import type { Intent } from "../../domain/rollout/blockers.ts";
 import { controlViewOf, type ControlFacts } from "../../domain/rollout/control-view.ts";
 import type { HoldEntry, Holds, WaveGate } from "../../domain/rollout/holds.ts";
 import type { ApprovalEntry, ControlView } from "../../domain/rollout/check-control.ts";
@@ -16,13 +17,16 @@ import {
   type RolloutState,
   type WaveState,
 } from "../../domain/rollout/phases.ts";
+import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import type { Approval, FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { ShownHandover } from "../../domain/explain/explain-situation.ts";
+import type { StepBack } from "../../domain/rollout/way-back.ts";
 import type { StepReport } from "../../domain/update/health-report.ts";
 import type { ShownCheck } from "../../domain/rollout/flow/wave-flow.ts";
 import type { Db } from "../database.ts";
 import { TARGET_FLOW, toShownCheck, type StoredCheck } from "../flow/target-flow.ts";
 import { IN_FLIGHT_PHASES, ITS_TARGET, NOTABLE_ATTEMPT, ROLLBACK_COUNTS, type RollbackCounts } from "./counts.ts";
+import { isStillRun } from "./rollout-change.ts";
 
 export type RolloutName = { fleet: string; n: number };
 export type RolloutRow = {
@@ -125,6 +129,8 @@ export type AttemptView = {
   handover?: ShownHandover | null;
   paired?: boolean;
   fallbackConfig?: string | null;
+  intent?: Intent | null;
+  stepBack?: StepBack | null;
 };
 export type TargetView = {
   host: string;
@@ -136,7 +142,6 @@ export type TargetView = {
   toVersion: string | null;
   toConfig: string | null;
   wayBack: string;
-  firstConfig?: boolean;
   /** Its attempt waits for the unfinished bake of an earlier rollout. */
   awaitsBake?: boolean;
   /** The data flow check of its latest forward attempt. */
@@ -286,11 +291,11 @@ export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succe
 
 /** The facts that controls are checked against. `updated` counts `IS_CHANGED`. */
 export async function readControlView(db: Db, row: RolloutRow, waves?: readonly WaveRow[]): Promise<ControlView> {
-  const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert">>>(
+  const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert" | "isReplaced">>>(
     `select
        (select coalesce(sum(count), 0)::int from attempt_counts where fleet = $1 and n = $2
            and case when direction = 'back' then phase <> 'succeeded'
-             else target_changed or was_offered and phase not in ('rolled_back', 'cancelled') end) as updated,
+             else not $5 and (target_changed or was_offered and phase not in ('rolled_back', 'cancelled')) end) as updated,
        (select count(*)::int from attempts a ${ITS_TARGET}
          where a.fleet = $1 and a.n = $2 and ${NOTABLE_ATTEMPT} and a.finished_at is not null
            and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as unsuccessful,
@@ -298,12 +303,21 @@ export async function readControlView(db: Db, row: RolloutRow, waves?: readonly 
            and phase in ${IN_FLIGHT_PHASES}) as returning,
        $2 = 0 or not exists (select from rollouts o where o.fleet = $1 and o.kind = 'change' and o.n > $2) as newest,
        $2 = 0 or not exists (select from fleets where name = $1 and change_key <> $3) as "isCurrent",
+        (select undone_by from rollouts where fleet = $1 and n = $2) as "undoneBy",
+        $4 and exists (select from rollouts o join fleets f on f.name = o.fleet where o.n > 0 and o.undone_by is null
+          and (o.fleet = $1 and o.n > $2 or o.fleet <> $1 and (f.former_names->>$1)::int >= $2)
+          and exists (select from attempt_counts c where (c.fleet, c.n) = (o.fleet, o.n) and c.was_offered)) as "isOvertaken",
        (select min(w.fleet) from targets t join wanted w on w.host = t.host where $4 and t.fleet = $1 and t.n = $2
          having bool_and(w.fleet <> $1)) as "movedTo"`,
-    [row.fleet, row.n, row.wantedKey, row.n > 0 && row.finishedAt !== null],
+    [row.fleet, row.n, row.wantedKey, row.n > 0 && row.finishedAt !== null, row.state === "rolled_back"],
   );
-  const facts = rows[0] ?? { updated: 0, unsuccessful: 0, newest: false, returning: 0 };
-  return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), { ...facts, isRevert: row.isRevert });
+  const facts: ControlFacts = rows[0] ?? { updated: 0, unsuccessful: 0, newest: false, returning: 0 };
+  const isReplaced = (facts.isOvertaken === true || facts.movedTo != null) && !(await isStillRun(db, row));
+  return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), {
+    ...facts,
+    isReplaced,
+    isRevert: row.isRevert,
+  });
 }
 
 type FlatTarget = Omit<TargetView, "attempts" | "flow"> & {
@@ -326,8 +340,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
   const { rows } = await db.query<FlatTarget>(
     `select t.host, t.host_name as "hostName", t.ord, cur.wave, t.from_version as "fromVersion",
         encode(t.from_config_hash, 'hex') as "fromConfig", t.to_version as "toVersion",
-        encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack", t.first_config as "firstConfig",
-        coalesce(cur.not_before = t.bake_until, false) as "awaitsBake", ${TARGET_FLOW} as flow,
+        encode(t.to_config_hash, 'hex') as "toConfig", t.way_back as "wayBack", coalesce(cur.not_before = t.bake_until, false) as "awaitsBake", ${TARGET_FLOW} as flow,
         coalesce(g.connected, false) as connected, coalesce(g.version, '') as version,
         coalesce(g.healthy, false) as healthy, g.last_seen_at as "lastSeenAt", cur.finished_at is null and exists (select from lost_artifacts l
           where l.distribution = g.service_name and l.os = g.os and l.arch = g.arch and l.version <> g.version
@@ -336,7 +349,7 @@ export async function listTargets(db: Db, fleet: string, n: number, filter: Targ
         (select jsonb_agg(jsonb_build_object('attempt', a.attempt, 'direction', a.direction, 'wave', a.wave,
             'phase', a.phase, 'part', a.part, 'since', a.since, 'progressAt', a.progress_at,
             'deadlineAt', a.deadline_at, 'notBefore', a.not_before, 'offeredAt', a.offered_at, 'healthFrom', a.health_from,
-            'steps', a.steps, 'paired', a.paired, 'fallbackConfig', encode(a.fallback_config_hash, 'hex'),
+            'steps', a.steps, 'paired', a.paired, 'intent', a.intent, 'stepBack', a.step_back, 'fallbackConfig', encode(a.fallback_config_hash, 'hex'),
             'failureClass', a.failure_class, 'code', a.code, 'error', a.error, 'finishedAt', a.finished_at,
             'handover', (select jsonb_build_object('type', j.type, 'executor', j.executor, 'job', j.external_id,
                 'status', j.external_status, 'state', h.state, 'error', coalesce(h.error_message, j.error_message, ''))
@@ -391,6 +404,10 @@ export type FleetRow = {
   baseline: Baseline | null;
   /** The newest rollouts of the fleets that its hosts came from. Empty once it has a rollout of its own. */
   predecessors: RolloutName[];
+  /** Stops that came with hosts or from a rollback, until its next rollout takes them. */
+  receivedStops: Stop[];
+  /** Each former name, with the number of the last rollout before the rename. */
+  formerNames: Record<string, number>;
 };
 /** The last known good state: what a commit gives a fleet, under the name that the fleet had then. */
 export type Baseline = {
@@ -408,7 +425,7 @@ export type HeldChange = { n: number | null; wantedKey: string; because: string;
 
 export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN",
   change_key as "changeKey", planned_key as "plannedKey", seen_commit as "seenCommit", seen_choice::text as "seenChoice",
-  catch_up_aborted_key as "catchUpAbortedKey", baseline, predecessors`;
+  catch_up_aborted_key as "catchUpAbortedKey", baseline, predecessors, received_stops as "receivedStops", former_names as "formerNames"`;
 
 export async function readFleets(db: Db): Promise<FleetRow[]> {
   return (await db.query<FleetRow>(`select ${FLEET_COLUMNS} from fleets order by name`)).rows;
@@ -431,6 +448,8 @@ export const NEW_FLEET: Omit<FleetRow, "name"> = {
   catchUpAbortedKey: null,
   baseline: null,
   predecessors: [],
+  receivedStops: [],
+  formerNames: {},
 };
 
 /** The row of a fleet, made if there is none, locked for the transaction: one planner at a time for each fleet. */

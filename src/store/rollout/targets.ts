@@ -3,11 +3,14 @@ import { BRAND } from "../../domain/brand.ts";
 import type { ErrorCode } from "../../domain/errors.ts";
 import type { TargetChange } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { OfferHost } from "../../domain/rollout/attempt/check-offer.ts";
+import type { Intent } from "../../domain/rollout/blockers.ts";
 import { hasInFlight, type Direction, type Phase } from "../../domain/rollout/phases.ts";
 import type { Member } from "../../domain/rollout/waves.ts";
+import type { GoodVersion, StepBack } from "../../domain/rollout/way-back.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { countByPhase, ITS_ATTEMPT, ITS_TARGET, type WaveScope } from "./counts.ts";
+import { allowsDowngradeOf, stepDownOf } from "./host-history.ts";
 
 export type Candidate = OfferHost & {
   host: string;
@@ -26,13 +29,26 @@ export type Candidate = OfferHost & {
   updaterConnected: boolean;
   /** It is in this fleet still. */
   isMember: boolean;
-  isFirstConfig: boolean;
+  intent: Intent | null;
+  /** Null: no unfinished rollout has changed its version, or the server cannot return it. */
+  good: GoodVersion | null;
   target: TargetChange;
 };
 
+/** Not after the updater has refused that version: the host could then never get the fix. */
+const GOOD_VERSION = `case when t.was_changed and a.direction = 'forward' and t.to_version is not null then (
+    select jsonb_build_object('version', f.version, 'config', encode(coalesce(t.back_config_hash, t.from_config_hash), 'hex'),
+        'stepDown', ${stepDownOf("c")}, 'allowsDowngrade', ${allowsDowngradeOf("c")})
+      from artifacts f where (f.distribution, f.version, f.os, f.arch) = (c.service_name, coalesce(t.back_version, t.from_version), c.os, c.arch)
+       and f.state = 'verified' and revoked_hold(f.distribution, f.version) is null
+       and c.version is distinct from (select baseline->>'version' from rollouts r where (r.fleet, r.n) = (t.fleet, t.n) and not t.is_newcomer)
+       and not exists (select from attempts b where (b.fleet, b.n, b.host) = (a.fleet, a.n, a.host)
+         and b.step_back is not null and b.failure_class = 'policy_refused')) end`;
+
 /** The targets `t` of `from` with their attempts `a`, and everything that decides whether they can be offered. */
 const candidatesOf = (from: string): string => `
-  select t.host, a.attempt, a.wave, t.ord, t.way_back as "wayBack", t.first_config as "isFirstConfig", c.host_name as "hostName",
+  select t.host, a.attempt, a.wave, t.ord, t.way_back as "wayBack", a.intent, ${GOOD_VERSION} as good,
+    c.host_name as "hostName",
     c.service_name as "serviceName", c.os, c.arch, c.capabilities, c.version, c.connected,
     missing_components(case when a.direction = 'back' then t.from_config_hash else t.to_config_hash end, c.credential,
       c.components_hash) as missing, encode(c.remote_config_hash, 'hex') as config, c.remote_config_status as "configStatus",
@@ -58,9 +74,12 @@ const isWaitingIn = (k: number | null): string =>
 
 /** With no more than it takes to count and choose. */
 const waitingIn = (k: number | null): string => `
-  select t.host, t.ord, t.first_config, a.wave, a.not_before,
+  select t.host, t.ord, a.intent, a.wave, a.not_before,
     case when t.to_version is null then null when a.direction = 'back' then t.from_version else t.to_version end as goal
   from attempts a ${ITS_TARGET} where ${isWaitingIn(k)}`;
+
+/** `$7`: the intents that may be offered. All attempts of a change have the same one. */
+const HAS_INTENT = "($2 > 0 or coalesce(x.intent, 'catch_up') = any($7))";
 
 const ITS_COLLECTOR =
   "cross join lateral (select connected, version, service_name, os, arch from agents where uid = x.host offset 0) c";
@@ -77,13 +96,13 @@ const CATCH_UP_RUNS =
   "exists (select from rollouts where fleet = $1 and n = 0 and finished_at is null and holds = '{}')";
 /**
  * First configurations go before a rollout's offers, so that a canary proves its version with a configuration: while one
- * host tries a first configuration for the others, and for a host whose own is about to be offered.
+ * host tries a first configuration for the others, and for a host whose own, or whose late rollback, is about to be offered.
  */
 const AFTER_FIRST_CONFIGS = `($2 = 0 or $4 = 'back' or not ${CATCH_UP_RUNS}
   or not exists (select from wanted w join agents d on d.uid = w.host
       where w.fleet = $1 and w.left_code = 'awaiting_first_host' and d.connected)
     and x.host not in (select b.host from attempts b where b.fleet = $1 and b.n = 0 and b.phase = 'pending' and b.finished_at is null
-      and exists (select from targets u where (u.fleet, u.n, u.host) = (b.fleet, b.n, b.host) and u.first_config offset 0)))`;
+      and b.intent is not null))`;
 
 /**
  * Can be offered now: connected, its archive can be downloaded, backoff over, nothing else open for the host; and going back,
@@ -102,7 +121,7 @@ const READY = `c.connected and (x.not_before is null or x.not_before <= $3)
 const CHOSEN = `chosen cross join lateral (select * from targets
   where fleet = $1 and n = $2 and host = chosen.host offset 0) t ${ITS_ATTEMPT}`;
 /** Named, because a statement with `*` is not prepared. */
-const CANDIDATE = `x.host, x.attempt, x.wave, x."wayBack", x."isFirstConfig", x."hostName", x."serviceName", x.os, x.arch,
+const CANDIDATE = `x.host, x.attempt, x.wave, x."wayBack", x.intent, x.good, x."hostName", x."serviceName", x.os, x.arch,
   x.capabilities, x.version, x.connected, x.missing, x.config, x."configStatus", x.unhealthy, x."isMember", x.updater,
   x."updaterConnected", x."updaterFeatures", x."lastApplied", x.target`;
 
@@ -121,20 +140,20 @@ export async function readCandidates(
     direction: Direction;
     now: Date;
     limit: number;
-    isFirstOnly?: boolean;
+    intents: readonly Intent[];
   },
 ): Promise<Candidate[]> {
   const order = at.direction === "back" ? "x.wave desc nulls last, x.ord desc" : "x.ord";
   const { rows } = await db.query<RawCandidate>(
     `with chosen as materialized (
-       select x.host from (select * from (${waitingIn(at.k)}) x where x.first_config or not $7
-           order by x.first_config desc, ${order} offset 0) x ${ITS_COLLECTOR}
-        where ${READY} order by x.first_config desc, ${order} limit (select $6::int))
+       select x.host from (select * from (${waitingIn(at.k)}) x where ${HAS_INTENT}
+           order by x.intent is null, ${order} offset 0) x ${ITS_COLLECTOR}
+        where ${READY} order by x.intent is null, ${order} limit (select $6::int))
      select ${CANDIDATE}, f.state as "artifactState" from (${candidatesOf(CHOSEN)}) x
        left join artifacts f on f.distribution = x."serviceName" and f.version = x.goal_version and f.os = x.os and f.arch = x.arch
          and f.state <> 'removed' and revoked_hold(f.distribution, f.version) is null
       order by ${order}`,
-    [at.fleet, at.n, at.now, at.direction, at.k, at.limit, at.isFirstOnly ?? false],
+    [at.fleet, at.n, at.now, at.direction, at.k, at.limit, at.intents],
   );
   return rows.map(({ updater, ...row }) => ({
     ...row,
@@ -231,17 +250,18 @@ export async function postpone(tx: Db, fleet: string, n: number, hosts: readonly
   );
 }
 
-/** Of first configurations that come with a version: `alone` lose the version, `together` no longer pass windows and freezes. */
+/** Of first configurations whose version cannot be offered now: `alone` lose the version, `waiting` need it and wait for it. */
 export async function splitFirstConfigs(
   tx: Db,
   fleet: string,
-  { alone, together }: Record<"alone" | "together", readonly string[]>,
+  { alone, waiting }: Record<"alone" | "waiting", readonly string[]>,
 ): Promise<void> {
-  if (alone.length + together.length === 0) return;
+  if (alone.length + waiting.length === 0) return;
   await tx.query(
-    `update targets set first_config = host = any($2::uuid[]), to_version = case when host = any($3::uuid[]) then to_version end
-      where fleet = $1 and n = 0 and host = any($2::uuid[] || $3::uuid[])`,
-    [fleet, alone, together],
+    `with alone as (update targets set to_version = null where fleet = $1 and n = 0 and host = any($2::uuid[]))
+     update attempts set intent = case when intent = 'first_config' then 'first_install' end
+      where fleet = $1 and n = 0 and host = any($3::uuid[]) and finished_at is null`,
+    [fleet, alone, waiting],
   );
 }
 
@@ -254,6 +274,8 @@ export type Begin = {
   paired?: boolean;
   /** Hexadecimal: what a failure reverts to when the target has no `fromConfig`. */
   fallback?: string | null;
+  version?: string;
+  stepBack?: StepBack | undefined;
 };
 
 /** Marks attempts as offered; what was unhealthy before is what the health wait compares with. */
@@ -269,13 +291,14 @@ export async function beginAttempts(
   // As a column, `was` does not make the database expect a single attempt (store/statistics).
   await tx.query(
     `with b as (select *, 'pending' as was from jsonb_to_recordset($3)
-       as b(host uuid, attempt int, part text, phase text, unhealthy text[], paired boolean, fallback text)),
+       as b(host uuid, attempt int, part text, phase text, unhealthy text[], paired boolean, fallback text, version text, "stepBack" jsonb)),
      seen as (update targets t set unhealthy_before = b.unhealthy from b
         where t.fleet = $1 and t.n = $2 and t.host = any($7::uuid[]) and t.host = b.host and t.unhealthy_before <> b.unhealthy
           and exists (select from attempts a where a.fleet = t.fleet and a.n = t.n and a.host = t.host
             and a.attempt = b.attempt and a.direction = 'forward' offset 0))
      update attempts a set phase = b.phase, part = coalesce(b.part, 'package'), since = $4, progress_at = $4, offered_at = $4,
         paired = coalesce(b.paired, false), fallback_config_hash = decode(b.fallback, 'hex'),
+       ran_version = nullif(b.version, ''), step_back = b."stepBack",
         seen_attempt = (select u.update_attempt->>'startNanos' from agents u where u.collector_uid = a.host and u.link = 'linked'
           order by u.connected desc, u.last_seen_at desc limit 1),
         deadline_at = case when b.phase = 'offered' then $5::timestamptz else $6 end, not_before = null
@@ -327,17 +350,16 @@ export type Ready = {
   nextBeforeMs: number | null;
 };
 
-/** `isFirstOnly`: only first configurations, which no window or freeze delays. */
 export async function countReady(
   db: Db,
-  at: WaveScope & { now: Date; limit: number; isFirstOnly: boolean },
+  at: WaveScope & { now: Date; limit: number; intents: readonly Intent[] },
 ): Promise<Ready> {
   const { rows } = await db.query<{ count: number; next: Date | null }>(
     `select count, case when count < $6 then (select min(a.not_before) from attempts a
           where ${isWaitingIn(at.k)} and a.not_before > $3) end as next
        from (select count(*)::int as count from (select from (${waitingIn(at.k)}) x ${ITS_COLLECTOR}
-          where (x.first_config or not $7) and ${READY} limit (select $6::int)) x) ready`,
-    [at.fleet, at.n, at.now, at.direction, at.k, at.limit, at.isFirstOnly],
+          where ${HAS_INTENT} and ${READY} limit (select $6::int)) x) ready`,
+    [at.fleet, at.n, at.now, at.direction, at.k, at.limit, at.intents],
   );
   return { count: rows[0]?.count ?? 0, nextBeforeMs: rows[0]?.next?.getTime() ?? null };
 }

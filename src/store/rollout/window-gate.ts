@@ -2,6 +2,7 @@
  * Evaluates a rollout's windows with its hosts' measured durations, and pauses a rollout whose hosts take longer than
  * any window. This runs wherever the state is derived, so no cause is missed.
  */
+import { allows, gateBlockers, intentOf } from "../../domain/rollout/blockers.ts";
 import { expectedHostMs, NOTHING_MEASURED, type Measured } from "../../domain/rollout/plan/estimate-host.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { Frozen } from "../../domain/rollout/freeze.ts";
@@ -36,22 +37,19 @@ export async function readMeasured(db: Db, { fleet, n, policy }: Row): Promise<M
 }
 
 /** Closed by a freeze of the fleet or by the windows of the rollout's policy. Neither stops a revert. */
-export async function readWindowGate(db: Db, row: Row, now: Date): Promise<WindowGate> {
-  const frozen = await readFrozen(db, row.fleet, now);
+export async function readWindowGate(db: Db, row: RolloutRow, now: Date): Promise<WindowGate> {
+  const frozen = await readFrozen(db, row, now);
   const gate = frozen ? frozenGate(frozen) : evaluateWindow(row.policy, await readMeasured(db, row), now.getTime());
-  return !gate.open && (await isRevert(db, row)) ? { open: true, untilMs: null } : gate;
+  return !gate.open && allows(gateBlockers(gate), intentOf(row, { direction: "forward" }))
+    ? { open: true, untilMs: null }
+    : gate;
 }
 
 /** The freeze that stops this rollout's new offers. Null also when it has ended or goes back. */
 export async function readRolloutFreeze(db: Db, row: RolloutRow, now: Date): Promise<Frozen | null> {
   if (isFinalState(row.state) || row.ending !== null) return null;
-  const frozen = await readFrozen(db, row.fleet, now);
-  return frozen === null || (await isRevert(db, row)) ? null : frozen;
-}
-
-async function isRevert(db: Db, { fleet, n }: Row): Promise<boolean> {
-  const { rowCount } = await db.query("select from rollouts where fleet = $1 and n = $2 and is_revert", [fleet, n]);
-  return rowCount === 1;
+  const gate = await readWindowGate(db, row, now);
+  return !gate.open && gate.why === "frozen" ? gate.frozen : null;
 }
 
 /**

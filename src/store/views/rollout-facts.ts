@@ -1,6 +1,7 @@
 /** Counts per wave for the rollout page, beyond the phase counts, in one statement. */
 import { indexTransaction, type Pool } from "../database.ts";
 import { IN_FLIGHT_PHASES, ITS_TARGET, NOTABLE_ATTEMPT } from "../rollout/counts.ts";
+import { COUNTS_AGAINST_CHANGE } from "../rollout/rollout-state.ts";
 import { MAY_RETRY } from "../rollout/rollouts.ts";
 import { OFFLINE_BY_WAVE } from "../rollout/targets.ts";
 
@@ -48,7 +49,7 @@ const WAVE_FACTS = `
         from attempt_counts where fleet = $1 and n = $2 group by wave having sum(count) > 0),
     ended as (
       select coalesce(a.wave, -1) as k, count(*) filter (where ${IS_FAILURE}) as failures,
-          count(*) filter (where ${IS_FAILURE} and a.direction = $4 and coalesce(a.regressed_at, a.finished_at) > $3) as counted,
+          count(*) filter (where ${IS_FAILURE} and ${COUNTS_AGAINST_CHANGE} and a.direction = $4 and coalesce(a.regressed_at, a.finished_at) > $3) as counted,
           count(*) filter (where a.regressed_at is not null) as regressed,
           max(a.not_before) filter (where a.not_before > $5 and a.finished_at is not null
             and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as retry_from

@@ -2,9 +2,10 @@
  * A rollout in memory behind the activities of its workflow: rows, controls and hosts, decided by the same pure functions
  * that the database's are. For tests of what the workflow does with its answers, on a server that skips time.
  */
+import { clearedHolds } from "../../../src/domain/rollout/blockers.ts";
 import { controlViewOf } from "../../../src/domain/rollout/control-view.ts";
 import type { DecideView } from "../../../src/domain/rollout/decide.ts";
-import { clearedHolds, withoutHold, isHeld } from "../../../src/domain/rollout/holds.ts";
+import { withoutHold, isHeld } from "../../../src/domain/rollout/holds.ts";
 import { isApproved, checkControl, type Verdict } from "../../../src/domain/rollout/check-control.ts";
 import {
   isFinalState,

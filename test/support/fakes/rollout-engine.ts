@@ -2,10 +2,11 @@
  * The rollout engine without database and clock: rows in memory, moved by the pure functions that the real one is moved by
  * (`checkControl`, `decide`, `deriveState`, `pickWave`, `evaluateThreshold`). Everything that it knows is in `rows`.
  */
+import { clearedHolds } from "../../../src/domain/rollout/blockers.ts";
 import { controlViewOf } from "../../../src/domain/rollout/control-view.ts";
 import { decide, type DecideView } from "../../../src/domain/rollout/decide.ts";
 import { deriveState } from "../../../src/domain/rollout/derive-state.ts";
-import { clearedHolds, isHeld, type Holds } from "../../../src/domain/rollout/holds.ts";
+import { isHeld, type Holds } from "../../../src/domain/rollout/holds.ts";
 import {
   isApproved,
   checkControl,

@@ -69,7 +69,7 @@ type Doing = { command: TakenCommand; answer: Answered; message: ServerToAgent |
 async function runCommands(uids: readonly string[], deps: Deps): Promise<void> {
   const { pool, registry, now } = deps;
   const doings = await transaction(pool, async (tx) => {
-    const taken = await lockCommands(tx, uids, new Date(now().getTime() - COMMAND_WAIT_MS));
+    const taken = await lockCommands(tx, uids, new Date(now().getTime() - COMMAND_WAIT_MS), now());
     const all = taken.map((command) => prepare(command, registry.get(command.uid)));
     await noteConfigsSent(tx, all.flatMap(sentBy), now());
     await answerCommands(

@@ -37,7 +37,8 @@ const DOCS: Readonly<Record<CommandKind, { summary: string; description: string 
   },
   resync: {
     summary: "Resync an agent",
-    description: "Resends the agent's configuration, even if the agent rejected it, and requests a full status report.",
+    description:
+      "Resends the agent's configuration, even if the agent rejected it, and requests a full status report. During a stop or a freeze, it resends only the configuration that the agent has applied.",
   },
 };
 
@@ -72,7 +73,7 @@ async function command(deps: Deps, asked: Asked, by: Principal): Promise<z.outpu
   };
   try {
     const { id, hostName } = await transaction(pool, async (tx) => {
-      const target = await lockCommandTarget(tx, asked.uid);
+      const target = await lockCommandTarget(tx, asked.uid, now());
       if (target === undefined) throw failure("not_found", { what: `agent ${asked.uid}` });
       refuse(target, asked.kind);
       const added = await addCommand(tx, { ...asked, by: by.name }, now());

@@ -138,7 +138,7 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       summary: "Approve, pause, resume, retry, roll back, abort or promote a rollout",
       description:
         "Responds after the workflow accepts the control, or rejects it (409 with the reason). If no worker " +
-        "is available, pause and abort return 202 and new offers are already stopped; other controls return " +
+        "is available, pause, abort and rollback return 202 and new offers are already stopped; other controls return " +
         "503 `control_unanswered`. It is safe to retry with the same Idempotency-Key.",
       params: rest.rolloutParams.extend({ control: z.enum(rest.CONTROL_NAMES) }),
       headers: z.object({ "idempotency-key": KEY.optional() }),

@@ -8,6 +8,8 @@ export type MembershipFacts = {
   successor: string | null;
   /** Where it belongs now; null: nowhere. */
   fleet: string | null;
+  /** A rollback follows its host into any fleet. */
+  isRollback?: boolean;
 };
 export type MembershipVerdict = {
   code: "deleted" | "superseded" | "moved";
@@ -21,7 +23,7 @@ export function checkMembership(fleet: string, phase: Phase, facts: MembershipFa
   if (!facts.isKnown) return { code: "deleted", message: "the agent was deleted", finishes: false };
   if (facts.successor !== null)
     return { code: "superseded", message: `the host registered again as agent ${facts.successor}`, finishes: false };
-  if (facts.fleet === fleet) return undefined;
+  if (facts.fleet === fleet || facts.isRollback === true) return undefined;
   const where = facts.fleet === null ? "is no longer in any fleet" : `moved to fleet ${facts.fleet}`;
   const finishes = phase !== "pending";
   const rest = finishes ? "; its attempt is tracked until it finishes" : "";

@@ -31,9 +31,12 @@ export function changesBetween(before: Settings, after: Settings): SettingChange
   return changes.filter(({ path }) => !path.endsWith(ORDER) || !hasItemChange(path));
 }
 
-/** Every changed setting still has its changed value. */
+/** The changes whose setting still has its changed value. */
+export const keptOf = (changes: readonly SettingChange[], now: Settings): SettingChange[] =>
+  changes.filter(({ path, is }) => (now.get(path) ?? null) === is);
+
 export const keepsAll = (changes: readonly SettingChange[], now: Settings): boolean =>
-  changes.length > 0 && changes.every(({ path, is }) => (now.get(path) ?? null) === is);
+  changes.length > 0 && keptOf(changes, now).length === changes.length;
 
 /** For another host than the one that was compared, whose values may differ: no changed setting has its old value again. */
 export const restoresNone = (changes: readonly SettingChange[], now: Settings): boolean =>

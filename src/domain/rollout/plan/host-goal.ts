@@ -1,6 +1,7 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
 import { compareVersions } from "../../update/version.ts";
-import type { PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
+import { closesWayBack, wayBackTo } from "../way-back.ts";
+import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 
 /** What became of the fleet's desired state. */
 export type Stage =
@@ -24,16 +25,74 @@ export type FleetGoal = {
   config: "unchanged" | "changed" | "stopped";
 };
 export type KnownGood = Pick<FleetGoal, "baseline" | "hasBaselineRun">;
-export type HostGoal = { state: WantedState; by: "rollout" | "catch_up" | "first_config" };
+export type HostGoal = { state: WantedState; by: "rollout" | "catch_up" | "first_config" | "rollback" };
 
 /** Null: the host stays as it is. */
 export function goalOfHost(fleet: FleetGoal, host: PlanHost): HostGoal | null {
+  const owed = owedBy(fleet, host);
+  if (owed !== null) {
+    const state = returnOf(owed, host);
+    if (state !== null) return { state, by: "rollback" };
+    // Only a newer change can help a host that cannot return.
+    if (fleet.stage !== "good" && fleet.stage !== "rolling_out") return null;
+  } else if (fleet.stage === "good") {
+    const before = beforeCatchUp(host);
+    if (before !== null) return before;
+  }
   const state = stateOf(fleet, host);
   const config = host.is.hasConfig ? null : firstConfigOf(fleet, host);
   const isRollingOut = fleet.stage === "rolling_out";
   if (config !== null)
     return { state: { version: isRollingOut ? null : (state?.version ?? null), config }, by: "first_config" };
   return state && { state, by: isRollingOut ? "rollout" : "catch_up" };
+}
+
+/** The parts that a rollback has yet to return. Null: none, or they have become the good state since. */
+export function owedBy(
+  { baseline }: Pick<KnownGood, "baseline">,
+  { uid, is, origin }: Pick<PlanHost, "uid" | "is" | "origin">,
+): OwedReturn | null {
+  const owed = origin?.owed ?? null;
+  if (owed === null) return null;
+  const good = baseline(uid);
+  const partOf = (part: keyof WantedState): string | null =>
+    is[part] === owed[part] || is[part] === good?.[part] ? null : owed[part];
+  const [version, config] = [partOf("version"), partOf("config")];
+  return version === null && config === null ? null : { ...owed, version, config };
+}
+
+/** What catch-up can return after the rollback has ended: both parts, and after a failure the configuration alone. */
+function returnOf(
+  { version: good, config, isOpen, failures, wasRefused }: OwedReturn,
+  host: PlanHost,
+): WantedState | null {
+  if (isOpen || failures > (good === null ? 0 : 1)) return null;
+  const way = good === null || failures > 0 ? null : wayBackTo(good, host.is.version, host);
+  const version = way === null || way.obstacle !== null || (way.isUncertain && wasRefused) ? null : way.version;
+  return version === null && config === null ? null : { version, config };
+}
+
+/** For a host that still has an unfinished change: the revert that it missed, or the step back before the fix that it missed. */
+function beforeCatchUp(host: PlanHost): HostGoal | null {
+  if (host.origin?.wasChanged !== true || host.isTarget || host.hasFailed || (host.failed ?? null) !== null)
+    return null;
+  const { want, is } = host;
+  const state = ownGoodOf(host);
+  if (targetOf(host, state) === undefined) return null;
+  if ((want.version ?? state.version) === state.version && want.config === state.config)
+    return { state: want, by: "rollback" };
+  if (state.version === null || want.version === null || host.hasArchive?.(state.version) === false) return null;
+  return closesWayBack(state.version, is.version, want.version, host) ? { state, by: "catch_up" } : null;
+}
+
+/** What the host runs, without its unfinished changes. */
+export function ownGoodOf({ is, origin = null }: PlanHost): WantedState {
+  const partOf = (part: keyof WantedState): string | null => {
+    const runs = is[part] || null;
+    const isUnfinished = runs === null || origin?.brought.includes(runs) === true;
+    return origin?.owed?.[part] ?? (isUnfinished ? origin?.[part] : null) ?? runs;
+  };
+  return { version: partOf("version"), config: partOf("config") };
 }
 
 function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
@@ -63,14 +122,11 @@ function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, h
 }
 
 /** The last known good state, or else what the host ran before the unfinished changes. */
-export function rollbackTargetOf(
-  { baseline, hasBaselineRun }: KnownGood,
-  { uid, is, origin = null }: PlanHost,
-): WantedState {
-  const good = baseline(uid);
+export function rollbackTargetOf({ baseline, hasBaselineRun }: KnownGood, host: PlanHost): WantedState {
+  const [good, own] = [baseline(host.uid), ownGoodOf(host)];
   return {
-    version: good?.version ?? origin?.version ?? (is.version === "" ? null : is.version),
-    config: (good !== null && hasBaselineRun() ? good.config : null) ?? origin?.config ?? is.config,
+    version: good?.version ?? own.version,
+    config: (good !== null && hasBaselineRun() ? good.config : null) ?? own.config,
   };
 }
 
@@ -98,6 +154,7 @@ export function withRollbackTarget(baseline: KnownGood, host: PlanHost, target: 
     }),
     ...(returnsConfig && { backConfig: config }),
     ...(wasChanged && { wasChanged }),
+    ...(host.isNewcomer === true && { isNewcomer: true }),
   };
 }
 

@@ -13,7 +13,7 @@ import {
   type PlanHost,
   type PlanTarget,
 } from "./plan-target.ts";
-import { carries, inheritedHolds, type Stop } from "./stops.ts";
+import { carriedOf, inheritedHolds, isChange, type Compared, type Stop } from "./stops.ts";
 
 export type Change = {
   targets: PlanTarget[];
@@ -26,15 +26,24 @@ export type Change = {
   config: FleetGoal["config"];
 };
 
-/** Every stop that has not been lifted, marked where the desired state includes its change. */
-export function markStops({ stops = [], hosts, version = null, settingsOf = () => new Map() }: PlanInput): Stop[] {
-  return stops.map((stop) => ({ ...stop, isCarried: carries(stop, hosts, version, settingsOf) }));
-}
+/** The desired state, for comparing it with stops and bakes. */
+export const desiredOf = (
+  { hosts, version = null, settingsOf = () => new Map() }: PlanInput,
+  baseline: KnownGood,
+): Compared => ({
+  hosts,
+  version,
+  configOf: ({ want }) => want.config,
+  goodOf: (host) => rollbackTargetOf(baseline, host),
+  read: settingsOf,
+});
 
 export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[]): Change {
   const hosts = input.hosts.filter(({ supersededBy = null }) => supersededBy === null);
   const isCarried = stops.some((stop) => stop.isCarried === true);
-  const isUnfinished = input.newest !== null && input.newest.state !== "succeeded";
+  const isUnfinished =
+    (input.newest !== null && input.newest.state !== "succeeded") ||
+    hosts.some((host) => host.isNewcomer === true && wasChanged(host));
   const { follows = null } = input;
   // Where no host has a configuration every change looks like a revert, and a revert would skip the promotion.
   const isKnown = follows === null || hosts.some(({ is }) => is.hasConfig);
@@ -54,7 +63,7 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
   const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
   const targets = inOrder([...changed, ...fresh], input.order);
   return {
-    targets: afterEarlierRollouts(input, targets),
+    targets: afterEarlierRollouts(input, baseline, targets),
     leftOut: inOrder(leftOutOf(input), input.order),
     isRevert,
     holds: isRevert ? {} : { ...inheritedHolds(stops, input.pause ?? null), ...promotion },
@@ -101,10 +110,12 @@ function changeTargetOf({ allowDowngrade }: PlanInput, baseline: KnownGood, host
  * Hosts that have the most of the change already go first, so that their health and their bake are checked before any other
  * host gets it. A host that would gain a part whose bake was interrupted waits until that bake would have ended.
  */
-function afterEarlierRollouts(input: PlanInput, targets: PlanTarget[]): PlanTarget[] {
+function afterEarlierRollouts(input: PlanInput, baseline: KnownGood, targets: PlanTarget[]): PlanTarget[] {
   if (!targets.some((target) => target.wasChanged === true)) return targets;
-  const { hosts, version = null, settingsOf = () => new Map() } = input;
-  const bakes = (input.bakes ?? []).filter(({ of }) => of === null || carries(of, hosts, version, settingsOf));
+  const { hosts, version = null } = input;
+  const bakes = (input.bakes ?? []).filter(
+    ({ of }) => of === null || isChange(carriedOf(of, desiredOf(input, baseline), false)),
+  );
   const atVersion = new Set(hosts.filter(({ is }) => is.version === version).map(({ uid }) => uid));
   const rankOf = (target: PlanTarget): number =>
     target.wasChanged === true ? 1 + Number(atVersion.has(target.host)) + Number(target.backConfig !== undefined) : 0;

@@ -1,5 +1,8 @@
 /** Plans the hosts outside a new rollout: those that join the running one, catch up, or are skipped. */
-import { goalOfHost, runsConfig, withRollbackTarget, type FleetGoal, type HostGoal } from "./host-goal.ts";
+import { allows, freezeBlockers } from "../blockers.ts";
+import { frozenText } from "../freeze.ts";
+import { describeObstacle, wayBackTo, type Downgrades } from "../way-back.ts";
+import { goalOfHost, owedBy, runsConfig, withRollbackTarget, type FleetGoal, type HostGoal } from "./host-goal.ts";
 import type { PlanInput } from "./plan.ts";
 import {
   inOrder,
@@ -9,8 +12,10 @@ import {
   targetOf,
   whyNotAgain,
   type LeftOut,
+  type OwedReturn,
   type PlanHost,
   type PlanTarget,
+  type WantedState,
 } from "./plan-target.ts";
 
 export type Stragglers = {
@@ -38,10 +43,14 @@ export function planStragglers(input: PlanInput, context: Context): Stragglers {
     if (goal !== null || context.fleet.stage !== "queued") placeHost(context, host, goal, found);
   }
   const catchUp = inOrder(found.catchUp, input.order);
-  const followers = followersOf(input.hosts, context.fleet, catchUp, new Set(found.obsolete));
+  const isTried =
+    catchUp.every(({ intent }) => intent !== "first_config") || hasRunFirstConfig(input.hosts, context.fleet);
+  const followers = isTried ? new Set<string>() : followersOf(input.hosts, catchUp, new Set(found.obsolete));
   return {
     joiners: inOrder(found.joiners, input.order),
-    catchUp: catchUp.filter(({ host }) => !followers.has(host)),
+    catchUp: catchUp
+      .filter(({ host }) => !followers.has(host))
+      .map((target) => (isTried || target.intent !== "first_config" ? target : { ...target, intent: "first_trial" })),
     followers: followers.size,
     obsolete: found.obsolete.toSorted(),
     leftOut: [
@@ -53,23 +62,24 @@ export function planStragglers(input: PlanInput, context: Context): Stragglers {
   };
 }
 
-/** Where no host has run a first configuration yet, the connected host with the first name goes first. Returns the hosts that wait for it. */
-function followersOf(
-  hosts: readonly PlanHost[],
-  fleet: FleetGoal,
-  catchUp: readonly PlanTarget[],
-  obsolete: ReadonlySet<string>,
-): Set<string> {
-  const waiting = catchUp
-    .filter(({ isFirstConfig }) => isFirstConfig === true)
-    .toSorted((a, b) => Number(a.hostName > b.hostName) - Number(a.hostName < b.hostName))
-    .map(({ host }) => host);
-  if (waiting.length === 0) return new Set();
+function hasRunFirstConfig(hosts: readonly PlanHost[], fleet: FleetGoal): boolean {
   const firstOf = (host: PlanHost): string | null =>
     goalOfHost(fleet, { ...host, is: { ...host.is, hasConfig: false } })?.state.config ?? null;
   const isKnownGood = (host: PlanHost): boolean =>
     !host.is.hasConfig && fleet.hasBaselineRun() && fleet.baseline(host.uid)?.config === firstOf(host);
-  if (hosts.some((host) => runsConfig(host, firstOf(host)) || isKnownGood(host))) return new Set();
+  return hosts.some((host) => runsConfig(host, firstOf(host)) || isKnownGood(host));
+}
+
+/** Where no host has run a first configuration yet, the connected host with the first name goes first. Returns the hosts that wait for it. */
+function followersOf(
+  hosts: readonly PlanHost[],
+  catchUp: readonly PlanTarget[],
+  obsolete: ReadonlySet<string>,
+): Set<string> {
+  const waiting = catchUp
+    .filter(({ intent }) => intent === "first_config")
+    .toSorted((a, b) => Number(a.hostName > b.hostName) - Number(a.hostName < b.hostName))
+    .map(({ host }) => host);
   const connected = new Set(hosts.filter(({ isConnected = true }) => isConnected).map(({ uid }) => uid));
   const hasLeader = hosts.some(
     ({ uid, openIn, waiting: pending = null }) =>
@@ -82,12 +92,12 @@ function followersOf(
 function isObsolete({ fleet, allowDowngrade, planned }: Context, host: PlanHost, goal: HostGoal | null): boolean {
   const { waiting = null } = host;
   if (waiting === null) return false;
-  if (goal === null) return fleet.stage !== "queued";
+  if (goal === null) return fleet.stage !== "queued" || host.isNewcomer === true;
   // Catch-up must not bring what the new rollout's waves are to bring.
   if (goal.by === "rollout" && planned !== undefined) return true;
   const fits = (to: string | null, now: string | null): boolean => to === null || to === now;
   if (!fits(waiting.toVersion, goal.state.version) || !fits(waiting.toConfig, goal.state.config)) return true;
-  return !isDowngradeAllowed(allowDowngrade, host, waiting);
+  return goal.by !== "rollback" && !isDowngradeAllowed(allowDowngrade, host, waiting);
 }
 
 function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, found: Stragglers): void {
@@ -95,6 +105,12 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
   const differs = targetOf(host, host.want) !== undefined;
   if (supersededBy !== null) {
     if (differs) found.leftOut.push(leave(host, "superseded", `the host registered again as agent ${supersededBy}`));
+    return;
+  }
+  if (goal?.by === "rollback") return placeReturn(context, host, goal.state, found);
+  const owed = goal === null ? owedBy(context.fleet, host) : null;
+  if (owed !== null) {
+    if (!owed.isOpen) found.leftOut.push(leave(host, "no_way_back", whyNotReturned(owed, host) ?? ""));
     return;
   }
   if (host.hasFailed && (goal?.by !== "first_config" || goal.state.config === host.want.config)) {
@@ -110,11 +126,42 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
     return;
   }
   const why = whyNotAgain(context.isAborted ? host : { ...host, aborted: null }, target);
+  const frozen = { freezes: host.freezes ?? [], endsMs: null };
   if (why !== undefined) found.leftOut.push(leave(host, why.code, why.message));
+  else if (!allows(freezeBlockers(frozen), target.intent ?? "catch_up"))
+    found.leftOut.push(leave(host, "frozen", frozenText(frozen)));
   else if (!isDowngradeAllowed(context.allowDowngrade, host, target))
     found.leftOut.push(leaveAsDowngrade(host, target));
   else if (goal?.by === "rollout") found.joiners.push(withRollbackTarget(context.fleet, host, target));
   else found.catchUp.push(target);
+}
+
+function placeReturn(
+  { isAborted, planned, fleet }: Context,
+  host: PlanHost,
+  state: WantedState,
+  found: Stragglers,
+): void {
+  const target = targetOf(host, state);
+  const isInRevert = fleet.stage === "good" && (planned?.has(host.uid) === true || host.openIn === "rollout");
+  if (target === undefined || host.openIn === "catch_up" || isInRevert) return;
+  const why = whyNotAgain(
+    { ...host, isIncompatible: false, failed: null, ...(!isAborted && { aborted: null }) },
+    target,
+  );
+  if (why === undefined) found.catchUp.push({ ...target, intent: "rollback" });
+  else found.leftOut.push(leave(host, why.code, why.message));
+}
+
+/** Null: nothing keeps the host from returning. */
+export function whyNotReturned(
+  { version, wasRefused, failures }: OwedReturn,
+  host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
+): string | null {
+  const way = version === null ? null : wayBackTo(version, host.is.version, host);
+  const obstacle = way?.obstacle ?? (way?.isUncertain === true && wasRefused ? "downgrade_refused" : null);
+  if (obstacle !== null) return describeObstacle(obstacle, way?.version ?? null);
+  return failures > 0 ? "the host's attempts to return failed" : null;
 }
 
 /** A version that is not allowed keeps neither a first configuration nor the rollback of one from the host. */
@@ -123,8 +170,10 @@ function targetFor(
   host: PlanHost,
   { state, by }: HostGoal,
 ): PlanTarget | undefined {
-  const isAllowed = isDowngradeAllowed(allowDowngrade, host, { toVersion: state.version });
+  const isAllowed =
+    (by !== "first_config" || (host.freezes ?? []).length === 0) &&
+    isDowngradeAllowed(allowDowngrade, host, { toVersion: state.version });
   const target = targetOf(host, isAllowed ? state : { ...state, version: null });
   if (by !== "first_config") return (fleet.stage === "rolled_back" ? target : undefined) ?? targetOf(host, state);
-  return target && { ...target, isFirstConfig: true };
+  return target && { ...target, intent: "first_config" };
 }

@@ -1,6 +1,9 @@
 /** Plans one host: what must change to reach a state, or why the host is skipped. */
 import { failure } from "../../errors.ts";
 import { compareVersions } from "../../update/version.ts";
+import type { Intent } from "../blockers.ts";
+import type { Freeze } from "../freeze.ts";
+import type { Downgrades } from "../way-back.ts";
 
 export type WantedState = {
   version: string | null;
@@ -14,7 +17,25 @@ export type TriedChange = {
   fromVersion?: string | null;
   fromConfig?: string | null;
 };
-export type PlanHost = {
+/** A rollback that has not returned the host yet. A null part is none of its concern. */
+export type OwedReturn = WantedState & {
+  fleet: string;
+  n: number;
+  /** The rollback is still running. */
+  isOpen: boolean;
+  /** How often catch-up has failed at it. */
+  failures: number;
+  wasRefused: boolean;
+};
+/** What a host ran before its unfinished changes, in the parts that they change. */
+export type Origin = WantedState & {
+  wasChanged: boolean;
+  /** The versions and configurations that they were to give it. */
+  brought: readonly string[];
+  isNewcomer?: boolean;
+  owed?: OwedReturn | null;
+};
+export type PlanHost = Downgrades & {
   uid: string;
   hostName: string;
   /** What Git says now. */
@@ -30,8 +51,12 @@ export type PlanHost = {
   /** Waves whose selector matches. */
   matches: number[];
   unhealthy: string[];
-  /** `from` of its last attempt that succeeded: the one step down that is allowed without allowDowngrade. */
-  stepDown: string | null;
+  /** The last plan had it in another fleet, or left it out for a downgrade that is allowed now. */
+  isAdmitted?: boolean;
+  /** Its move into this fleet is unfinished, so the fleet's last known good state is not its own. */
+  isNewcomer?: boolean;
+  /** Freezes of fleets that it has left. */
+  freezes?: readonly Freeze[];
   /** `yes` when the server can roll the host back from the desired version, else the code of the obstacle. */
   wayBack: string;
   /** Its last attempt towards exactly this state failed: only `retry` or a change tries again. */
@@ -51,11 +76,7 @@ export type PlanHost = {
   /** It is a target of the active rollout. */
   isTarget: boolean;
   isConnected?: boolean;
-  /**
-   * What it ran before the unfinished rollouts that have it as a target, in the parts that they change.
-   * `brought`: the versions and configurations that they were to give it.
-   */
-  origin?: (WantedState & { wasChanged: boolean; brought: readonly string[] }) | null;
+  origin?: Origin | null;
   /** Whether the server has a signed archive of this version for it. */
   hasArchive?: (version: string) => boolean;
 };
@@ -74,7 +95,9 @@ export type PlanTarget = {
   backConfig?: string;
   /** An unfinished earlier rollout has changed the host. */
   wasChanged?: true;
-  isFirstConfig?: true;
+  isNewcomer?: true;
+  /** Of a catch-up. Absent: `catch_up`. */
+  intent?: Intent;
   /** RFC 3339: it is not offered before. */
   bakeUntil?: string;
 };
@@ -88,6 +111,8 @@ export type LeaveCode =
   | "refused_before"
   | "catch_up_aborted"
   | "awaiting_first_host"
+  | "frozen"
+  | "no_way_back"
   | "held";
 export type LeftOut = { host: string; hostName: string; code: LeaveCode; message: string };
 

@@ -7,10 +7,10 @@
 import { isHeld, type HoldEntry } from "../holds.ts";
 import { runsConfig, type FleetGoal, type KnownGood, type Stage } from "./host-goal.ts";
 import { HELD_STATES, type Ending } from "../phases.ts";
-import { leftOutOf, markStops, planChange, type Change } from "./plan-change.ts";
+import { desiredOf, leftOutOf, planChange, type Change } from "./plan-change.ts";
 import { planStragglers } from "./plan-stragglers.ts";
-import type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
-import type { ReadSettings, RolloutChange, Stop } from "./stops.ts";
+import { targetOf, type LeftOut, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
+import { markStop, type Compared, type ReadSettings, type RolloutChange, type Stop } from "./stops.ts";
 
 export type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
 export type ActiveRollout = {
@@ -20,7 +20,14 @@ export type ActiveRollout = {
   onNewChange: "supersede" | "queue";
   isRevert?: boolean;
 };
-export type NewestRollout = { n?: number; wantedKey: string; state: string; config?: FleetGoal["config"] };
+export type NewestRollout = {
+  n?: number;
+  wantedKey: string;
+  state: string;
+  config?: FleetGoal["config"];
+  /** It moves hosts in from other fleets. */
+  hasNewcomers?: boolean;
+};
 export type FleetState = {
   changeKey: string | null;
   plannedKey: string | null;
@@ -60,7 +67,7 @@ export type PlanInput = {
   settingsOf?: ReadSettings;
   /** All its hosts come from other fleets with this commit. */
   isRenamed?: boolean;
-  /** The rollout under its former name, which has to end first. */
+  /** A rollout that has to end first: one under its former name, or the rollback of its hosts by another fleet. */
   awaits?: string | null;
   /**
    * The fleet that this one follows. `isRedefined`: a fleet without hosts got another version or configuration in Git.
@@ -92,15 +99,20 @@ export type FleetPlan = {
   followers: number;
   /** Hosts whose catch-up waits for what they are not to have any more. */
   obsolete: string[];
+  /** Hosts that run the fleet's good state again, after unfinished changes. */
+  settled: string[];
+  /** Hosts that have returned after their rollback ended. */
+  returned: { host: string; fleet: string; n: number }[];
   /** Hosts that differ from the desired state and are not updated automatically, with the reason. */
   leftOut: LeftOut[];
 };
 
-export function planFleet(input: PlanInput): FleetPlan {
-  const stops = unliftedStops(input);
+export function planFleet(read: PlanInput): FleetPlan {
+  const input = withStoppedAsNewcomers(read);
+  const baseline = baselineOf(input);
+  const stops = unliftedStops(input, baseline);
   const changeKey = nameChange(input, stops);
   const isNew = changeKey !== input.state.plannedKey;
-  const baseline = baselineOf(input);
   const change = isNew ? planChange(input, baseline, stops) : undefined;
   const isFree = input.active === null && (input.awaits ?? null) === null;
   const hold = change !== undefined && isFree ? whyDropHolds(input, changeKey, change.leftOut) : null;
@@ -121,6 +133,7 @@ export function planFleet(input: PlanInput): FleetPlan {
   const named = new Set(left.map(({ host }) => host));
   return {
     ...rest,
+    ...historyOf(input.hosts, stage === "good" && isFree && planned === undefined),
     changeKey,
     settles,
     stage,
@@ -133,14 +146,48 @@ export function planFleet(input: PlanInput): FleetPlan {
   };
 }
 
-/** A person who chooses the blocked version again has lifted its stop. */
-function unliftedStops(input: PlanInput): Stop[] {
-  const stops = markStops(input);
+function historyOf(hosts: readonly PlanHost[], isGood: boolean): Pick<FleetPlan, "settled" | "returned"> {
+  const idle = hosts.filter(({ origin = null, openIn }) => origin !== null && openIn !== "catch_up");
+  return {
+    settled: idle.flatMap((host) =>
+      isGood && host.openIn === "none" && targetOf(host, host.want) === undefined ? host.uid : [],
+    ),
+    returned: idle.flatMap((host) => {
+      const owed = host.origin?.owed ?? null;
+      const isBack =
+        owed !== null && !owed.isOpen && (owed.version ?? owed.config) !== null && targetOf(host, owed) === undefined;
+      return isBack ? { host: host.uid, fleet: owed.fleet, n: owed.n } : [];
+    }),
+  };
+}
+
+/** The fleet's last known good state is not good for a host that brought along a stop of it. */
+function withStoppedAsNewcomers(input: PlanInput): PlanInput {
+  const { stops = [], hosts, proven } = input;
+  const ofHosts = stops.filter((stop) => stop.hosts !== undefined);
+  if (ofHosts.length === 0 || proven === null || hosts[0] === undefined) return input;
+  const good: Compared = {
+    ...desiredOf(input, baselineOf(input)),
+    version: proven(hosts[0].uid)?.version ?? null,
+    configOf: ({ uid }) => proven(uid)?.config ?? null,
+  };
+  const stopped = new Set(
+    ofHosts.flatMap((stop) => markStop(stop, good)).flatMap((stop) => (stop.isCarried === true ? stop.hosts : [])),
+  );
+  return { ...input, hosts: hosts.map((host) => (stopped.has(host.uid) ? { ...host, isNewcomer: true } : host)) };
+}
+
+/** Marks the stops that the desired state carries. A user who chooses the blocked version again has lifted its stop. */
+function unliftedStops(input: PlanInput, baseline: KnownGood): Stop[] {
+  const stops = (input.stops ?? []).flatMap((stop) => markStop(stop, desiredOf(input, baseline)));
   return isChosenAgain(input) ? stops.filter((stop) => stop.isCarried !== true || stop.configs.length > 0) : stops;
 }
 
 function baselineOf({ proven, hasProvenRun = true, hosts }: PlanInput): KnownGood {
-  const baseline: KnownGood["baseline"] = proven ?? (() => null);
+  const newcomers = new Set(
+    hosts.flatMap(({ uid, is, isNewcomer }) => (isNewcomer === true && is.hasConfig ? uid : [])),
+  );
+  const baseline: KnownGood["baseline"] = (uid) => (proven === null || newcomers.has(uid) ? null : proven(uid));
   let hasRun: boolean | undefined;
   const isRun = (host: PlanHost): boolean =>
     host.is.hasConfig && !host.hasFailed && host.is.config === baseline(host.uid)?.config;
@@ -203,25 +250,34 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
   const { fleet, commit, choice = null, newest, active, hosts, state, keyOf } = input;
   const seenChoice = state.seenChoice ?? null;
   const isSame = state.seenCommit === null || (state.seenCommit === commit && seenChoice === choice);
-  const differs = ({ before, want }: PlanHost): boolean =>
-    before !== null && (before.version !== want.version || before.config !== want.config);
+  const isBehind = (host: PlanHost): boolean => host.is.hasConfig && targetOf(host, host.want) !== undefined;
+  const differs = (host: PlanHost): boolean =>
+    (host.before !== null && (host.before.version !== host.want.version || host.before.config !== host.want.config)) ||
+    (host.isAdmitted === true && isBehind(host));
   // No known host differs, but new hosts would get a stopped change.
   const isBlocked = active !== null || isHeldChange(newest, state.changeKey);
   const revivesStop = !isBlocked && stops.some(({ isCarried }) => isCarried === true);
+  // The hosts that an unfinished rollout was moving in have all left again.
+  const isMoveUndone =
+    isBlocked && newest?.hasNewcomers === true && !hosts.some((host) => host.isNewcomer === true || isBehind(host));
+  // A stop from outside needs a rollout that a user can resume.
+  const meetsStop =
+    state.changeKey === state.plannedKey &&
+    stops.some(({ isCarried, isReceived }) => isCarried === true && isReceived === true);
   // Its rollout was cancelled while the fleet was missing from Git.
   const isOrphaned = newest?.state === "superseded" && newest.wantedKey === state.changeKey;
   // Without a rollout that waits for promotion, the first host to join would get the change.
   const isUnseen = hosts.length === 0 && !isSame && input.follows != null;
   const isUnpromoted = isUnseen && (input.follows?.isRedefined === true || seenChoice !== choice);
-  const isRenewed = isChosenAgain(input) || input.isRenamed === true || isOrphaned || isUnpromoted;
-  if (state.changeKey !== null && !isRenewed && (isSame || !(revivesStop || hosts.some(differs))))
+  const isRenewed = isChosenAgain(input) || input.isRenamed === true || isOrphaned || isUnpromoted || meetsStop;
+  if (state.changeKey !== null && !isRenewed && (isSame || !(revivesStop || isMoveUndone || hosts.some(differs))))
     return state.changeKey;
   const wanted = hosts
     .map(({ uid, want }) => `${uid} ${want.version ?? "-"} ${want.config ?? "-"}`)
     .toSorted()
     .join("\n");
   const chosen = choice !== null ? `choice ${choice}\n` : seenChoice === null ? "" : `after choice ${seenChoice}\n`;
-  const after = isOrphaned || input.isRenamed === true ? `after ${state.changeKey ?? ""}\n` : "";
+  const after = isOrphaned || meetsStop || input.isRenamed === true ? `after ${state.changeKey ?? ""}\n` : "";
   return keyOf(`${fleet}\n${commit}\n${chosen}${after}${wanted}`);
 }
 

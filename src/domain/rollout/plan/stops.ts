@@ -1,9 +1,13 @@
 /** A stop outlives its rollout: a later rollout that carries the stopped change starts paused (docs/guarantees.md). */
-import { keepsAll, restoresNone, type SettingChange, type Settings } from "./config-changes.ts";
-import type { HoldEntry, Holds, WaveGate } from "../holds.ts";
+import { kindOfHold, RULES, type BlockerKind } from "../blockers.ts";
+import { keepsAll, keptOf, restoresNone, type SettingChange, type Settings } from "./config-changes.ts";
+import { heldBy, type HoldEntry, type Holds } from "../holds.ts";
 import type { Ending, RolloutState } from "../phases.ts";
+import { ownGoodOf } from "./host-goal.ts";
+import type { PlanHost, WantedState } from "./plan-target.ts";
 
-export type StopKind = "pause" | "abort" | "rollback" | "threshold" | "no_evidence" | WaveGate;
+/** `pause` is the stored name of the blocker `operator`. */
+type StopKind = "pause" | BlockerKind;
 export type StopCause = HoldEntry & { kind: StopKind };
 export type RolloutChange = {
   /** Null: the rollout changed no version. */
@@ -17,47 +21,110 @@ export type Stop = StopCause &
     rollout: string;
     /** The rollout that keeps this record carries the stopped change: resuming it lifts the stop. */
     isCarried?: boolean;
+    /** The hosts that it protects, in whichever fleet they are. Absent: the whole fleet. */
+    hosts?: readonly string[];
+    /** It came from outside since the fleet's newest rollout was planned. */
+    isReceived?: boolean;
   };
 type Stoppable = { state: RolloutState; holds: Holds; ending: Ending | null; endedBy: HoldEntry | null };
 
-/** The engine also pauses, for offline hosts, short windows and restores. Those say nothing against the change. */
-const NOT_PEOPLE = new Set(["system", "after-restore"]);
+/** Null: nothing stopped the rollout that its change inherits. */
+export function stopCauseOf(rollout: Stoppable): StopCause | null {
+  const { state, holds, ending, endedBy } = rollout;
+  const isInherited = (kind: BlockerKind): boolean => state !== "succeeded" && RULES[kind].inheritedBy !== "nobody";
+  if (ending !== null && isInherited(ending)) return { at: "", by: "system", reason: "", ...endedBy, kind: ending };
+  const hold = heldBy(holds).find((one) => isInherited(kindOfHold(rollout, one)));
+  const entry = hold && holds[hold];
+  if (hold === undefined || entry === undefined) return null;
+  return { ...entry, kind: RULES[hold].inheritedBy === "successor" ? "pause" : hold };
+}
 
-/** Null: nothing stopped the rollout. */
-export function stopCauseOf({ state, holds, ending, endedBy }: Stoppable): StopCause | null {
-  if (state === "succeeded") return null;
-  if (ending === "abort" || ending === "rollback")
-    return { ...(endedBy ?? { at: "", by: "system", reason: "" }), kind: ending };
-  const { operator } = holds;
-  if (operator !== undefined && !NOT_PEOPLE.has(operator.by)) return { ...operator, kind: "pause" };
-  for (const kind of ["threshold", "no_evidence", "data_flow", "analysis"] as const) {
-    const entry = holds[kind];
-    if (entry !== undefined) return { ...entry, kind };
+/** A state to compare with stops. `goodOf`: the values that count as good on a host, and so cannot be stopped. */
+export type Compared = {
+  hosts: readonly PlanHost[];
+  version: string | null;
+  configOf: (host: PlanHost) => string | null;
+  goodOf: (host: PlanHost) => WantedState;
+  read: ReadSettings;
+};
+
+/** Splits a stop into the part that the state carries and the rest, so that a resume lifts only what the user saw. */
+export function markStop(stop: Stop, state: Compared): Stop[] {
+  const own = stop.hosts && new Set(stop.hosts);
+  const hosts = own === undefined ? state.hosts : state.hosts.filter(({ uid }) => own.has(uid));
+  if (own !== undefined && hosts.length === 0) return [{ ...stop, isCarried: false }];
+  const kept = carriedOf(stop, { ...state, hosts, ...(own && { goodOf: ownGoodOf }) }, stop.by !== "system");
+  const rest = {
+    version: kept.version === null ? stop.version : null,
+    configs: stop.configs.map((one, at) => ({
+      ...one,
+      changes: one.changes.filter((change) => kept.configs[at]?.changes.includes(change) !== true),
+    })),
+  };
+  return [kept, rest].filter(isChange).map((part) => ({
+    ...stop,
+    version: part.version,
+    configs: part.configs.filter(({ changes }) => changes.length > 0),
+    isCarried: part === kept,
+  }));
+}
+
+export const isChange = ({ version, configs }: RolloutChange): boolean =>
+  version !== null || configs.some(({ changes }) => changes.length > 0);
+
+/** `isAnyEnough`: a user does not say which setting was harmful. Otherwise, changing one setting is a fix. */
+export function carriedOf(
+  change: RolloutChange,
+  { hosts, version, configOf, goodOf, read }: Compared,
+  isAnyEnough: boolean,
+): RolloutChange {
+  const hasVersion =
+    version !== null &&
+    change.version === version &&
+    (hosts.length === 0 || hosts.some((host) => goodOf(host).version !== version));
+  const keptIn = ({ hosts: known, changes }: RolloutChange["configs"][number]): SettingChange[] => {
+    const same = hosts.find((one) => known.includes(one.uid) && configOf(one) !== null);
+    const host = same ?? hosts.find((one) => configOf(one) !== null);
+    if (host === undefined) return changes;
+    const [config, good] = [configOf(host) ?? "", goodOf(host).config];
+    if (config === good) return [];
+    const areGood = new Set(good === null || read(good).size === 0 ? [] : keptOf(changes, read(good)));
+    const stopped = changes.filter((one) => !areGood.has(one));
+    // Values that only one of several hosts got depend on the host, so another host cannot match them.
+    const isOwn = same === undefined && known.length === 1 && change.configs.length > 1;
+    if ((isOwn ? restoresNone : keepsAll)(stopped, read(config))) return stopped;
+    return isAnyEnough ? keptOf(stopped, read(config)) : [];
+  };
+  return {
+    version: hasVersion ? version : null,
+    configs: change.configs.map((one) => ({ ...one, changes: keptIn(one) })),
+  };
+}
+
+/** The stops as they apply to these hosts, in another fleet. */
+export function stopsOfHosts(stops: readonly Stop[], hosts: readonly string[]): Stop[] {
+  const leaving = new Set(hosts);
+  return stops
+    .map((stop) => ({ ...stop, hosts: stop.hosts?.filter((uid) => leaving.has(uid)) ?? hosts }))
+    .filter((stop) => stop.hosts.length > 0);
+}
+
+/** Joins copies of one stop that came with different hosts. */
+export function mergeStops(stops: readonly Stop[]): Stop[] {
+  const merged = new Map<string, Stop>();
+  for (const stop of stops) {
+    const settings = stop.configs.map(({ changes }) => changes.map(({ path, is }) => [path, is]));
+    const key = JSON.stringify([stop.rollout, stop.at, stop.version, stop.hosts === undefined, settings]);
+    const hosts = stop.hosts && [...new Set([...(merged.get(key)?.hosts ?? []), ...stop.hosts])];
+    merged.set(key, { ...stop, ...(hosts && { hosts }) });
   }
-  return null;
+  return [...merged.values()];
 }
 
-type Desired = { uid: string; want: { version: string | null; config: string | null } };
-
-/** Whether the desired state still has the stopped version, or the stopped configuration change untouched. */
-export function carries(
-  stop: RolloutChange,
-  hosts: readonly Desired[],
-  version: string | null,
-  read: ReadSettings,
-): boolean {
-  if (stop.version !== null && stop.version === version) return true;
-  const rendered = hosts.filter(({ want }) => want.config !== null);
-  return stop.configs.some(({ hosts: known, changes }) => {
-    const same = rendered.find(({ uid }) => known.includes(uid));
-    const config = (same ?? rendered[0])?.want.config ?? null;
-    if (config === null) return true;
-    return (same === undefined ? restoresNone : keepsAll)(changes, read(config));
-  });
-}
+/** Empty for a configuration whose bytes are not at hand. */
 export type ReadSettings = (config: string) => Settings;
 
-const VERBS: Record<StopKind, string> = {
+const VERBS: Partial<Record<StopKind, string>> = {
   pause: "was paused",
   abort: "was aborted",
   rollback: "was rolled back",
@@ -70,7 +137,7 @@ const VERBS: Record<StopKind, string> = {
 function describeStop({ rollout, kind, by, reason, version, configs }: Stop): string {
   const what = [...(version === null ? [] : [version]), ...(configs.length > 0 ? ["a configuration change"] : [])];
   const who = by === "system" ? "" : ` by ${by}`;
-  return `rollout ${rollout} (${what.join(" and ")}) ${VERBS[kind]}${who}${reason === "" ? "" : `: ${reason}`}`;
+  return `rollout ${rollout} (${what.join(" and ")}) ${VERBS[kind] ?? "was stopped"}${who}${reason === "" ? "" : `: ${reason}`}`;
 }
 
 /** The holds that a successor starts with. `pause`: a person's pause of the rollout that it replaces. */
@@ -82,7 +149,7 @@ export function inheritedHolds(stops: readonly Stop[], pause: HoldEntry | null):
   return {
     ...(pause !== null && { operator: { at: pause.at, by: pause.by, reason: pause.reason } }),
     ...(last !== undefined && {
-      earlier_stop: { at: last.at, by: last.by, reason: carried.map(describeStop).join("; ") },
+      earlier_stop: { at: last.at, by: last.by, reason: [...new Set(carried.map(describeStop))].join("; ") },
     }),
   };
 }

@@ -1,0 +1,134 @@
+/** The rollback of a fleet, and the previews of rollbacks. */
+import { randomUUID } from "node:crypto";
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { failure } from "../../../domain/errors.ts";
+import { problems } from "../../../domain/rest/problem.ts";
+import { rolloutParams } from "../../../domain/rest/rollout.ts";
+import { checkControl } from "../../../domain/rollout/check-control.ts";
+import type { RollbackChoice } from "../../../domain/rollout/choose-rollback.ts";
+import { groupReturns } from "../../../domain/rollout/plan-rollback.ts";
+import { audit } from "../../../store/auth/audit.ts";
+import { indexTransaction, type Pool } from "../../../store/database.ts";
+import { chooseRollback, recallRollback } from "../../../store/rollback/choose-rollback.ts";
+import { readReturns, readRivals, readRollbackScope } from "../../../store/rollback/rollback-scope.ts";
+import { getRollout, readFleet, type RolloutName } from "../../../store/rollout/rollouts.ts";
+import { principalOf } from "../../auth/auth.ts";
+import type { RolloutRouteDeps } from "./rollouts.ts";
+import * as rest from "../../../domain/rest/rollback.ts";
+
+type Preview = z.output<typeof rest.rollbackPreview>;
+const tags = ["rollouts"];
+const previewed = { ...problems, 200: rest.rollbackPreview };
+
+export const rollbackRoutes =
+  (deps: RolloutRouteDeps): FastifyPluginAsyncZod =>
+  async (app) => {
+    const { pool } = deps;
+    app.route({
+      method: "GET",
+      url: "/rollouts/:fleet/:n/rollback",
+      schema: { tags, summary: "Preview the rollback of a rollout", params: rolloutParams, response: previewed },
+      handler: async ({ params }) => preview(pool, params, false),
+    });
+    app.route({
+      method: "GET",
+      url: "/fleets/:name/rollback",
+      schema: {
+        tags,
+        summary: "Preview the rollback of a fleet",
+        params: rest.rollbackParams,
+        querystring: rest.rollbackQuery,
+        response: previewed,
+      },
+      handler: async ({ params, query: { to } }) => {
+        const choice = await choose(pool, params.name, to);
+        return "because" in choice ? refusal(null, choice.because) : preview(pool, choice.rollout, to !== undefined);
+      },
+    });
+    app.route({
+      method: "POST",
+      url: "/fleets/:name/rollback",
+      config: { idempotency: "own" },
+      schema: {
+        tags,
+        summary: "Roll back a fleet",
+        description:
+          "Offers of the change have stopped when it responds. Without Temporal or a worker it returns 202, and hosts return later.",
+        params: rest.rollbackParams,
+        headers: z.object({ "idempotency-key": z.string().min(1).max(200).optional() }),
+        body: rest.rollbackBody,
+        response: { ...problems, 200: rest.rollbackAnswer, 202: rest.rollbackAnswer },
+      },
+      handler: async (request, reply) => {
+        const { body, params, headers } = request;
+        const asker = { principal: principalOf(request).name, key: headers["idempotency-key"] ?? randomUUID() };
+        const { fleet, n } = await mustChoose(deps, params.name, body, asker);
+        request.subject = { fleet, n };
+        const input = { reason: body.reason, isWhole: body.to !== undefined };
+        const { status, answer } = await deps.controls.control(fleet, n, "rollback", input, asker.principal, asker.key);
+        return reply.code(status).send({ ...answer, rollout: `${fleet}/${n}` });
+      },
+    });
+  };
+
+async function choose(pool: Pool, fleet: string, to: number | undefined): Promise<RollbackChoice> {
+  const { seenCommit, nextN } = await readFleet(pool, fleet);
+  if (seenCommit === null && nextN === 1) throw failure("not_found", { what: `fleet ${fleet}` });
+  return chooseRollback(pool, fleet, to);
+}
+
+async function mustChoose(
+  { pool, now }: RolloutRouteDeps,
+  fleet: string,
+  { to, rollout }: z.output<typeof rest.rollbackBody>,
+  { principal, key }: { principal: string; key: string },
+): Promise<RolloutName> {
+  const earlier = await recallRollback(pool, fleet, principal, key);
+  if (earlier !== undefined) return earlier;
+  const choice = await choose(pool, fleet, to);
+  if ("rollout" in choice && (rollout === undefined || rollout === nameOf(choice.rollout))) return choice.rollout;
+  const because =
+    "because" in choice
+      ? choice.because
+      : `the rollback would now undo ${nameOf(choice.rollout)}, not ${rollout ?? ""}`;
+  const entry = { principal, action: "rollout.rollback", object: `fleet/${fleet}`, detail: { because } };
+  await audit(pool, { ...entry, outcome: "refused", code: "control_conflict" }, now());
+  throw failure("control_conflict", { control: "rollback", because });
+}
+
+const nameOf = ({ fleet, n }: RolloutName): string => `${fleet}/${n}`;
+const refusal = (rollout: string | null, reason: string): Preview => ({
+  rollout,
+  allowed: false,
+  reason,
+  commit: null,
+  undoes: [],
+  returning: 0,
+  cannotReturn: 0,
+  groups: [],
+});
+
+function preview(pool: Pool, name: RolloutName, isWhole: boolean): Promise<Preview> {
+  return indexTransaction(pool, async (tx) => {
+    const row = await getRollout(tx, name.fleet, name.n);
+    if (row === undefined) throw failure("not_found", { what: `rollout ${nameOf(name)}` });
+    const verdict = checkControl(row.control, { control: "rollback", principal: "", via: "api", isWhole });
+    if (verdict.do !== "apply")
+      return refusal(nameOf(name), verdict.do === "refuse" ? verdict.because : verdict.message);
+    const scope = await readRollbackScope(tx, row);
+    const { returns } = await readReturns(tx, row, scope);
+    const later = scope.later.filter(({ isUndone, state }) => !isUndone && state !== "rolled_back");
+    const cannotReturn = returns.filter(({ obstacle }) => obstacle !== null).length;
+    return {
+      rollout: nameOf(name),
+      allowed: true,
+      reason: null,
+      commit: scope.baseline?.commit ?? null,
+      undoes: [...later, ...(await readRivals(tx, scope, returns))].map(nameOf),
+      returning: returns.length - cannotReturn,
+      cannotReturn,
+      groups: groupReturns(returns),
+    };
+  });
+}

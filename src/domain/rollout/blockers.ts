@@ -1,0 +1,183 @@
+/**
+ * The one rule for what may reach a host (docs/adr/0022). Whatever sends to a host asks `blocking`, and states,
+ * explanations and controls show its answer. The table in docs/guarantees.md is tested against `RULES`.
+ */
+import type { Frozen } from "./freeze.ts";
+import { heldBy, type Hold, type HoldEntry, type Holds } from "./holds.ts";
+import type { Ending } from "./phases.ts";
+import type { WindowGate } from "./window/window-gate.ts";
+
+/** Why something would be sent to a host. */
+export const INTENTS = [
+  "forward",
+  "revert",
+  "catch_up",
+  /** A new host's known good version. */
+  "first_install",
+  /** A new host's known good configuration. */
+  "first_config",
+  /** A first configuration that no host has run yet. */
+  "first_trial",
+  "resync",
+  "rollback",
+] as const;
+export type Intent = (typeof INTENTS)[number];
+
+export type BlockerKind =
+  | Hold
+  | Ending
+  | "offline"
+  | "short_window"
+  | "restore"
+  | "catch_up_threshold"
+  | "wave"
+  | "blocked"
+  | "freeze"
+  | "window";
+export type Blocker = {
+  kind: BlockerKind;
+  scope: "rollout" | "fleet" | "installation";
+  by: string;
+  reason: string;
+  /** Null: it has no known end. */
+  untilMs: number | null;
+};
+type Rule = {
+  /** How sentences name it. */
+  name: string;
+  blocks: readonly Intent[];
+  /** `override`: a resume with a reason. */
+  liftedBy: "resume" | "override" | "retry" | "promote" | "unrevoke" | "unfreeze" | "server";
+  /** `change`: later rollouts that carry the change, in whichever fleet its hosts are. `successor`: also the next fix. */
+  inheritedBy: "successor" | "change" | "hosts" | "nobody";
+};
+
+const CHANGES = ["forward", "revert", "resync"] as const;
+const UPDATES = ["forward", "catch_up", "first_install"] as const;
+const rule = (
+  name: string,
+  blocks: Rule["blocks"],
+  liftedBy: Rule["liftedBy"],
+  inheritedBy: Rule["inheritedBy"],
+): Rule => ({ name, blocks, liftedBy, inheritedBy });
+
+export const RULES: Record<BlockerKind, Rule> = {
+  operator: rule("manual pause", INTENTS, "resume", "successor"),
+  offline: rule("offline hosts", CHANGES, "resume", "nobody"),
+  short_window: rule("windows too short", UPDATES, "resume", "nobody"),
+  restore: rule("database restored", INTENTS, "resume", "nobody"),
+  threshold: rule("failure threshold exceeded", [...CHANGES, "rollback"], "override", "change"),
+  catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "nobody"),
+  approval_timeout: rule("approval timed out", CHANGES, "resume", "nobody"),
+  revoked: rule("release revoked", [...CHANGES, "catch_up"], "unrevoke", "nobody"),
+  no_evidence: rule("no healthy updated host", CHANGES, "override", "change"),
+  // The stops behind it are inherited themselves.
+  earlier_stop: rule("includes a stopped change", CHANGES, "resume", "nobody"),
+  data_flow: rule("data flow not confirmed", CHANGES, "override", "change"),
+  analysis: rule("analysis has not passed", CHANGES, "override", "change"),
+  promotion: rule("waiting for promotion", CHANGES, "promote", "nobody"),
+  abort: rule("aborted", INTENTS, "retry", "change"),
+  rollback: rule("rolled back", CHANGES, "retry", "change"),
+  supersede: rule("superseded", CHANGES, "server", "nobody"),
+  wave: rule("not reached by its rollout yet", CHANGES, "server", "nobody"),
+  blocked: rule("blocked", CHANGES, "retry", "nobody"),
+  freeze: rule("frozen", [...UPDATES, "resync"], "unfreeze", "hosts"),
+  window: rule("outside the maintenance windows", UPDATES, "server", "nobody"),
+};
+
+/** The blockers that stop this intent. Empty: it may be sent. */
+export const blocking = <B extends Pick<Blocker, "kind">>(blockers: readonly B[], intent: Intent): B[] =>
+  blockers.filter(({ kind }) => RULES[kind].blocks.includes(intent));
+export const allows = (blockers: readonly Pick<Blocker, "kind">[], intent: Intent): boolean =>
+  blocking(blockers, intent).length === 0;
+
+export type Blockable = {
+  kind?: "change" | "catch_up";
+  holds: Holds;
+  ending?: Ending | null;
+  endedBy?: HoldEntry | null;
+};
+
+/** Who sets the hold `operator` during a restore. */
+export const RESTORE_PRINCIPAL = "after-restore";
+
+/** The released hold names `operator` and `threshold` each stand for several kinds. */
+export function kindOfHold({ kind, holds }: Blockable, hold: Hold): BlockerKind {
+  if (hold === "threshold" && kind === "catch_up") return "catch_up_threshold";
+  if (hold !== "operator") return hold;
+  if (holds.operator?.by === "system") return holds.operator.cause === "window" ? "short_window" : "offline";
+  return holds.operator?.by === RESTORE_PRINCIPAL ? "restore" : hold;
+}
+
+export const blocker = (kind: BlockerKind, scope: Blocker["scope"], entry?: Partial<HoldEntry> | null): Blocker => ({
+  kind,
+  scope,
+  by: entry?.by ?? "system",
+  reason: entry?.reason ?? "",
+  untilMs: entry?.untilMs ?? null,
+});
+
+/** The blockers of a rollout's hosts. `gate`: its freezes and windows. */
+export const blockersOf = (rollout: Blockable, gate?: WindowGate): Blocker[] => [
+  ...(rollout.ending == null ? [] : [blocker(rollout.ending, "rollout", rollout.endedBy)]),
+  ...heldBy(rollout.holds).map((hold) => blocker(kindOfHold(rollout, hold), "rollout", rollout.holds[hold])),
+  ...(gate === undefined ? [] : gateBlockers(gate)),
+];
+
+export function gateBlockers(gate: WindowGate): Blocker[] {
+  if (gate.open) return [];
+  return gate.why === "frozen"
+    ? freezeBlockers(gate.frozen)
+    : [{ ...blocker("window", "fleet"), untilMs: gate.opensMs }];
+}
+
+export const freezeBlockers = (frozen: Frozen | null): Blocker[] =>
+  (frozen?.freezes ?? []).map(({ fleet, by, policy, reason, endsMs }) => ({
+    kind: "freeze",
+    scope: fleet === null ? "installation" : "fleet",
+    by: by ?? `policy ${policy ?? ""}`,
+    reason,
+    untilMs: endsMs,
+  }));
+
+/** Only attempts of a catch-up store an intent. `part`: a version is never sent as a first configuration. */
+export function intentOf(
+  rollout: { kind: "change" | "catch_up"; isRevert?: boolean },
+  { direction, intent = null, part }: { direction: string; intent?: Intent | null; part?: string | null },
+): Intent {
+  if (direction === "back") return "rollback";
+  if (rollout.kind === "change") return rollout.isRevert === true ? "revert" : "forward";
+  if (part === "package" && intent === "first_config") return "first_install";
+  return intent === null || (part === "package" && intent === "first_trial") ? "catch_up" : intent;
+}
+
+const only = (holds: Holds, keeps: (hold: Hold) => boolean): Holds =>
+  Object.fromEntries(heldBy(holds).flatMap((hold) => (keeps(hold) ? [[hold, holds[hold]]] : [])));
+
+export const holdsAgainst = (rollout: Blockable, intent: Intent): Holds =>
+  only(rollout.holds, (hold) => !allows([{ kind: kindOfHold(rollout, hold) }], intent));
+/** What is left after `resume` or `retry`: the holds that have a command of their own. */
+export const clearedHolds = (holds: Holds): Holds =>
+  only(holds, (hold) => RULES[hold].liftedBy !== "resume" && RULES[hold].liftedBy !== "override");
+/** What is left when a rollback starts. A revocation stays, because it applies again after a retry. */
+export const holdsOfRollback = (holds: Holds): Holds => ({
+  ...only(holds, (hold) => hold === "revoked"),
+  ...holdsAgainst({ holds }, "rollback"),
+});
+export const needsReasonToResume = (holds: Holds): boolean =>
+  heldBy(holds).some((hold) => RULES[hold].liftedBy === "override");
+export const isResumable = (holds: Holds): boolean => heldBy(holds).length > heldBy(clearedHolds(holds)).length;
+
+/** For example "paused by ada: disk alarm; release revoked: bad build". */
+export const describeHolds = (holds: Holds): string => describeBlockers(blockersOf({ holds }));
+
+export const describeBlockers = (blockers: readonly Blocker[]): string =>
+  blockers
+    .map(({ kind, by, reason }) => {
+      const why = reason === "" ? "" : `: ${reason}`;
+      if (kind === "no_evidence") return reason;
+      if (kind === "earlier_stop") return `includes a change that was stopped earlier${why}`;
+      return PAUSES.includes(kind) ? `paused by ${by}${why}` : `${RULES[kind].name}${why}`;
+    })
+    .join("; ");
+const PAUSES: readonly BlockerKind[] = ["operator", "offline", "short_window", "restore"];

@@ -1,0 +1,34 @@
+/** Which rollout `myrctl rollback FLEET [--to N]` rolls back. */
+import type { Ending, RolloutState } from "./phases.ts";
+
+export type PastRollout = {
+  fleet: string;
+  n: number;
+  state: RolloutState;
+  ending: Ending | null;
+  isRevert: boolean;
+  isUndone: boolean;
+  /** A host was offered its change. */
+  hasBegun: boolean;
+};
+export type RollbackChoice = { rollout: { fleet: string; n: number } } | { because: string };
+
+/** `rollouts`: oldest first, with those under the fleet's former names. */
+export function chooseAmong(fleet: string, rollouts: readonly PastRollout[], to?: number): RollbackChoice {
+  const isReached = (one: PastRollout): boolean => !one.isUndone && (one.hasBegun || one.ending === "rollback");
+  if (to === undefined) return choose(rollouts.findLast(isReached), `no rollout of fleet ${fleet} has changed a host`);
+  const own = rollouts.filter((one) => one.fleet === fleet);
+  const good = own.find(({ n }) => n === to);
+  if (to > 0 && good?.state !== "succeeded")
+    return {
+      because: `rollout ${fleet}/${to} ${good === undefined ? "does not exist" : `is ${good.state}; --to needs one that succeeded`}`,
+    };
+  const after = own.filter(({ n }) => n > to);
+  const first = after.find(({ state, isRevert }) => state === "succeeded" && !isRevert) ?? after.findLast(isReached);
+  if (first !== undefined && after.indexOf(first) !== first.n - to - 1)
+    return { because: `history retention has deleted the rollouts after ${fleet}/${to}` };
+  return choose(first, `no rollout after ${fleet}/${to} has changed a host`);
+}
+
+const choose = (found: PastRollout | undefined, because: string): RollbackChoice =>
+  found === undefined ? { because } : { rollout: { fleet: found.fleet, n: found.n } };

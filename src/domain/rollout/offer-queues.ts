@@ -1,0 +1,33 @@
+/** How many offers a rollout may open now, and for which intents. */
+import { allows, intentOf, type Blocker, type Intent } from "./blockers.ts";
+import type { Direction, Ending } from "./phases.ts";
+
+/** These attempts restart no collector that Myriarch has configured, so they take no `maxConcurrent` slot. */
+export const NEW_HOST_INTENTS: readonly Intent[] = ["first_config", "first_install", "first_trial"];
+
+/** `inFlight`: attempts that take a slot. `trials`: hosts that are trying a first configuration for the others. */
+export type Slots = { cap: number; inFlight: number; trials: number };
+export type OfferQueue = { intents: Intent[]; room: number; takesSlots: boolean };
+type Rollout = { kind: "change" | "catch_up"; isRevert: boolean; ending: Ending | null };
+
+/** The queues that are not blocked and have room, most urgent first. */
+export function offerQueues(
+  rollout: Rollout,
+  direction: Direction,
+  blockers: readonly Blocker[],
+  { cap, inFlight, trials }: Slots,
+): OfferQueue[] {
+  if (direction === "back" && rollout.ending !== "rollback") return [];
+  const slotted = { room: cap - inFlight, takesSlots: true };
+  const queues: OfferQueue[] =
+    rollout.kind === "change"
+      ? [{ intents: [intentOf(rollout, { direction })], ...slotted }]
+      : [
+          { intents: ["first_config", "first_install"], room: Number.POSITIVE_INFINITY, takesSlots: false },
+          { intents: ["first_trial"], room: 1 - trials, takesSlots: false },
+          { intents: ["rollback", "catch_up"], ...slotted },
+        ];
+  return queues
+    .map((queue) => ({ ...queue, intents: queue.intents.filter((intent) => allows(blockers, intent)) }))
+    .filter(({ intents, room }) => intents.length > 0 && room > 0);
+}

@@ -1,0 +1,150 @@
+/** Decides for each host whether a rollback moves it, and where to. The preview and the rollback share this answer. */
+import { plural } from "../plural.ts";
+import type { WantedState } from "./plan/plan-target.ts";
+import { describeObstacle, wayBackTo, type Downgrades, type Obstacle } from "./way-back.ts";
+
+export type RollbackHost = Downgrades & {
+  uid: string;
+  hostName: string;
+  isConnected: boolean;
+  /** What it reports, and what another rollout or catch-up is installing on it now. */
+  runs: WantedState;
+  incoming: WantedState | null;
+  /** Its good state from before the rollout. A null part is unknown. */
+  before: WantedState;
+  /** Whether this value of a part comes from the rollout, an unfinished one before it, or a later one. */
+  isUndone: (part: keyof WantedState, value: string) => boolean;
+  hasArchive: (version: string) => boolean;
+};
+export type HostReturn = Pick<RollbackHost, "uid" | "hostName" | "isConnected" | "runs"> & {
+  /** The values that it gives up, and those that it returns to. A null part stays as it is. */
+  leaves: WantedState;
+  to: WantedState;
+  /** Why it cannot return. Catch-up still returns its configuration. */
+  obstacle: Obstacle | null;
+  isUncertain: boolean;
+};
+
+/** `isOwn`: of the rollout that is rolled back. */
+type PastTarget = {
+  isOwn: boolean;
+  isNewcomer: boolean;
+  wasChanged: boolean;
+  wasOffered: boolean;
+  hasReturned: boolean;
+} & Record<"from" | "to" | "back", WantedState>;
+export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "stepDown"> & {
+  /** It is in the rollout's fleet, under whichever name. */
+  isMember: boolean;
+  /** In the rollout and the later ones, oldest first. */
+  targets: readonly PastTarget[];
+  /** What catch-up has sent it since the rollout was planned. That counts only if the change `hasSpread`. */
+  caughtUp: readonly string[];
+  hasSpread: boolean;
+  /** Of a host that joined later: the versions of the undone rollouts. */
+  joinedWith: readonly string[];
+  /** The fleet's good state from before the rollout, rendered for this host. */
+  baseline: () => WantedState | null;
+  /** Its configuration has all settings of the rollout. */
+  keepsChange: () => boolean;
+};
+
+export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndone"> {
+  const { targets, runs, incoming, isMember } = host;
+  // In a later rollout, only a host from another fleet started from a state without this change.
+  const first = targets[0]?.isOwn === true || targets[0]?.isNewcomer === true ? targets[0] : undefined;
+  const caughtUp = host.hasSpread ? host.caughtUp : [];
+  const beforeIn = (part: keyof WantedState): string | null => {
+    const own = first?.back[part] ?? first?.from[part] ?? null;
+    const value = runs[part] ?? "";
+    if (own !== null && (first?.isNewcomer === true || !caughtUp.includes(value))) return own;
+    return host.baseline()?.[part] ?? own ?? (part === "version" && caughtUp.includes(value) ? host.stepDown : null);
+  };
+  const before = { version: beforeIn("version"), config: beforeIn("config") };
+  const isBrought = (part: keyof WantedState, value: string): boolean =>
+    caughtUp.includes(value) ||
+    (isMember && host.joinedWith.includes(value)) ||
+    targets.some(({ from, to, back, wasChanged, wasOffered, hasReturned }) => {
+      if (to[part] === value) return wasOffered || wasChanged;
+      if (!wasChanged || hasReturned || (to[part] ?? back[part]) === null) return false;
+      return isMember ? value !== host.baseline()?.[part] : value === from[part];
+    });
+  if (isMember) return { before, isUndone: isBrought };
+  // In another fleet a host returns as a whole, because a mix of both fleets' states has never run.
+  const hasPart = (part: keyof WantedState): boolean =>
+    [runs[part], incoming?.[part]].some((value) => value != null && value !== before[part] && isBrought(part, value));
+  const wasReached = caughtUp.length > 0 || targets.some(({ wasOffered, hasReturned }) => wasOffered && !hasReturned);
+  const hasChange = hasPart("version") || hasPart("config") || (wasReached && host.keepsChange());
+  return { before, isUndone: () => hasChange };
+}
+
+/** Undefined: the host does not have the change. */
+export function planReturn(host: RollbackHost): HostReturn | undefined {
+  const { uid, hostName, isConnected, runs, incoming, before, isUndone } = host;
+  const leavesIn = (part: keyof WantedState): string | null =>
+    [incoming?.[part], runs[part]].find((value) => value != null && value !== before[part] && isUndone(part, value)) ??
+    null;
+  const leaves = { version: leavesIn("version"), config: leavesIn("config") };
+  if (leaves.version === null && leaves.config === null) return undefined;
+  const way =
+    leaves.version === null || before.version === null ? null : wayBackTo(before.version, runs.version ?? "", host);
+  const to = { version: way?.version ?? null, config: leaves.config === null ? null : before.config };
+  const isUnknown = leaves.version === null ? to.config === null : way === null;
+  const obstacle = isUnknown ? "no_earlier_state" : (way?.obstacle ?? null);
+  return { uid, hostName, isConnected, runs, leaves, to, obstacle, isUncertain: way?.isUncertain ?? false };
+}
+
+export type ReturnGroup = {
+  count: number;
+  offline: number;
+  hostNames: string[];
+  fromVersion: string | null;
+  toVersion: string | null;
+  restoresConfig: boolean;
+  obstacle: Obstacle | null;
+  isUncertain: boolean;
+  message: string;
+};
+const NAMED_HOSTS = 10;
+
+/** Hosts with the same outcome. Those that cannot return come first. */
+export function groupReturns(returns: readonly HostReturn[]): ReturnGroup[] {
+  const keyOf = ({ runs, to, obstacle, isUncertain }: HostReturn): string =>
+    JSON.stringify([runs.version, to.version, to.config !== null, obstacle, isUncertain]);
+  return [...Map.groupBy(returns, keyOf).values()]
+    .flatMap(([first, ...others]) => (first === undefined ? [] : toGroup(first, [first, ...others])))
+    .toSorted((a, b) => Number(b.obstacle !== null) - Number(a.obstacle !== null) || b.count - a.count);
+}
+
+function toGroup({ runs, to, obstacle, isUncertain }: HostReturn, hosts: readonly HostReturn[]): ReturnGroup {
+  const toVersion = (obstacle === null ? to.version : null) ?? runs.version;
+  const offline = hosts.filter(({ isConnected }) => !isConnected).length;
+  const version =
+    toVersion === runs.version
+      ? `keep ${toVersion ?? "the present version"}`
+      : `return from ${runs.version ?? "an unknown version"} to ${toVersion ?? ""}`;
+  const sentences = [
+    `${plural(hosts.length, "host")} will ${version}, with the ${to.config === null ? "present" : "previous"} configuration.`,
+    ...(obstacle === null ? [] : [`The rollback is incomplete there: ${describeObstacle(obstacle, to.version)}.`]),
+    ...(obstacle === null && isUncertain
+      ? [`This may fail: ${describeObstacle("downgrade_refused", to.version)}.`]
+      : []),
+    ...(offline === 0
+      ? []
+      : [`${plural(offline, "offline host follows", "offline hosts follow")} after reconnecting.`]),
+  ];
+  return {
+    count: hosts.length,
+    offline,
+    hostNames: hosts
+      .map(({ hostName }) => hostName)
+      .toSorted()
+      .slice(0, NAMED_HOSTS),
+    fromVersion: runs.version,
+    toVersion,
+    restoresConfig: to.config !== null,
+    obstacle,
+    isUncertain: obstacle === null && isUncertain,
+    message: sentences.join(" "),
+  };
+}

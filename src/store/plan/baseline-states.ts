@@ -1,0 +1,88 @@
+/** Renders a fleet's last known good state for its hosts. */
+import { hash } from "node:crypto";
+import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
+import { renderConfig } from "../../domain/fleet/render.ts";
+import type { Fleet } from "../../domain/gitops/kinds.ts";
+import { findObject, type Objects } from "../../domain/gitops/snapshot.ts";
+import type { WantedState } from "../../domain/rollout/plan/plan-target.ts";
+import type { Db } from "../database.ts";
+import type { PlanAgent } from "../fleet/desired-state.ts";
+import { readFleet, type Baseline } from "../rollout/rollouts.ts";
+
+export const sha256 = (bytes: Uint8Array): Uint8Array => hash("sha256", bytes, "buffer");
+/** Bytes by their hash, hexadecimal. */
+export type Configs = Map<string, Uint8Array>;
+
+/** Renders for one agent and keeps the bytes. `version`: what the fleet gives; without one the agent's own counts. */
+export function renderInto(
+  configs: Configs,
+  snapshot: Objects,
+  fleet: Fleet,
+  agent: PlanAgent,
+  version: string | null,
+  identity: ReturnType<ReturnType<typeof identifier>>,
+): { config: string | null; error: string | null } {
+  const rendered = renderConfig(snapshot, fleet, agent, version ?? agent.version, sha256, identity);
+  if (!rendered.ok) return { config: null, error: rendered.message };
+  const config = Buffer.from(rendered.hash.buffer, rendered.hash.byteOffset, rendered.hash.length).toString("hex");
+  configs.set(config, rendered.bytes);
+  return { config, error: null };
+}
+
+export type BaselineStates = {
+  /** Rendered when it is asked for. */
+  of: (uid: string) => WantedState | null;
+  /** Hosts that the baseline's commit gives to another fleet, or to none, and that a later commit moved in. */
+  newcomers: ReadonlySet<string>;
+  /** Bytes of what was asked for. Store them before a target refers to them. */
+  configs: Configs;
+};
+type ReadSnapshot = (db: Db, commit: string) => Promise<Objects | undefined>;
+
+/**
+ * `hasMoved`: the host had a configuration from elsewhere. A new host that the same move covers gets the good state of the
+ * fleet that those hosts come from.
+ */
+export async function readBaselineStates(
+  db: Db,
+  baseline: Baseline | null,
+  agents: readonly PlanAgent[],
+  hasMoved: (agent: PlanAgent) => boolean,
+  readSnapshot: ReadSnapshot,
+): Promise<BaselineStates> {
+  const configs: Configs = new Map();
+  const snapshot = baseline === null ? undefined : await readSnapshot(db, baseline.commit);
+  if (baseline === null || snapshot === undefined) return { of: () => null, newcomers: new Set(), configs };
+  const moved = agents.filter(hasMoved);
+  const assigned = assignAgents(snapshot, moved.length === 0 ? [] : agents);
+  const homeOf = (uid: string): string | null => assigned.get(uid)?.fleet ?? null;
+  const outsiders = moved.map(({ uid }) => uid).filter((uid) => homeOf(uid) !== baseline.fleet);
+  const homes = new Map<string | null, BaselineStates["of"]>();
+  for (const name of new Set(outsiders.flatMap((uid) => homeOf(uid) ?? []))) {
+    const home = (await readFleet(db, name)).baseline;
+    const objects = home === null ? undefined : await readSnapshot(db, home.commit);
+    if (home !== null && objects !== undefined) homes.set(name, rendererOf(objects, home, agents, configs));
+  }
+  const own = rendererOf(snapshot, baseline, agents, configs);
+  const newcomers = new Set([...outsiders, ...[...assigned.keys()].filter((uid) => homes.has(homeOf(uid)))]);
+  return { of: (uid) => (homes.get(homeOf(uid)) ?? own)(uid), newcomers, configs };
+}
+
+function rendererOf(
+  snapshot: Objects,
+  { fleet: name, version, renderVersion }: Baseline,
+  agents: readonly PlanAgent[],
+  configs: Configs,
+): BaselineStates["of"] {
+  const fleet = findObject(snapshot, "Fleet", name);
+  // Most fleets run their last known good state, so this is rarely needed.
+  let byUid: Map<string, PlanAgent> | undefined;
+  let identify: ReturnType<typeof identifier> | undefined;
+  return (uid) => {
+    byUid ??= new Map(agents.map((agent) => [agent.uid, agent]));
+    identify ??= identifier(snapshot, agents);
+    const agent = byUid.get(uid);
+    if (fleet === undefined || agent === undefined) return null;
+    return { version, config: renderInto(configs, snapshot, fleet, agent, renderVersion, identify(agent)).config };
+  };
+}

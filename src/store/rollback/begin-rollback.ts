@@ -1,0 +1,144 @@
+/**
+ * Starts a rollback in one transaction, without Temporal: nothing sends the change afterwards, and every host that has it
+ * has an attempt back.
+ */
+import { blocker } from "../../domain/rollout/blockers.ts";
+import type { HoldEntry } from "../../domain/rollout/holds.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import { stopsOfHosts, type Stop } from "../../domain/rollout/plan/stops.ts";
+import type { Db } from "../database.ts";
+import { putConfigs } from "../fleet/desired-state.ts";
+import { jsonb } from "../jsonb.ts";
+import { lockFleetDelivery } from "../offer/offers-delivery.ts";
+import { withdrawBeforeStop, withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
+import { lockFleets } from "../plan/plan-read.ts";
+import { setNeedsSignal } from "../rollout/open-rollouts.ts";
+import { readStops } from "../rollout/rollout-change.ts";
+import { endRolloutRow, proveNewest } from "../rollout/rollout-end.ts";
+import { changeRollout, setEnding } from "../rollout/rollout-state.ts";
+import { readFleet, readRollout, type Baseline, type RolloutName, type RolloutRow } from "../rollout/rollouts.ts";
+import { readReturns, readRivals, readRollbackScope } from "./rollback-scope.ts";
+import { openReturns } from "./rollback-targets.ts";
+
+/** Locks every fleet that the rollback concerns, in the planner's order. Call it before any rollout is locked. */
+export async function lockForRollback(tx: Db, name: RolloutName): Promise<void> {
+  if ((await readRollout(tx, name.fleet, name.n)) === undefined) return;
+  await lockFleetDelivery(tx, name.fleet);
+  const { fleets, moved } = await readRollbackScope(tx, name);
+  const all = [...fleets, ...Object.keys(moved)];
+  await lockFleets(tx, all);
+  await tx.query("select from rollouts where fleet = any($1) and finished_at is null order by fleet, n for update", [
+    all,
+  ]);
+}
+
+export async function beginRollback(tx: Db, row: RolloutRow, entry: HoldEntry, now: Date): Promise<void> {
+  // The subqueries for each host are estimated as expensive, and compiling them would take longer than running them.
+  await tx.query("select set_config('jit', 'off', true)");
+  const scope = await readRollbackScope(tx, row);
+  const later = scope.later.filter(({ isUndone }) => !isUndone);
+  const hasMoved = Object.keys(scope.moved).length > 0;
+  const rivals = hasMoved ? await readRivals(tx, scope, (await readReturns(tx, row, scope)).returns) : [];
+  const isOvertaken =
+    scope.later.length > 0 || scope.fleets.length > 1 || (await readFleet(tx, row.fleet)).changeKey !== row.wantedKey;
+  await planAgain(tx, [...(isOvertaken ? scope.fleets : []), ...rivals.map(({ fleet }) => fleet)]);
+  const cause = {
+    ...entry,
+    reason: `undone by the rollback of ${row.fleet}/${row.n}${entry.reason && `: ${entry.reason}`}`,
+  };
+  const stopped = [...later.filter(({ state }) => !isFinalState(state)), ...rivals];
+  for (const name of stopped) await abortNow(tx, name, cause, now);
+  for (const name of later) await markUndone(tx, name, row, cause, now);
+  await tx.query(
+    `update rollouts set run = run + (finished_at is not null)::int, state = case when finished_at is null then state else 'rolling_back' end,
+       ending = 'rollback', ended_by = $3, finished_at = null, reopened_at = $4 where fleet = $1 and n = $2`,
+    [row.fleet, row.n, jsonb(entry), now],
+  );
+  await tx.query("update fleets set held = null where name = $1", [row.fleet]);
+  await changeRollout(tx, row, now);
+  await withdrawBeforeStop(tx, row, "rolled back", now);
+  if (scope.hasSpread) for (const fleet of scope.fleets) await restoreBaseline(tx, fleet, scope.baseline, now);
+  const stops: Stop[] = [];
+  if (isOvertaken || hasMoved)
+    for (const name of [row, ...later]) stops.push(...(await readStops(tx, name, { ...entry, kind: "rollback" })));
+  if (isOvertaken) for (const fleet of scope.fleets) await receiveStops(tx, fleet, stops);
+  for (const [fleet, hosts] of Object.entries(scope.moved)) {
+    await receiveStops(tx, fleet, stopsOfHosts(stops, hosts));
+    await cancelCatchUp(tx, fleet, now);
+  }
+  const { returns, newcomers, configs } = await readReturns(tx, row, scope);
+  await putConfigs(tx, configs);
+  await openReturns(tx, row, returns, newcomers, now);
+}
+
+/** A threshold only marks the rollout, because it holds no lock on the fleet. So do older releases. */
+export async function beginMarkedRollback(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
+  const { rowCount } = await tx.query(
+    `select from rollouts where fleet = $1 and n = $2 and ending = 'rollback' and finished_at is null
+        and (reopened_at >= (ended_by->>'at')::timestamptz) is not true`,
+    [fleet, n],
+  );
+  if (rowCount === 0) return;
+  await lockForRollback(tx, { fleet, n });
+  await changeRollout(tx, { fleet, n }, now, async (row) => {
+    if (row.ending !== "rollback" || row.endedBy === null || row.finishedAt !== null) return;
+    await beginRollback(tx, row, row.endedBy, new Date(Math.max(now.getTime(), Date.parse(row.endedBy.at))));
+  });
+}
+
+/** Their newest rollouts were planned from a state that hosts now leave, so Git's state becomes a new change. */
+const planAgain = (tx: Db, fleets: readonly string[]): Promise<unknown> =>
+  tx.query(
+    "update fleets set change_key = encode(sha256(change_key::bytea), 'hex'), held = null where name = any($1)",
+    [fleets],
+  );
+
+async function abortNow(tx: Db, name: RolloutName, entry: HoldEntry, now: Date): Promise<void> {
+  await changeRollout(tx, name, now, (row) => setEnding(tx, row, "abort", entry));
+  await changeRollout(tx, name, now, (row) => withdrawBeforeStop(tx, row, "aborted", now));
+  await endRolloutRow(tx, name.fleet, name.n, "aborted", null, now);
+  await setNeedsSignal(tx, name, true);
+}
+
+async function markUndone(tx: Db, name: RolloutName, by: RolloutName, entry: HoldEntry, now: Date): Promise<void> {
+  await changeRollout(tx, name, now, async ({ fleet, n, state }) => {
+    await tx.query("update rollouts set undone_by = $3, reopened_at = $4 where fleet = $1 and n = $2", [
+      fleet,
+      n,
+      `${by.fleet}/${by.n}`,
+      now,
+    ]);
+    if (state === "succeeded")
+      await tx.query(
+        "update rollouts set state = 'superseded', ending = 'supersede', ended_by = $3, reason = $4 where fleet = $1 and n = $2",
+        [fleet, n, jsonb(entry), entry.reason],
+      );
+  });
+}
+
+async function receiveStops(tx: Db, fleet: string, stops: readonly Stop[]): Promise<void> {
+  await tx.query("update fleets set received_stops = received_stops || $2 where name = $1", [fleet, jsonb(stops)]);
+}
+
+/** The fleet's newer state is no longer known to be good, so catch-up must not spread it. */
+export async function restoreBaseline(tx: Db, fleet: string, baseline: Baseline | null, now: Date): Promise<void> {
+  await tx.query("update fleets set baseline = $2 where name = $1", [fleet, baseline && jsonb(baseline)]);
+  await proveNewest(tx, fleet);
+  await cancelCatchUp(tx, fleet, now);
+}
+
+/** The next plan adds the hosts again that still need it. */
+async function cancelCatchUp(tx: Db, fleet: string, now: Date): Promise<void> {
+  await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
+    await withdrawUnsentOffers(tx, catchUp, [blocker("abort", "rollout")], now);
+    await tx.query(
+      `update attempts set phase = 'cancelled', code = 'superseded', error = '', since = $2, finished_at = $2
+        where fleet = $1 and n = 0 and phase = 'pending' and finished_at is null`,
+      [fleet, now],
+    );
+  });
+  await tx.query(
+    "update offers set closed_at = $2, close_reason = 'withdrawn' where fleet = $1 and n is null and sent_at is null and closed_at is null",
+    [fleet, now],
+  );
+}

@@ -1,0 +1,132 @@
+/** A host's history is its targets and attempts, in whichever fleet: what it ran, what was good, and what it must return to. */
+import { BRAND } from "../../domain/brand.ts";
+import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
+import type { Downgrades } from "../../domain/rollout/way-back.ts";
+import type { Db } from "../database.ts";
+import type { RolloutName } from "./rollouts.ts";
+
+const ofUpdater = (collector: string, value: string): string => `(select ${value} from agents up
+  where up.collector_uid = ${collector}.uid and up.link = 'linked' order by up.connected desc, up.last_seen_at desc limit 1)`;
+
+/** `Downgrades.allowsDowngrade` of the collector with this alias. */
+export const allowsDowngradeOf = (collector: string): string =>
+  ofUpdater(collector, `up.attributes->>'${BRAND.attributes.allowDowngrade}' = 'true'`);
+
+/** `Downgrades.stepDown`. Attempts of older releases have no `ran_version`. */
+export const stepDownOf = (collector: string): string => `coalesce(
+  ${ofUpdater(
+    collector,
+    `case when up.update_attempt->>'status' = 'succeeded' and up.update_attempt->>'version' = ${collector}.version
+    then nullif(nullif(up.update_attempt->>'from', ''), ${collector}.version) end`,
+  )},
+  (select ran from (select p.offered_at, coalesce(p.ran_version, (
+        select case when p.direction = 'back' then q.to_version else q.from_version end from targets q
+         where (q.fleet, q.n, q.host) = (p.fleet, p.n, p.host) and q.to_version is not null and p.phase = 'succeeded')) as ran
+      from attempts p where p.host = ${collector}.uid and p.phase <> 'pending' order by p.offered_at desc nulls last offset 0) p
+    where ran <> ${collector}.version limit 1))`;
+
+export async function readDowngrades(db: Db, hosts: readonly string[]): Promise<Map<string, Downgrades>> {
+  if (hosts.length === 0) return new Map();
+  const { rows } = await db.query<Downgrades & { host: string }>(
+    `select c.uid as host, ${stepDownOf("c")} as "stepDown", ${allowsDowngradeOf("c")} as "allowsDowngrade"
+       from agents c where c.uid = any($1::uuid[])`,
+    [hosts],
+  );
+  return new Map(rows.map(({ host, ...downgrades }) => [host, downgrades]));
+}
+
+const backPart = (part: string): string =>
+  `case when t.to_${part} is not null or t.back_${part} is not null then coalesce(t.back_${part}, t.from_${part}) end`;
+const [BACK_VERSION, BACK_CONFIG] = [backPart("version"), `encode(${backPart("config_hash")}, 'hex')`];
+
+/** `OwedReturn` of the target `t` in the rollout `o`. A later rollout or catch-up that reaches the host replaces it. */
+const OWED = `case when o.ending = 'rollback' then (
+  select jsonb_build_object('fleet', t.fleet, 'n', t.n, 'isOpen', o.finished_at is null, 'version', ${BACK_VERSION}, 'config', ${BACK_CONFIG},
+      'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused')
+    from attempts a join agents c on c.uid = a.host, lateral (
+      select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,
+          bool_or(b.intent is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced
+        from attempts b where b.host = a.host and b.offered_at > greatest(o.at, a.since) and (b.fleet, b.n) <> (a.fleet, a.n)) since
+   where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt) and since.is_replaced is not true
+     and case when a.direction = 'back' then a.phase <> 'succeeded'
+       else a.offered_at is not null and a.code is distinct from 'moved' and (c.version = t.to_version or c.remote_config_hash = t.to_config_hash) end) end`;
+
+/**
+ * The unfinished changes of these hosts. A change is finished for a host when a later rollout has succeeded on it, or the
+ * planner has found it at its fleet's good state. `skip`: rollouts whose targets are of no interest.
+ */
+export async function readOrigins(
+  db: Db,
+  hosts: readonly string[],
+  skip: readonly RolloutName[] = [],
+): Promise<Map<string, Origin>> {
+  const { rows } = await db.query<Origin & { host: string }>(
+    `with changes as materialized (
+       select fleet, n, state, ending, created_at, finished_at, coalesce(reopened_at, created_at) as at from rollouts
+        where n > 0 and (fleet, n) not in (select * from unnest($2::text[], $3::int[]))),
+     own as materialized (
+       select a.host, a.was_offered, r.*, max(r.at) filter (where r.state = 'succeeded' and a.has_succeeded) over (partition by a.host) as good_at
+         from (select host, fleet, n, bool_or(offered_at is not null) as was_offered, bool_or(phase = 'succeeded' and not is_replaced) as has_succeeded
+                 from attempts where exists (select from changes where state <> 'succeeded') and host = any($1::uuid[]) and n > 0
+                group by 1, 2, 3) a
+           join changes r using (fleet, n)),
+     found as materialized (
+       select t.host, t.to_version, encode(t.to_config_hash, 'hex') as to_config, t.is_newcomer and t.fleet = w.fleet as is_newcomer,
+           t.was_changed or o.was_offered as was_changed, o.created_at, o.at, ${BACK_VERSION} as version, ${BACK_CONFIG} as config, ${OWED} as owed
+         from own o left join lateral (select fleet, settled_at from wanted where host = o.host offset 0) w on true
+           cross join lateral (select * from targets where (fleet, n, host) = (o.fleet, o.n, o.host) offset 0) t
+        where o.state <> 'succeeded' and o.at > coalesce(o.good_at, '-infinity') and o.at > coalesce(w.settled_at, '-infinity'))
+     select host, (array_agg(version order by created_at) filter (where to_version is not null))[1] as version,
+         (array_agg(config order by created_at) filter (where to_config is not null))[1] as config,
+         array_remove(array_agg(to_version) || array_agg(to_config), null) as brought, bool_or(was_changed) as "wasChanged",
+         bool_or(is_newcomer) is true as "isNewcomer", (array_agg(owed order by at desc, created_at) filter (where owed is not null))[1] as owed
+       from found group by host`,
+    [hosts, skip.map(({ fleet }) => fleet), skip.map(({ n }) => n)],
+  );
+  return new Map(rows.map(({ host, ...origin }) => [host, origin]));
+}
+
+/** These hosts run their fleet's good state, so their earlier changes are finished. */
+export async function settleHosts(tx: Db, hosts: readonly string[], now: Date): Promise<void> {
+  if (hosts.length > 0) await tx.query("update wanted set settled_at = $2 where host = any($1::uuid[])", [hosts, now]);
+}
+
+const rebased = (
+  part: string,
+  reported: string,
+): string => `to_${part} = case when c.${reported} = t.back_${part} then coalesce(t.to_${part}, t.from_${part}) else t.to_${part} end,
+  from_${part} = case when c.${reported} = t.back_${part} then t.back_${part} else t.from_${part} end`;
+
+/** These hosts have returned to their good state. Their pending targets start from there, and bring the whole change. */
+export async function rebaseTargets(tx: Db, hosts: readonly string[]): Promise<void> {
+  await tx.query(
+    `update targets t set ${rebased("version", "version")}, ${rebased("config_hash", "remote_config_hash")}
+       from attempts a, agents c
+      where a.host = any($1::uuid[]) and a.n > 0 and a.phase = 'pending' and a.direction = 'forward' and c.uid = a.host
+        and (t.fleet, t.n, t.host, t.attempt) = (a.fleet, a.n, a.host, a.attempt)`,
+    [hosts],
+  );
+}
+
+/** Records each successful step back as the return that it was, and adds the attempt that brings the change. */
+export async function finishStepsBack(
+  tx: Db,
+  fleet: string,
+  n: number,
+  hosts: readonly string[],
+  now: Date,
+): Promise<void> {
+  if (hosts.length === 0) return;
+  await tx.query(
+    "update attempts set direction = 'back' where fleet = $1 and n = $2 and host = any($3::uuid[]) and not is_replaced",
+    [fleet, n, hosts],
+  );
+  await tx.query(
+    `with next as (
+       update targets t set attempt = attempt + 1 from rollouts r
+        where (r.fleet, r.n) = ($1, $2) and r.ending is null and t.fleet = $1 and t.n = $2 and host = any($3::uuid[]) returning host, attempt, t.wave)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
+     select $1, $2, host, attempt, 'forward', wave, $4, $4 from next`,
+    [fleet, n, hosts, now],
+  );
+}
