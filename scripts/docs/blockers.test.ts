@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { INTENTS, RULES } from "../../src/domain/rollout/blockers.ts";
 
 test("the documented table of blockers is the engine's", () => {
-  const page = readFileSync(new URL("../../docs/guarantees.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/reference/blockers.md", import.meta.url), "utf8");
   const documented = [...page.matchAll(/^\| `(\w+)` \| .+ \| (.+) \| (.+) \| (.+) \|$/gm)].map((row) => row.slice(1));
   expect(documented).toEqual(
     Object.entries(RULES).map(([kind, { blocks, liftedBy, inheritedBy }]) => [

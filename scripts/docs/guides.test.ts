@@ -5,21 +5,17 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { SPECS } from "../../src/domain/gitops/kinds.ts";
-import { HOLDS } from "../../src/domain/rollout/holds.ts";
 import { CONTROLS, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { linksOf } from "./page-text.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 
-test.each([
-  ["Controls", CONTROLS],
-  ["Holds", HOLDS],
-])("the table of %s has exactly those of the code", (heading, names) => {
+test("the table of controls has exactly those of the code", () => {
   const sections = read("docs/guides/rollouts.md").split(/^## /m);
-  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
+  const section = sections.find((text) => text.startsWith("Controls\n")) ?? "";
   const rows = Array.from(section.matchAll(/^\| `(\w+)` \|/gm), ([, name = ""]) => name);
-  expect(rows.toSorted()).toEqual([...names].toSorted());
+  expect(rows.toSorted()).toEqual([...CONTROLS].toSorted());
 });
 
 test("the example signal goes to the workflow of a rollout", () => {

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
-import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { putArtifact, type RowHost, type Script } from "../support/fakes/row-hosts.ts";
 import { catchUpSteps } from "../support/worlds/catch-up-steps.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
 
@@ -34,6 +34,23 @@ const caught = async (host: string, fleet = world.fleet): Promise<Attempt[]> =>
   ).rows;
 /** What the planner looks for once a minute, at once. */
 const lookNow = (): Promise<void> => pokeReconcile(world.client, "test");
+
+async function downgrade(host: RowHost, script: Script): Promise<void> {
+  Object.assign(host, { version: "0.160.0", script });
+  await world.hosts.set(host.name, { version: host.version });
+  await lookNow();
+}
+
+test("a new host takes no slot, and an exceeded threshold of the catch-up does not delay it", async () => {
+  await proven(1, { maxConcurrent: 1, failureThreshold: { wave: 0 } });
+  await downgrade(world.hosts.find("h0"), "fails");
+  await world.state(0, "paused");
+  await world.hosts.add("stuck", "0.160.0", { script: { stopsAt: "installing" } });
+  await world.until("one is stuck", async () => (await caught("stuck"))[0]?.phase === "installing");
+  await world.hosts.add("new", "0.160.0");
+  await world.until("the next is updated", async () => (await caught("new"))[0]?.phase === "succeeded");
+  expect([world.hosts.find("new").version, (await world.rollout(0)).state]).toEqual(["0.161.0", "paused"]);
+});
 
 describe("each cause brings a host to the proven state, without a rollout", () => {
   test("a host that joins [V37]", async () => {
@@ -186,12 +203,11 @@ describe("beside changes", () => {
   test("retry of a catch-up does not bring back what was wanted once [V38]", async () => {
     await proven(1, { failureThreshold: { wave: 0 } });
     const late = await world.hosts.add("late", "0.160.0", { script: "fails" });
-    await world.state(0, "paused");
+    await world.until("it has failed", async () => (await caught("late"))[0]?.phase === "failed");
     late.script = "ok";
     await world.commit("0.162.0", { failureThreshold: { wave: 0 } });
     await world.state(2, "succeeded");
     expect((await world.control("retry", {}, 0)).answer.changed).toBe(false);
-    await world.control("resume", { reason: "it still needs its first configuration" }, 0);
     await settled("0.162.0", 2);
     const offered = world.hosts.sent.filter(({ host, kind }) => host === "late" && kind === "package");
     expect(offered.map(({ version }) => version)).toEqual(["0.161.0", "0.162.0"]);
@@ -199,9 +215,9 @@ describe("beside changes", () => {
 
   test("it shares the cap with a rollout that runs: what one has in flight the other leaves free [V37]", async () => {
     const cap = { maxConcurrent: 3, targetTimeout: "120s" };
-    await proven(2, cap);
-    for (let i = 0; i < 4; i += 1) await world.hosts.add(`late${i}`, "0.160.0", { script: { stopsAt: "installing" } });
-    const busy = await world.until("three of the late ones are installing", async () => {
+    await proven(6, cap);
+    for (const host of world.hosts.list.slice(2)) await downgrade(host, { stopsAt: "installing" });
+    const busy = await world.until("three of the drifted ones are installing", async () => {
       const { rows } = await world.pool.query<{ name: string }>(
         "select t.host_name as name from attempts a join targets t using (fleet, n, host, attempt) where fleet = $1 and n = 0 and phase = 'installing'",
         [world.fleet],

@@ -156,18 +156,16 @@ test("the first host of a new fleet gets the desired version, and then its confi
   expect(version.find(({ step }) => step === "rollout")?.says).toContain(world.fleet);
 });
 
-test("a paused rollout stops its own version, and a later one leaves the last known good version", async () => {
+test("new hosts get the good version while a rollout is paused or aborted, also before the first success", async () => {
   const host = await world.hosts.add("old", "0.160.0");
   world.hosts.script(host.name, "unsent");
   await world.commit("0.161.0");
   await world.state(1, "running");
   await world.control("pause");
   const updater = startUpdater();
-  expect(await inState(updater, "blocked")).toMatchObject({ version: "0.161.0" });
-  expect(offersTo(updater)).toEqual([]);
+  expect(versionOf(await offerTo(updater))).toBe("v0.160.0");
   world.hosts.script(host.name, "ok");
   await world.control("resume");
-  expect(versionOf(await offerTo(updater))).toBe("v0.161.0");
   await world.state(1, "succeeded");
 
   world.hosts.script(host.name, "unsent");

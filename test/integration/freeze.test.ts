@@ -191,7 +191,7 @@ test("delivery checks the freeze itself, before the rollout shows it", async () 
     }
   }
   expect(await underFreeze()).toEqual([false, false]);
-  expect(await underFreeze("update targets set first_config = true")).toEqual([true, false]);
+  expect(await underFreeze("update offers set direction = 'back'")).toEqual([true, false]);
   expect(await underFreeze("update offers set direction = 'take_back'")).toEqual([true, false]);
   expect(await underFreeze("update offers set sent_at = now()")).toEqual([true, false]);
   expect(await underFreeze("update rollouts set is_revert = true")).toEqual([true, true]);

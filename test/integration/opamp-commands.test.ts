@@ -107,7 +107,10 @@ const set = (uid: string, columns: Record<string, unknown>) =>
     [uid, ...Object.values(columns)],
   );
 const want = (uid: string, hash: Buffer) =>
-  api.database.pool.query("insert into wanted (host, config_hash, commit) values ($1, $2, 'c')", [uid, hash]);
+  api.database.pool.query("insert into wanted (host, fleet, config_hash, commit) values ($1, 'edge', $2, 'c')", [
+    uid,
+    hash,
+  ]);
 
 describe("restart", () => {
   it.each([

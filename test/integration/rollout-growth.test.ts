@@ -10,6 +10,7 @@ import { blocker } from "../../src/domain/rollout/blockers.ts";
 import { openPool, transaction, type Pool } from "../../src/store/database.ts";
 import { readSnapshot } from "../../src/store/gitops/gitops.ts";
 import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
+import { applyControl } from "../../src/store/rollout/controls.ts";
 import { openRollouts } from "../../src/store/rollout/open-rollouts.ts";
 import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
 import { changeRollout } from "../../src/store/rollout/rollout-state.ts";
@@ -154,10 +155,13 @@ async function rollOut(n: number): Promise<void> {
 }
 
 async function goBackAndAbort(n: number, now: Date): Promise<void> {
-  expect(await openBackAttempts(pool, fleet, n, now)).toBe(HOSTS);
+  await applyControl(pool, { fleet, n, control: "rollback", principal: "ada", via: "api", key: "1" }, now);
+  await openBackAttempts(pool, fleet, n, now);
+  await plan();
   const back = { fleet, n, k: null, direction: "back", now } as const;
-  await countWave(pool, back);
+  expect((await countWave(pool, back)).phases).toEqual({ pending: HOSTS });
   await readCandidates(pool, { ...back, limit: HOSTS, intents: ["rollback"] });
+  await applyControl(pool, { fleet, n, control: "abort", principal: "ada", via: "api", key: "2" }, now);
   await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, "aborted", null, now));
 }
 

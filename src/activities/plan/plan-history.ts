@@ -84,7 +84,10 @@ export async function readFleetHistories(
     const deleted = [...formerFleets.keys()].flatMap((name) => (name === null || inGit.has(name) ? [] : name));
     histories.set(row.name, {
       ...summarize(row, earlier.get(`${row.name}/${numbers.get(row.name)?.open ?? 0}`), last, inGit),
-      ...{ row, replaces, bakes, isRenamed: from.length > 0 },
+      row,
+      replaces,
+      bakes,
+      isRenamed: from.length > 0,
       freezesFrom: [...new Set([...from.map(({ name }) => name), ...deleted])],
       stops: mergeStops([...stops, ...row.receivedStops.map((stop) => ({ ...stop, isReceived: true }))]),
     });

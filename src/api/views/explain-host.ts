@@ -16,7 +16,7 @@ import {
 } from "../../domain/explain/explain-walk.ts";
 import { holdsAgainst, intentOf } from "../../domain/rollout/blockers.ts";
 import { isHeld } from "../../domain/rollout/holds.ts";
-import { isFinalState } from "../../domain/rollout/phases.ts";
+import { isFinalPhase, isFinalState } from "../../domain/rollout/phases.ts";
 import { owedBy } from "../../domain/rollout/plan/host-goal.ts";
 import { whyNotReturned } from "../../domain/rollout/plan/plan-stragglers.ts";
 import type { AgentDetailView } from "../../store/agent/agent-list.ts";
@@ -118,6 +118,8 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
   const row = (await listTargets(pool, at.fleet, at.n, { host }))[0];
   if (rollout === undefined || row === undefined) return null;
   const { phase, direction, code } = currentOf(row);
+  // An undone rollout takes no control, so its advice would be refused.
+  if (rollout.control.undoneBy != null && isFinalPhase(phase)) return null;
   const isBack = direction === "back";
   return {
     rollout: `${at.fleet}/${at.n}`,

@@ -218,7 +218,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     todo: "choose another version, or upload the missing archive; `myrctl artifacts list` shows what failed",
   },
   no_way_back: {
-    says: "the server has no signed archive of the previous version",
+    says: "the previous version has no signed archive, or the updater refuses it, or no earlier state is known",
     next: null,
     waitsFor: "person",
     todo: "upload or unrevoke the previous release, or set update.allowDowngrade on the host if it refuses; or commit a fix",

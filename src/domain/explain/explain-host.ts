@@ -283,6 +283,9 @@ const isTowards = ({ wantedVersion, wantedConfig }: HostFacts, goal: HostTarget[
 
 function ofLeft(it: HostFacts): Cause {
   if (it.left === null) return undefined;
+  // The fleet's block says who stopped what.
+  const held = it.left.code === "held" ? ofHold(it) : undefined;
+  if (held !== undefined) return { ...held, verdict: "left" };
   const { code, note } = it.left;
   const known = isTargetCode(code) ? textOfCode(code, note) : undefined;
   if (code === "awaiting_first_host" && known !== undefined)

@@ -69,6 +69,18 @@ test.each<[string, Partial<FleetFacts>, string | undefined, string | undefined]>
   ["its first rollout has failed", rollout({ state: "failed" }), DESIRED, "blocked"],
   ["its first rollout was rolled back", rollout({ state: "rolled_back" }), DESIRED, "blocked"],
   ["its first rollout needs an approval", rollout({ needsApproval: true }), DESIRED, "blocked"],
+  [
+    "its first rollout was rolled back to a version with an archive",
+    rollout({ state: "rolled_back", ranBefore: GOOD }),
+    GOOD,
+    undefined,
+  ],
+  [
+    "its catch-up exceeded its threshold",
+    { catchUp: { holds: { threshold: HOLD }, ending: null } },
+    DESIRED,
+    undefined,
+  ],
   ["its catch-up is paused", { catchUp: { holds: { operator: HOLD }, ending: null } }, DESIRED, "blocked"],
   ["its catch-up is being aborted", { catchUp: { holds: {}, ending: "abort" } }, DESIRED, "blocked"],
   [

@@ -1,6 +1,6 @@
 /** What one host without a collector is to install, and whether that can be offered now. */
 import { isArtifactRef, platformText, type ArtifactRef } from "../artifact/asset.ts";
-import { allows, gateBlockers } from "../rollout/blockers.ts";
+import { allows } from "../rollout/blockers.ts";
 import { frozenText, liftAllText } from "../rollout/freeze.ts";
 import type { WindowGate } from "../rollout/window/window-gate.ts";
 import type { Chosen, Release } from "./choose-release.ts";
@@ -58,7 +58,8 @@ export function whyWait(ref: ArtifactRef, archive: Archive, window: WindowGate):
     const work = archive.isVerified ? "replicating" : "fetching and verifying";
     return { state: "waiting_for_archive", message: `The server is ${work} ${name}.` };
   }
-  if (window.open || allows(gateBlockers(window), "first_install")) return undefined;
+  if (window.open || allows([{ kind: window.why === "frozen" ? "freeze" : "window" }], "first_install"))
+    return undefined;
   if (window.why === "frozen") {
     const message = `The install waits because ${frozenText(window.frozen)}. To end the freeze, ${liftAllText(window.frozen)}.`;
     return { state: "frozen", message };

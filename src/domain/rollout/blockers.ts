@@ -1,6 +1,6 @@
 /**
  * The one rule for what may reach a host (docs/adr/0022). Whatever sends to a host asks `blocking`, and states,
- * explanations and controls show its answer. The table in docs/guarantees.md is tested against `RULES`.
+ * explanations and controls show its answer. The table in docs/reference/blockers.md is tested against `RULES`.
  */
 import type { Frozen } from "./freeze.ts";
 import { heldBy, type Hold, type HoldEntry, type Holds } from "./holds.ts";

@@ -75,7 +75,7 @@ const TABLE: Record<string, [ControlView, Row]> = {
   ],
   "being aborted": [
     view({ ending: "abort" }),
-    { pause: "apply", resume: "nothing", abort: "nothing", approve: "refuse", retry: "refuse", rollback: "refuse" },
+    { pause: "apply", resume: "nothing", abort: "nothing", approve: "refuse", retry: "refuse", rollback: "apply" },
   ],
   succeeded: [
     view({ state: "succeeded" }),
@@ -99,15 +99,27 @@ const TABLE: Record<string, [ControlView, Row]> = {
   ],
   "aborted, but not the newest": [
     view({ state: "aborted", newest: false }),
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "apply" },
+  ],
+  "rolled back completely": [
+    view({ state: "rolled_back", updated: 0 }),
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "apply", rollback: "refuse" },
+  ],
+  "undone by an older rollback": [
+    view({ state: "aborted", undoneBy: "edge/1" }),
     { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "refuse" },
   ],
-  "rolled back": [
+  "replaced on every host": [
+    view({ state: "succeeded", newest: false, isReplaced: true }),
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "refuse" },
+  ],
+  "rolled back incompletely": [
     view({ state: "rolled_back" }),
-    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "apply", rollback: "refuse" },
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "apply", rollback: "apply" },
   ],
   superseded: [
     view({ state: "superseded" }),
-    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "refuse" },
+    { pause: "refuse", resume: "refuse", abort: "refuse", approve: "refuse", retry: "refuse", rollback: "apply" },
   ],
 };
 

@@ -94,7 +94,9 @@ function checkFinalRollback(view: ControlView, isWhole: boolean): Verdict {
   // An incomplete rollback can be repeated.
   if (state === "rolled_back" && (updated === 0 || isOvertaken)) return conflict("the rollout is already rolled back");
   if (isReplaced && !isWhole)
-    return conflict("no host has this change anymore; to undo the later ones too, use myrctl rollback FLEET --to N");
+    return conflict(
+      "no host has this change anymore; to undo the later ones too, use myrctl rollback FLEET --to N --reason TEXT",
+    );
   // After a success, catch-up may have updated hosts that the rollout did not reach.
   return state === "succeeded" && !isRevert ? APPLY : checkRollback(view);
 }

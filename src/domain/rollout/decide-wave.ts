@@ -97,7 +97,7 @@ function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFact
 export function describeNoEvidence(name: string, { phases, offline }: Pick<WaveFacts, "phases" | "offline">): string {
   const counts: [number, string][] = [
     [offline, "offline"],
-    [phases.succeeded ?? 0, "updated but now offline or unhealthy"],
+    [phases.succeeded ?? 0, "updated but now offline, unhealthy or changed again"],
     [(phases.failed ?? 0) + (phases.rolled_back ?? 0), "failed"],
     [phases.cancelled ?? 0, "could not be updated"],
   ];

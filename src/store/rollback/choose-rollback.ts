@@ -19,7 +19,7 @@ export async function chooseRollback(db: Db, fleet: string, to?: number): Promis
   // Either one may be the bad change, and rolling back the wrong one would spread it.
   const [newer, older] = [choice.rollout, good].map((one) => `${one.fleet}/${one.n}`);
   return {
-    because: `rollout ${newer} is reverting ${older}; to finish that now, run myrctl rollback ${older}, or to undo it, myrctl rollback ${newer}`,
+    because: `rollout ${newer} is reverting ${older}; to finish that now, run myrctl rollback ${older} --reason TEXT, or to undo it, myrctl rollback ${newer} --reason TEXT`,
   };
 }
 

@@ -1,4 +1,5 @@
 /** Writes the attempts of a rollback. Each target's `from` becomes the state that its host returns to. */
+import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
 import type { HostReturn } from "../../domain/rollout/plan-rollback.ts";
 import { describeObstacle } from "../../domain/rollout/way-back.ts";
@@ -12,7 +13,8 @@ const differs = (part: string, reported: string): string =>
   `(t.to_${part} is not null or t.back_${part} is not null) and coalesce(t.back_${part}, t.from_${part}) is not null
     and c.${reported} is distinct from coalesce(t.back_${part}, t.from_${part})`;
 /** The collector `c` is not at the rollback target of `t`. */
-const DIFFERS = `(${differs("version", "version")} or ${differs("config_hash", "remote_config_hash")})`;
+const DIFFERS = `(${differs("version", "version")} or ${differs("config_hash", "remote_config_hash")}
+  and c.remote_config_hash <> '\\x${BASE_CONFIG.hash}')`;
 const CURRENT = `t.fleet = $1 and t.n = $2 and (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
   and c.uid = t.host`;
 
@@ -112,13 +114,14 @@ export async function recordReturns(
     if (first === undefined || (await readRollout(tx, first.fleet, first.n, "update"))?.state !== "rolled_back")
       continue;
     const { fleet, n } = first;
-    await tx.query(
-      `with t as (update targets set attempt = attempt + 1 where fleet = $1 and n = $2 and host = any($4::uuid[]) returning host, attempt, wave)
+    const { rowCount } = await tx.query(
+      `with t as (update targets set attempt = attempt + 1
+         where fleet = $1 and n = $2 and host in (select uid from agents where uid = any($4::uuid[]) and healthy) returning host, attempt, wave)
        insert into attempts (fleet, n, host, attempt, direction, wave, phase, since, progress_at, finished_at, ran_version)
        select $1, $2, host, attempt, 'back', wave, 'succeeded', $3, $3, $3, (select version from agents where uid = t.host) from t`,
       [fleet, n, now, [first, ...others].map(({ host }) => host)],
     );
-    const ended = await getRollout(tx, fleet, n);
+    const ended = rowCount === 0 ? undefined : await getRollout(tx, fleet, n);
     if (ended === undefined) continue;
     const reason = describeOutcome(ended, "rolled_back");
     await tx.query(

@@ -13,27 +13,18 @@ import {
 } from "../../domain/rollout/check-control.ts";
 import { isFinalPhase, isFinalState, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
 import { overridden } from "../../domain/promotion/promotion.ts";
-import { checkPromotionAgain, setPromotion } from "../promotion/promotions.ts";
+import { setPromotion } from "../promotion/promotions.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
-import { beginRollback, lockForRollback, restoreBaseline } from "../rollback/begin-rollback.ts";
-import { readRollbackScope } from "../rollback/rollback-scope.ts";
+import { beginRollback, lockForRollback } from "../rollback/begin-rollback.ts";
 import { overrideHoldingChecks, resetChecks } from "./analysis.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
 import { acceptDrops, refreshFlowPolicy } from "../flow/accept-drops.ts";
-import { restartChecks } from "../flow/flow-checks.ts";
 import { jsonb } from "../jsonb.ts";
+import { reopen, replanRetries, retryTargets } from "./retry.ts";
 import { answerKey, requestIdOf } from "./rollout-requests.ts";
 import { changeRollout, setEnding, setHolds } from "./rollout-state.ts";
-import {
-  IS_CHANGED,
-  lockFleet,
-  MAY_RETRY,
-  readControlView,
-  readRollout,
-  readWaves,
-  type RolloutRow,
-} from "./rollouts.ts";
+import { lockFleet, readControlView, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 import { countWave } from "./targets.ts";
 import { lockFleetDelivery } from "../offer/offers-delivery.ts";
 import { measureAnew } from "./window-gate.ts";
@@ -197,6 +188,7 @@ const EFFECTS: Record<ControlName, Effect> = {
     if (isFinalState(row.state)) await reopen(tx, row, now);
     await refreshFlowPolicy(tx, row);
     await retryTargets(tx, row, now);
+    if (row.kind === "catch_up") await replanRetries(tx, row, now);
     await resetChecks(tx, row);
   },
   rollback: async (tx, row, call, now) => {
@@ -252,66 +244,3 @@ const entryOf = (call: ControlCall, now: Date): HoldEntry => ({
   by: call.claimed === undefined ? call.principal : `${call.principal} (says ${call.claimed})`,
   reason: call.reason ?? "",
 });
-
-/** A finished rollout runs again, as the next run of the same workflow ID. Approvals from before a stop no longer count. */
-async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> {
-  const { fleet, n } = row;
-  await tx.query(
-    `update rollouts set run = run + 1, state = 'preparing', ending = null, ended_by = null, finished_at = null, reopened_at = $3,
-       approvals = case when ending is null then approvals else '{}' end, prepared_at = case when kind = 'catch_up' then prepared_at end
-     where fleet = $1 and n = $2`,
-    [fleet, n, now],
-  );
-  await tx.query(
-    "update waves set asked_at = null, bake_until = null, evidence_waived = false, waived_gates = '{}' where fleet = $1 and n = $2",
-    [fleet, n],
-  );
-  await checkPromotionAgain(tx, row, now);
-  if (row.policy.dataFlow !== undefined) await restartChecks(tx, row, now);
-  await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [fleet, n]);
-  if (row.kind === "change" && row.state === "succeeded")
-    await restoreBaseline(tx, fleet, (await readRollbackScope(tx, row)).baseline, now);
-}
-
-/**
- * The next attempt for every target that did not succeed. While a rollout runs they join the wave that it is in; a finished
- * one goes through the waves that they belong to again, and waves that never began begin.
- */
-async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: readonly string[]): Promise<void> {
-  const ended = isFinalState(row.state);
-  const wave = ended ? null : await currentWave(tx, row);
-  await tx.query(
-    `with again as (
-       update targets t set attempt = t.attempt + 1, wave = coalesce($4, t.wave), was_changed = t.n > 0 and ${IS_CHANGED}
-         from attempts a
-        where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
-          and a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}
-          and ($5::uuid[] is null or t.host = any($5))
-        returning t.host, t.attempt, t.wave, a.not_before, a.intent)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before, intent)
-     select $1, $2, host, attempt, 'forward', wave, $3, $3, not_before, intent from again`,
-    [row.fleet, row.n, now, wave, only ?? null],
-  );
-  // all waves are over and a threshold holds the end: the last one has something to do again
-  if (!ended)
-    return void (await tx.query(
-      `update waves w set state = 'pending', finished_at = null where w.fleet = $1 and w.n = $2 and w.k = $3 and w.n > 0
-          and w.state in ('ended', 'skipped', 'cancelled') and exists (select from attempts a
-            where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null)`,
-      [row.fleet, row.n, wave],
-    ));
-  await tx.query(
-    `update waves w set state = case when $2 = 0 then 'running' else 'pending' end, finished_at = null where w.fleet = $1 and w.n = $2
-        and (w.state in ('cancelled', 'skipped', 'waiting_approval', 'running', 'baking') or exists (select from attempts a
-          where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null))`,
-    [row.fleet, row.n],
-  );
-}
-
-/** k of the wave that is running, else of the next that will. */
-async function currentWave(tx: Db, row: RolloutRow): Promise<number | null> {
-  const waves = await readWaves(tx, row.fleet, row.n);
-  const running = waves.find(({ state }) => state === "running" || state === "baking");
-  const next = waves.find(({ state }) => state === "waiting_approval" || state === "pending");
-  return (running ?? next ?? waves.at(-1))?.k ?? null;
-}

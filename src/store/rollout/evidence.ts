@@ -66,6 +66,9 @@ export async function countRegressed(db: Db, { fleet, n }: RolloutName): Promise
   return rows[0]?.count ?? 0;
 }
 
+/** Another fleet may have given the host something else since. */
+const KEEPS_CHANGE = `(coalesce(c.version = t.to_version, true) and coalesce(t.to_config_hash in (c.remote_config_hash, c.sent_config_hash), c.remote_config_hash = t.to_config_hash, true))`;
+
 export type Evidence = {
   /** Updated hosts of the wave that are healthy and connected. One is enough, so it counts no further. */
   healthy: number;
@@ -76,7 +79,7 @@ export type Evidence = {
 export async function readEvidence(db: Db, { fleet, n }: RolloutName, k: number): Promise<Evidence> {
   const { rows } = await db.query<Evidence>(
     `select (select count(*)::int from (select from ${attemptsWhere("c.connected")}
-          where a.fleet = $1 and a.n = $2 and a.wave = $3 and ${UPDATED} and ${IS_HEALTHY} order by a.host limit 1) x) as healthy,
+          where a.fleet = $1 and a.n = $2 and a.wave = $3 and ${UPDATED} and ${IS_HEALTHY} and ${KEEPS_CHANGE} order by a.host limit 1) x) as healthy,
         not exists (select from attempt_counts where fleet = $1 and n = $2
           and phase not in ('failed', 'rolled_back', 'cancelled') having sum(count) > 0) as "isLost"`,
     [fleet, n, k],

@@ -40,12 +40,12 @@ const backPart = (part: string): string =>
 const [BACK_VERSION, BACK_CONFIG] = [backPart("version"), `encode(${backPart("config_hash")}, 'hex')`];
 
 /** `OwedReturn` of the target `t` in the rollout `o`. A later rollout or catch-up that reaches the host replaces it. */
-const OWED = `case when o.ending = 'rollback' then (
+const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
   select jsonb_build_object('fleet', t.fleet, 'n', t.n, 'isOpen', o.finished_at is null, 'version', ${BACK_VERSION}, 'config', ${BACK_CONFIG},
       'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused')
     from attempts a join agents c on c.uid = a.host, lateral (
       select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,
-          bool_or(b.intent is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced
+          bool_or(b.intent is null and b.direction = 'forward' and b.step_back is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced
         from attempts b where b.host = a.host and b.offered_at > greatest(o.at, a.since) and (b.fleet, b.n) <> (a.fleet, a.n)) since
    where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt) and since.is_replaced is not true
      and case when a.direction = 'back' then a.phase <> 'succeeded'
@@ -62,7 +62,7 @@ export async function readOrigins(
 ): Promise<Map<string, Origin>> {
   const { rows } = await db.query<Origin & { host: string }>(
     `with changes as materialized (
-       select fleet, n, state, ending, created_at, finished_at, coalesce(reopened_at, created_at) as at from rollouts
+       select fleet, n, state, ending, undone_by, created_at, finished_at, coalesce(reopened_at, created_at) as at from rollouts
         where n > 0 and (fleet, n) not in (select * from unnest($2::text[], $3::int[]))),
      own as materialized (
        select a.host, a.was_offered, r.*, max(r.at) filter (where r.state = 'succeeded' and a.has_succeeded) over (partition by a.host) as good_at

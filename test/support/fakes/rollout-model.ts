@@ -50,7 +50,7 @@ export function expected(control: Control, at: Seen, hasReason: boolean): Expect
   if (isFinal(at.state)) {
     if (control === "retry")
       return (at.unsuccessful > 0 || at.state !== "succeeded") && at.returning === 0 ? "apply" : "refuse";
-    if (control === "rollback") return at.state !== "rolled_back" && at.updated > 0 ? "apply" : "refuse";
+    if (control === "rollback") return at.state === "succeeded" || at.updated > 0 ? "apply" : "refuse";
     return "refuse";
   }
   const held = at.holds.length > 0;
@@ -70,7 +70,7 @@ export function expected(control: Control, at: Seen, hasReason: boolean): Expect
     case "rollback":
     default:
       if (at.ending === "rollback") return "nothing";
-      return at.ending === null && at.updated > 0 ? "apply" : "refuse";
+      return at.updated > 0 ? "apply" : "refuse";
   }
 }
 

@@ -48,10 +48,11 @@ const WAVES = `select a.wave, count(*) filter (where a.phase = 'pending' and not
     max(a.deadline_at) filter (where a.finished_at is null and a.phase <> 'pending') as "inFlightUntil"
   from ${CURRENT} left join agents c on c.uid = t.host where fleet = $1 and n = $2 group by 1 order by coalesce(a.wave, -1)`;
 
-const TOTALS = `select count(*)::int as total, count(*) filter (where ${IS_CHANGED})::int as updated,
+const TOTALS = `select count(*)::int as total, count(*) filter (where ${IS_CHANGED}
+      and (a.direction = 'back' or (select state from rollouts where fleet = $1 and n = $2) <> 'rolled_back'))::int as updated,
     count(*) filter (where a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded')
       and ${MAY_RETRY})::int as unsuccessful,
-    (select count(*)::int from attempts where fleet = $1 and ${TAKES_SLOT}) as "inFlight"
+    (select count(*)::int from attempts where fleet = $1 and ${TAKES_SLOT} and coalesce(intent, '') not like 'first%') as "inFlight"
   from ${CURRENT} where fleet = $1 and n = $2`;
 
 async function readBoth(pool: Pool, { fleet, n }: RolloutName): Promise<[read: unknown, recounted: unknown]> {

@@ -31,10 +31,11 @@ describe("who may call what", () => {
   });
 });
 
-it("no call writes a Git object: the API and the web UI only choose a version, sync and preview [G4][G7]", () => {
+it("no call writes a Git object: the API and the web UI only choose a version, roll back, sync and preview [G4][G7]", () => {
   const writes = CALLS.filter((call) => /^(POST|PUT|PATCH|DELETE) \/(fleets|gitops)\b/.test(call));
   expect(writes.toSorted()).toEqual([
     "DELETE /fleets/{name}/version",
+    "POST /fleets/{name}/rollback",
     "POST /gitops/preview",
     "POST /gitops/sync",
     "POST /gitops/webhook",

@@ -1,7 +1,14 @@
 /** The rollout that a new change needs: its targets, whether it is a revert, and the stops that it inherits. */
 import { firstHold } from "../../promotion/promotion.ts";
 import type { Holds } from "../holds.ts";
-import { goalOfHost, rollbackTargetOf, withRollbackTarget, type FleetGoal, type KnownGood } from "./host-goal.ts";
+import {
+  goalOfHost,
+  ownGoodOf,
+  rollbackTargetOf,
+  withRollbackTarget,
+  type FleetGoal,
+  type KnownGood,
+} from "./host-goal.ts";
 import type { PlanInput } from "./plan.ts";
 import {
   inOrder,
@@ -52,7 +59,9 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
   const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
     some.flatMap((host) => changeTargetOf(input, baseline, host) ?? []);
   // A revert skips the gates, so it takes only the changed hosts. Others that differ catch up.
-  const changed = targetsOf(hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host))));
+  const changed = targetsOf(
+    hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host) || runsReverted(host))),
+  );
   const isStopped = promotion !== null || stops.some((stop) => stop.isCarried === true && stop.configs.length > 0);
   const changesConfig = changed.some(({ toConfig, backConfig }) => toConfig !== null || backConfig !== undefined);
   const config = isStopped ? "stopped" : changesConfig ? "changed" : "unchanged";
@@ -63,7 +72,7 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
   const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
   const targets = inOrder([...changed, ...fresh], input.order);
   return {
-    targets: afterEarlierRollouts(input, baseline, targets),
+    targets: unmarkReturned(hosts, afterEarlierRollouts(input, baseline, targets)),
     leftOut: inOrder(leftOutOf(input), input.order),
     isRevert,
     holds: isRevert ? {} : { ...inheritedHolds(stops, input.pause ?? null), ...promotion },
@@ -83,6 +92,21 @@ function whyLeftOut(allowDowngrade: boolean, host: PlanHost): LeftOut | undefine
 }
 
 const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === true;
+
+/** It got the reverted state elsewhere, so it was no target of that rollout. */
+const runsReverted = (host: PlanHost): boolean => host.before !== null && targetOf(host, host.before) === undefined;
+
+/** A host that has returned keeps its early place in the order, but a rollback has nothing to undo on it. */
+function unmarkReturned(hosts: readonly PlanHost[], targets: PlanTarget[]): PlanTarget[] {
+  const isBack = (host: PlanHost): boolean =>
+    wasChanged(host) && host.openIn === "none" && targetOf(host, ownGoodOf(host)) === undefined;
+  const returned = new Set(hosts.filter(isBack).map(({ uid }) => uid));
+  return targets.map((target) => {
+    if (!returned.has(target.host)) return target;
+    const { wasChanged: _earlier, ...unchanged } = target;
+    return unchanged;
+  });
+}
 
 function wantsRollbackTarget(baseline: KnownGood, host: PlanHost): boolean {
   const { version, config } = rollbackTargetOf(baseline, host);

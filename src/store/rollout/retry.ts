@@ -1,0 +1,80 @@
+/** What `retry` writes: it reopens a finished rollout, and gives hosts that did not succeed a new attempt. */
+import { isFinalState } from "../../domain/rollout/phases.ts";
+import type { Db } from "../database.ts";
+import { restartChecks } from "../flow/flow-checks.ts";
+import { checkPromotionAgain } from "../promotion/promotions.ts";
+import { restoreBaseline } from "../rollback/begin-rollback.ts";
+import { readRollbackScope } from "../rollback/rollback-scope.ts";
+import { IS_CHANGED, MAY_RETRY, readWaves, type RolloutRow } from "./rollouts.ts";
+
+/** A finished rollout runs again, as the next run of the same workflow ID. Approvals from before a stop no longer count. */
+export async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> {
+  const { fleet, n } = row;
+  await tx.query(
+    `update rollouts set run = run + 1, state = 'preparing', ending = null, ended_by = null, finished_at = null, reopened_at = $3,
+       holds = holds - 'revoked' || coalesce(revoked_hold(distribution, version), '{}'),
+       approvals = case when ending is null then approvals else '{}' end, prepared_at = case when kind = 'catch_up' then prepared_at end
+     where fleet = $1 and n = $2`,
+    [fleet, n, now],
+  );
+  await tx.query(
+    "update waves set asked_at = null, bake_until = null, evidence_waived = false, waived_gates = '{}' where fleet = $1 and n = $2",
+    [fleet, n],
+  );
+  await checkPromotionAgain(tx, row, now);
+  if (row.policy.dataFlow !== undefined) await restartChecks(tx, row, now);
+  await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [fleet, n]);
+  if (row.kind === "change" && row.state === "succeeded")
+    await restoreBaseline(tx, fleet, (await readRollbackScope(tx, row)).baseline, now);
+}
+
+/** In a running rollout, retried hosts join the current wave. A finished rollout repeats their own waves. */
+export async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: readonly string[]): Promise<void> {
+  const ended = isFinalState(row.state);
+  const wave = ended ? null : await currentWave(tx, row);
+  await tx.query(
+    `with again as (
+       update targets t set attempt = t.attempt + 1, wave = coalesce($4, t.wave), was_changed = t.n > 0 and ${IS_CHANGED}
+         from attempts a
+        where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
+          and a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}
+          and ($5::uuid[] is null or t.host = any($5))
+        returning t.host, t.attempt, t.wave, a.not_before, a.intent)
+     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before, intent)
+     select $1, $2, host, attempt, 'forward', wave, $3, $3, not_before, intent from again`,
+    [row.fleet, row.n, now, wave, only ?? null],
+  );
+  // If a threshold holds the rollout after its last wave, that wave runs again.
+  if (!ended)
+    return void (await tx.query(
+      `update waves w set state = 'pending', finished_at = null where w.fleet = $1 and w.n = $2 and w.k = $3 and w.n > 0
+          and w.state in ('ended', 'skipped', 'cancelled') and exists (select from attempts a
+            where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null)`,
+      [row.fleet, row.n, wave],
+    ));
+  await tx.query(
+    `update waves w set state = case when $2 = 0 then 'running' else 'pending' end, finished_at = null where w.fleet = $1 and w.n = $2
+        and (w.state in ('cancelled', 'skipped', 'waiting_approval', 'running', 'baking') or exists (select from attempts a
+          where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null))`,
+    [row.fleet, row.n],
+  );
+}
+
+/** While Git's state is not the good one, only the planner knows a retried host's goal. It plans cancelled hosts again. */
+export async function replanRetries(tx: Db, { fleet }: RolloutRow, now: Date): Promise<void> {
+  await tx.query(
+    `update attempts set phase = 'cancelled', code = 'superseded', finished_at = $2
+      where fleet = $1 and n = 0 and phase = 'pending' and since = $2
+        and (exists (select from fleets where name = $1 and (held is not null or change_key <> planned_key))
+          or exists (select from rollouts where fleet = $1 and n > 0 and finished_at is null))`,
+    [fleet, now],
+  );
+}
+
+/** k of the wave that is running, else of the next that will. */
+async function currentWave(tx: Db, row: RolloutRow): Promise<number | null> {
+  const waves = await readWaves(tx, row.fleet, row.n);
+  const running = waves.find(({ state }) => state === "running" || state === "baking");
+  const next = waves.find(({ state }) => state === "waiting_approval" || state === "pending");
+  return (running ?? next ?? waves.at(-1))?.k ?? null;
+}
