@@ -1,4 +1,5 @@
 /** The command lines whose answers are recorded. */
+import { WAITING_HOST } from "../support/enrolled-host.ts";
 import { OLD_HOST, type Agent, type Get } from "../support/installation.ts";
 
 const lines = (text: string): string[] => text.trim().split(/\n\s*/);
@@ -40,6 +41,21 @@ export const OFFLINE: readonly string[] = [
     myriarch-sim check $EXAMPLES/scenarios/mixed-fleet.yaml`),
 ];
 
+/** For the standalone installation. These commands change nothing. */
+export const STANDALONE: readonly string[] = json(`
+  freezes list
+  describe fleet frozen
+  describe fleet follower
+  describe rollout frozen/2
+  describe rollout follower/2
+  describe rollout rolled-back/3
+  describe rollout no-evidence/2
+  describe rollout data-flow/2
+  describe rollout analysis/2
+  rollouts targets data-flow/2
+  agents list --without-collector
+  explain agent ${WAITING_HOST}`);
+
 /** First reads, then changes that leave the three fleets as they are. No command names a row that expires. */
 export async function onlineCommands(get: Get): Promise<string[]> {
   const first = async (path: string, name?: string): Promise<string> => {
@@ -79,6 +95,7 @@ export async function onlineCommands(get: Get): Promise<string[]> {
       rollouts show paused/2 --targets
       rollouts targets blocked/2
       rollouts targets blocked/2 ${OLD_HOST}
+      rollouts changes demo/2
       rollouts watch demo/1
       rollouts watch blocked/2
       rollouts watch demo/2 --until waiting_approval
@@ -106,6 +123,8 @@ export async function onlineCommands(get: Get): Promise<string[]> {
       pause demo/2 --reason test
       resume demo/2 --reason test
       approve demo/1
+      freeze --fleet gateway --reason test --until 1h
+      unfreeze --fleet gateway
       gitops sync
       agents resync ${uid("collector", "sim-0001")} --reason test
       fleets unchoose gateway --reason test

@@ -35,7 +35,7 @@ const POLICIES = {
   },
 };
 /** It names no port: the hosts get other ports when the recording is unpacked. */
-const BLUEPRINT = {
+export const BLUEPRINT = {
   parameters: { verbosity: { type: "string", default: "basic" } },
   config: {
     extensions: { health_check: {} },
@@ -82,9 +82,6 @@ export async function playScenario(stage: Stage): Promise<void> {
     for (const fleet of ["demo", "paused", "blocked"] as const) await writeFleet(work, fleet, "0.161.0", "direct");
   });
   await keepInterrupted(stage, UPGRADED_HOST);
-  await until("demo", 1, ({ state }) => state === "paused"); // the interrupted attempt counts as a failure
-  await run(stage, "retry demo/1 --reason recorded");
-  if ((await get<Rollout>("/rollouts/demo/1")).state === "paused") await run(stage, "resume demo/1 --reason recorded");
   for (const fleet of Object.keys(HOSTS)) await until(fleet, 1, ({ state }) => state === "succeeded");
 
   await commit("demo", "0.162.0", "approval");
@@ -139,7 +136,7 @@ function writeFleet(work: string, name: keyof typeof HOSTS, target: string, roll
   });
 }
 
-function writeObject(work: string, kind: string, file: string, spec: object): Promise<void> {
+export function writeObject(work: string, kind: string, file: string, spec: object): Promise<void> {
   const object = { apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name: file.split("/")[1] }, spec };
   return writeFile(join(work, `${file}.yaml`), stringify(object));
 }

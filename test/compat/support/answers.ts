@@ -17,11 +17,16 @@ export type Answer = {
 /** `offline` needs only the unpacked data folder. `online` needs the running installation, and its order matters. */
 export type Answers = { offline: Answer[]; online: Answer[] };
 
-export async function answerTo(command: string, release: string, dataDir: string): Promise<Answer> {
+export async function answerTo(
+  command: string,
+  release: string,
+  dataDir: string,
+  connection: NodeJS.ProcessEnv = { MYRIARCH_DATA: dataDir },
+): Promise<Answer> {
   const [program = "", ...args] = command
     .split(" ")
     .map((word) => word.replace("$DATA", dataDir).replace("$EXAMPLES", fixturePath(release, "examples")));
-  const env = { PATH: process.env["PATH"], MYRIARCH_DATA: dataDir, MYRIARCH_CONFIG: `${dataDir}/myrctl.yaml` };
+  const env = { PATH: process.env["PATH"], ...connection, MYRIARCH_CONFIG: `${dataDir}/myrctl.yaml` };
   const { code, out } = program === "myrctl" ? await myrctl(args, env) : await runProgram(program, args, env);
   const json = jsonIn(out);
   const isRendering = command.startsWith("myrctl render ") && json === undefined;

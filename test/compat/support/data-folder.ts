@@ -1,4 +1,4 @@
-/** Unpacks the recorded data folder of a quickstart, with this machine's paths and free ports in its files. */
+/** Unpacks the recorded data folder of an installation, with this machine's paths and free ports in its files. */
 import { execFile } from "node:child_process";
 import { chmod, glob, mkdtemp, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -22,20 +22,16 @@ export function placeholders(dataDir: string): [placeholder: string, path: strin
 
 /** Rewrites the files that name paths or ports: configurations, and the remotes of the Git clones. */
 export async function rewriteSettings(dataDir: string, rewrite: (text: string) => string): Promise<void> {
-  const patterns = ["*.json", "{server,depots/*}/*.yaml", "{hosts,interrupted}/*/{.,supervisor}/*.yaml"];
-  for await (const name of glob([...patterns, "git/work/.git/config", "server/clone/**/config"], { cwd: dataDir }))
+  const patterns = ["{.,data}/*.json", "{server,data,depots/*}/*.yaml", "{hosts,interrupted}/*/{.,supervisor}/*.yaml"];
+  for await (const name of glob([...patterns, "git/work/.git/config", "{server,data/work}/clone/**/config"], {
+    cwd: dataDir,
+  }))
     await writeFile(join(dataDir, name), rewrite(await readFile(join(dataDir, name), "utf8")));
 }
 
-export async function unpackDataFolder(release: string): Promise<Unpacked> {
+export async function unpackDataFolder(release: string, archive = "data-folder.tar.gz"): Promise<Unpacked> {
   const path = await realpath(await mkdtemp(join(tmpdir(), "myriarch-compat-")));
-  await promisify(execFile)("tar", [
-    "-xpzf",
-    fixturePath(release, "data-folder.tar.gz"),
-    "--no-same-owner",
-    "-C",
-    path,
-  ]);
+  await promisify(execFile)("tar", ["-xpzf", fixturePath(release, archive), "--no-same-owner", "-C", path]);
   await chmod(path, 0o711); // the database's account passes through
   const recorded = JSON.parse(await readFile(join(path, "ports.json"), "utf8")) as Record<string, number>;
   const ports: Record<string, number> = {};

@@ -8,6 +8,7 @@ import { readFixture } from "./releases.ts";
 export async function restoreDatabase(
   release: string,
   dataDir: string,
+  dump = "database.sql.gz",
 ): Promise<{ url: string; stop(): Promise<void> }> {
   const log = (): void => undefined;
   const folder = await openDataFolder(dataDir, log);
@@ -16,7 +17,7 @@ export async function restoreDatabase(
   const client = new pg.Client({ connectionString: postgres.url });
   try {
     await client.connect();
-    await client.query(readFixture(release, "database.sql.gz"));
+    await client.query(readFixture(release, dump));
     await client.end();
   } catch (error) {
     await client.end();

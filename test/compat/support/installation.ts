@@ -85,7 +85,8 @@ export async function untilConnected(get: Get): Promise<void> {
 /** The bundle has our code only. It finds its version and its packages as the source did. */
 async function unpackUpdater(release: string, root: string): Promise<string> {
   await mkdir(join(root, "src", "bin"), { recursive: true });
-  await writeFile(join(root, "package.json"), JSON.stringify({ version: release }));
+  const version = release === "0.2.0" ? "0.1.0" : release; // the version that the release reports
+  await writeFile(join(root, "package.json"), JSON.stringify({ version }));
   await symlink(fileURLToPath(new URL("../../../node_modules", import.meta.url)), join(root, "node_modules"));
   const script = join(root, "src", "bin", "myriarch-updater.mjs");
   await writeFile(script, readFixture(release, "updater.mjs.gz"));

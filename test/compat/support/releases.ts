@@ -8,6 +8,9 @@ export const RELEASES_FOLDER = fileURLToPath(new URL("../releases/", import.meta
 
 export const recordedReleases = (): string[] => readdirSync(RELEASES_FOLDER);
 
+/** Release 0.1.0 has no standalone mode. */
+export const standaloneReleases = (): string[] => recordedReleases().filter((release) => release !== "0.1.0");
+
 export const fixturePath = (release: string, name: string): string => join(RELEASES_FOLDER, release, name);
 
 export function readFixture(release: string, name: string): string {

@@ -26,7 +26,7 @@ export async function prepare(): Promise<Prepared> {
   return { rootFs, ...software };
 }
 
-const buildRootFs = (): Promise<string> =>
+export const buildRootFs = (): Promise<string> =>
   cached("debian-root", DEBOOTSTRAP, async (root) => {
     console.warn("building a Debian root file system, which takes a minute the first time");
     // In a mount namespace, so that an interrupted run leaves no /proc mounted in the cache.

@@ -1,0 +1,89 @@
+/** Records a standalone installation in the state that standalone-scenario.ts describes. */
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { Client, Connection } from "@temporalio/client";
+import { buildDemoMirror } from "../../../src/demo/host/archives.ts";
+import { openSigningAuthority } from "../../../src/demo/signing/authority.ts";
+import { recordHistory } from "../../../src/demo/tour/record.ts";
+import { writeYaml } from "../../../src/embedded/files.ts";
+import { lowPort } from "../../support/low-port.ts";
+import { connectTo, startProvider, startRecordedStandalone, startStandalone } from "../support/standalone.ts";
+import { STANDALONE } from "./commands.ts";
+import {
+  answersTo,
+  beginRecording,
+  DATA_DIR,
+  release,
+  ROOT,
+  saveDatabase,
+  saveFolder,
+  saveJson,
+  withClosers,
+} from "./recording.ts";
+import { createRepository, playStandaloneScenario } from "./standalone-scenario.ts";
+
+const DATA = join(DATA_DIR, "data");
+const LEFT_OUT = [
+  "{.,data}/{postgres,logs,run,lock*}",
+  "**/*.log",
+  "{git,data/work}/**/{hooks,FETCH_HEAD}",
+  "git/work/.git/{hooks,logs}",
+  "hosts/*/etc",
+];
+/** Workflow IDs by file name in `test/histories`. */
+const HISTORIES = {
+  "rollout-frozen": "rollout/frozen/2",
+  "rollout-promotion": "rollout/follower/2",
+  "rollout-earlier-stop": "rollout/rolled-back/3",
+  "rollout-no-evidence": "rollout/no-evidence/2",
+  "rollout-data-flow": "rollout/data-flow/2",
+  "rollout-analysis": "rollout/analysis/2",
+  "wave-no-evidence": "rollout/no-evidence/2/wave/0",
+  "wave-data-flow": "rollout/data-flow/2/wave/0",
+  "wave-analysis": "rollout/analysis/2/wave/0",
+};
+
+export async function recordStandalone(): Promise<void> {
+  await beginRecording();
+  const ports = { server: await lowPort(), provider: await lowPort() };
+  await writeFile(join(DATA_DIR, "ports.json"), JSON.stringify(ports, undefined, 2));
+  await prepareSettings(ports.provider);
+  const repository = await createRepository(join(DATA_DIR, "git"));
+  await withClosers(async (onEnd) => {
+    await startProvider(ports.provider, 0, onEnd);
+    const server = await startStandalone(
+      DATA_DIR,
+      ["--git", repository.url, "--url", `https://127.0.0.1:${ports.server}`],
+      onEnd,
+    );
+    await playStandaloneScenario(await connectTo(DATA_DIR, ports.server, onEnd), repository, onEnd);
+    await server.stop(); // before the hosts, as in an upgrade
+  });
+  await withClosers(async (onEnd) => {
+    await startStandalone(DATA_DIR, ["--no-server"], onEnd);
+    await saveDatabase("standalone.sql.gz", (await readFile(join(DATA, "secrets/database-url"), "utf8")).trim());
+    const { temporal } = JSON.parse(await readFile(join(DATA, "ports.json"), "utf8")) as { temporal: number };
+    const connection = await Connection.connect({ address: `127.0.0.1:${temporal}` });
+    onEnd(() => connection.close());
+    const { workflow } = new Client({ connection });
+    for (const [name, id] of Object.entries(HISTORIES))
+      await recordHistory(join(ROOT, "test/histories", release), name, await workflow.getHandle(id).fetchHistory());
+  });
+  await saveFolder("standalone.tar.gz", DATA, LEFT_OUT);
+  await withClosers(async (onEnd) => {
+    const { path, env } = await startRecordedStandalone(release, onEnd);
+    await saveJson("standalone-answers.json.gz", await answersTo(STANDALONE, path, env));
+  });
+}
+
+async function prepareSettings(providerPort: number): Promise<void> {
+  const authority = await openSigningAuthority(join(DATA_DIR, "authority"));
+  await buildDemoMirror({ folder: join(DATA_DIR, "mirror"), authority });
+  await writeYaml(join(DATA, "settings.yaml"), {
+    // The recording ages. Without this, its hosts would be forgotten before they reconnect.
+    agents: { forgetAfter: "3650d" },
+    analysis: { providers: [{ name: "metrics", url: `http://127.0.0.1:${providerPort}` }] },
+    artifacts: { sourceBaseUrl: `file://${DATA_DIR}/mirror`, trustedRootFile: authority.trustedRootFile },
+    telemetry: { metricsListen: "127.0.0.1:0" },
+  });
+}

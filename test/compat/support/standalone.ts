@@ -1,0 +1,144 @@
+/** A standalone installation in `FOLDER/data`, with its Git repository, release mirror and hosts beside it. */
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { Agent as Dispatcher, fetch } from "undici";
+import type { Child } from "../../../src/embedded/child.ts";
+import { programPath, startProgram, type Program } from "../../../src/embedded/program.ts";
+import { eventually } from "../../support/eventually.ts";
+import { myrctl } from "../../support/myrctl.ts";
+import { startAt, untilPrinted } from "../../support/page-steps.ts";
+import { unpackDataFolder } from "./data-folder.ts";
+import { restoreDatabase } from "./database.ts";
+import { INSTALLED_HOST, startEnrolledHost, WAITING_HOST } from "./enrolled-host.ts";
+import type { Agent, Get, OnEnd } from "./installation.ts";
+
+/** The canary of fleet `no-evidence`. It has a simulator of its own, named `offline`. */
+export const OFFLINE_HOST = "offline-0001";
+
+type Rollout = { fleet: string; n: number; kind: string; state: string; holds: object };
+export type Host = Agent & { firstInstall?: { state: string } | null };
+
+export type Standalone = {
+  path: string;
+  url: string;
+  /** Connects `myrctl` to the installation. */
+  env: NodeJS.ProcessEnv;
+  get: Get;
+};
+
+/** Starts the recorded installation with no option but `--data`, and every host but the offline one. */
+export async function startRecordedStandalone(release: string, onEnd: OnEnd): Promise<Standalone> {
+  const folder = await unpackDataFolder(release, "standalone.tar.gz");
+  onEnd(() => folder.remove());
+  const { path, ports } = folder;
+  await (await restoreDatabase(release, join(path, "data"), "standalone.sql.gz")).stop();
+  await startProvider(Number(ports["provider"]), 1, onEnd);
+  await startStandalone(path, [], onEnd);
+  const it = await connectTo(path, Number(ports["server"]), onEnd);
+  const hosts = [WAITING_HOST, INSTALLED_HOST].map(async (name) => {
+    const updater = await startEnrolledHost(path, name, it.url);
+    onEnd(() => updater.stop());
+  });
+  await Promise.all([...hosts, startSimulator(it, "online", onEnd)]);
+  // An agent that lost its identity would also stay in the list as disconnected.
+  await untilEqual(() => disconnectedHosts(it), [OFFLINE_HOST]);
+  return it;
+}
+
+export async function startStandalone(path: string, flags: string[], onEnd: OnEnd): Promise<Child> {
+  // Never the servers of whoever runs the tests.
+  const passed = /^(HOME|HOSTNAME|NODE_OPTIONS|XDG_CACHE_HOME|MYRIARCH_(CACHE|\w+_BIN))$/;
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => passed.test(name)));
+  const command = [process.execPath, programPath("myriarchd"), "standalone", "--data", join(path, "data"), ...flags];
+  const hasServer = !flags.includes("--no-server");
+  const child = await startAt({ cwd: path, env, logs: path }, hasServer ? "standalone" : "services", command);
+  onEnd(() => child.stop());
+  await untilPrinted(child, hasServer ? "myriarch-updater enroll" : "without the server");
+  return child;
+}
+
+export async function connectTo(path: string, port: number, onEnd: OnEnd): Promise<Standalone> {
+  const url = `https://127.0.0.1:${port}`;
+  const [tokenFile, caFile] = [join(path, "data/secrets/admin-token"), join(path, "data/enroll/ca.pem")];
+  const headers = { authorization: `Bearer ${(await readFile(tokenFile, "utf8")).trim()}` };
+  const dispatcher = new Dispatcher({ connect: { ca: await readFile(caFile) } });
+  onEnd(() => dispatcher.close());
+  const get = async <T>(route: string): Promise<T> => {
+    const response = await fetch(`${url}/api/v1${route}`, { headers, dispatcher });
+    if (!response.ok) throw new Error(`GET ${route} answered ${response.status}: ${await response.text()}`);
+    return (await response.json()) as T;
+  };
+  return { path, url, get, env: { MYRIARCH_SERVER: url, MYRIARCH_TOKEN_FILE: tokenFile, MYRIARCH_CA_FILE: caFile } };
+}
+
+/** An analysis provider that answers every query with `value`. The recorded check passes with 1. */
+export async function startProvider(port: number, value: number, onEnd: OnEnd): Promise<void> {
+  const body = JSON.stringify({ status: "success", data: { resultType: "scalar", result: [0, String(value)] } });
+  const server = createServer((_, response) => response.setHeader("content-type", "application/json").end(body));
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  onEnd(() => once(server.close(), "close"));
+}
+
+export async function startSimulator(
+  { path, url }: Standalone,
+  name: "online" | "offline",
+  onEnd: OnEnd,
+): Promise<Program> {
+  const args = [
+    `--server=${url.replace("https", "wss")}`,
+    `--token-file=${path}/data/enroll/token`,
+    `--ca-file=${path}/data/enroll/ca.pem`,
+    `--scenario=${path}/sim/${name}.yaml`,
+    `--state=${path}/sim/${name}.json`,
+  ];
+  const simulator = await startProgram({ name, script: programPath("myriarch-sim"), args, dataDir: path });
+  onEnd(() => simulator.stop());
+  return simulator;
+}
+
+/** Runs a command of `myrctl` that must succeed. */
+export async function control({ env }: Standalone, command: string): Promise<void> {
+  const { code, err } = await myrctl(command.split(" "), env);
+  if (code !== 0) throw new Error(`myrctl ${command} exited with ${code}: ${err}`);
+}
+
+/** The state and the holds of each change, such as `{ "web/2": "paused analysis" }`. */
+export async function rolloutStates({ get }: Standalone): Promise<Record<string, string>> {
+  const { items } = await get<{ items: Rollout[] }>("/rollouts?limit=100");
+  return Object.fromEntries(
+    items
+      .filter(({ kind }) => kind === "change")
+      .map(({ fleet, n, state, holds }) => [
+        `${fleet}/${n}`,
+        [state, ...(state === "paused" ? Object.keys(holds) : [])].join(" "),
+      ]),
+  );
+}
+
+export const untilStates = (it: Standalone, expected: Record<string, string>): Promise<void> =>
+  untilEqual(async () => {
+    const states = await rolloutStates(it);
+    return Object.fromEntries(Object.keys(expected).map((name) => [name, states[name]]));
+  }, expected);
+
+export const agentsOf = async ({ get }: Standalone): Promise<Host[]> =>
+  (await get<{ items: Host[] }>("/agents?limit=100")).items;
+
+export const agentOn = async (it: Standalone, host: string, kind: "collector" | "updater"): Promise<Host | undefined> =>
+  (await agentsOf(it)).find((agent) => agent.hostName === host && agent.kind === kind);
+
+export const disconnectedHosts = async (it: Standalone): Promise<string[]> => [
+  ...new Set((await agentsOf(it)).filter(({ connected }) => !connected).map(({ hostName }) => hostName)),
+];
+
+/** Like `expect.poll`, which the recorder cannot use. */
+export async function untilEqual<T>(read: () => Promise<T>, expected: T): Promise<void> {
+  await eventually(JSON.stringify(expected), async () => isDeepStrictEqual(await read(), expected), 120_000, {
+    pause: () => delay(400),
+    explain: async () => `last value: ${JSON.stringify(await read())}`,
+  });
+}
