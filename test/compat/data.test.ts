@@ -12,7 +12,7 @@ import { migrate } from "../../src/store/migrate.ts";
 import { unpackDataFolder, type Unpacked } from "./support/data-folder.ts";
 import { restoreDatabase } from "./support/database.ts";
 import { hostEnvironment, OLD_HOST, quarantinedOn, UPGRADED_HOST } from "./support/installation.ts";
-import { readJsonFixture, recordedReleases } from "./support/releases.ts";
+import { readJsonFixture, recordedReleases, standaloneReleases } from "./support/releases.ts";
 
 const MIGRATIONS = new URL("../../src/store/migrations/", import.meta.url);
 const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
@@ -40,6 +40,28 @@ async function run(program: string, args: string[], env: object = {}): Promise<s
   return (await promisify(execFile)(process.execPath, [programPath(program), ...args], options)).stdout;
 }
 
+async function expectRowsSurvive(database: { url: string; stop(): Promise<void> }, folder: string): Promise<void> {
+  onTestFinished(() => database.stop());
+  const pool = openPool(database.url, () => undefined);
+  onTestFinished(() => pool.end());
+  // The dump stands in for the embedded cluster, which only the same major version can open.
+  const { rows } = await pool.query<{ server_version: string }>("show server_version");
+  expect(`${rows[0]?.server_version.split(".")[0]}\n`).toBe(await readFile(join(folder, "PG_VERSION"), "utf8"));
+
+  const tables = await tablesOf(pool);
+  const before = await rowsOf(pool, tables);
+  expect(before["rollouts"]).not.toEqual([]);
+  await migrate(pool);
+  const after = await rowsOf(pool, tables);
+  for (const { name } of tables) expect(after[name], name).toEqual(expect.arrayContaining(before[name] ?? []));
+}
+
+test.each(standaloneReleases())("the standalone database of %s keeps every table, column and row", async (release) => {
+  const folder = await unpackDataFolder(release, "standalone.tar.gz");
+  onTestFinished(() => folder.remove());
+  await expectRowsSurvive(await restoreDatabase(release, join(folder.path, "data"), "standalone.sql.gz"), folder.path);
+});
+
 describe.each(recordedReleases())("data of %s", (release) => {
   let folder: Unpacked;
   beforeEach(async () => {
@@ -56,20 +78,7 @@ describe.each(recordedReleases())("data of %s", (release) => {
   });
 
   test("the database keeps every table, column and row through the migrations", async () => {
-    const database = await restoreDatabase(release, folder.path);
-    onTestFinished(() => database.stop());
-    const pool = openPool(database.url, () => undefined);
-    onTestFinished(() => pool.end());
-    // The dump stands in for the quickstart's cluster, which only the same major version can open.
-    const { rows } = await pool.query<{ server_version: string }>("show server_version");
-    expect(`${rows[0]?.server_version.split(".")[0]}\n`).toBe(await readFile(join(folder.path, "PG_VERSION"), "utf8"));
-
-    const tables = await tablesOf(pool);
-    const before = await rowsOf(pool, tables);
-    expect(before["rollouts"]).not.toEqual([]);
-    await migrate(pool);
-    const after = await rowsOf(pool, tables);
-    for (const { name } of tables) expect(after[name], name).toEqual(expect.arrayContaining(before[name] ?? []));
+    await expectRowsSurvive(await restoreDatabase(release, folder.path), folder.path);
   });
 
   test("a depot trusts its stored configuration and serves every artifact", async () => {

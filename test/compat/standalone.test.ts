@@ -1,0 +1,143 @@
+/**
+ * This checkout starts on the standalone data folder of a release, in which a freeze, stops and holds block the fleets
+ * (record/standalone-scenario.ts). The tests use only the API, `myrctl` and Git, and run in order on one installation.
+ */
+import { randomUUID } from "node:crypto";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { editYaml, openDemoRepository } from "../../src/demo/stage/repository.ts";
+import { eventually } from "../support/eventually.ts";
+import { myrctl } from "../support/myrctl.ts";
+import { answerTo, comparable, type Answer } from "./support/answers.ts";
+import { INSTALLED_HOST, WAITING_HOST } from "./support/enrolled-host.ts";
+import { readJsonFixture, standaloneReleases } from "./support/releases.ts";
+import {
+  agentOn,
+  agentsOf,
+  control,
+  OFFLINE_HOST,
+  rolloutStates,
+  startRecordedStandalone,
+  startSimulator,
+  untilEqual,
+  untilStates,
+  type Standalone,
+} from "./support/standalone.ts";
+
+const RECORDED = {
+  "frozen/2": "waiting_window",
+  "follower/2": "paused promotion",
+  "stranded/2": "paused promotion",
+  "rolled-back/2": "rolled_back",
+  "rolled-back/3": "paused earlier_stop",
+  "aborted/2": "aborted",
+  "aborted/3": "paused earlier_stop",
+  "no-evidence/2": "paused no_evidence",
+  "data-flow/2": "paused data_flow",
+  "analysis/2": "paused analysis",
+};
+
+describe.each(standaloneReleases())("an upgrade of a standalone installation from %s", (release) => {
+  const closers: (() => Promise<unknown>)[] = [];
+  let it: Standalone;
+
+  beforeAll(async () => void (it = await startRecordedStandalone(release, (close) => closers.push(close))));
+  afterAll(async () => {
+    for (const close of closers.toReversed()) await close();
+  });
+
+  const laterRollouts = async (): Promise<object> =>
+    Object.fromEntries(Object.entries(await rolloutStates(it)).filter(([name]) => !name.endsWith("/1")));
+  /** The collectors that run this version, by host name without its number. */
+  const running = async (version: string): Promise<string[]> =>
+    (await agentsOf(it))
+      .filter((agent) => agent.kind === "collector" && agent.version === version)
+      .map(({ hostName }) => hostName.replace(/-\d+$/, ""))
+      .toSorted();
+  async function commit(fleet: string, spec: object): Promise<void> {
+    const repository = await openDemoRepository(join(it.path, "git"));
+    await repository.commit(`Change ${fleet}`, async (work) => {
+      for (const [key, value] of Object.entries(spec))
+        await editYaml(join(work, `fleets/${fleet}.yaml`), ["spec", key], value);
+    });
+    await control(it, "gitops sync");
+  }
+  async function send(command: string, rollout: string): Promise<void> {
+    const args = [command, rollout, "--reason", "upgraded", "--idempotency-key", randomUUID()];
+    const answer = await eventually("a worker answers", async () => {
+      const said = await myrctl(args, it.env);
+      return !said.err.includes("control_unanswered") && said;
+    });
+    expect(answer.code, answer.err).toBe(0);
+  }
+  async function finish(command: string, rollout: string): Promise<void> {
+    await send(command, rollout);
+    await untilStates(it, { [rollout]: "succeeded" });
+  }
+
+  test("finds the freeze, the stops and the holds as they were", async () => {
+    expect(await laterRollouts()).toEqual(RECORDED);
+    expect(await it.get("/freezes")).toMatchObject({ items: [{ fleets: ["frozen"], reason: "recorded" }] });
+    for (const rollout of ["rolled-back/2", "aborted/2"])
+      expect(await it.get(`/rollouts/${rollout}`)).toMatchObject({ endedBy: { reason: "recorded" } });
+    expect(await agentOn(it, INSTALLED_HOST, "collector")).toMatchObject({ version: "0.161.0" });
+    await control(it, "audit verify");
+  });
+
+  const answers = readJsonFixture(release, "standalone-answers.json.gz") as Answer[];
+  test.each(answers.map((answer) => [answer.command, answer] as const))("answers %s", async (command, recorded) => {
+    const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path, it.env));
+    expect(actual).toEqual(expected);
+  });
+
+  test("changes no blocked host during a whole rollout to the host that got a first install", async () => {
+    await commit("steady", { version: { target: "0.162.0" } });
+    await untilStates(it, { "steady/2": "succeeded" });
+
+    expect(await laterRollouts()).toEqual({ ...RECORDED, "steady/2": "succeeded" });
+    // The first two are canaries that the release updated.
+    expect(await running("0.162.0")).toEqual(["analysis", "data-flow", "installed", "steady"]);
+    const configurations = ["aborted-0001", "aborted-0002"].map(async (host) =>
+      JSON.stringify(await it.get(`/agents/${(await agentOn(it, host, "collector"))?.uid}/config`)),
+    );
+    expect((await Promise.all(configurations)).filter((text) => text.includes("verbosity: detailed"))).toHaveLength(1);
+    expect(await it.get("/rollouts/follower/2")).toMatchObject({ promotion: { status: "leader_rolling_out" } });
+    expect(await it.get("/rollouts/stranded/2")).toMatchObject({ promotion: { status: "leader_stopped" } });
+    expect(await agentOn(it, WAITING_HOST, "updater")).toMatchObject({ firstInstall: { state: "frozen" } });
+  });
+
+  test.concurrent("lifts the freeze: the rollout, its follower and the first install finish", async () => {
+    await control(it, "unfreeze --fleet frozen");
+    await untilStates(it, { "frozen/2": "succeeded", "follower/2": "succeeded" });
+    await untilEqual(async () => (await agentOn(it, WAITING_HOST, "collector"))?.version, "0.162.0");
+  });
+
+  test.concurrent("promotes past a rolled-back leader, whose stop pauses a new successor until a resume", async () => {
+    await finish("promote", "stranded/2");
+    await commit("rolled-back", { parameters: { verbosity: "detailed" } });
+    await untilStates(it, { "rolled-back/4": "paused earlier_stop" });
+    await finish("resume", "rolled-back/4");
+  });
+
+  test.concurrent("lifts no_evidence when the canary returns", async () => {
+    await startSimulator(it, "offline", (close) => closers.push(close));
+    await untilStates(it, { "no-evidence/2": "succeeded" });
+    expect(await agentOn(it, OFFLINE_HOST, "collector")).toMatchObject({ version: "0.162.0" });
+  });
+
+  test.concurrent("lifts data_flow with resume, for one wave at a time", async () => {
+    await send("resume", "data-flow/2");
+    await untilEqual(async () => (await it.get<{ wave: number }>("/rollouts/data-flow/2")).wave, 1);
+    await untilStates(it, { "data-flow/2": "paused data_flow" });
+    await finish("resume", "data-flow/2");
+  });
+
+  test.concurrent.each([
+    ["earlier_stop", "resume", "aborted/3"],
+    ["analysis", "retry", "analysis/2"],
+  ])("lifts %s with %s", (_, command, rollout) => finish(command, rollout));
+
+  test("leaves no host on the old version", async () => {
+    expect(await running("0.161.0")).toEqual([]);
+  });
+});
