@@ -8,8 +8,12 @@ import { transaction, type Pool } from "./database.ts";
 const FOLDER = fileURLToPath(new URL("./migrations/", import.meta.url));
 /** Any process of any replica that migrates takes this lock first. */
 const LOCK = 7_319_042;
-/** Every release so far, oldest first, this one last. Patch releases remove nothing from the schema and do not count. */
-export const RELEASES: readonly string[] = ["0.1"];
+/**
+ * Every release so far, oldest first, this one last. Patch releases remove nothing from the schema and do not count.
+ * Release 0.2 (migrations up to 0075) shipped as the first of this list. With a place of its own, it would find the
+ * schema of 0.3 two releases ahead, and refuse to start on it.
+ */
+export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3"];
 
 /**
  * Brings the schema up to this release. Afterwards every migration file is applied; concurrent callers wait. Fails with

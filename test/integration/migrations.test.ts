@@ -45,6 +45,11 @@ test("a release starts on the schema of the next one, and not on that of the one
   expect(await startLater(1, {})).toEqual({ applied: [] });
 });
 
+test("release 0.2.0, which counts itself as the first, starts on the schema of 0.3", async () => {
+  await db.pool.query("update migrations set release = $1", [RELEASES.indexOf("0.3") + 1]);
+  expect(await migrate(db.pool, folder, 1)).toEqual({ applied: [] });
+});
+
 test("the list of releases ends with this one", async () => {
   const text = await readFile(new URL("../../package.json", import.meta.url), "utf8");
   const { version } = JSON.parse(text) as { version: string };
