@@ -288,5 +288,6 @@ describe("an updater", () => {
     const { agentDescription } = await eventually("the description", () => heard.updater[0]);
     expect(agentDescription?.nonIdentifyingAttributes.get("dev.myriarch.updater.install_method")).toBe("binary");
     expect(agentDescription?.nonIdentifyingAttributes.get("dev.myriarch.updater.server_endpoint")).toBe(endpoint);
+    expect(agentDescription?.nonIdentifyingAttributes.get("dev.myriarch.updater.allow_downgrade")).toBe("false");
   });
 });

@@ -38,6 +38,7 @@ export function updaterState(
           [attributes.supervisorService, "opampsupervisor.service"],
           [attributes.installMethod, "binary"],
           [attributes.serverEndpoint, serverEndpointAttribute(endpoint)],
+          [attributes.allowDowngrade, "false"],
           ...(features.length > 0 ? [[attributes.features, features.join(",")] as const] : []),
         ]),
       };

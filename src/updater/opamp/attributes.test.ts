@@ -37,6 +37,11 @@ it("a configured host name is told instead of the system's", () => {
   expect(own("hostName: WEB-01")("host.name")).toBe("WEB-01");
 });
 
+it("reports whether the host allows downgrades", () => {
+  const name = "dev.myriarch.updater.allow_downgrade";
+  expect([own()(name), own("update: { allowDowngrade: true }")(name)]).toEqual(["false", "true"]);
+});
+
 it("in container mode the method is container, and the image's collector is told where there is one [U16]", () => {
   const settings = (more: string) => {
     const text = `server: { endpoint: "wss://fleet.example.com/v1/opamp", token: x }

@@ -44,6 +44,7 @@ export function describeUpdater(settings: UpdaterSettings, facts: UpdaterFacts):
       [attributes.distribution, settings.distribution],
       [attributes.collectorInstalled, String(facts.collectorInstalled)],
       [attributes.features, Object.values(BRAND.features).join(",")],
+      [attributes.allowDowngrade, String(settings.update.allowDowngrade)],
     ]),
   };
 }
