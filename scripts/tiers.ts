@@ -62,6 +62,7 @@ export const SYSTEM_FILES = {
     "promotion",
     "proxied-rollout",
     "reverse-proxy",
+    "rollback-archives",
     "rollout-after-temporal",
     "rollout-artifacts",
     "rollout-changes",

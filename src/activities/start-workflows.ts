@@ -15,6 +15,11 @@ export async function startFetch(client: Client, ref: ArtifactRef): Promise<void
   );
 }
 
+export async function startRollbackFetch(client: Client, ref: ArtifactRef): Promise<void> {
+  const workflowId = WORKFLOW_IDS.rollbackFetch(ref.distribution, ref.version, platformText(ref));
+  await startOnce(() => client.workflow.start("rollbackFetch", { workflowId, taskQueue: QUEUES.control, args: [ref] }));
+}
+
 const fetchId = (ref: ArtifactRef): string =>
   WORKFLOW_IDS.artifactFetch(ref.distribution, ref.version, platformText(ref));
 

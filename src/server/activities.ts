@@ -63,6 +63,7 @@ export async function createActivities(
   const providers = analysis.providers.map(({ name }) => name);
   const executing = executors(secrets, { pool, listener, log });
   const gates = { executors: executing.gate, queryProvider: queryProviderOf(analysis.providers) };
+  const engine = { minCopies, parkAfterMs: PARK_AFTER_MS, fetchesRollbackArchives: true };
   const sender = createSender({ publicUrl: settings.server.publicUrl, secretOf, now });
   return {
     activities: {
@@ -82,7 +83,7 @@ export async function createActivities(
       ...telling(settings, { pool, log, sender }),
       ...createRetentionActivities({ pool, now, log, keepForMs: artifacts.keepForMs }),
       ...executing.activities,
-      ...createRolloutActivities({ pool, listener, client, now, log, minCopies, ...gates, parkAfterMs: PARK_AFTER_MS }),
+      ...createRolloutActivities({ pool, listener, client, now, log, ...engine, ...gates }),
     },
     close: async () => {
       await Promise.all([

@@ -28,6 +28,8 @@ export const WORKFLOW_IDS = {
   releaseDiscovery: "release-discovery",
   artifactFetch: (distribution: string, version: string, platform: string): string =>
     `artifact-fetch/${distribution}/${version}/${platform}`,
+  rollbackFetch: (distribution: string, version: string, platform: string): string =>
+    `rollback-fetch/${distribution}/${version}/${platform}`,
   rollout: (fleet: string, n: number): string => `rollout/${fleet}/${n}`,
   wave: (fleet: string, n: number, k: number): string => `rollout/${fleet}/${n}/wave/${k}`,
   catchUp: (fleet: string): string => `catch-up/${fleet}`,

@@ -9,5 +9,6 @@ export { noticeWatch } from "./notice-watch.ts";
 export { notify } from "./notify.ts";
 export { reconcile } from "./reconcile.ts";
 export { releaseDiscovery } from "./release-discovery.ts";
+export { rollbackFetch } from "./rollback-fetch.ts";
 export { rollout } from "./rollout.ts";
 export { wave } from "./wave.ts";

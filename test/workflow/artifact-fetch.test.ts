@@ -54,7 +54,7 @@ describe("a fetch", () => {
   ): Promise<{ result: unknown; gaveUp: string[]; admitted: string[] }> {
     const gaveUp: string[] = [];
     const admitted: string[] = [];
-    const activities: ArtifactActivities = {
+    const activities: Omit<ArtifactActivities, "fetchRollbackArchive"> = {
       openArtifact: async () => ({ id: "a1", done: false }),
       downloadArtifact: async () => ({ sha256: "00", sizeBytes: 1, holder: "h1" }),
       verifyArtifact: async () => proved,

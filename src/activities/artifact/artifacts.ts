@@ -3,20 +3,18 @@
  * it, and add it to the depots' desired set. Every step is idempotent. Errors are stored with the artifact, so that
  * waiting rollouts can show them.
  */
-import { heartbeat, cancellationSignal } from "@temporalio/activity";
+import { heartbeat } from "@temporalio/activity";
 import type { Client } from "@temporalio/client";
-import type { Logger } from "pino";
 import {
   assetName,
   assetUrls,
-  hasArchiveFor,
   isArtifactRef,
   parseChecksum,
   platformOf,
   platformText,
   type ArtifactRef,
 } from "../../domain/artifact/asset.ts";
-import { resolveDistribution, type DistributionSettings } from "../../domain/artifact/distribution.ts";
+import { resolveDistribution } from "../../domain/artifact/distribution.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
 import * as rows from "../../store/artifact/artifacts.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
@@ -26,25 +24,11 @@ import { openNotice } from "../../store/notify/notices.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
 import { verifyRelease } from "../../verify/verify-release.ts";
 import { poke, QUEUES, WORKFLOW_IDS } from "../../temporal/messages.ts";
+import { downloadVerified, type ArtifactDeps } from "./artifact-download.ts";
 import { withActivityFailures } from "./artifact-failure.ts";
-import type { ArtifactSource } from "./artifact-source.ts";
-import type { Staging } from "./artifact-staging.ts";
-import { mirrorOf, type SecretReader } from "./mirror-credentials.ts";
+import { createRollbackFetcher } from "./rollback-fetch.ts";
 
-export type ArtifactDeps = {
-  pool: Pool;
-  client: Client;
-  now: () => Date;
-  log: Pick<Logger, "info" | "warn" | "error">;
-  staging: Staging;
-  source: ArtifactSource;
-  settings: DistributionSettings;
-  secretOf: SecretReader;
-};
 export type ArtifactActivities = ReturnType<typeof createArtifactActivities>;
-
-const MAX_CHECKSUM_BYTES = 64 * 1024;
-const MAX_BUNDLE_BYTES = 1024 ** 2;
 
 /** What `artifact-fetch` does outside its workflow. `downloadArtifact` belongs on the queue `io`, the rest on `control`. */
 export function createArtifactActivities(deps: ArtifactDeps) {
@@ -60,6 +44,8 @@ export function createArtifactActivities(deps: ArtifactDeps) {
       admitArtifact: (id: string, proved: rows.VerificationRecord) => admitArtifact(deps, id, proved),
       /** The fetch is given up; the cause stays with the artifact. */
       giveUpArtifact: (id: string, cause: { code: string; message: string }) => giveUpArtifact(deps, id, cause),
+      /** All of `rollback-fetch`, on the queue `io`. */
+      fetchRollbackArchive: createRollbackFetcher(deps, (id, proved) => admitArtifact(deps, id, proved)),
     },
     deps.log,
   );
@@ -89,47 +75,14 @@ async function downloadArtifact(
 ): Promise<{ sha256: string; sizeBytes: number; holder: string }> {
   const { pool, staging } = deps;
   const row = await must(pool, id);
-  const distribution = resolveDistribution(deps.settings, row.distribution);
-  if (!hasArchiveFor(distribution.archivePath, row)) throw incomplete(row.fileName, "the archive");
-  const source = mirrorOf(deps.source, distribution, deps.secretOf);
-  const signal = cancellationSignal();
-  // the small files first: a release without them is refused before a gigabyte of it came
-  const checksum = await small(source, row, ".sha256", MAX_CHECKSUM_BYTES, signal);
-  const bundle = await small(source, row, ".sigstore.json", MAX_BUNDLE_BYTES, signal);
-  const want = parseChecksum(checksum);
-  if (want === undefined) throw failure("checksum_malformed", { asset: row.fileName });
-  if (row.verification !== null && row.sha256 !== null && row.sha256 !== want)
-    throw failure("artifact_changed", { asset: row.fileName });
-  await rows.artifactAnnounced(pool, id, { checksum, bundle });
-  // and one that is signed wrongly: final for this digest, whatever its bytes are
-  await verifyRelease(distribution, { sha256: want, bundle, version: row.version });
-  const progress = (bytes: number): void => heartbeat({ bytes });
-  const downloaded = await staging.download(id, row.sourceUrl, source, progress, signal);
-  if (downloaded === undefined) throw incomplete(row.fileName, "the archive");
-  const { sha256, sizeBytes } = downloaded;
-  if (sha256 !== want) {
-    await staging.discard(downloaded);
-    throw failure("digest_mismatch", { want, got: sha256 });
-  }
-  await rows.artifactFetched(pool, id, { sha256, sizeBytes, checksum, bundle });
+  const { downloaded, files } = await downloadVerified(deps, row, {
+    progress: (bytes) => heartbeat({ bytes }),
+    announce: (small) => rows.artifactAnnounced(pool, id, small),
+  });
+  await rows.artifactFetched(pool, id, files);
   await staging.place(downloaded);
-  return { sha256, sizeBytes, holder: staging.holder };
+  return { sha256: files.sha256, sizeBytes: files.sizeBytes, holder: staging.holder };
 }
-
-/** Both files are required (design: a 404 of either is final, `release too old or incomplete`). */
-async function small(
-  source: Pick<ArtifactSource, "readSmall">,
-  { fileName, sourceUrl }: rows.ArtifactRow,
-  suffix: string,
-  maxBytes: number,
-  signal: AbortSignal,
-): Promise<string> {
-  const bytes = await source.readSmall(sourceUrl + suffix, maxBytes, signal);
-  if (bytes === undefined) throw incomplete(fileName, suffix);
-  return bytes.toString("utf8");
-}
-
-const incomplete = (asset: string, missing: string) => failure("artifact_incomplete", { asset, missing });
 
 async function verifyArtifact({ pool, settings }: ArtifactDeps, id: string): Promise<rows.VerificationRecord> {
   const { distribution, sha256, bundle, version } = await must(pool, id);

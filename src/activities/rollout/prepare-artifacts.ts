@@ -11,6 +11,7 @@ import { changeRollout, setHolds } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { findNeeded, recallNeeded } from "./artifacts-note.ts";
 import { problemText } from "./open-offers.ts";
+import { fetchRollbackArchives, prepareRollbackArchives } from "./rollback-archives.ts";
 import { whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
 import { isFetchRunning, startFetch } from "../start-workflows.ts";
 
@@ -25,13 +26,23 @@ export async function prepareArtifacts(deps: RolloutDeps, fleet: string, n: numb
   if (row.holds.revoked !== undefined) return { state: "waiting" };
   if (row.version === null || row.distribution === null || row.preparedAt !== null) return { state: "ready" };
   if (!(await isExecutorUsable(deps, row))) return { state: "waiting" };
-  const { distribution, version } = row;
   const { needed, readiness } = await checkNeeded(deps, row);
-  if (readiness === undefined) return { state: "ready" };
-  const note = await evaluateArtifacts(deps.pool, needed, deps.minCopies);
+  const since = row.failuresFrom !== null && row.failuresFrom > row.createdAt ? row.failuresFrom : row.createdAt;
+  const isReady = readiness === undefined || readiness.ready;
+  const awaited = await prepareRollbackArchives(deps, row, needed, since);
+  const note = (isReady ? awaited : null) ?? (await evaluateArtifacts(deps.pool, needed, deps.minCopies));
   await transaction(deps.pool, (tx) => noteArtifacts(tx, row, note, deps.now()));
-  if (readiness.ready) return { state: "ready" };
+  if (isReady) return { state: awaited === null ? "ready" : "waiting" };
   if (readiness.failed?.code === "artifact_revoked" && (await holdRevoked(deps, fleet, n))) return { state: "waiting" };
+  return fetchAbsent(deps, { distribution: row.distribution, version: row.version }, readiness, since);
+}
+
+async function fetchAbsent(
+  deps: RolloutDeps,
+  { distribution, version }: { distribution: string; version: string },
+  readiness: Readiness,
+  since: Date,
+): Promise<Prepared> {
   const absent = readiness.artifacts.filter((one) => one.state !== "verified");
   let running = 0;
   for (const { platform } of absent) {
@@ -41,7 +52,6 @@ export async function prepareArtifacts(deps: RolloutDeps, fleet: string, n: numb
   if (readiness.failed === undefined || running > 0) return { state: "waiting" };
   const names = absent.map((one) => platformText(one.platform)).join(", ");
   const because = `the archive of ${version} (${names}) is unavailable: ${readiness.failed.message}`;
-  const since = row.failuresFrom !== null && row.failuresFrom > row.createdAt ? row.failuresFrom : row.createdAt;
   // A failure from before this rollout, or this run of it, is tried once more; its own failure is final.
   if (await hasFailedSince(deps.pool, { distribution, version }, since)) return { state: "failed", because };
   for (const { platform } of absent) await startFetch(deps.client, { distribution, version, ...platform });
@@ -113,5 +123,6 @@ async function holdRevoked({ pool, now }: RolloutDeps, fleet: string, n: number)
 export async function fetchForWaiting(deps: RolloutDeps, fleets?: readonly string[]): Promise<number> {
   const missing = await missingArtifacts(deps.pool, fleets);
   for (const ref of missing) await startFetch(deps.client, ref);
+  await fetchRollbackArchives(deps, fleets);
   return missing.length;
 }

@@ -17,6 +17,8 @@ export type RolloutDeps = {
   log: Pick<Logger, "info" | "warn" | "error">;
   /** Copies that an artifact needs before a wave starts; the contract's default when absent. */
   minCopies?: number;
+  /** Set it only where a worker runs the artifact activities. */
+  fetchesRollbackArchives?: boolean;
   /** Which executors can be used; the updater alone when absent. */
   executors?: ExecutorGate;
   /** Absent: no analysis provider is configured. */

@@ -87,6 +87,14 @@ const OUTCOME: Record<Fleet["outcome"], string> = {
   nothing: "no rollout",
 };
 
+function withoutRollback(it: Fleet): string[] | null {
+  if (it.withoutWayBack === 0) return null;
+  const hosts = hostList(it.withoutWayBack, it.withoutWayBackHosts);
+  return it.up + it.down === 0
+    ? [hosts]
+    : [hosts, "The rollout first fetches missing archives, if the source has them."];
+}
+
 function describeFleet(it: Fleet): string {
   const changes = [
     ...(it.up > 0 ? [plural(it.up, "upgrade")] : []),
@@ -106,7 +114,7 @@ function describeFleet(it: Fleet): string {
       ["Start", hasTimes ? whenOf(it.startsAt) : null],
       ["Estimated end", hasTimes ? whenOf(it.endsAt) : null],
       ["Window", hasTimes ? windowLines(it) : null],
-      ["No signed rollback", it.withoutWayBack === 0 ? null : hostList(it.withoutWayBack, it.withoutWayBackHosts)],
+      ["No signed rollback", withoutRollback(it)],
       ["Joining", it.joiners === 0 ? null : `${plural(it.joiners, "host")}, in the last wave of the active rollout`],
       ["Catching up", it.catchUp === 0 ? null : `${plural(it.catchUp, "host")}, without a rollout`],
       ["Cannot be updated", reasons(it.refused, it.refusedHosts)],

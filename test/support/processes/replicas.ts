@@ -74,7 +74,11 @@ async function prepare(options: Options, root: string, i: number) {
       server: { listen: `127.0.0.1:${port}`, publicUrl: `http://127.0.0.1:${port}` },
       secrets: { keyFile: join(root, "key") },
       gitops: { url: gitUrl },
-      artifacts: { trustedRootFile: join(root, "trusted-root.json"), stagingDir: join(root, "staging") },
+      artifacts: {
+        trustedRootFile: join(root, "trusted-root.json"),
+        stagingDir: join(root, "staging"),
+        sourceBaseUrl: `file://${root}/mirror`,
+      },
       agents,
       depots: { controlTokenFile: join(root, "key"), readTokenFile: join(root, "depot-read") },
       telemetry: { metricsListen: `127.0.0.1:${metricsPort}` },

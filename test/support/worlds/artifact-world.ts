@@ -61,6 +61,8 @@ export async function createArtifactWorld(
     sourceBaseUrl?: string;
     /** The engine of rollouts too: every workflow, and their activities. */
     rollouts?: boolean;
+    /** The clock of that engine. */
+    now?: () => Date;
   } = {},
 ): Promise<ArtifactWorld> {
   quietRuntime();
@@ -105,8 +107,9 @@ export async function createArtifactWorld(
     }),
   };
   if (options.rollouts === true) {
-    const engine = { pool, listener, client, now: () => new Date(), log, minCopies: options.minCopies ?? 3 };
-    Object.assign(activities, createRolloutActivities(engine));
+    const { now = () => new Date() } = options;
+    const engine = { pool, listener, client, now, log, minCopies: options.minCopies ?? 3 };
+    Object.assign(activities, createRolloutActivities({ ...engine, fetchesRollbackArchives: true }));
     await registerWhenReady(connection, namespace);
   }
   const stops: (() => Promise<void>)[] = [];

@@ -62,6 +62,7 @@ const PlanFacts = ({ plan }: { plan: FleetPlan }) => (
     {plan.withoutWayBack > 0 && (
       <Fact term="No rollback target">
         <Hosts hosts={plan.withoutWayBackHosts} total={plan.withoutWayBack} />
+        {plan.up + plan.down > 0 && <div>The rollout first fetches missing archives, if the source has them.</div>}
       </Fact>
     )}
     {plan.joiners > 0 && <Fact term="Joining">{plural(plan.joiners, "host")}, in the active rollout’s last wave</Fact>}

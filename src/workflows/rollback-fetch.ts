@@ -1,0 +1,24 @@
+/** Tries once to fetch the archive of a rollback target. The id is `rollback-fetch/<distribution>/<version>/<platform>`. */
+import { proxyActivities, sleep } from "@temporalio/workflow";
+import type { ArtifactActivities } from "../activities/artifact/artifacts.ts";
+import type { ArtifactRef } from "../domain/artifact/asset.ts";
+import { QUEUES } from "../temporal/messages.ts";
+
+const { fetchRollbackArchive } = proxyActivities<ArtifactActivities>({
+  taskQueue: QUEUES.io,
+  startToCloseTimeout: "60 min",
+  heartbeatTimeout: "90 s",
+  retry: { maximumInterval: "60 s" },
+});
+
+/** About as long as a rollout waits. After that, the scheduled retries take over. */
+const TURNS = 60;
+
+/** `code` says why the archive is unavailable. */
+export async function rollbackFetch(ref: ArtifactRef): Promise<{ code: string | null }> {
+  for (let turn = 1; ; turn += 1) {
+    const result = await fetchRollbackArchive(ref);
+    if (result.code !== "busy" || turn === TURNS) return result;
+    await sleep(Math.min(turn * 250, 2_000));
+  }
+}
