@@ -40,12 +40,18 @@ export async function markReversible(pool: Pool, ref: ArtifactRef, now: Date, on
   const { rows } = await pool.query<RolloutName>(
     `select r.fleet, r.n from rollouts r
       where r.distribution = $1 and ($5::text is null or (r.fleet, r.n) = ($5, $6)) and revoked_hold($1, $2) is null
+        and r.ending is distinct from 'rollback'
         and exists (select from targets t where (t.fleet, t.n) = (r.fleet, r.n) and ${NEEDS_ONLY_IT} offset 0)`,
     [...build, only?.fleet ?? null, only?.n ?? null],
   );
   const update = `update targets t set way_back = 'yes' where t.fleet = $5 and t.n = $6 and ${NEEDS_ONLY_IT}`;
   for (const { fleet, n } of rows)
     await transaction(pool, (tx) =>
-      changeRollout(tx, { fleet, n }, now, () => tx.query(update, [...build, fleet, n]).then(() => "steps")),
+      changeRollout(tx, { fleet, n }, now, async ({ ending }) => {
+        // A rollback records its own obstacles under the same code.
+        if (ending === "rollback") return false;
+        await tx.query(update, [...build, fleet, n]);
+        return "steps";
+      }),
     );
 }
