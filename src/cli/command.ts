@@ -30,6 +30,7 @@ export type Context = {
   follow: (signal: AbortSignal) => Promise<AsyncGenerator<StreamNews>>;
   /** Columns of the terminal; undefined where nothing must be cut. */
   fit: Fit;
+  format: () => OutputFormat;
   /** Prints `value` as JSON or YAML when that was asked for, else `text`, which gets the columns of the terminal. */
   show: (value: unknown, text: (fit: Fit) => string) => void;
   exitCode: (code: number) => void;
@@ -86,6 +87,7 @@ export function contextOf(
       const { ca, server, token } = await findConnection(program.opts<Globals>(), env);
       return followEvents({ server, token, signal, ...(await fetchFor(server, ca, env)) });
     },
+    format: () => formatOf(program),
     show: (value, text) => {
       const format = formatOf(program);
       if (format === "table") io.out(text(fit));

@@ -95,6 +95,8 @@ async function namesFor(called: string, operands: readonly string[], context: Co
     case "rollout":
     case "fleet":
       return ofKind(called);
+    case "fleet-or-rollout":
+      return (await Promise.all(["fleet", "rollout"].map(ofKind))).flat();
     case "host":
       return ofKind("agent");
     case "node":

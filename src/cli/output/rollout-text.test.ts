@@ -4,7 +4,7 @@ import type { z } from "zod";
 import type { rolloutDetail, target } from "../../domain/rest/rollout.ts";
 import { groupCauses, type EndCount } from "../../domain/explain/explain-groups.ts";
 import { noCounts } from "../../domain/rollout/phases.ts";
-import { rolloutText } from "./rollout-text.ts";
+import { pauseLines, rolloutText } from "./rollout-text.ts";
 import { frame, logLine } from "./watch-text.ts";
 
 const golden = (name: string, text: string) => expect(`${text}\n`).toMatchFileSnapshot(`../golden/${name}.txt`);
@@ -179,6 +179,12 @@ test("rollouts show: nothing went wrong", () =>
       undefined,
     ),
   ));
+
+test("a revoked release pauses a rollout, but not its rollback", () => {
+  const holds = { revoked: { at: DETAIL.createdAt, by: "ana", reason: "bad build" } };
+  expect(pauseLines({ ...DETAIL, holds, ending: null })).toHaveLength(1);
+  expect(pauseLines({ ...DETAIL, holds, ending: "rollback" })).toEqual([]);
+});
 
 test("rollouts show and watch have a wave's data flow, with the updated hosts beside the others", () => {
   const none = { accepted: 0, sent: 0, failed: 0 };

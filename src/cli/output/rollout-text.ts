@@ -58,9 +58,11 @@ const promotedText = ({ promotion }: Detail): string | null =>
 export const nextText = ({ what, at }: NonNullable<Detail["next"]>): string =>
   at === null ? what : `${what} (at ${shortTime(at)})`;
 
-/** One line for each cause of a pause. */
-export const pauseLines = ({ holds }: Detail): string[] =>
-  Object.entries(holds).map(([hold, { by, at, reason }]) => `by ${by} at ${shortTime(at)} (${hold})${suffix(reason)}`);
+/** One line for each cause of a pause. A revoked release does not pause its rollback. */
+export const pauseLines = ({ holds, ending }: Detail): string[] =>
+  Object.entries(holds)
+    .filter(([hold]) => hold !== "revoked" || ending !== "rollback")
+    .map(([hold, { by, at, reason }]) => `by ${by} at ${shortTime(at)} (${hold})${suffix(reason)}`);
 
 type RollbackCounts = Pick<Detail, "back" | "notRolledBack">;
 /** A server of 0.1.0 sends neither field. */

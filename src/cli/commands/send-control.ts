@@ -1,0 +1,48 @@
+/** Sends a control with an idempotency key, and prints the answer. */
+import { randomUUID } from "node:crypto";
+import { answered, ApiProblem, NoAnswer, type Schemas } from "../../client/client.ts";
+import type { ControlName } from "../../domain/rest/rollout.ts";
+import type { Context } from "../command.ts";
+import { plain } from "../output/print.ts";
+import { rolloutPath } from "../rollout-name.ts";
+
+export type ControlOptions = { reason?: string; wave?: string; idempotencyKey?: string };
+
+export async function sendControl(
+  context: Context,
+  control: ControlName,
+  name: string,
+  options: ControlOptions,
+): Promise<void> {
+  const { idempotencyKey, ...body } = options;
+  const path = { ...rolloutPath(name), control };
+  const api = await context.api();
+  const answer = await withKey(context, idempotencyKey, (header) =>
+    answered(api.POST("/api/v1/rollouts/{fleet}/{n}/{control}", { params: { path, header }, body })),
+  );
+  context.show(answer, () => describeAnswer(name, answer));
+}
+
+export function withKey<T>(
+  context: Context,
+  given: string | undefined,
+  send: (header: { "idempotency-key": string }) => Promise<T>,
+): Promise<T> {
+  const key = given ?? randomUUID();
+  return send({ "idempotency-key": key }).catch((error: unknown) => {
+    if (isUncertain(error))
+      context.io.err(`The request may have taken effect. To retry it safely, add: --idempotency-key ${key}`);
+    throw error;
+  });
+}
+
+export function describeAnswer(name: string, answer: Schemas["ControlAnswer"]): string {
+  const outcome = answer.changed ? `${name} is now ${answer.state}.` : `Nothing changed. ${name} is ${answer.state}.`;
+  const pending =
+    answer.pending === true ? ["The stop is already in effect; the workflow has not confirmed it yet."] : [];
+  return [outcome, ...[plain(answer.message), ...pending].map((line) => `  ${line}`)].join("\n");
+}
+
+/** The server did not refuse the request, so it may have taken effect. */
+const isUncertain = (error: unknown): boolean =>
+  error instanceof NoAnswer || (error instanceof ApiProblem && error.problem.status >= 500);
