@@ -99,11 +99,21 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
       .waitFor();
   });
 
-  it("rolls back between two waves", async () => {
+  it("rolls back between two waves, from the fleet's page", async () => {
     await confirm(await openDialog("Approve", "Approve wave “quarter” of demo #2"), "Approve", "one host is known");
     await region("State").getByText("Wave 3 of 3").waitFor({ timeout: ROLLOUT_MS });
     await state("Waiting for approval");
-    await confirm(await openDialog("Roll back", "Roll back demo #2"), "Roll back", "0.163.0 answers 503");
+    await page.goto(`${stage.server.url}/fleets/demo`);
+    await page.getByRole("button", { name: "Roll back" }).click();
+    const dialog = page.getByRole("dialog", { name: "Roll back fleet demo" });
+    await dialog.getByLabel("Return to").selectOption("1");
+    await dialog
+      .getByRole("region", { name: "Preview" })
+      .getByText(/0\.163\.0 to 0\.161\.0/)
+      .waitFor();
+    await shot(page, "real-3-fleet-rollback");
+    await confirm(dialog, "Roll back", "0.163.0 answers 503");
+    await openFromList("demo #2");
     await state("Rolled back");
   });
 
@@ -156,6 +166,8 @@ describe.skipIf(noBrowser)(`real rollouts in the web UI (skipped without ${BROWS
     await expect.poll(() => isWider(page)).toBe(0);
     await shot(page, "real-8-data-flow-stop-400", true);
     await page.getByRole("button", { name: "Roll back" }).click();
+    await page.getByRole("region", { name: "Preview" }).getByText("quiet-0001").waitFor();
+    await shot(page, "real-8-rollback-400");
     await confirm(page.getByRole("dialog", { name: "Roll back demo #3" }), "Roll back", "the filter drops all logs");
     await state("Rolled back");
     await region("State")

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { Locator, Page } from "playwright-core";
 import { failure } from "../../src/domain/errors.ts";
 import { appendEvent } from "../../src/store/events.ts";
+import { PREVIEW } from "../support/fakes/rollback-preview.ts";
 import { HOSTS } from "../support/rows/api-rows.ts";
 import { insertBigRollout } from "../support/rows/big-rollout.ts";
 import {
@@ -209,5 +210,60 @@ describe.skipIf(noBrowser)(`the rollout pages (skipped without ${BROWSER})`, () 
     await fact(page, "Hold", "ben", "db on fire").waitFor();
     expect(new Set(world.api.calls.map(({ key }) => key)).size).toBe(1);
     expect(world.api.calls).toHaveLength(3);
+  });
+
+  it("previews the rollback of a fleet, and sends the previewed rollout", async () => {
+    const { page } = await open("/fleets/demo", "Desired version");
+    const sent: unknown[] = [];
+    await page.route("**/fleets/demo/rollback*", (route, request) => {
+      if (request.method() === "GET")
+        return route.fulfill({ json: { ...PREVIEW, allowed: request.url().endsWith("to=0"), reason: "a revert" } });
+      sent.push(request.postDataJSON());
+      return route.fulfill({ status: 202, json: { changed: true, pending: true, message: "rolling back" } });
+    });
+    await button(page, "Roll back").click();
+    const dialog = page.getByRole("dialog", { name: "Roll back fleet demo" });
+    await dialog.getByText("A revert.").waitFor();
+    expect(await button(dialog, "Roll back").getAttribute("aria-disabled")).toBe("true");
+    await dialog.getByLabel("Return to").selectOption("0");
+    await expect
+      .poll(() => dialog.getByRole("region", { name: "Preview" }).innerText())
+      .toEqual(mentioning("demo #1", "demo #2", "Cannot return", "new-1", "0.161.0", "edge-9", 14));
+    await shot(page, "dialog-fleet-rollback");
+    expect(await seriousFindings(page)).toEqual([]);
+    await dialog.getByLabel("Reason").fill("drops spans");
+    await button(dialog, "Roll back").click();
+    await page.getByRole("status").getByText("Temporal").waitFor();
+    expect(sent).toEqual([{ reason: "drops spans", to: 0, rollout: "demo/1" }]);
+    await page.unrouteAll();
+  });
+
+  it("pauses a rollout that the server has paused, and rolls it back without a preview", async () => {
+    const entry = { at: new Date().toISOString(), by: "system", reason: "a host is offline" };
+    const { pool } = world.api.database;
+    await pool.query("update rollouts set holds = $1 where fleet = 'edge-us'", [{ operator: entry }]);
+    world.api.answerControl(async () => ({ status: 200, answer: { changed: true, state: "paused", message: "" } }));
+    const { page } = await open(...PAUSED);
+    await page.route("**/9/rollback", (route, request) =>
+      request.method() === "GET" ? route.abort() : route.continue(),
+    );
+    for (const verb of ["Pause", "Roll back"]) {
+      await openAction(page, verb);
+      await page.getByLabel("Reason").fill("drops spans");
+      await button(page.getByRole("dialog"), verb).click();
+      await actionResult(page, verb, "accepted").waitFor();
+    }
+    expect(world.api.calls.map(({ control }) => control)).toEqual(["pause", "rollback"]);
+    await page.unrouteAll();
+  });
+
+  it("shows no hold on the rollback of a revoked release", async () => {
+    const entry = { at: new Date().toISOString(), by: "ben", reason: "bad build" };
+    await world.api.database.pool.query(
+      "update rollouts set state = 'rolling_back', ending = 'rollback', holds = $1, ended_by = $2 where fleet = 'edge-us'",
+      [{ revoked: entry }, entry],
+    );
+    const { page } = await open(PAUSED[0], "Rollback started");
+    expect(await page.getByRole("region", { name: "State" }).innerText()).not.toMatch(/Hold|Paused/);
   });
 });

@@ -137,7 +137,7 @@ type TriggerProps = {
   onClick: () => void;
 };
 
-function Trigger({ verb, className, disabledReason, hidesReason = false, onClick }: TriggerProps) {
+export function Trigger({ verb, className, disabledReason, hidesReason = false, onClick }: TriggerProps) {
   const reasonId = `why-${useId()}`;
   const isDisabled = disabledReason !== null;
   return (

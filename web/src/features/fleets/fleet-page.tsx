@@ -25,6 +25,7 @@ import { fleetPath } from "./fleet-links.ts";
 import { FleetOverview } from "./fleet-overview.tsx";
 import { readFleet } from "./fleet-queries.ts";
 import { FleetRender } from "./fleet-render.tsx";
+import { FleetRollback } from "./fleet-rollback.tsx";
 import { activeRollout, fleetStatus } from "./fleet-status.ts";
 import { FleetVersion } from "./fleet-version.tsx";
 import { RolloutLink } from "./rollout-link.tsx";
@@ -60,7 +61,14 @@ export function FleetView() {
         crumbs={[{ to: "/fleets", name: "Fleets" }]}
         name={name}
         tab={status === undefined ? name : `${name}: ${status.label}`}
-        actions={status !== undefined && <AddHostButton fleet={name} />}
+        actions={
+          status !== undefined && (
+            <>
+              <FleetRollback key={name} fleet={name} />
+              <AddHostButton fleet={name} />
+            </>
+          )
+        }
       >
         <Copy what="name" text={name} compact />
         {status !== undefined && <Badge state={status.state} label={status.label} />}

@@ -1,6 +1,7 @@
 /** Queries of the rollout pages. */
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
+import type { rollbackPreview } from "../../../../src/domain/rest/rollback.ts";
 import type { nextWave } from "../../../../src/domain/rest/rollout-pages.ts";
 import { get, rolloutPath } from "../../api/api.ts";
 import type { RolloutLog, RolloutPage, RolloutState } from "../../api/api-types.ts";
@@ -12,6 +13,16 @@ export const readNextWave = (fleet: string, n: number) =>
   queryOptions({
     queryKey: ["rollout", fleet, n, "next-wave"],
     queryFn: ({ signal }) => get<NextWave>(`${rolloutPath(fleet, n)}/next-wave`, signal),
+    gcTime: 0,
+  });
+
+export type Preview = z.output<typeof rollbackPreview>;
+
+/** Read anew for each dialog. Events do not refresh it: it reads every host, and the user confirms what they have read. */
+export const readRollbackPreview = (path: string) =>
+  queryOptions({
+    queryKey: ["rollback-preview", path],
+    queryFn: ({ signal }) => get<Preview>(path, signal),
     gcTime: 0,
   });
 

@@ -71,9 +71,10 @@ const ENDINGS = { abort: "Aborted", rollback: "Rollback started", supersede: "Su
 
 function Stops({ rollout }: Props) {
   const { holds, endedBy, ending } = rollout;
-  // The rollout's reason already lists the holds that the server set.
+  // The rollout's reason already lists the holds that the server set. A revoked release does not hold its rollback.
   const entries = (Object.entries(holds) as [keyof typeof holds, Entry][]).filter(
-    ([, { by, reason }]) => by !== "system" || !rollout.reason.includes(reason),
+    ([hold, { by, reason }]) =>
+      (hold !== "revoked" || ending !== "rollback") && (by !== "system" || !rollout.reason.includes(reason)),
   );
   return (
     <>

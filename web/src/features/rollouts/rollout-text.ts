@@ -50,7 +50,9 @@ export const HOLD_LABELS: Record<keyof Rollout["holds"], string> = {
 };
 
 /** The server uses one code for a missing archive and for a missing earlier configuration. */
-export function noRollbackText({ version }: Rollout, { code, count }: Rollout["noWayBack"][number]): string {
+export function noRollbackText({ version, ending }: Rollout, { code, count }: Rollout["noWayBack"][number]): string {
+  // A rollback also uses it for a refused downgrade.
+  if (ending === "rollback") return `${plural(count, "host")} could not be rolled back. Each host's page says why.`;
   const missing = `no ${version === null ? "" : "signed archive of the previous version, or no "}earlier configuration`;
   return `${plural(count, "host")} cannot be rolled back by the server: ${code === "no_way_back" ? `it has ${missing}` : labelOf(code)}.`;
 }

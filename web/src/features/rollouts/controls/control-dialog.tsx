@@ -1,5 +1,6 @@
 /** Confirms a control: its consequences, the reason and the server's answer. The page changes only by events. */
 import { useState, type FormEvent } from "react";
+import { rolloutPath } from "../../../api/api.ts";
 import type { Control, ControlName, Rollout } from "../../../api/api-types.ts";
 import { useNow } from "../../../app/clock.ts";
 import { span } from "../../../format/time.ts";
@@ -8,8 +9,17 @@ import { Copy } from "../../../ui/copy.tsx";
 import { Dialog, DialogButtons } from "../../../ui/dialog.tsx";
 import { nameOf } from "../rollout-name.ts";
 import { onDemand } from "../on-demand.tsx";
-import { displayState, noRollbackText } from "../rollout-text.ts";
-import { asCommand, CONTROL_LABELS, fingerprint, isDangerous, UNDO_HINTS, waveOf } from "./control-text.ts";
+import { displayState } from "../rollout-text.ts";
+import {
+  asCommand,
+  CONTROL_LABELS,
+  fingerprint,
+  isDangerous,
+  ROLLBACK_EFFECT,
+  UNDO_HINTS,
+  waveOf,
+} from "./control-text.ts";
+import { RollbackPreview } from "./rollback-preview.tsx";
 import { useSendControl } from "./use-send-control.ts";
 import css from "../../../ui/styles/dialog.module.css";
 
@@ -105,15 +115,9 @@ function Consequences({ rollout, control, wave, onReady }: ConsequencesProps) {
         </Callout>
       )}
       <p>
-        {effect} <span className="muted">{UNDO_HINTS[name]}</span>
+        {name === "rollback" ? ROLLBACK_EFFECT : effect} <span className="muted">{UNDO_HINTS[name]}</span>
       </p>
-      {name === "rollback" &&
-        control.hosts.noWayBack > 0 &&
-        rollout.noWayBack.map((group) => (
-          <Callout key={group.code} tone="wait" title="Some hosts will keep the change">
-            {noRollbackText(rollout, { ...group, count: Math.min(group.count, control.hosts.noWayBack) })}
-          </Callout>
-        ))}
+      {name === "rollback" && <RollbackPreview path={`${rolloutPath(rollout.fleet, rollout.n)}/rollback`} />}
     </>
   );
 }

@@ -21,6 +21,9 @@ export const UNDO_HINTS: Record<ControlName, string> = {
   promote: "The next rollout waits for promotion again.",
 };
 
+/** Without counts, which the preview gives. */
+export const ROLLBACK_EFFECT = "Stops the change at once and returns the hosts that have it. Git stays as it is.";
+
 /** Hard to undo, so their dialog starts on Cancel. */
 export const isDangerous = (name: ControlName): boolean => name === "abort" || name === "rollback";
 
