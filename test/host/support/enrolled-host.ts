@@ -57,6 +57,13 @@ export async function connectedHost(test: TestContext, name: string, options: En
   return host;
 }
 
+/** A host as enrollment leaves it. Its fleet may exist already, because no restart interrupts its first install. */
+export async function defaultHost(test: TestContext, name: string): Promise<Host> {
+  const host = await bootHost(test, name);
+  await enroll(host);
+  return host;
+}
+
 /** Waits until the host runs this version and its fleet's configuration, and no attempt is open. */
 export const settled = (host: Host, version: string): ReturnType<Host["collector"]> =>
   host.collector(

@@ -33,6 +33,7 @@ const LONGEST = [
   "test/e2e/compose.test.ts",
   "test/e2e/updater.test.ts",
   "test/e2e/debian-packages.test.ts",
+  "test/host/rollback.test.ts",
   "test/host/health-check.test.ts",
   "test/host/first-config.test.ts",
   "test/host/version-with-config.test.ts",
