@@ -4,23 +4,25 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
+import {
+  APPROVED,
+  AT_ONCE,
+  BAKED,
+  CANARY,
+  DAY,
+  must,
+  REST,
+  runs,
+  UNGATED,
+  UNTIL_WINDOW_CLOSED,
+} from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
-import { OFFLINE_MINUTES, type Commit, type Policy } from "./support/repository.ts";
+import { OFFLINE_MINUTES, type Fleet, type Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
 let database: Database;
 beforeAll(async () => void (database = await startDatabase()));
 afterAll(() => database.stop());
-
-const CANARY = { name: "canary", upTo: 1 } as const;
-const REST = { name: "rest", upTo: "100%" } as const;
-const AT_ONCE: Policy = { waves: [] };
-const UNGATED: Policy = { waves: [CANARY, REST] };
-const BAKED: Policy = { waves: [{ ...CANARY, bake: "30m" }, REST] };
-const APPROVED: Policy = { waves: [CANARY, { ...REST, approval: "required" }] };
-/** Long enough for any bake, and a whole day, so that a window is as open as before. */
-const DAY = 24 * 60;
-const UNTIL_WINDOW_CLOSED = 5 * 60;
 
 const PARTS = {
   version: { good: { version: "0.161.0" }, bad: { version: "0.162.0" }, fix: { version: "0.163.0" } },
@@ -28,14 +30,7 @@ const PARTS = {
 } as const;
 const UNRELATED = { sampling: 2 };
 
-const runs = (host: Host, change: Partial<Commit>): boolean =>
-  Object.entries(change).every(([key, value]) => ({ version: host.version, ...host.config })[key] === value);
-const stateOf = ({ version, batch, sampling }: Commit): Partial<Commit> => ({ version, batch, sampling });
-
-function must<T>(value: T | undefined): T {
-  if (value === undefined) throw new Error("the example has not reached the situation that it is about");
-  return value;
-}
+const stateOf = ({ version, batch, sampling }: Fleet): Partial<Fleet> => ({ version, batch, sampling });
 
 const CASES = (["version", "configuration"] as const).flatMap((part) =>
   (["a new", "an old"] as const).map((age) => ({ part, age })),
@@ -45,9 +40,9 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
   const { bad, fix } = PARTS[part];
   let world: World;
   /** The last known good state. */
-  let good: Partial<Commit>;
+  let good: Partial<Fleet>;
 
-  const count = (change: Partial<Commit>): number => world.hosts.filter((host) => runs(host, change)).length;
+  const count = (change: Partial<Fleet>): number => world.hosts.filter((host) => runs(host, change)).length;
   const canary = (): Host => must(world.hosts.find(({ name }) => name === world.newest?.targets[0]?.host));
   const state = (): string | undefined => world.newest?.state;
   const accept = async (...args: Parameters<World["control"]>): Promise<void> =>
@@ -138,10 +133,11 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       expect(count(bad)).toBe(updated);
     });
 
-    test.each([{}, { emptyFleet: "edge" }])("a renamed fleet keeps its freeze, with %j", async (old) => {
+    test.each([false, true])("a renamed fleet keeps its freeze (the old name stays in Git: %s)", async (stays) => {
       await createFleet();
-      await world.freeze("fleet");
-      await world.commit({ ...bad, ...old, fleet: "renamed", policy: AT_ONCE });
+      await world.freeze("edge");
+      const old = stays ? [{ ...world.head, sites: [] }] : [];
+      await world.push({ fleets: [{ ...world.head, ...bad, fleet: "renamed" }, ...old] });
       await world.wait(DAY);
       expect([state(), count(bad)]).toEqual(["waiting_window", 0]);
       await world.unfreeze();
@@ -190,7 +186,7 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       await createFleet();
       await world.commit({ ...bad, ...UNRELATED });
       const { version } = world.head;
-      const host = await world.join(version);
+      const host = await world.join({ version });
       expect(runs(host, stateOf(world.head))).toBe(true);
       await accept("rollback");
       await world.wait(DAY);
@@ -232,16 +228,6 @@ describe.each(CASES)("a $part in $age fleet", ({ part, age }) => {
       await world.setConnected(host, true);
       expect(count(good)).toBe(5);
     });
-  });
-
-  test("2: a rollback that the renamed fleet would undo is refused", async () => {
-    await createFleet();
-    await world.commit({ ...bad, policy: AT_ONCE });
-    const on = must(world.newest);
-    await world.commit({ fleet: "renamed" });
-    const sent = world.receipts.length;
-    expect(await world.control("rollback", { on })).toMatchObject({ outcome: "refused" });
-    expect(world.receipts).toHaveLength(sent);
   });
 
   describe("3: a new host never waits for a configuration", () => {
@@ -500,7 +486,7 @@ describe("a host that skipped the last known good version", () => {
     const world = await World.create(database, { hosts: 3 });
     await world.commit({ version: "0.161.0" });
     await world.commit({ version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
-    const host = await world.join("0.160.0");
+    const host = await world.join();
     expect(host.version).toBe("0.162.0");
     if (commits) await world.commit(UNRELATED);
     await world.control("rollback");

@@ -117,6 +117,7 @@ async function clearingStatement(client: pg.Client): Promise<string> {
   for (const { name } of rows)
     if ((await client.query(`select from ${name} limit 1`)).rowCount === 0) deletes.push(`delete from ${name};`);
   return `begin; set local session_replication_role = replica; ${deletes.join(" ")}
+    update releases set revoked_at = null, revoked_reason = null, revoked_by = null where revoked_at is not null;
     update gitops_state set applied_commit = null, seen_commit = null; commit`;
 }
 

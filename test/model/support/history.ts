@@ -3,7 +3,7 @@
  * Written from docs/guarantees.md; it shares no code with the engine.
  */
 import type { Host } from "./hosts.ts";
-import { INSTALLED, isSameConfig, type Commit, type Config } from "./repository.ts";
+import { INSTALLED, isSameConfig, type Fleet, type Config } from "./repository.ts";
 import type { ShownRollout } from "./screen.ts";
 import type { Event } from "./world.ts";
 
@@ -13,13 +13,13 @@ export type Part = { version: string } | Partial<Config>;
 export type Stop = { part: Part; why: string };
 export type Rollout = {
   shown: ShownRollout;
-  commit: Commit;
+  commit: Fleet;
   isRevert: boolean;
   mayStartPaused: boolean;
   isStopped: boolean;
 };
 
-export const stateOf = ({ version, batch, sampling }: Commit): State => ({ version, config: { batch, sampling } });
+export const stateOf = ({ version, batch, sampling }: Fleet): State => ({ version, config: { batch, sampling } });
 export const isSameState = (a: State, b: State): boolean => a.version === b.version && isSameConfig(a.config, b.config);
 export const isOpen = ({ state }: ShownRollout): boolean =>
   !["succeeded", "failed", "aborted", "rolled_back", "superseded"].includes(state);
@@ -32,7 +32,7 @@ export function carries(state: Partial<State>, part: Part): boolean {
 }
 
 export class History {
-  head: Commit | undefined;
+  head: Fleet | undefined;
   /** No host may receive these. */
   stops: Stop[] = [];
   /** Changes that inherited a pause, or failed: the guarantees allow a successor to start paused or running. */
@@ -44,11 +44,11 @@ export class History {
   catchUp: "free" | "paused" | "aborted" = "free";
   /** The baseline, then each state that became the last known good one. */
   readonly #good: { state: State; from?: Rollout }[] = [{ state: { version: INSTALLED, config: null } }];
-  readonly #commits = new Map<string, Commit>();
+  readonly #commits = new Map<string, Fleet>();
   readonly #rollouts = new Map<string, Rollout>();
   readonly #offeredConfig = new Set<Host>();
   /** Commits that found a configured host. The configuration of any other one is not a change. */
-  readonly #afterFirstConfig = new Set<Commit>();
+  readonly #afterFirstConfig = new Set<Fleet>();
   readonly #hosts: () => readonly Host[];
 
   constructor(hosts: () => readonly Host[]) {
@@ -80,7 +80,7 @@ export class History {
   }
 
   /** What a commit changes against the last known good state. */
-  partsOf(commit: Commit): Part[] {
+  partsOf(commit: Fleet): Part[] {
     const { version, config } = this.good;
     const keys = (["batch", "sampling"] as const).filter((key) => commit[key] !== config?.[key]);
     const changesConfig = keys.length > 0 && (config !== null || this.#afterFirstConfig.has(commit));
@@ -111,7 +111,7 @@ export class History {
     for (const { state } of this.#good) state.config ??= config;
   }
 
-  #noteCommit(id: string, commit: Commit): void {
+  #noteCommit(id: string, commit: Fleet): void {
     const before = this.head;
     const isChange = before?.fleet !== commit.fleet || !isSameState(stateOf(before), stateOf(commit));
     this.head = commit;

@@ -7,6 +7,7 @@ import { createDelivery } from "../../../src/api/opamp/outbound/deliver-offers.t
 import type { Registry } from "../../../src/api/opamp/ingest/registry.ts";
 import { BRAND } from "../../../src/domain/brand.ts";
 import { CONFIG_STATUS } from "../../../src/domain/rollout/attempt/attempt-facts.ts";
+import { evaluateVersion } from "../../../src/domain/update/downgrade.ts";
 import type { UpdateAttempt } from "../../../src/domain/update/health-report.ts";
 import { handedOverConfig } from "../../../src/protocol/config-handover.ts";
 import type { ServerToAgent } from "../../../src/protocol/messages.ts";
@@ -17,20 +18,27 @@ import { notify, type Pool } from "../../../src/store/database.ts";
 import { deleteAgent } from "../../../src/store/agent/forget-agents.ts";
 import type { Clock } from "./clock.ts";
 import { configText, isSameConfig, readConfig, type Config } from "./repository.ts";
+import { runResync } from "./resync.ts";
 import type { ShownOffer } from "./screen.ts";
 import { NO_LISTENER } from "./workflows.ts";
 
 /** `fails` refuses whatever it has never run. `slow` keeps an offer unanswered until its behavior changes. */
 export type Behavior = "ok" | "fails" | "slow";
-export type Host = {
+/**
+ * `current` and `released` go down only one step, and `permissive` has `update.allowDowngrade`. A `released` updater does
+ * not report that setting.
+ */
+export type Updater = "current" | "released" | "permissive";
+export type NewHost = { version: string; behavior: Behavior; site: string; updater: Updater };
+export type Host = NewHost & {
   name: string;
   uid: string;
   updaterUid: string;
-  version: string;
+  /** From the install marker of the active version. */
+  previousVersion?: string;
   config: Config | null;
   isConnected: boolean;
   isHealthy: boolean;
-  behavior: Behavior;
   /** Versions and configurations that it has run. */
   hasRun: Set<string>;
   unanswered: Receipt | undefined;
@@ -49,7 +57,9 @@ type Agent = { uid: string; record: AgentRecord; connection: Connection | undefi
 
 const COLLECTOR_CAPABILITIES = 0x3n;
 const UPDATER_CAPABILITIES = 0x2819n;
+const ALLOW_DOWNGRADE = "dev.myriarch.updater.allow_downgrade";
 const COLUMNS = {
+  attributes: "attributes",
   remoteConfigHash: "remote_config_hash",
   remoteConfigStatus: "remote_config_status",
   appliedConfigHash: "applied_config_hash",
@@ -62,6 +72,10 @@ const COLUMNS = {
   healthySince: "healthy_since",
 } as const;
 type Report = Partial<Record<keyof typeof COLUMNS, unknown>>;
+
+const verdictOf = (host: Host, version: string) =>
+  evaluateVersion(version, host, { allowDowngrade: host.updater === "permissive" });
+export const acceptsVersion = (host: Host, version: string): boolean => verdictOf(host, version).allowed;
 
 function uidOf(text: string): string {
   const hex = createHash("md5").update(text).digest("hex");
@@ -87,13 +101,14 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
   async function report(uid: string, fields: Report): Promise<void> {
     Object.assign(agents.get(uid)?.record ?? {}, fields);
     const sets = Object.keys(fields).map((field, i) => `${COLUMNS[field as keyof Report]} = $${i + 3}`);
+    const scope = "attributes" in fields ? "identity" : "status";
     const text = `update agents set ${sets.join(", ")}, last_seen_at = $2, changed_at = $2 where uid = $1
-      returning pg_notify('${CHANNELS.agents}', 'status ' || coalesce(collector_uid, uid))`;
+      returning pg_notify('${CHANNELS.agents}', '${scope} ' || coalesce(collector_uid, uid))`;
     await pool.query(text, [uid, clock.tick(), ...Object.values(fields)]);
   }
 
   function connectionOf(uid: string): Connection {
-    const send = (message: ServerToAgent): void => void inbox.push({ uid, offer: connection.sent?.offer, message });
+    const send = (message: ServerToAgent): boolean => inbox.push({ uid, offer: connection.sent?.offer, message }) > 0;
     const connection = { ready: true, agent: { uid }, send } as unknown as Connection;
     return connection;
   }
@@ -102,7 +117,11 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     const isUpdater = kind === "updater";
     const uid = isUpdater ? host.updaterUid : host.uid;
     const capabilities = isUpdater ? UPDATER_CAPABILITIES : COLLECTOR_CAPABILITIES;
-    const attributes = isUpdater && hasHandover ? { [BRAND.attributes.features]: BRAND.features.configHandover } : {};
+    const ofUpdater = {
+      ...(hasHandover && { [BRAND.attributes.features]: BRAND.features.configHandover }),
+      ...(host.updater !== "released" && { [ALLOW_DOWNGRADE]: String(host.updater === "permissive") }),
+    };
+    const attributes = isUpdater ? ofUpdater : { site: host.site };
     const nothingReported = Object.fromEntries(Object.keys(COLUMNS).map((field) => [field, null]));
     const record = { ...nothingReported, kind, capabilities, attributes } as unknown as AgentRecord;
     agents.set(uid, { uid, record, connection: connectionOf(uid) });
@@ -122,15 +141,16 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     await report(host.uid, { healthy: isHealthy, healthySince: isHealthy ? clock.tick() : null });
   }
 
-  async function refuse({ host, version, packagesHash, configHash }: Receipt): Promise<void> {
-    if (version !== undefined) return reportUpdate(host, version, packagesHash, "rolled_back");
+  async function refuse(receipt: Receipt): Promise<void> {
+    const { host, version, configHash } = receipt;
+    if (version !== undefined) return reportUpdate(receipt, "rolled_back", "health: the collector did not start");
     const failed = { remoteConfigStatus: CONFIG_STATUS.failed, failedConfigHash: configHash };
     await report(host.uid, { remoteConfigHash: configHash, ...failed });
   }
 
-  async function reportUpdate(host: Host, version: string, hash: unknown, status: UpdateAttempt["status"]) {
+  async function reportUpdate(receipt: Receipt, status: UpdateAttempt["status"], error = "") {
+    const { host, version = host.version, packagesHash: hash } = receipt;
     const isDone = status === "succeeded";
-    const error = isDone ? "" : "health: the collector did not start";
     const startNanos = (BigInt(clock.tick().getTime()) * 1_000_000n).toString();
     const attempt = { version, from: host.version, status, healthy: true, error, startNanos, statusNanos: startNanos };
     const packages = { allPackagesHash: hash, version: isDone ? version : host.version, offeredVersion: version };
@@ -144,13 +164,20 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
   async function answer(receipt: Receipt): Promise<boolean> {
     const { host, version = host.version, config = host.config, configHash } = receipt;
     const isChange = version !== host.version || !isSameConfig(config, host.config);
+    const verdict = verdictOf(host, version);
+    if (!verdict.allowed) {
+      host.unanswered = undefined;
+      await reportUpdate(receipt, "failed", `policy_refused: ${verdict.because}`);
+      return true;
+    }
     host.unanswered = host.behavior === "slow" && isChange ? receipt : undefined;
     if (host.unanswered !== undefined) return false;
     if (host.behavior === "fails" && !(host.hasRun.has(version) && host.hasRun.has(configText(config)))) {
       await refuse(receipt);
       return true;
     }
-    if (receipt.version !== undefined) await reportUpdate(host, version, receipt.packagesHash, "succeeded");
+    if (receipt.version !== undefined) await reportUpdate(receipt, "succeeded");
+    if (version !== host.version) host.previousVersion = host.version;
     Object.assign(host, { version, config, isHealthy: host.isHealthy || isChange });
     host.hasRun.add(version).add(configText(config));
     const applied = { remoteConfigHash: configHash, appliedConfigHash: configHash };
@@ -167,17 +194,16 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     answer,
     setHealthy,
 
-    async add(name: string, version: string, behavior: Behavior): Promise<Host> {
+    async add(name: string, installed: NewHost): Promise<Host> {
       const host: Host = {
+        ...installed,
         name,
         uid: uidOf(name),
         updaterUid: uidOf(`${name}/updater`),
-        version,
         config: null,
         isConnected: true,
         isHealthy: true,
-        behavior,
-        hasRun: new Set([version, configText(null)]),
+        hasRun: new Set([installed.version, configText(null)]),
         unanswered: undefined,
       };
       list.push(host);
@@ -194,6 +220,19 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
         await report(uid, { connected: isConnected });
       }
     },
+
+    async setSite(host: Host, site: string): Promise<void> {
+      host.site = site;
+      await report(host.uid, { attributes: { site } });
+    },
+
+    /** As `myrctl agents resync`. `deliver` gets the configuration, and the one that replaces it if the host refuses. */
+    resync: (host: Host, deliver: (receipts: Receipt[]) => Promise<void>): Promise<void> =>
+      runResync({ pool, clock, registry: agents as unknown as Registry }, host.uid, (direction) => {
+        const offer = { id: "", recipient: host.uid, fleet: "resync", n: 0, attempt: null, direction };
+        const receipts = inbox.splice(0).map(({ message }) => ({ host, offer, ...contentOf(message) }));
+        return deliver(receipts.filter(({ config }) => config !== undefined));
+      }),
 
     /** As `myrctl agents delete` without `--force`. Returns whether the server accepted it. */
     async delete(host: Host): Promise<boolean> {

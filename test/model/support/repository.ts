@@ -1,4 +1,4 @@
-/** The Git repository of the model tests: one fleet, its policy, and a blueprint with two independent settings. */
+/** The Git repository of the model tests: an inventory, and fleets with a policy and two independent settings each. */
 import { parse } from "yaml";
 import type { GitObject } from "../../../src/domain/gitops/kinds.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
@@ -19,10 +19,39 @@ export type Policy = {
   onNewChange?: "supersede" | "queue";
   /** Offers are made from 00:00 to 12:00 UTC only. */
   hasWindow?: boolean;
+  /** `wait` pauses the rollout when a host stays offline. Default: `skip`. */
+  offline?: "skip" | "wait";
 };
-/** `emptyFleet`: a second fleet, which selects no host. */
-export type Commit = Config & { fleet: string; version: string; policy: Policy; emptyFleet?: string };
+export type Fleet = Config & {
+  fleet: string;
+  version: string;
+  policy: Policy;
+  /** The values of the label `site` that it selects. Default: every host. */
+  sites?: string[];
+  priority?: number;
+  follows?: string | undefined;
+};
+/** `inventory`: the label `site` by host name. It overrides the host's own attribute. */
+export type Git = { fleets: Fleet[]; inventory: Record<string, string> };
 
+export const EDGE: Fleet = { fleet: "edge", version: INSTALLED, batch: 100, sampling: 1, policy: { waves: [] } };
+
+/** The fleet that selects a host, as docs/reference/schema.md describes it. */
+export function fleetOf({ fleets, inventory }: Git, host: { name: string; site: string }): Fleet | undefined {
+  return fleets
+    .filter(({ sites }) => sites?.includes(inventory[host.name] ?? host.site) ?? true)
+    .toSorted((a, b) => (b.priority ?? 0) - (a.priority ?? 0) || (a.fleet < b.fleet ? -1 : 1))[0];
+}
+
+/** Followers keep their leader through a rename. */
+export const withChange = (fleets: readonly Fleet[], name: string, change: Partial<Fleet>): Fleet[] =>
+  fleets.map((one) => ({
+    ...one,
+    ...(one.follows === name && { follows: change.fleet ?? name }),
+    ...(one.fleet === name && change),
+  }));
+
+export const SOAK_MINUTES = 30;
 /** How long a wave waits for an offline host, and a target for progress. */
 export const OFFLINE_MINUTES = 10;
 export const TIMEOUT_MINUTES = 20;
@@ -35,12 +64,12 @@ const WINDOW = {
   timezone: "UTC",
 };
 
-function policySpec({ tolerates = 0, hasWindow = false, ...policy }: Policy): object {
+function policySpec({ tolerates = 0, hasWindow = false, offline = "skip", ...policy }: Policy): object {
   return {
     maxConcurrent: "100%",
     healthWait: "1ms",
     targetTimeout: `${TIMEOUT_MINUTES}m`,
-    offline: { action: "skip", after: `${OFFLINE_MINUTES}m` },
+    offline: { action: offline, after: `${OFFLINE_MINUTES}m` },
     failureThreshold: { wave: tolerates },
     maintenanceWindows: hasWindow ? [WINDOW] : [],
     ...policy,
@@ -54,30 +83,38 @@ const collectorConfig = ({ batch, sampling }: Config): object => ({
   service: { pipelines: { traces: { receivers: ["otlp"], processors: ["batch"], exporters: ["debug"] } } },
 });
 
+const fleetSpec = ({ fleet, version, sites, priority, follows }: Fleet): object => ({
+  // `In` needs at least one value.
+  selector: sites ? { matchExpressions: [{ key: "site", operator: "In", values: [...sites, `only-${fleet}`] }] } : {},
+  priority,
+  blueprint: fleet,
+  version: { target: version },
+  rolloutPolicy: fleet,
+  ...(follows !== undefined && { follows: { fleet: follows, soak: `${SOAK_MINUTES}m` } }),
+});
+
 const validated = new Map<string, GitObject[]>();
 
 /** The objects of a commit, from the real validator. */
-export function objectsOf(commit: Commit): GitObject[] {
+export function objectsOf(commit: Git): GitObject[] {
   const key = JSON.stringify(commit);
   const objects = validated.get(key) ?? validate(commit);
   validated.set(key, objects);
   return objects;
 }
 
-function validate(commit: Commit): GitObject[] {
+function validate({ fleets, inventory }: Git): GitObject[] {
   const file = (path: string, kind: string, name: string, spec: object) => {
     const bytes = Buffer.from(JSON.stringify({ apiVersion: "myriarch.dev/v1alpha1", kind, metadata: { name }, spec }));
     return { path, mode: "100644", size: bytes.length, bytes };
   };
-  const fleet = { selector: {}, blueprint: "base", version: { target: commit.version }, rolloutPolicy: "waves" };
-  const files = [
-    file("blueprints/base.yaml", "Blueprint", "base", { config: collectorConfig(commit) }),
-    file("fleets/fleet.yaml", "Fleet", commit.fleet, fleet),
-    file("policies/waves.yaml", "RolloutPolicy", "waves", policySpec(commit.policy)),
-  ];
-  const selector = { matchLabels: { site: "none" } };
-  if (commit.emptyFleet !== undefined)
-    files.push(file("fleets/empty.yaml", "Fleet", commit.emptyFleet, { ...fleet, selector }));
+  const files = fleets.flatMap((one) => [
+    file(`blueprints/${one.fleet}.yaml`, "Blueprint", one.fleet, { config: collectorConfig(one) }),
+    file(`fleets/${one.fleet}.yaml`, "Fleet", one.fleet, fleetSpec(one)),
+    file(`policies/${one.fleet}.yaml`, "RolloutPolicy", one.fleet, policySpec(one.policy)),
+  ]);
+  const entries = Object.entries(inventory).map(([host, site]) => ({ host, labels: { site } }));
+  if (entries.length > 0) files.push(file("inventory/hosts.yaml", "Inventory", "hosts", { entries }));
   const verdict = validateRevision(files, DEFAULT_LIMITS);
   const objects = applicable(verdict);
   if (objects === undefined) throw new Error(`the commit is invalid: ${JSON.stringify(verdict.issues)}`);

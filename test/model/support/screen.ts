@@ -9,6 +9,7 @@ export type ShownTarget = {
   wave: number | null;
   direction: Direction;
   phase: Phase;
+  code: string | null;
   isRegressed: boolean;
 };
 export type ShownWave = { name: string; state: WaveState; bakeUntil: string | null };
@@ -20,6 +21,8 @@ export type ShownRollout = {
   state: RolloutState;
   reason: string;
   holds: Holds;
+  /** Counts up when an ended rollout is reopened. */
+  run: number;
   ending: Ending | null;
   waves: ShownWave[];
   targets: ShownTarget[];
@@ -30,17 +33,18 @@ export type ShownOffer = {
   fleet: string;
   n: number;
   attempt: number | null;
-  direction: Direction | "take_back" | "withdraw";
+  direction: Direction | "take_back" | "withdraw" | "resync";
 };
 export type Screen = { rollouts: ShownRollout[]; offers: ShownOffer[]; text: string };
 
 const READ = `select json_build_object(
   'rollouts', array(select json_build_object('fleet', fleet, 'n', n, 'commit', commit, 'state', state, 'reason', reason,
-      'holds', holds, 'ending', ending,
+      'holds', holds, 'run', run, 'ending', ending,
       'waves', array(select json_build_object('name', name, 'state', state, 'bakeUntil', bake_until)
         from waves w where (w.fleet, w.n) = (r.fleet, r.n) order by k),
       'targets', array(select json_build_object('host', t.host_name, 'attempt', attempt, 'wave', a.wave,
-          'direction', a.direction, 'phase', a.phase, 'isRegressed', a.regressed_at is not null, 'healthFrom', a.health_from)
+          'direction', a.direction, 'phase', a.phase, 'code', a.code,
+          'isRegressed', a.regressed_at is not null, 'healthFrom', a.health_from)
         from targets t join attempts a using (fleet, n, host, attempt) where (t.fleet, t.n) = (r.fleet, r.n) order by t.ord, host))
     from rollouts r order by created_at, fleet, n),
   'offers', array(select json_build_object('id', id, 'recipient', recipient, 'fleet', fleet, 'n', n, 'attempt', attempt,

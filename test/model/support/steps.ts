@@ -3,7 +3,7 @@ import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
 import { isHeld, isOpen, isSameState, stateOf } from "./history.ts";
 import type { Behavior, Host } from "./hosts.ts";
 import { stateText, type Oracle } from "./oracle.ts";
-import { INSTALLED, isInWindow, VERSIONS, type Commit, type Policy } from "./repository.ts";
+import { INSTALLED, isInWindow, VERSIONS, type Fleet, type Policy } from "./repository.ts";
 import { Violation } from "./violation.ts";
 import type { World } from "./world.ts";
 
@@ -25,7 +25,7 @@ export class Player {
   readonly #world: World;
   readonly #oracle: Oracle;
   #changes = 0;
-  #reverted: Partial<Commit> = {};
+  #reverted: Partial<Fleet> = {};
 
   constructor(world: World, oracle: Oracle) {
     this.#world = world;
@@ -38,11 +38,14 @@ export class Player {
       case "commit":
         return world.commit({ ...this.#change(step.change), ...(step.policy && { policy: step.policy }) });
       case "freeze":
-        return world.freeze(step.scope, step.minutes);
+        return world.freeze(step.scope === "all" ? null : world.head.fleet, step.minutes);
       case "unfreeze":
         return world.unfreeze();
       case "join":
-        return void (await world.join(step.isCurrent ? this.#oracle.history.good.version : INSTALLED, step.behavior));
+        return void (await world.join({
+          version: step.isCurrent ? this.#oracle.history.good.version : INSTALLED,
+          behavior: step.behavior,
+        }));
       case "host": {
         const host = world.hosts.find(({ name }) => name === step.name);
         return host && this.#playHost(host, step.event);
@@ -69,7 +72,7 @@ export class Player {
   }
 
   /** New values have never been committed before. */
-  #change(change: Change): Partial<Commit> {
+  #change(change: Change): Partial<Fleet> {
     const { head } = this.#world;
     const { good } = this.#oracle.history;
     const i = (this.#changes += 1);
@@ -77,7 +80,7 @@ export class Player {
     if (version === undefined) throw new Error("the sequence needs more releases than the test has");
     if (change === "revert" && !isSameState(stateOf(head), good))
       this.#reverted = { version: head.version, batch: head.batch, sampling: head.sampling };
-    const changes: Record<Change, Partial<Commit>> = {
+    const changes: Record<Change, Partial<Fleet>> = {
       version: { version },
       configuration: { batch: 100 + i },
       both: { version, batch: 100 + i },

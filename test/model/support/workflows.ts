@@ -23,6 +23,8 @@ export type Workflows = {
   isPoked(): boolean;
   /** Signals a rollout's workflow, and starts it if it has ended, as the API does after a control. */
   wake(fleet: string, n: number): void;
+  /** Signals a rollout's workflow if it runs. */
+  refresh(fleet: string, n: number): void;
 };
 
 type Wave = { k: number | null; direction: Direction; holds: string; isWatching: boolean };
@@ -84,6 +86,7 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock): Wo
     poke: () => signal(WORKFLOW_IDS.reconcile),
     isPoked: () => planner.isPoked,
     wake,
+    refresh: (fleet, n) => signal(idOf(fleet, n)),
   };
 }
 
@@ -177,7 +180,8 @@ async function stepCatchUp(engine: Engine, run: Run): Promise<Progress> {
     await engine.activities.endRollout({ ...ref, outcome: "aborted", because: null });
     return "ended";
   }
-  if (isHeld(view.holds) && view.inFlight === 0) run.sleepsUntilMs = Number.POSITIVE_INFINITY;
+  if (isHeld(view.holds) && view.inFlight === 0 && view.hasUnblocked !== true)
+    run.sleepsUntilMs = Number.POSITIVE_INFINITY;
   else run.wave = { k: 0, direction: "forward", holds: heldBy(view.holds).join(","), isWatching: false };
   return "continues";
 }

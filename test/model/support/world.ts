@@ -1,22 +1,27 @@
-/** One fleet on the real engine: Git, hosts, an operator and time. Every action returns when the engine is at rest. */
+/** Fleets on the real engine: Git, hosts, an operator and time. Every action returns when the engine is at rest. */
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import { createHash } from "node:crypto";
 import { explainWhole } from "../../../src/api/views/explain-host.ts";
 import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
 import { readAgent } from "../../../src/store/agent/agent-list.ts";
 import { applyControl, type Applied } from "../../../src/store/rollout/controls.ts";
+import { getRollout } from "../../../src/store/rollout/rollouts.ts";
+import { revokeRelease, unrevokeRelease } from "../../../src/store/artifact/releases.ts";
 import { transaction } from "../../../src/store/database.ts";
 import { liftFreezes, setFreeze } from "../../../src/store/freeze/freeze-changes.ts";
 import { applySnapshot } from "../../support/worlds/rollout-world.ts";
 import { createClock, MINUTE_MS } from "./clock.ts";
 import type { Database } from "./database.ts";
-import { createHosts, type Behavior, type Host, type Receipt } from "./hosts.ts";
-import { INSTALLED, objectsOf, type Commit } from "./repository.ts";
+import { createHosts, type Behavior, type Host, type NewHost, type Receipt, type Updater } from "./hosts.ts";
+import { EDGE, fleetOf, INSTALLED, objectsOf, withChange, type Fleet, type Git } from "./repository.ts";
 import { readScreen, type Screen, type ShownRollout } from "./screen.ts";
 import { startWorkflows } from "./workflows.ts";
 
 export type Event =
-  | { is: "commit"; id: string; commit: Commit }
+  | { is: "commit"; id: string; commit: Fleet }
+  | { is: "freeze"; fleet: string | null; untilMs: number }
+  | { is: "unfreeze"; fleet: string | null }
+  | { is: "attribute"; host: Host }
   | { is: "control"; control: ControlName; rollout: ShownRollout; by: string; reason: string }
   | { is: "screen"; rollouts: ShownRollout[] }
   | { is: "receipt"; receipt: Receipt }
@@ -24,7 +29,9 @@ export type Event =
   | { is: "regression"; host: Host }
   | { is: "rest" };
 export type Advice = { todo: string; control: ControlName; rollout: string; outcome: Applied["outcome"] };
-export type WorldOptions = { hosts: number; hasHandover?: boolean };
+/** `hosts`: their number, all at site `a`, or the site of each. */
+export type WorldOptions = { hosts: number | readonly string[]; hasHandover?: boolean; updater?: Updater };
+type ControlOptions = { by?: string; reason?: string; on?: ShownRollout | undefined; isWhole?: boolean };
 
 const MAX_TURNS = 100;
 const ADVISED: [ControlName, RegExp][] = [
@@ -42,26 +49,31 @@ export class World {
   /** Deleted hosts too. */
   readonly everyHost: Host[] = [];
   observe: (event: Event) => void = () => undefined;
-  head: Commit = { fleet: "edge", version: INSTALLED, batch: 100, sampling: 1, policy: { waves: [] } };
+  git: Git = { fleets: [EDGE], inventory: {} };
+  readonly revoked = new Set<string>();
+  readonly #updater: Updater;
   readonly #database;
   readonly #hosts;
   #workflows;
   #screen: Screen = { rollouts: [], offers: [], text: "" };
   #serial = 0;
+  readonly #everyFleet = new Set([EDGE.fleet]);
   /** When the freeze of each fleet ends; null stands for all fleets. */
   readonly #freezes = new Map<string | null, number>();
 
-  private constructor(database: Database, hasHandover: boolean) {
+  private constructor(database: Database, { hasHandover = true, updater = "current" }: WorldOptions) {
+    this.#updater = updater;
     this.#database = database;
     this.#hosts = createHosts(database.pool, this.clock, hasHandover);
     this.#workflows = startWorkflows(database.pool, database.newListener(), this.clock);
   }
 
   /** Hosts `h1`, `h2` and so on, without a configuration, and no commit yet. */
-  static async create(database: Database, { hosts, hasHandover = true }: WorldOptions): Promise<World> {
+  static async create(database: Database, options: WorldOptions): Promise<World> {
     await database.clear();
-    const world = new World(database, hasHandover);
-    for (let i = 0; i < hosts; i += 1) await world.#add(INSTALLED, "ok");
+    const { hosts } = options;
+    const world = new World(database, options);
+    for (const site of typeof hosts === "number" ? Array<string>(hosts).fill("a") : hosts) await world.#add({ site });
     return world;
   }
 
@@ -73,79 +85,144 @@ export class World {
     return this.#screen.rollouts;
   }
 
+  /** The first fleet in Git. Actions that name no fleet mean this one. */
+  get head(): Fleet {
+    return this.git.fleets[0] ?? EDGE;
+  }
+
   /** The newest rollout of a change, preferably under the fleet's present name. */
   get newest(): ShownRollout | undefined {
-    const changes = this.rollouts.filter(({ n }) => n > 0);
-    return changes.findLast(({ fleet }) => fleet === this.head.fleet) ?? changes.at(-1);
+    return this.newestOf(this.head.fleet) ?? this.rollouts.findLast(({ n }) => n > 0);
   }
 
   get catchUp(): ShownRollout | undefined {
-    return this.rollouts.find(({ fleet, n }) => n === 0 && fleet === this.head.fleet);
+    return this.catchUpOf(this.head.fleet);
   }
 
   get isFrozen(): boolean {
     return [...this.#freezes.values()].some((untilMs) => this.clock.ms() < untilMs);
   }
 
-  async commit(change: Partial<Commit>): Promise<void> {
-    this.head = { ...this.head, ...change };
+  newestOf(name: string): ShownRollout | undefined {
+    return this.rollouts.findLast(({ fleet, n }) => n > 0 && fleet === name);
+  }
+
+  catchUpOf(name: string): ShownRollout | undefined {
+    return this.rollouts.find(({ fleet, n }) => n === 0 && fleet === name);
+  }
+
+  fleetOf(host: Host): Fleet | undefined {
+    return fleetOf(this.git, host);
+  }
+
+  hostsOf(fleet: string): Host[] {
+    return this.hosts.filter((host) => this.fleetOf(host)?.fleet === fleet);
+  }
+
+  /** Commits a change to one fleet. */
+  commit(change: Partial<Fleet>, fleet = this.head.fleet): Promise<void> {
+    return this.push({ fleets: withChange(this.git.fleets, fleet, change) });
+  }
+
+  async push(change: Partial<Git>): Promise<void> {
+    this.git = { ...this.git, ...change };
+    for (const { fleet } of this.git.fleets) this.#everyFleet.add(fleet);
     const id = createHash("sha1").update(this.#key()).digest("hex");
-    await applySnapshot(this.#database.pool, id, objectsOf(this.head));
+    await applySnapshot(this.#database.pool, id, objectsOf(this.git));
     this.observe({ is: "commit", id, commit: this.head });
     await this.#rest();
   }
 
-  async control(control: ControlName, { by = "ada", reason = "drops spans", on = this.newest } = {}): Promise<Applied> {
+  async control(control: ControlName, options: ControlOptions = {}): Promise<Applied> {
+    const { by = "ada", reason = "drops spans", on = this.newest, isWhole = false } = options;
     if (on === undefined) throw new Error(`there is no rollout to ${control}`);
-    const applied = await this.#apply(control, on, by, reason);
+    const applied = await this.#apply(control, on, { principal: by, reason, ...(isWhole && { isWhole }) });
     if (applied.outcome === "refused" || !applied.changed) return applied;
     this.observe({ is: "control", control, rollout: on, by, reason });
     this.#workflows.wake(on.fleet, on.n);
+    for (const { fleet, n } of applied.stopped ?? []) this.#workflows.refresh(fleet, n);
     await this.#rest();
     return applied;
   }
 
-  /** A freeze of the fleet is a stop, so it follows the fleet through a rename. */
-  async freeze(scope: "fleet" | "all", minutes?: number): Promise<void> {
-    const fleet = scope === "fleet" ? this.head.fleet : null;
-    const until = minutes === undefined ? null : new Date(this.clock.ms() + minutes * MINUTE_MS);
-    const freeze = { fleet, by: "ada", reason: "incident", until };
-    await transaction(this.#database.pool, (tx) => setFreeze(tx, freeze, this.clock.tick()));
-    this.#freezes.set(fleet, until?.getTime() ?? Number.POSITIVE_INFINITY);
+  async notRolledBack({ fleet, n }: ShownRollout): Promise<number | undefined> {
+    return (await getRollout(this.#database.pool, fleet, n))?.notRolledBack;
+  }
+
+  async setRevoked(version: string, isRevoked: boolean): Promise<void> {
+    const at = this.clock.tick();
+    const entry = { at: at.toISOString(), by: "ada", reason: "bad build" };
+    const change = isRevoked ? revokeRelease : unrevokeRelease;
+    const release = { distribution: "otelcol-contrib", version };
+    const { held } = await transaction(this.#database.pool, (tx) => change(tx, release, entry, at));
+    this.revoked[isRevoked ? "add" : "delete"](version);
+    for (const { fleet, n } of held) this.#workflows.refresh(fleet, n);
     await this.#rest();
   }
 
-  async unfreeze(): Promise<void> {
-    for (const fleet of new Set([...this.#freezes.keys(), this.head.fleet])) {
+  /** Null freezes all fleets. */
+  async freeze(fleet: string | null, minutes?: number): Promise<void> {
+    const until = minutes === undefined ? null : new Date(this.clock.ms() + minutes * MINUTE_MS);
+    const freeze = { fleet, by: "ada", reason: "incident", until };
+    await transaction(this.#database.pool, (tx) => setFreeze(tx, freeze, this.clock.tick()));
+    const untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
+    this.#freezes.set(fleet, Math.max(untilMs, this.#freezes.get(fleet) ?? 0));
+    this.observe({ is: "freeze", fleet, untilMs });
+    await this.#rest();
+  }
+
+  /** Lifts the freezes of one fleet, or every freeze. */
+  async unfreeze(only?: string): Promise<void> {
+    const all = new Set([null, ...this.#everyFleet]);
+    for (const fleet of only === undefined ? all : [only]) {
       const lift = { fleet, by: "ada", reason: "resolved" };
       await transaction(this.#database.pool, (tx) => liftFreezes(tx, lift, this.clock.tick()));
+      this.observe({ is: "unfreeze", fleet });
     }
-    this.#freezes.clear();
+    if (only === undefined) this.#freezes.clear();
     await this.#rest();
+  }
+
+  async explain(host: Host): ReturnType<typeof explainWhole> {
+    const agent = await readAgent(this.#database.pool, host.uid);
+    if (agent === undefined) throw new Error(`the server does not know ${host.name}`);
+    return explainWhole(this.#database.pool, agent, this.clock.tick());
   }
 
   /** Tries every control that `explain` recommends for this host now, and undoes it. */
   async tryAdvice(host: Host): Promise<Advice[]> {
-    const { pool } = this.#database;
-    const agent = await readAgent(pool, host.uid);
-    if (agent === undefined) throw new Error(`the server does not know ${host.name}`);
-    const { says, todo } = await explainWhole(pool, agent, this.clock.tick());
+    const { says, todo } = await this.explain(host);
     if (todo === null || todo.startsWith("wait until all hosts")) return [];
     const [, fleet, n] = /([\w-]+)\/(\d+)/.exec(`${todo} ${says}`) ?? [];
-    const implied = /\bthe catch-up\b/.test(todo) ? this.catchUp : this.newest;
-    const on = fleet === undefined ? (implied ?? { fleet: this.head.fleet, n: 1 }) : { fleet, n: Number(n) };
+    const own = (this.fleetOf(host) ?? this.head).fleet;
+    const implied = /\bthe catch-up\b/.test(todo) ? this.catchUpOf(own) : (this.newestOf(own) ?? this.newest);
+    const on = fleet === undefined ? (implied ?? { fleet: own, n: 1 }) : { fleet, n: Number(n) };
     const advice: Advice[] = [];
     for (const [control] of ADVISED.filter(([, pattern]) => pattern.test(todo))) {
-      const { outcome } = await this.#database.dryRun(() => this.#apply(control, on, "carol", "as advised"));
+      const { outcome } = await this.#database.dryRun(() =>
+        this.#apply(control, on, { principal: "carol", reason: "as advised" }),
+      );
       advice.push({ todo, control, rollout: `${on.fleet}/${on.n}`, outcome });
     }
     return advice;
   }
 
-  async join(version = INSTALLED, behavior: Behavior = "ok"): Promise<Host> {
-    const host = await this.#add(version, behavior);
+  async join(installed: Partial<NewHost> = {}): Promise<Host> {
+    const host = await this.#add(installed);
     await this.#rest();
     return host;
+  }
+
+  /** The host reports another value of its attribute `site`. */
+  async setSite(host: Host, site: string): Promise<void> {
+    await this.#hosts.setSite(host, site);
+    this.observe({ is: "attribute", host });
+    await this.#rest();
+  }
+
+  async resync(host: Host): Promise<void> {
+    await this.#hosts.resync(host, (receipts) => this.#deliver(receipts));
+    await this.#rest();
   }
 
   async setConnected(hosts: Host | readonly Host[], isConnected: boolean): Promise<void> {
@@ -194,8 +271,9 @@ export class World {
     await this.#rest();
   }
 
-  async #add(version: string, behavior: Behavior): Promise<Host> {
-    const host = await this.#hosts.add(`h${this.everyHost.length + 1}`, version, behavior);
+  async #add(installed: Partial<NewHost>): Promise<Host> {
+    const usual = { version: INSTALLED, behavior: "ok", site: "a", updater: this.#updater } as const;
+    const host = await this.#hosts.add(`h${this.everyHost.length + 1}`, { ...usual, ...installed });
     this.everyHost.push(host);
     return host;
   }
@@ -205,8 +283,12 @@ export class World {
     return String(this.#serial);
   }
 
-  #apply(control: ControlName, { fleet, n }: { fleet: string; n: number }, principal: string, reason: string) {
-    const call = { fleet, n, control, principal, reason, key: this.#key(), via: "api" } as const;
+  #apply(
+    control: ControlName,
+    { fleet, n }: { fleet: string; n: number },
+    asked: { principal: string; reason: string },
+  ) {
+    const call = { fleet, n, control, ...asked, key: this.#key(), via: "api" } as const;
     return applyControl(this.#database.pool, call, this.clock.tick());
   }
 
@@ -227,16 +309,21 @@ export class World {
     throw new Error(`the engine is not at rest after ${MAX_TURNS} turns`);
   }
 
-  /** Returns whether anything changed. All hosts receive before any answers, as offers of one batch leave together. */
+  /** Returns whether anything changed. */
   async #turn(): Promise<boolean> {
     await this.#workflows.turn();
     const before = this.#screen.text;
     this.#screen = await readScreen(this.#database.pool);
     this.observe({ is: "screen", rollouts: this.#screen.rollouts });
     const receipts = await this.#hosts.receive(this.#screen.offers);
+    await this.#deliver(receipts);
+    return receipts.length > 0 || this.#screen.text !== before;
+  }
+
+  /** All hosts receive before any answers, as offers of one batch leave together. */
+  async #deliver(receipts: Receipt[]): Promise<void> {
     this.receipts.push(...receipts);
     for (const receipt of receipts) this.observe({ is: "receipt", receipt });
     for (const receipt of receipts) await this.#answer(receipt);
-    return receipts.length > 0 || this.#screen.text !== before;
   }
 }

@@ -1,0 +1,125 @@
+/** Hosts that change fleet keep their last known good state, their stops and their freezes. */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { startDatabase, type Database } from "./support/database.ts";
+import { APPROVED, AT_ONCE, CHANGES, DAY, helpersOf, must, runs } from "./support/examples.ts";
+import { EDGE, type Fleet, type Git, type Policy } from "./support/repository.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+beforeAll(async () => void (database = await startDatabase()));
+afterAll(() => database.stop());
+const { accept, count, hostWith } = helpersOf(() => world);
+
+const INVENTORY = { h1: "lab", h2: "lab", h3: "lab" };
+/** Commits that give the three hosts of `edge` to `lab`. */
+const MOVES = {
+  selector: (edge, lab) => ({ fleets: [edge, { ...lab, sites: ["lab", "a"], priority: 1 }] }),
+  "inventory label": () => ({ inventory: INVENTORY }),
+  merge: (_edge, lab) => ({ fleets: [{ ...lab, sites: ["lab", "a"] }] }),
+} satisfies Record<string, (edge: Fleet, lab: Fleet) => Partial<Git>>;
+const EACH_MOVE = Object.keys(MOVES) as (keyof typeof MOVES)[];
+
+const move = (how: keyof typeof MOVES) => world.push(MOVES[how](world.head, must(world.git.fleets[1])));
+const inLab = () => ({ on: must(world.newestOf("lab")) });
+
+describe.each(CHANGES)("a lab with another $part", ({ good, bad }) => {
+  /** Three hosts in `edge`, and one in `lab` on which the change has succeeded. */
+  async function createFleets(policy: Policy): Promise<void> {
+    world = await World.create(database, { hosts: ["a", "a", "a", "lab"] });
+    await world.push({
+      fleets: [
+        { ...EDGE, sites: ["a"] },
+        { ...EDGE, fleet: "lab", sites: ["lab"] },
+      ],
+    });
+    await world.commit(bad, "lab");
+    await world.commit({ policy }, "lab");
+    expect(count(bad)).toBe(1);
+  }
+  async function rollBackInEdge(): Promise<void> {
+    await createFleets(AT_ONCE);
+    await world.commit({ ...bad, policy: APPROVED });
+    await accept("rollback");
+    expect(count(good)).toBe(3);
+  }
+
+  describe.each(EACH_MOVE)("takes hosts by %s", (how) => {
+    test("the rollback of the move returns the canary and moves no other host", async () => {
+      await createFleets(APPROVED);
+      await move(how);
+      expect(count(bad)).toBe(2);
+      await accept("rollback", inLab());
+      await world.wait(DAY);
+      expect([count(good), hostWith(bad).site, await world.notRolledBack(inLab().on)]).toEqual([3, "lab", 0]);
+    });
+
+    test.each(["pause", "abort"] as const)("the next commit does not complete the move after %s", async (stop) => {
+      await createFleets(APPROVED);
+      await move(how);
+      await accept(stop, inLab());
+      await world.commit({ sampling: 2, policy: AT_ONCE }, "lab");
+      await world.wait(DAY);
+      expect([inLab().on.state, count(bad)]).toEqual(["paused", 2]);
+      await accept("resume", inLab());
+      expect(count(bad)).toBe(4);
+    });
+
+    test("hosts keep the stop and the freeze of their former fleet", async () => {
+      await rollBackInEdge();
+      await world.freeze("edge");
+      await move(how);
+      await world.wait(DAY);
+      expect([inLab().on.state, count(good)]).toEqual(["paused", 3]);
+      await accept("resume", inLab());
+      expect(count(good)).toBe(3);
+      await world.unfreeze(how === "merge" ? "lab" : "edge");
+      await world.wait(1);
+      expect(count(bad)).toBe(4);
+    });
+  });
+
+  test("the rollback of a move that has succeeded returns hosts to what they ran before", async () => {
+    await createFleets(AT_ONCE);
+    await move("selector");
+    expect(count(bad)).toBe(4);
+    await accept("rollback", inLab());
+    await world.wait(DAY);
+    expect(count(good)).toBe(3);
+  });
+
+  test("a host that changes its own attribute keeps its stop", async () => {
+    await rollBackInEdge();
+    await world.setSite(hostWith(good), "lab");
+    await world.wait(DAY);
+    expect([inLab().on.state, count(good)]).toEqual(["paused", 3]);
+  });
+
+  test("a host that changes its own attribute keeps its freeze, and then catches up", async () => {
+    await createFleets(APPROVED);
+    const host = hostWith(good);
+    await world.freeze("edge");
+    await world.setSite(host, "lab");
+    expect(runs(host, good)).toBe(true);
+    await world.unfreeze("edge");
+    await world.wait(1);
+    expect(runs(host, bad)).toBe(true);
+  });
+
+  test("hosts keep their stop while no fleet selects them", async () => {
+    await rollBackInEdge();
+    await world.commit({ sites: [] });
+    await move("selector");
+    await world.wait(DAY);
+    expect(count(good)).toBe(3);
+  });
+
+  test("a rollback returns a host that has moved to a fleet without the change", async () => {
+    await createFleets(AT_ONCE);
+    const rollout = inLab();
+    await world.freeze("edge");
+    await world.setSite(hostWith(bad), "a");
+    await accept("rollback", rollout);
+    expect(count(good)).toBe(4);
+  });
+});

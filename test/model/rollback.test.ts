@@ -1,0 +1,151 @@
+/** Examples of docs/guides/rollback.md: a rollback returns every host that has the change, and counts the others. */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { startDatabase, type Database } from "./support/database.ts";
+import {
+  APPROVED,
+  ASKS_FIRST,
+  AT_ONCE,
+  CHANGES,
+  DAY,
+  helpersOf,
+  must,
+  UNTIL_WINDOW_CLOSED,
+} from "./support/examples.ts";
+import { INSTALLED, type Policy } from "./support/repository.ts";
+import { World, type WorldOptions } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+beforeAll(async () => void (database = await startDatabase()));
+afterAll(() => database.stop());
+const { accept, count, hostWith } = helpersOf(() => world);
+
+const states = (): string[] => world.rollouts.filter(({ n }) => n > 0).map(({ state }) => state);
+
+async function createFleet(options: Partial<WorldOptions> = {}): Promise<void> {
+  world = await World.create(database, { hosts: 3, ...options });
+  await world.commit({});
+}
+
+describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
+  async function succeed(policy: Policy = AT_ONCE) {
+    await createFleet();
+    await world.commit({ ...bad, policy });
+    expect(count(bad)).toBe(3);
+    return must(world.newest);
+  }
+
+  test.each([
+    ["its revert", good],
+    ["an unrelated commit", { sampling: 2 }],
+  ])("is rolled back behind %s that waits for approval", async (_name, change) => {
+    const on = await succeed();
+    await world.commit({ ...change, policy: ASKS_FIRST });
+    await accept("rollback", { on });
+    await world.wait(DAY);
+    expect([count(good), ...states().slice(0, 2)]).toEqual([3, "rolled_back", "aborted"]);
+    expect(states().slice(2)).toEqual(change === good ? [] : ["paused"]);
+  });
+
+  test("is rolled back behind a newer success, which is undone too", async () => {
+    const on = await succeed();
+    await world.commit({ sampling: 2 });
+    await accept("rollback", { on });
+    await world.wait(DAY);
+    expect([count({ ...good, sampling: 1 }), ...states()]).toEqual([3, "rolled_back", "superseded", "paused"]);
+  });
+
+  test("is rolled back after a rename, and the renamed fleet does not bring it again", async () => {
+    const on = await succeed();
+    await world.commit({ fleet: "renamed" });
+    await accept("rollback", { on });
+    await world.join();
+    await world.wait(DAY);
+    expect(count(good)).toBe(4);
+  });
+
+  test.each(["a freeze", "a closed window"])("leaves a host that joined later, also in %s", async (blocker) => {
+    const on = await succeed({ ...AT_ONCE, hasWindow: true });
+    await world.join();
+    expect(count(bad)).toBe(4);
+    await (blocker === "a freeze" ? world.freeze("edge") : world.wait(UNTIL_WINDOW_CLOSED));
+    await accept("rollback");
+    expect([count(good), await world.notRolledBack(on)]).toEqual([4, 0]);
+  });
+
+  test("counts as not rolled back on an offline host, until that host returns during a freeze", async () => {
+    const on = await succeed();
+    const host = await world.join();
+    await world.setConnected(host, false);
+    await world.freeze(null);
+    await accept("rollback");
+    await world.wait(DAY);
+    expect([states(), await world.notRolledBack(on)]).toEqual([["rolled_back"], 1]);
+    await world.setConnected(host, true);
+    expect([count(good), await world.notRolledBack(on)]).toEqual([4, 0]);
+  });
+});
+
+describe("updaters that go down only one step", () => {
+  const versionsSentTo = (name: string): string[] =>
+    world.receipts.flatMap(({ host, version }) => (host.name === name ? (version ?? []) : []));
+
+  test.each(["current", "released"] as const)("a bad fix of a bad version is rolled back (%s)", async (updater) => {
+    await createFleet({ updater });
+    await world.commit({ version: "0.162.0", policy: APPROVED });
+    await accept("abort");
+    await world.commit({ version: "0.163.0" });
+    const { name } = hostWith({ version: "0.163.0" });
+    await accept("rollback");
+    expect([count({ version: INSTALLED }), await world.notRolledBack(must(world.newest))]).toEqual([3, 0]);
+    expect(versionsSentTo(name)).toEqual(["0.162.0", INSTALLED, "0.163.0", INSTALLED]);
+  });
+
+  test("a host that allows downgrades gets the fix directly", async () => {
+    await createFleet({ updater: "permissive" });
+    await world.commit({ version: "0.162.0", policy: APPROVED });
+    await world.commit({ version: "0.163.0" });
+    const { name } = hostWith({ version: "0.163.0" });
+    await accept("rollback");
+    expect(versionsSentTo(name)).toEqual(["0.162.0", "0.163.0", INSTALLED]);
+  });
+
+  test("a host that was installed with the bad version is counted, and is not explained as in sync", async () => {
+    await createFleet();
+    await world.commit({ version: "0.162.0", batch: 102 });
+    const host = await world.join({ version: "0.162.0" });
+    await accept("rollback");
+    expect([host.version, count({ batch: 100 }), await world.notRolledBack(must(world.newest))]).toEqual([
+      "0.162.0",
+      4,
+      1,
+    ]);
+    expect((await world.explain(host)).verdict).not.toBe("in_sync");
+  });
+});
+
+describe("a revoked release", () => {
+  test("its rollback shows as rolling back, and nothing advises an abort", async () => {
+    await createFleet();
+    await world.commit({ version: "0.162.0", policy: APPROVED });
+    const host = hostWith({ version: "0.162.0" });
+    await world.setBehavior(host, "slow");
+    await world.setRevoked("0.162.0", true);
+    await accept("rollback");
+    expect(states()).toEqual(["rolling_back"]);
+    for (const one of world.hosts) expect(await world.tryAdvice(one)).toEqual([]);
+    await world.setBehavior(host, "ok");
+    expect([states(), host.version]).toEqual([["rolled_back"], INSTALLED]);
+  });
+
+  test("hosts return their configuration at once, and to the release when it is unrevoked", async () => {
+    await createFleet();
+    await world.commit({ version: "0.162.0", batch: 102 });
+    await world.setRevoked(INSTALLED, true);
+    await accept("rollback");
+    expect([count({ version: "0.162.0", batch: 100 }), await world.notRolledBack(must(world.newest))]).toEqual([3, 3]);
+    await world.setRevoked(INSTALLED, false);
+    await world.wait(DAY);
+    expect([count({ version: INSTALLED }), await world.notRolledBack(must(world.newest))]).toEqual([3, 0]);
+  });
+});
