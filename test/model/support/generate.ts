@@ -1,8 +1,9 @@
 /** Random steps. Each is chosen from what the world looks like now, so that short sequences reach deep situations. */
-import { isHeld, isOpen } from "./history.ts";
+import { SITES, type Change } from "./commits.ts";
 import type { Host } from "./hosts.ts";
 import type { Policy, Wave } from "./repository.ts";
-import type { Change, HostEvent, Step } from "./steps.ts";
+import { isHeld, isOpen, type ShownRollout } from "./screen.ts";
+import type { HostEvent, Step } from "./steps.ts";
 import type { World } from "./world.ts";
 
 export type Random = () => number;
@@ -39,27 +40,60 @@ function randomPolicy(random: Random): Policy {
     ...(random() < 0.3 && { onThreshold: oneOf(random, ["abort", "rollback"] as const) }),
     ...(random() < 0.2 && { onNewChange: "queue" as const }),
     ...(random() < 0.25 && { hasWindow: true }),
+    ...(random() < 0.25 && { offline: "wait" as const }),
   };
 }
 
-const newChange = (random: Random): Change => oneOf(random, ["version", "configuration", "both"] as const);
+const newChange = (random: Random): Change =>
+  oneOf(random, ["version", "version", "configuration", "settings", "both"] as const);
 
-/** Up to the first change under a random policy: in a fleet with no commit, with one, or with a successful rollout. */
+/** Up to the first change under a random policy: in one fleet or two, which are new or have had a successful rollout. */
 export function openingSteps(random: Random, world: World): Step[] {
   const first: Step = { do: "commit", change: "policy" };
+  const two: Step = { do: "two fleets", isFollowing: false };
+  const labPolicy: Step = { ...first, fleet: 1, policy: randomPolicy(random) };
   const past = weighted<Step[]>(random, [
-    [2, []],
-    [4, [first]],
-    [3, [first, { do: "commit", change: newChange(random) }]],
+    [1, []],
+    [1.5, [first]],
+    [1.5, [first, { do: "commit", change: newChange(random) }]],
+    [
+      1.5,
+      [
+        { do: "two fleets", isFollowing: true },
+        { do: "wait", minutes: 35 },
+      ],
+    ],
+    [1, [two, labPolicy]],
+    [2.5, [two, { do: "commit", fleet: 1, change: newChange(random) }, labPolicy]],
+    [1.5, [two, { do: "commit", change: newChange(random) }, labPolicy]],
   ]);
   const name = oneOf(random, world.hosts).name;
   const trouble: Step[] =
     random() < 0.4 ? [{ do: "host", name, event: oneOf(random, ["offline", "fails", "slow"] as const) }] : [];
-  return [...past, ...trouble, { do: "commit", change: newChange(random), policy: randomPolicy(random) }];
+  const isShared = random() < (past.at(-1)?.do === "wait" ? 0.8 : 0.25);
+  return [
+    ...past,
+    ...trouble,
+    { do: "commit", change: newChange(random), policy: randomPolicy(random), ...(isShared && { isShared }) },
+  ];
 }
 
+/** Mostly in the fleet with the newest rollout. */
 export function nextStep(random: Random, world: World, hasReverted: boolean): Step {
-  const { newest, catchUp } = world;
+  const busiest = world.rollouts.findLast(({ n }) => n > 0)?.fleet;
+  const { fleets } = world.git;
+  const chosen = weighted(
+    random,
+    fleets.map((one) => [one.fleet === busiest ? 4 : 1, one]),
+  );
+  const fleet = fleets.indexOf(chosen);
+  const step = stepIn(random, world, chosen.fleet, hasReverted);
+  return fleet === 0 || "fleet" in step || "name" in step ? step : { ...step, fleet };
+}
+
+function stepIn(random: Random, world: World, fleet: string, hasReverted: boolean): Step {
+  const [newest, catchUp] = [world.newestOf(fleet), world.catchUpOf(fleet)];
+  const hasOthers = world.git.fleets.length > 1;
   const isRunning = newest !== undefined && isOpen(newest);
   const isPaused = isRunning && isHeld(newest);
   const isStopped = isPaused || ["aborted", "rolled_back", "failed"].includes(newest?.state ?? "");
@@ -77,6 +111,14 @@ export function nextStep(random: Random, world: World, hasReverted: boolean): St
     [hasReverted ? 4 : 0, () => commit("again")],
     [isStopped ? 2 : 0.8, () => commit("rename")],
     [0.4, () => commit("policy")],
+    [hasOthers ? 1 : 0, () => commit("copy")],
+    [hasOthers ? 11 : 1.5, () => randomMove(random, world)],
+    [world.rollouts.filter(({ n }) => n > 0).length > 1 ? 2 : 0, () => ({ do: "rollback", on: "older" })],
+    [1.5, () => ({ do: "roll back fleet", ...(random() < 0.4 && { to: oneOf(random, [0, 1]) }) })],
+    [newest?.holds.promotion ? 2 : 0, () => ({ do: "promote" })],
+    [newest?.holds.promotion ? 8 : 0, () => ({ do: "wait", minutes: 35 })],
+    [1, () => ({ do: "revoke", version: oneOf(random, ["desired", "desired", "good"] as const) })],
+    [world.revoked.size > 0 ? 2 : 0, () => ({ do: "unrevoke" })],
     [isRunning && !isPaused ? 3 : 0.3, () => ({ do: "pause" })],
     [isPaused ? 4 : 0.1, () => ({ do: "resume" })],
     [isRunning ? 2 : 0.1, () => ({ do: "abort" })],
@@ -85,14 +127,33 @@ export function nextStep(random: Random, world: World, hasReverted: boolean): St
     [isAsking ? 6 : 0.1, () => ({ do: "approve", by: oneOf(random, ["ada", "bob"]) })],
     [0.4, () => ({ do: oneOf(random, ["pause", "pause", "abort"] as const), on: "catch-up" })],
     [isCatchUpStopped ? 2 : 0.1, () => ({ do: oneOf(random, ["resume", "retry"] as const), on: "catch-up" })],
-    [world.isFrozen ? 0 : 1.2, () => randomFreeze(random)],
-    [world.isFrozen ? 2 : 0, () => ({ do: "unfreeze" })],
+    [world.isFrozen ? 0 : 2, () => randomFreeze(random)],
+    [world.isFrozen ? 2 : 0, () => ({ do: "unfreeze", scope: oneOf(random, ["fleet", "all", "all"] as const) })],
     [world.hosts.length < 6 ? 2.5 : 0, () => randomJoin(random)],
-    [7, () => hostStep(random, world)],
+    [7, () => hostStep(random, world.hosts, newest)],
     [isRunning && !isPaused ? 5 : 1.5, () => ({ do: "wait", minutes: oneOf(random, [11, 25, 35, 65, 65, 300, 720]) })],
     [0.5, () => ({ do: "restart" })],
     [1.5, () => ({ do: "explain" })],
   ])();
+}
+
+function randomMove(random: Random, world: World): Step {
+  const site = oneOf(random, SITES);
+  const { name } = oneOf(random, world.hosts);
+  const { length } = world.git.fleets;
+  const fleet = Math.floor(random() * length);
+  const isUnassigned = world.hosts.some((host) => world.fleetOf(host) === undefined);
+  return weighted<Step>(random, [
+    [3, { do: "label", name, site }],
+    [3, { do: "attribute", name, site }],
+    [3, { do: "move", move: "selector", site, fleet }],
+    [3, { do: "move", move: "priority", site, fleet }],
+    [length < 3 ? 1.5 : 0, { do: "move", move: "split", site }],
+    [1, { do: "move", move: "unassign", site }],
+    [1, { do: "move", move: "merge", site, fleet }],
+    [0.5, { do: "move", move: "delete", site, fleet }],
+    [isUnassigned ? 8 : 1.5, { do: "move", move: "undo", site }],
+  ]);
 }
 
 const randomFreeze = (random: Random): Step => ({
@@ -105,10 +166,11 @@ const randomJoin = (random: Random): Step => ({
   do: "join",
   behavior: oneOf(random, ["ok", "ok", "ok", "ok", "fails", "slow"] as const),
   isCurrent: random() < 0.5,
+  site: oneOf(random, SITES),
 });
 
 /** Mostly of a host that a wave has taken, or that is in trouble. */
-function hostStep(random: Random, { hosts, newest }: World): Step {
+function hostStep(random: Random, hosts: readonly Host[], newest: ShownRollout | undefined): Step {
   const isInWave = ({ name }: Host): boolean =>
     newest?.targets.some(({ host, wave }, i) => host === name && (wave !== null || i === 0)) === true;
   const isFine = (host: Host): boolean => host.isConnected && host.isHealthy && host.behavior === "ok";
@@ -121,6 +183,7 @@ function hostStep(random: Random, { hosts, newest }: World): Step {
     host.isConnected
       ? [
           [3, "offline"],
+          [2, "resync"],
           [3, host.isHealthy ? "regress" : "recover"],
           [host.behavior === "ok" ? 1 : 0, "fails"],
           [host.behavior === "ok" ? 1 : 0, "slow"],

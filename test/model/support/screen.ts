@@ -10,6 +10,7 @@ export type ShownTarget = {
   direction: Direction;
   phase: Phase;
   code: string | null;
+  failureClass: string | null;
   isRegressed: boolean;
 };
 export type ShownWave = { name: string; state: WaveState; bakeUntil: string | null };
@@ -21,8 +22,6 @@ export type ShownRollout = {
   state: RolloutState;
   reason: string;
   holds: Holds;
-  /** Counts up when an ended rollout is reopened. */
-  run: number;
   ending: Ending | null;
   waves: ShownWave[];
   targets: ShownTarget[];
@@ -39,11 +38,11 @@ export type Screen = { rollouts: ShownRollout[]; offers: ShownOffer[]; text: str
 
 const READ = `select json_build_object(
   'rollouts', array(select json_build_object('fleet', fleet, 'n', n, 'commit', commit, 'state', state, 'reason', reason,
-      'holds', holds, 'run', run, 'ending', ending,
+      'holds', holds, 'ending', ending,
       'waves', array(select json_build_object('name', name, 'state', state, 'bakeUntil', bake_until)
         from waves w where (w.fleet, w.n) = (r.fleet, r.n) order by k),
       'targets', array(select json_build_object('host', t.host_name, 'attempt', attempt, 'wave', a.wave,
-          'direction', a.direction, 'phase', a.phase, 'code', a.code,
+          'direction', a.direction, 'phase', a.phase, 'code', a.code, 'failureClass', a.failure_class,
           'isRegressed', a.regressed_at is not null, 'healthFrom', a.health_from)
         from targets t join attempts a using (fleet, n, host, attempt) where (t.fleet, t.n) = (r.fleet, r.n) order by t.ord, host))
     from rollouts r order by created_at, fleet, n),
@@ -55,3 +54,10 @@ export async function readScreen(pool: Pool): Promise<Screen> {
   const text = rows[0]?.text ?? "";
   return { ...(JSON.parse(text) as Omit<Screen, "text">), text };
 }
+
+export const nameOf = ({ fleet, n }: { fleet: string; n: number }): string => `${fleet}/${n}`;
+export const isOpen = ({ state }: ShownRollout): boolean =>
+  !["succeeded", "failed", "aborted", "rolled_back", "superseded"].includes(state);
+export const isHeld = ({ holds }: ShownRollout): boolean => Object.keys(holds).length > 0;
+export const isInFlight = ({ phase }: ShownTarget): boolean =>
+  !["pending", "succeeded", "failed", "rolled_back", "cancelled"].includes(phase);

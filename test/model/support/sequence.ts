@@ -1,12 +1,13 @@
 /** Runs the sequence of a seed, and shrinks one that fails to the steps that matter. */
 import { miscounts } from "../../support/rows/miscounts.ts";
 import { seededChance } from "../../support/seeded-chance.ts";
+import { createOracle } from "../oracle/oracle.ts";
+import { stateOf, stateText } from "../oracle/state.ts";
+import { Violation } from "../oracle/violation.ts";
 import type { Database } from "./database.ts";
 import { nextStep, oneOf, openingSteps } from "./generate.ts";
-import { nameOf } from "./history.ts";
-import { Oracle, stateText } from "./oracle.ts";
+import { nameOf } from "./screen.ts";
 import { Player, type Step } from "./steps.ts";
-import { Violation } from "./violation.ts";
 import { World, type WorldOptions } from "./world.ts";
 
 export type Run = {
@@ -23,7 +24,11 @@ const RANDOM_STEPS = 8;
 export function runSeed(database: Database, seed: number): Promise<Run> {
   // The generator's first numbers are close to each other for seeds that are.
   const random = seededChance(Math.imul(seed ^ (seed << 13), 0x9e3779b1));
-  const options = { hosts: oneOf(random, [3, 3, 4, 5]), hasHandover: random() < 0.6 };
+  const options = {
+    hosts: ["a", "b", "c", "a", "c"].slice(0, oneOf(random, [3, 4, 4, 5])),
+    updater: oneOf(random, ["current", "current", "released", "permissive"] as const),
+    hasHandover: random() < 0.6,
+  };
   return run(database, options, function* (world) {
     yield* openingSteps(random, world);
     let hasReverted = false;
@@ -38,17 +43,16 @@ export function runSeed(database: Database, seed: number): Promise<Run> {
 
 async function run(database: Database, options: WorldOptions, stepsOf: (world: World) => Iterable<Step>): Promise<Run> {
   const world = await World.create(database, options);
-  const oracle = new Oracle(world);
+  const oracle = createOracle(world);
   const player = new Player(world, oracle);
   const result: Run = { options, steps: [], log: [], reached: oracle.reached };
   world.observe = (event) => {
-    if (event.is === "commit") result.log.push(`    Git: ${event.commit.fleet}, ${stateText(desiredOf(event.commit))}`);
+    if (event.is === "commit" || event.is === "attribute") result.log.push(`    ${fleetsText(world)}`);
     if (event.is === "receipt") {
       const { host, offer } = event.receipt;
       result.log.push(`    ${host.name} <- ${stateText(event.receipt)} (${nameOf(offer)}, ${offer.direction})`);
     }
-    if (event.is === "control" && result.steps.at(-1)?.do === "converge")
-      result.log.push(`    ${event.control} ${nameOf(event.rollout)}`);
+    if (event.is === "control") result.log.push(`    ${event.control} ${nameOf(event.rollout)}`);
     oracle.note(event);
   };
   for (const step of stepsOf(world)) {
@@ -67,7 +71,14 @@ async function run(database: Database, options: WorldOptions, stepsOf: (world: W
   return result;
 }
 
-const desiredOf = ({ version, ...config }: World["head"]) => ({ version, config });
+function fleetsText(world: World): string {
+  const names = (fleet: string): string =>
+    world
+      .hostsOf(fleet)
+      .map(({ name }) => name)
+      .join(" ");
+  return world.git.fleets.map((one) => `${one.fleet} [${names(one.fleet)}]: ${stateText(stateOf(one))}`).join("; ");
+}
 
 function unexpected(error: unknown): Violation {
   const { message, stack = "" } = error instanceof Error ? error : new Error(String(error));
@@ -81,8 +92,10 @@ function stepText(step: Step): string {
   return words.join(" ");
 }
 
-function screenText({ rollouts, newest, catchUp }: World): string {
-  const shown = rollouts.filter((one) => one === newest || (one === catchUp && one.state !== "running"));
+function screenText(world: World): string {
+  const shown = world.rollouts.filter((one) =>
+    one.n === 0 ? one.state !== "running" : one === world.newestOf(one.fleet) || one.ending === "rollback",
+  );
   return shown.map((one) => `${nameOf(one)} ${one.state} (${one.reason})`).join("; ") || "no rollout";
 }
 
@@ -104,9 +117,10 @@ export async function shrink(database: Database, failed: Run): Promise<Run> {
   return best;
 }
 
-const POLICY_OPTIONS = ["maxConcurrent", "tolerates", "onThreshold", "onNewChange", "hasWindow"] as const;
+const POLICY_OPTIONS = ["maxConcurrent", "tolerates", "onThreshold", "onNewChange", "hasWindow", "offline"] as const;
 const SIMPLIFICATIONS: ((step: Step) => Step[] | undefined)[] = [
   () => [],
+  (step) => (step.do === "commit" && step.policy ? [{ ...step, policy: { ...step.policy, waves: [] } }] : undefined),
   ...POLICY_OPTIONS.map((option) => (step: Step) => {
     if (step.do !== "commit" || step.policy?.[option] === undefined) return undefined;
     const { [option]: _dropped, ...policy } = step.policy;
@@ -115,6 +129,6 @@ const SIMPLIFICATIONS: ((step: Step) => Step[] | undefined)[] = [
 ];
 
 export function reportOf(seed: number, { options, log, violation }: Run): string {
-  const fleet = `${options.hosts} hosts, ${options.hasHandover === true ? "with" : "without"} configuration handover`;
+  const fleet = `Hosts at ${String(options.hosts)}, ${options.updater} updaters ${options.hasHandover === true ? "with" : "without"} configuration handover`;
   return [`Seed ${seed}, guarantee ${violation?.guarantee}: ${violation?.message}`, fleet, ...log].join("\n");
 }

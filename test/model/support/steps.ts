@@ -1,31 +1,42 @@
 /** The steps of a sequence. A step is plain data and does nothing where it does not apply, so any step can be left out. */
 import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
-import { isHeld, isOpen, isSameState, stateOf } from "./history.ts";
+import { checkIgnored } from "../oracle/ignored-controls.ts";
+import type { Oracle } from "../oracle/oracle.ts";
+import { isSameState, stateOf, stateText } from "../oracle/state.ts";
+import { Violation } from "../oracle/violation.ts";
+import { Author, type Change, type Move } from "./commits.ts";
 import type { Behavior, Host } from "./hosts.ts";
-import { stateText, type Oracle } from "./oracle.ts";
-import { INSTALLED, isInWindow, VERSIONS, type Fleet, type Policy } from "./repository.ts";
-import { Violation } from "./violation.ts";
+import { EDGE, fleetOf, INSTALLED, isInWindow, withChange, type Fleet, type Policy } from "./repository.ts";
+import { isHeld, isOpen, nameOf } from "./screen.ts";
 import type { World } from "./world.ts";
 
-/** `unrelated` changes the second setting; `again` repeats the change before the last revert. */
-export type Change = "version" | "configuration" | "both" | "unrelated" | "revert" | "again" | "rename" | "policy";
-export type HostEvent = "offline" | "online" | "regress" | "recover" | "delete" | Behavior;
-export type Step =
-  | { do: "commit"; change: Change; policy?: Policy }
-  | { do: Exclude<ControlName, "promote">; on?: "catch-up"; by?: string }
-  | { do: "freeze"; scope: "fleet" | "all"; minutes?: number }
-  | { do: "join"; behavior: Behavior; isCurrent: boolean }
+export type HostEvent = "offline" | "online" | "regress" | "recover" | "delete" | "resync" | Behavior;
+/** `older`: the rollout of the fleet before its newest, also under an earlier name. */
+type Control = { do: ControlName; on?: "catch-up" | "older"; by?: string };
+/** `isShared`: every fleet gets the change, as from a shared blueprint. */
+type Commit = { do: "commit"; change: Change; policy?: Policy; isShared?: boolean };
+/** `fleet` is a position in Git. Default: the first fleet. */
+export type Step = { fleet?: number } & (
+  | Commit
+  | Control
+  | { do: "two fleets"; isFollowing: boolean }
+  | { do: "move"; move: Move; site: string }
+  | { do: "label" | "attribute"; name: string; site: string }
+  | { do: "roll back fleet"; to?: number }
+  | { do: "revoke"; version: "desired" | "good" }
+  | { do: "freeze" | "unfreeze"; scope: "fleet" | "all"; minutes?: number }
+  | { do: "join"; behavior: Behavior; isCurrent: boolean; site: string }
   | { do: "host"; name: string; event: HostEvent }
   | { do: "wait"; minutes: number }
-  | { do: "unfreeze" | "restart" | "explain" | "converge" };
+  | { do: "unrevoke" | "restart" | "explain" | "converge" }
+);
 
 const MAX_ROUNDS = 30;
 
 export class Player {
   readonly #world: World;
   readonly #oracle: Oracle;
-  #changes = 0;
-  #reverted: Partial<Fleet> = {};
+  readonly #author = new Author();
 
   constructor(world: World, oracle: Oracle) {
     this.#world = world;
@@ -34,22 +45,40 @@ export class Player {
 
   async play(step: Step): Promise<void> {
     const world = this.#world;
+    const fleet = world.git.fleets[step.fleet ?? 0] ?? world.head;
+    const host = world.hosts.find(({ name }) => "name" in step && name === step.name);
     switch (step.do) {
-      case "commit":
-        return world.commit({ ...this.#change(step.change), ...(step.policy && { policy: step.policy }) });
-      case "freeze":
-        return world.freeze(step.scope === "all" ? null : world.head.fleet, step.minutes);
-      case "unfreeze":
-        return world.unfreeze();
-      case "join":
-        return void (await world.join({
-          version: step.isCurrent ? this.#oracle.history.good.version : INSTALLED,
-          behavior: step.behavior,
-        }));
-      case "host": {
-        const host = world.hosts.find(({ name }) => name === step.name);
-        return host && this.#playHost(host, step.event);
+      case "two fleets": {
+        const edge = { ...EDGE, sites: ["a", "b"], ...(step.isFollowing && { follows: "lab" }) };
+        return world.push({ fleets: [edge, { ...EDGE, fleet: "lab", sites: ["c"] }] });
       }
+      case "commit":
+        return this.#commit(fleet, step);
+      case "move":
+        return this.#move(step.move, () => world.push(this.#author.move(world.git, fleet, step.move, step.site)));
+      case "label":
+        return this.#move("label", () => world.push(this.#author.label(world.git, step.name, step.site)));
+      case "attribute":
+        return host?.isConnected === true ? this.#move("attribute", () => world.setSite(host, step.site)) : undefined;
+      case "roll back fleet":
+        if (await world.rollBackFleet(fleet.fleet, step.to)) this.#oracle.reached.add("a fleet was rolled back");
+        return;
+      case "revoke":
+        return world.setRevoked(step.version === "good" ? this.#goodVersion(fleet) : fleet.version, true);
+      case "unrevoke":
+        for (const version of world.revoked) await world.setRevoked(version, false);
+        return;
+      case "freeze":
+        return world.freeze(step.scope === "all" ? null : fleet.fleet, step.minutes);
+      case "unfreeze":
+        return world.unfreeze(step.scope === "all" ? undefined : fleet.fleet);
+      case "join": {
+        const { site, behavior } = step;
+        const version = step.isCurrent ? this.#goodVersion(fleetOf(world.git, { name: "", site })) : INSTALLED;
+        return void (await world.join({ version, behavior, site }));
+      }
+      case "host":
+        return host && this.#playHost(host, step.event);
       case "wait":
         return world.wait(step.minutes);
       case "restart":
@@ -63,35 +92,39 @@ export class Player {
       case "abort":
       case "approve":
       case "retry":
-      case "rollback": {
-        const on = step.on === "catch-up" ? world.catchUp : world.newest;
-        const applied = on && (await world.control(step.do, { on, by: step.by ?? "ada" }));
-        if (applied?.outcome === "applied" && applied.changed) this.#oracle.reached.add(`control ${step.do}`);
-      }
+      case "promote":
+      case "rollback":
+        return this.#control(fleet, step);
     }
   }
 
-  /** New values have never been committed before. */
-  #change(change: Change): Partial<Fleet> {
-    const { head } = this.#world;
-    const { good } = this.#oracle.history;
-    const i = (this.#changes += 1);
-    const version = VERSIONS[i];
-    if (version === undefined) throw new Error("the sequence needs more releases than the test has");
-    if (change === "revert" && !isSameState(stateOf(head), good))
-      this.#reverted = { version: head.version, batch: head.batch, sampling: head.sampling };
-    const changes: Record<Change, Partial<Fleet>> = {
-      version: { version },
-      configuration: { batch: 100 + i },
-      both: { version, batch: 100 + i },
-      unrelated: { sampling: 1 + i },
-      revert: { version: good.version, ...good.config },
-      // Without `allowDowngrade` an older version is not rolled out.
-      again: (this.#reverted.version ?? "") >= head.version ? this.#reverted : {},
-      rename: { fleet: `edge-${i}` },
-      policy: {},
-    };
-    return changes[change];
+  #goodVersion(fleet: Fleet | undefined): string {
+    return this.#oracle.members.fleet(fleet?.fleet)?.good.version ?? INSTALLED;
+  }
+
+  #commit(fleet: Fleet, { change, policy, isShared = false }: Commit): Promise<void> {
+    const { git } = this.#world;
+    const values = this.#author.change(git, fleet, change, this.#oracle.members.fleet(fleet.fleet)?.good);
+    const fleets = isShared ? git.fleets.map((one) => ({ ...one, ...values })) : git.fleets;
+    return this.#world.push({ fleets: withChange(fleets, fleet.fleet, { ...values, ...(policy && { policy }) }) });
+  }
+
+  async #move(how: string, move: () => Promise<void>): Promise<void> {
+    const fleets = (): string => this.#world.hosts.map((host) => this.#world.fleetOf(host)?.fleet).join();
+    const before = fleets();
+    await move();
+    if (fleets() !== before) this.#oracle.reached.add(`move ${how}`);
+  }
+
+  async #control({ fleet }: Fleet, step: Control): Promise<void> {
+    const { history, members, reached } = this.#oracle;
+    const own = history.rollouts.filter((one) => one.fleet === members.fleet(fleet));
+    const rollout = step.on === "catch-up" ? undefined : own.at(step.on === "older" ? -2 : -1);
+    const on = step.on === "catch-up" ? this.#world.catchUpOf(fleet) : rollout?.shown;
+    if (on === undefined) return;
+    const applied = await this.#world.control(step.do, { on, by: step.by ?? "ada" });
+    if (applied.outcome === "applied" && applied.changed) reached.add(`control ${step.do}`);
+    else if (rollout !== undefined) checkIgnored(this.#oracle, step.do, rollout, applied);
   }
 
   async #playHost(host: Host, event: HostEvent): Promise<void> {
@@ -100,7 +133,8 @@ export class Player {
       if (host.isConnected !== (event === "online")) await world.setConnected(host, event === "online");
     } else if (event === "regress" || event === "recover") {
       if (host.isConnected && host.isHealthy !== (event === "recover")) await world.setHealthy(host, !host.isHealthy);
-    } else if (event !== "delete") await world.setBehavior(host, event);
+    } else if (event === "resync") await world.resync(host);
+    else if (event !== "delete") await world.setBehavior(host, event);
     else if (!host.isConnected && world.hosts.length > 2 && !(await world.delete(host)))
       throw new Violation(9, "a vanished host cannot be deleted", host.name);
   }
@@ -114,33 +148,39 @@ export class Player {
       }
   }
 
-  /** All hosts are healthy, and a person lifts every stop and gives every approval: the fleet must reach what Git says. */
+  /** All hosts are healthy, and a user lifts every stop and gives every approval: each host must reach what Git says. */
   async #converge(): Promise<void> {
     const world = this.#world;
     const events = ["ok", "online", "recover"] as const;
     for (const event of events) for (const host of world.hosts) await this.#playHost(host, event);
     if (world.isFrozen) await world.unfreeze();
-    const desired = stateOf(world.head);
+    await this.play({ do: "unrevoke" });
     // A host that is ahead needs `allowDowngrade`, unless a revert or a rollback returns it.
     const behind = (): Host[] =>
-      world.hosts.filter((one) => !isSameState(one, desired) && one.version <= desired.version);
+      world.hosts.filter((host) => {
+        const fleet = world.fleetOf(host);
+        return fleet !== undefined && !isSameState(host, stateOf(fleet)) && host.version <= fleet.version;
+      });
+    const open = () => world.rollouts.filter((one) => one.n > 0 && isOpen(one));
     for (let round = 0; round < MAX_ROUNDS; round += 1) {
-      if (behind().length === 0 && !(world.newest && isOpen(world.newest)))
-        return void this.#oracle.reached.add("the fleet converged");
-      if (!(await this.#help())) await world.wait(isInWindow(world.clock.ms()) ? 61 : 6 * 60);
+      if (behind().length === 0 && open().length === 0) return void this.#oracle.reached.add("the fleet converged");
+      if (!(await this.#help(behind()))) await world.wait(isInWindow(world.clock.ms()) ? 61 : 6 * 60);
     }
     const hosts = behind().map((host) => `${host.name} runs ${stateText(host)}`);
-    throw new Violation("liveness", "the fleet does not converge", hosts.join("; "));
+    throw new Violation("liveness", "the fleet does not converge", [...hosts, ...open().map(nameOf)].join("; "));
   }
 
   /** Returns whether a control changed anything. */
-  async #help(): Promise<boolean> {
+  async #help(behind: readonly Host[]): Promise<boolean> {
     const world = this.#world;
-    for (const on of [world.catchUp, world.newest]) {
+    const newest = world.git.fleets.flatMap(({ fleet }) => [world.catchUpOf(fleet), world.newestOf(fleet)]);
+    for (const on of new Set([...world.rollouts.filter((one) => one.n > 0 && isOpen(one)), ...newest])) {
       if (on === undefined) continue;
       const asks: [ControlName, string][] = isHeld(on) && isOpen(on) ? [["resume", "ada"]] : [];
       if (on.state === "waiting_approval") asks.push(["approve", "ada"], ["approve", "bob"]);
-      if (on.n === 0 || !isOpen(on)) asks.push(["retry", "ada"]);
+      if (["person", "host"].includes(on.holds.promotion?.waitsFor ?? "")) asks.push(["promote", "ada"]);
+      if (on.n === 0 || (!isOpen(on) && behind.some((host) => world.fleetOf(host)?.fleet === on.fleet)))
+        asks.push(["retry", "ada"]);
       for (const [control, by] of asks) {
         const applied = await world.control(control, { on, by });
         if (applied.outcome === "applied" && applied.changed) return true;

@@ -5,6 +5,7 @@ import { explainWhole } from "../../../src/api/views/explain-host.ts";
 import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
 import { readAgent } from "../../../src/store/agent/agent-list.ts";
 import { applyControl, type Applied } from "../../../src/store/rollout/controls.ts";
+import { chooseRollback } from "../../../src/store/rollback/choose-rollback.ts";
 import { getRollout } from "../../../src/store/rollout/rollouts.ts";
 import { revokeRelease, unrevokeRelease } from "../../../src/store/artifact/releases.ts";
 import { transaction } from "../../../src/store/database.ts";
@@ -14,11 +15,11 @@ import { createClock, MINUTE_MS } from "./clock.ts";
 import type { Database } from "./database.ts";
 import { createHosts, type Behavior, type Host, type NewHost, type Receipt, type Updater } from "./hosts.ts";
 import { EDGE, fleetOf, INSTALLED, objectsOf, withChange, type Fleet, type Git } from "./repository.ts";
-import { readScreen, type Screen, type ShownRollout } from "./screen.ts";
+import { nameOf, readScreen, type Screen, type ShownRollout } from "./screen.ts";
 import { startWorkflows } from "./workflows.ts";
 
 export type Event =
-  | { is: "commit"; id: string; commit: Fleet }
+  | { is: "commit"; id: string; git: Git }
   | { is: "freeze"; fleet: string | null; untilMs: number }
   | { is: "unfreeze"; fleet: string | null }
   | { is: "attribute"; host: Host }
@@ -27,7 +28,7 @@ export type Event =
   | { is: "receipt"; receipt: Receipt }
   | { is: "answer"; receipt: Receipt; isRefused: boolean }
   | { is: "regression"; host: Host }
-  | { is: "rest" };
+  | { is: "rest"; notRolledBack: Map<string, number | undefined> };
 export type Advice = { todo: string; control: ControlName; rollout: string; outcome: Applied["outcome"] };
 /** `hosts`: their number, all at site `a`, or the site of each. */
 export type WorldOptions = { hosts: number | readonly string[]; hasHandover?: boolean; updater?: Updater };
@@ -129,7 +130,7 @@ export class World {
     for (const { fleet } of this.git.fleets) this.#everyFleet.add(fleet);
     const id = createHash("sha1").update(this.#key()).digest("hex");
     await applySnapshot(this.#database.pool, id, objectsOf(this.git));
-    this.observe({ is: "commit", id, commit: this.head });
+    this.observe({ is: "commit", id, git: this.git });
     await this.#rest();
   }
 
@@ -143,6 +144,15 @@ export class World {
     for (const { fleet, n } of applied.stopped ?? []) this.#workflows.refresh(fleet, n);
     await this.#rest();
     return applied;
+  }
+
+  /** As `myrctl rollback FLEET [--to N]`. Returns whether the server has started a rollback. */
+  async rollBackFleet(fleet: string, to?: number): Promise<boolean> {
+    const chosen = await chooseRollback(this.#database.pool, fleet, to);
+    if (!("rollout" in chosen)) return false;
+    const on = this.rollouts.find((one) => nameOf(one) === nameOf(chosen.rollout));
+    const applied = await this.control("rollback", { on, isWhole: to !== undefined });
+    return applied.outcome === "applied" && applied.changed;
   }
 
   async notRolledBack({ fleet, n }: ShownRollout): Promise<number | undefined> {
@@ -303,10 +313,17 @@ export class World {
     for (let turns = 0; turns < MAX_TURNS; turns += 1) {
       const hasPlanned = this.#workflows.isPoked();
       if (await this.#turn()) continue;
-      if (hasPlanned && !this.#workflows.isPoked()) return this.observe({ is: "rest" });
+      if (hasPlanned && !this.#workflows.isPoked()) return this.#observeRest();
       this.#workflows.poke();
     }
     throw new Error(`the engine is not at rest after ${MAX_TURNS} turns`);
+  }
+
+  async #observeRest(): Promise<void> {
+    const notRolledBack = new Map<string, number | undefined>();
+    for (const one of this.rollouts)
+      if (one.state === "rolled_back") notRolledBack.set(nameOf(one), await this.notRolledBack(one));
+    this.observe({ is: "rest", notRolledBack });
   }
 
   /** Returns whether anything changed. */

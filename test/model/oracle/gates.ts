@@ -1,10 +1,14 @@
 /** Guarantees 4 and 6: what must have happened in a rollout before a host of a later wave receives its change. */
-import { MINUTE_MS } from "./clock.ts";
-import { carries, isOpen, isSameState, nameOf, stateOf, type History, type Part, type Rollout } from "./history.ts";
-import type { Host, Receipt } from "./hosts.ts";
-import type { Wave } from "./repository.ts";
+import { MINUTE_MS } from "../support/clock.ts";
+import type { Host, Receipt } from "../support/hosts.ts";
+import type { Wave } from "../support/repository.ts";
+import { isOpen, nameOf } from "../support/screen.ts";
+import type { Event, World } from "../support/world.ts";
+import type { Context } from "./context.ts";
+import type { History } from "./history.ts";
+import type { Rollout } from "./records.ts";
+import { carries, isSameState, partsOf, stateOf, type Part } from "./state.ts";
 import { Violation } from "./violation.ts";
-import type { Event, World } from "./world.ts";
 
 type Progress = {
   receivers: Set<Host>;
@@ -28,7 +32,7 @@ export class Gates {
   readonly #history: History;
   readonly #reached: Set<string>;
 
-  constructor(world: World, history: History, reached: Set<string>) {
+  constructor({ world, history, reached }: Context) {
     this.#world = world;
     this.#history = history;
     this.#reached = reached;
@@ -55,7 +59,7 @@ export class Gates {
     const where = `${host.name} in wave ${k + 1} of ${nameOf(rollout.shown)}`;
     receivers.add(host);
     const { upTo = "100%" } = waves[k] ?? {};
-    const count = this.#world.hosts.filter((one) => receivers.has(one) && waveOf(rollout, one) <= k).length;
+    const count = this.#hostsOf(rollout).filter((one) => receivers.has(one) && waveOf(rollout, one) <= k).length;
     if (typeof upTo === "number" && count > upTo) throw new Violation(6, "a wave took too many hosts", where);
     const needed = Math.max(0, ...waves.slice(0, k + 1).map(({ approval }) => APPROVERS[approval ?? "none"]));
     if (approvers.size < needed || (waves[k]?.approval !== undefined && !approved.has(k)))
@@ -65,8 +69,8 @@ export class Gates {
     this.#checkEarlierWaves(rollout, k, where);
     for (const { parts, untilMs, of } of this.#unfinished) {
       const spreads = parts.some((part) => carries(receipt, part) && !carries(host, part));
-      // Once its hosts are deleted, nothing is left to observe, and the successor begins with a canary of its own.
-      if (!this.#world.hosts.some((one) => this.#of(of).receivers.has(one))) continue;
+      // Once its hosts are gone, nothing is left to observe, and the successor begins with a canary of its own.
+      if (of.fleet !== rollout.fleet || !this.#hostsOf(of).some((one) => this.#of(of).receivers.has(one))) continue;
       // The hosts of that bake may receive the change again, after a rollback.
       if (spreads && !this.#of(of).receivers.has(host) && of !== rollout && this.#world.clock.ms() < untilMs)
         throw new Violation(6, "a successor cut a bake short", `${where}, while ${nameOf(of.shown)} would still bake`);
@@ -107,6 +111,11 @@ export class Gates {
       approvers.add(by);
       approved.add(shown.waves.findIndex(({ state }) => state === "waiting_approval"));
     }
+    if (control === "retry" && shown.ending !== null) {
+      if (approvers.size > 0) this.#reached.add("a retry followed an approval");
+      approved.clear();
+      if (shown.ending === "rollback") return void this.#progress.delete(rollout);
+    }
     if (control !== "resume" && control !== "retry") return;
     // A resume overrides only a wave that has nothing left to do.
     for (const k of members.keys()) {
@@ -124,11 +133,11 @@ export class Gates {
       this.#reached.add("a commit came during a bake");
       // The bake of the last wave holds back no host: one that joins then is updated at once.
       if (of.shown.waves.at(-1)?.state === "baking") continue;
-      this.#unfinished.push({ parts: this.#history.partsOf(of.commit), untilMs: Date.parse(until), of });
+      this.#unfinished.push({ parts: partsOf(stateOf(of.commit), of.fleet.good), untilMs: Date.parse(until), of });
     }
     // A successor that drops a part has no reason to keep its bake, and a later one begins anew with a canary.
-    const { head } = this.#history;
-    for (const bake of this.#unfinished) bake.parts = bake.parts.filter((part) => head && carries(stateOf(head), part));
+    for (const bake of this.#unfinished)
+      bake.parts = bake.parts.filter((part) => carries(stateOf(bake.of.fleet.spec), part));
   }
 
   #hasEvidence(rollout: Rollout, k: number): boolean {
@@ -142,6 +151,10 @@ export class Gates {
       isSameState(host.config === null || isVersionOnly(host) ? { ...host, config: desired.config } : host, desired);
     const members = this.#world.hosts.filter(({ name }) => this.#membersOf(rollout, k).has(name));
     return members.some((host) => host.isConnected && host.isHealthy && runsIt(host));
+  }
+
+  #hostsOf({ fleet }: Rollout): Host[] {
+    return this.#world.hostsOf(fleet.spec.fleet);
   }
 
   #membersOf(rollout: Rollout, k: number): Set<string> {

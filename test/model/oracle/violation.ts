@@ -1,5 +1,20 @@
 /** The number of a guarantee in docs/guarantees.md, or one of the promises beside them. */
-export type Guarantee = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 9 | "freeze" | "window" | "liveness" | "error";
+export type Guarantee =
+  | 1
+  | 2
+  | 3
+  | 4
+  | 5
+  | 6
+  | 7
+  | 9
+  | 11
+  | 12
+  | "revocation"
+  | "freeze"
+  | "window"
+  | "liveness"
+  | "error";
 
 export class Violation extends Error {
   readonly guarantee: Guarantee;

@@ -1,0 +1,119 @@
+/** Checks at rest that nothing is missing: first configurations, returns, reverts, catch-up, and a rollback's count. */
+import { acceptsVersion } from "../support/hosts.ts";
+import { isInWindow, isSameConfig } from "../support/repository.ts";
+import { isHeld, isInFlight, nameOf } from "../support/screen.ts";
+import type { Event } from "../support/world.ts";
+import type { Context } from "./context.ts";
+import type { FleetRecord, HostRecord, Rollout } from "./records.ts";
+import { carries, isSameState, stateOf, stateText } from "./state.ts";
+import { Violation } from "./violation.ts";
+
+const textOf = ({ host, good }: HostRecord): string => `${host.name} runs ${stateText(host)}, not ${stateText(good)}`;
+
+export class Arrivals {
+  readonly #context: Context;
+  /** Hosts for which Git asked for more than their good state at the last rest. */
+  #changing: HostRecord[] = [];
+  #reverting: HostRecord[] = [];
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  note(event: Event): void {
+    const { members, history, world } = this.#context;
+    if (event.is === "commit") this.#reverting = this.#changing.filter(({ fleet }) => fleet && history.isAtGood(fleet));
+    if (event.is === "answer" && event.isRefused) this.#reverting = [];
+    if (event.is !== "rest") return;
+    const inFlight = new Set(
+      world.rollouts.flatMap(({ targets }) => targets.filter(isInFlight).map(({ host }) => host)),
+    );
+    const able = members.hosts.filter(
+      ({ host, isTroubled }) => host.isConnected && !isTroubled && !inFlight.has(host.name),
+    );
+    for (const record of able) this.#checkNewHost(record);
+    if (inFlight.size === 0) {
+      for (const record of able) this.#checkReturned(record);
+      for (const record of able) this.#checkCaughtUp(record);
+      for (const rollout of history.rollouts) this.#checkCount(rollout, event.notRolledBack.get(nameOf(rollout.shown)));
+    }
+    this.#changing = members.hosts.filter(({ fleet, good }) => fleet && !isSameState(good, stateOf(fleet.spec)));
+    this.#reverting = [];
+  }
+
+  #checkNewHost(record: HostRecord): void {
+    const { world, members } = this.#context;
+    const { host, fleet, good } = record;
+    if (host.config !== null || fleet?.catchUp !== "free" || world.catchUpOf(fleet.spec.fleet)?.holds.operator) return;
+    const others = members.hostsOf(fleet);
+    if (good.config === null) {
+      const hasFirstGone = world.receipts.some(
+        (one) => members.fleet(one.offer.fleet) === fleet || others.includes(members.of(one.host)),
+      );
+      if (hasFirstGone || fleet.spec.follows !== undefined || fleet.pause !== "no" || record.stops.length > 0) return;
+    } else if (
+      !world.hosts.some((one) => isSameConfig(one.config, good.config)) &&
+      others.every((one) => one.host.config === null)
+    )
+      return;
+    throw new Violation(3, "a new host waits for its configuration", host.name);
+  }
+
+  #checkReturned(record: HostRecord): void {
+    const { world, history, reached } = this.#context;
+    const { host, good, change, fleet } = record;
+    const mayReturn = acceptsVersion(host, good.version) && !world.revoked.has(good.version);
+    const isDue = change.config !== undefined || (change.version !== undefined && mayReturn);
+    const isRollbackPaused = history.rollouts.some(
+      ({ shown }) => shown.ending === "rollback" && shown.state === "paused",
+    );
+    if (this.#reverting.includes(record) && !isRollbackPaused && mayReturn) {
+      if (isDue) throw new Violation(7, "a revert waits", textOf(record));
+      if (history.newestOf(fleet)?.isRevert === true) reached.add("a revert brought hosts back");
+    }
+    const rollback = record.undone.at(-1)?.by.shown;
+    if (!isDue || !record.mustReturn || rollback === undefined) return;
+    const isWaiting = world.hosts.some(({ isConnected }) => !isConnected);
+    if (
+      rollback.state === "rolling_back" ? !isWaiting : rollback.state === "rolled_back" && fleet?.catchUp !== "paused"
+    )
+      throw new Violation(2, "a rollback left a host behind", textOf(record));
+  }
+
+  #checkCaughtUp(record: HostRecord): void {
+    const { world, history } = this.#context;
+    const { host, good, fleet } = record;
+    if (fleet === undefined || !this.#mayCatchUp(fleet) || world.revoked.has(good.version) || !host.isHealthy) return;
+    if (history.newestOf(fleet)?.shown.state !== "succeeded" || !history.isAtGood(fleet) || record.undone.length > 0)
+      return;
+    if (!isSameState(host, good) && host.version <= good.version)
+      throw new Violation(4, "a host that is back was not updated", textOf(record));
+  }
+
+  #mayCatchUp({ spec, catchUp }: FleetRecord): boolean {
+    const { world } = this.#context;
+    const shown = world.catchUpOf(spec.fleet);
+    const isWindowOpen = spec.policy.hasWindow !== true || isInWindow(world.clock.ms());
+    return catchUp === "free" && !(shown && isHeld(shown)) && !world.isFrozen && isWindowOpen;
+  }
+
+  /** Every host that still runs an undone value is counted, and none that runs its good state. */
+  #checkCount(rollout: Rollout, count: number | undefined): void {
+    const { members, reached } = this.#context;
+    if (count === undefined) return;
+    const left = members.hosts.filter(({ undone, change, mustReturn }) => {
+      const last = undone.at(-1);
+      return mustReturn && last?.by === rollout && last.parts.some((part) => carries(change, part));
+    });
+    const desired = stateOf(rollout.commit);
+    const possible = members.hosts.filter(({ host, good, undone }) =>
+      undone.some(({ by }) => by === rollout)
+        ? !isSameState(host, good)
+        : !isSameState(host, good) || host.version === desired.version || isSameConfig(host.config, desired.config),
+    );
+    const details = `${nameOf(rollout.shown)} counts ${count}; ${left.map(textOf).join("; ")}`;
+    if (count < left.length) throw new Violation(2, "notRolledBack misses a host", details);
+    if (count > possible.length) throw new Violation(2, "notRolledBack counts a host that has returned", details);
+    if (count > 0) reached.add("a rollback was incomplete");
+  }
+}

@@ -1,0 +1,218 @@
+/**
+ * Keeps each host's last known good state and stops, from commits, controls and the screen. Written from docs/guarantees.md
+ * and docs/guides/rollback.md; it shares no code with the engine.
+ */
+import type { Receipt } from "../support/hosts.ts";
+import { fleetOf, isSameConfig, type Git } from "../support/repository.ts";
+import { isOpen, nameOf, type ShownRollout } from "../support/screen.ts";
+import type { Event } from "../support/world.ts";
+import type { Membership } from "./membership.ts";
+import type { FleetRecord, HostRecord, Rollout, StopKind } from "./records.ts";
+import { carries, isSameState, partsOf, singleValues, stateOf } from "./state.ts";
+
+export class History {
+  readonly rollouts: Rollout[] = [];
+  readonly #members: Membership;
+  readonly #commits = new Map<string, Git>();
+  /** Who caused the endings that the next screen shows. */
+  #endedBy: StopKind = "automatic";
+
+  constructor(members: Membership) {
+    this.#members = members;
+  }
+
+  find({ fleet, n }: { fleet: string; n: number }): Rollout | undefined {
+    return this.rollouts.find(({ shown }) => shown.fleet === fleet && shown.n === n);
+  }
+
+  newestOf(fleet: FleetRecord | undefined): Rollout | undefined {
+    return this.rollouts.findLast((one) => one.fleet === fleet);
+  }
+
+  /** Git asks for the last known good state of every host in the fleet. */
+  isAtGood(fleet: FleetRecord, desired = stateOf(fleet.spec)): boolean {
+    return this.#members.hostsOf(fleet).every(({ good }) => isSameState(good, desired));
+  }
+
+  note(event: Event): void {
+    if (event.is === "commit") this.#noteCommit(event.id, event.git);
+    if (event.is === "control") this.#noteControl(event);
+    if (event.is === "screen") this.#noteScreen(event.rollouts);
+    if (event.is === "receipt") this.#noteReceipt(event.receipt);
+    if (event.is === "answer" && !event.isRefused) this.#noteApplied(event.receipt);
+  }
+
+  #noteReceipt({ host, offer }: Receipt): void {
+    const record = this.#members.of(host);
+    const rollout = this.find(offer);
+    if (rollout === undefined || offer.direction !== "forward") return;
+    rollout.receivers.add(host);
+    record.mustReturn = false;
+  }
+
+  #noteCommit(id: string, git: Git): void {
+    this.#commits.set(id, git);
+    for (const fleet of this.#members.fleets) if (this.isAtGood(fleet)) fleet.endPause();
+    for (const one of this.#members.hosts)
+      if (one.fleet && isSameState(one.good, stateOf(one.fleet.spec)))
+        Object.assign(one, { isKept: false, isReturning: true });
+  }
+
+  /** The first configuration that a host runs completes the baseline, unless Git has replaced it in the meantime. */
+  #noteApplied({ host, offer, config = null }: Receipt): void {
+    const record = this.#members.of(host);
+    const { fleet } = record;
+    if (offer.n > 0) return;
+    record.complete(config);
+    if (fleet === undefined || !isSameConfig(config, fleet.spec)) return;
+    for (const one of this.#pastsOf(fleet)) one.complete(config);
+  }
+
+  #noteControl({ control, rollout: shown, by, reason }: Extract<Event, { is: "control" }>): void {
+    const fleet = this.#members.fleet(shown.fleet);
+    const rollout = this.find(shown);
+    if (fleet === undefined) throw new Error(`a control was accepted by the unknown rollout ${nameOf(shown)}`);
+    if (rollout === undefined) {
+      if (control === "abort") fleet.catchUp = "aborted";
+      else if (control === "retry" || fleet.catchUp !== "aborted")
+        fleet.catchUp = control === "pause" ? "paused" : "free";
+      return;
+    }
+    if (control === "abort" || control === "rollback") this.#endedBy = "user";
+    if (control === "rollback") this.#undo(rollout);
+    if (control === "pause" && shown.ending !== "rollback") {
+      fleet.pause = "yes";
+      this.#stop(rollout, "user", `paused by ${by}: ${reason}`);
+    }
+    if (control === "retry" || (control === "resume" && shown.ending !== "rollback")) this.#lift(rollout);
+  }
+
+  #lift(rollout: Rollout): void {
+    const { fleet, shown } = rollout;
+    const desired = stateOf(rollout.commit);
+    const lifted = new Set(this.#pastsOf(fleet).flatMap(({ stops }) => stops.map(({ of }) => of)));
+    for (const one of this.#pastsOf(fleet)) one.stops = one.stops.filter(({ part }) => !carries(desired, part));
+    // The docs leave open whether this also lifts the same stop for hosts that are now in another fleet.
+    for (const { stops } of [...this.#members.fleets, ...this.#members.hosts])
+      for (const stop of stops) if (lifted.has(stop.of) && carries(desired, stop.part)) stop.kind = "optional";
+    for (const one of this.#members.hosts) one.undone = one.undone.filter(({ by }) => by !== rollout);
+    for (const one of this.#members.hostsOf(fleet)) one.mustReturn = false;
+    fleet.pause = "no";
+    rollout.shown = { ...shown, holds: {}, ending: shown.ending === "supersede" ? "supersede" : null };
+  }
+
+  #noteScreen(rollouts: readonly ShownRollout[]): void {
+    for (const shown of rollouts.filter(({ n }) => n > 0)) this.#noteRollout(shown);
+    this.#endedBy = "automatic";
+    const failed = rollouts
+      .flatMap(({ targets }) => targets)
+      .filter(({ phase }) => phase === "failed" || phase === "rolled_back");
+    // A refused downgrade is no fault of the host.
+    for (const one of this.#members.hosts)
+      one.isTroubled ||= failed.some(
+        ({ host, failureClass }) => host === one.host.name && failureClass !== "policy_refused",
+      );
+    for (const fleet of this.#members.fleets) this.#noteChangeWithoutRollout(fleet);
+  }
+
+  #noteChangeWithoutRollout(fleet: FleetRecord): void {
+    const desired = stateOf(fleet.spec);
+    const hosts = this.#members.hostsOf(fleet);
+    const pasts = this.#pastsOf(fleet);
+    if (pasts.every(({ good }) => isSameState(good, desired)) || pasts.some((one) => one.stopOf(desired))) return;
+    if (this.rollouts.some((one) => one.fleet === fleet && isOpen(one.shown))) return;
+    // After a rename, the successor of an unfinished rollout is planned one turn later.
+    const last = this.newestOf(fleet);
+    if (last?.shown.state === "superseded" && isSameState(stateOf(last.commit), desired)) return;
+    const hasIt = ({ host }: HostRecord): boolean => partsOf(desired, host).length === 0;
+    if (hosts.every(hasIt) && hosts.some(({ host }) => host.config !== null)) this.#prove(fleet);
+  }
+
+  #noteRollout(shown: ShownRollout): void {
+    const rollout = this.find(shown) ?? this.#firstSight(shown);
+    const before = rollout.shown;
+    const name = nameOf(shown);
+    rollout.shown = shown;
+    if (shown.state === "succeeded" && rollout.fleet.indexOf(rollout) < 0 && before.state !== "succeeded")
+      this.#prove(rollout.fleet, rollout);
+    if (shown.ending === "rollback" && before.ending !== "rollback") this.#undo(rollout);
+    if (shown.ending === "abort" && before.ending !== "abort") this.#noteAbort(rollout, before);
+    // A hold for lack of evidence lifts when a host of the wave returns or recovers.
+    if (before.holds.no_evidence && !shown.holds.no_evidence && shown.ending === null)
+      for (const one of [...this.#members.fleets, ...this.#members.hosts])
+        for (const stop of one.stops) if (stop.why === `no_evidence in ${name}`) stop.kind = "optional";
+    for (const hold of ["threshold", "no_evidence"] as const)
+      if (shown.holds[hold] && !before.holds[hold]) this.#stop(rollout, "automatic", `${hold} in ${name}`);
+    const isPaused = ({ holds, state }: ShownRollout): boolean => "operator" in holds || state === "failed";
+    if (isPaused(shown) && !isPaused(before)) this.#stop(rollout, "optional", shown.reason);
+  }
+
+  #noteAbort(rollout: Rollout, before: ShownRollout): void {
+    this.#stop(rollout, this.#endedBy, `abort of ${nameOf(before)}`);
+    rollout.fleet.endPause();
+    for (const one of this.#members.hosts) {
+      const isReturning = one.undone.some(({ by }) => by !== rollout);
+      if (!isReturning && (one.fleet === rollout.fleet || one.undone.length > 0)) one.isKept = true;
+    }
+  }
+
+  #firstSight(shown: ShownRollout): Rollout {
+    const git = this.#commits.get(shown.commit);
+    const commit = git?.fleets.find((one) => one.fleet === shown.fleet);
+    const fleet = this.#members.fleet(shown.fleet);
+    if (!git || !commit || !fleet) throw new Error(`${nameOf(shown)} is for an unknown commit`);
+    const isRevert = this.isAtGood(fleet, stateOf(commit));
+    // The reverted rollout can be paused after the commit, while its last hosts finish.
+    if (isRevert) fleet.endPause();
+    const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;
+    const rollout: Rollout = { shown: fresh, git, commit, fleet, isRevert, receivers: new Set() };
+    this.rollouts.push(rollout);
+    return rollout;
+  }
+
+  /** A rollback undoes the rollout and the newer ones of its fleet, on every host that has their change. */
+  #undo(rollout: Rollout): void {
+    const { fleet } = rollout;
+    const all = this.rollouts.slice(this.rollouts.indexOf(rollout)).filter((one) => one.fleet === fleet);
+    const why = `rollback of ${nameOf(rollout.shown)}`;
+    const isUndone = ({ by }: { by?: Rollout | undefined }): boolean => by !== undefined && all.includes(by);
+    const cut = (past: FleetRecord | HostRecord): void => {
+      if (past.goods.some(isUndone)) past.goods = past.goods.slice(0, past.goods.findIndex(isUndone));
+      for (const one of all) past.stop(one, this.#endedBy, why);
+    };
+    for (const record of this.#members.hosts) {
+      const own = all.filter((one) => record.indexOf(one) >= 0 || one.receivers.has(record.host));
+      const parts = own.flatMap((one) => partsOf(stateOf(one.commit), record.goodBefore(one))).flatMap(singleValues);
+      if (record.fleet === fleet || parts.some((part) => carries(record.host, part) || carries(record.next, part))) {
+        cut(record);
+        record.undone.push({ parts, by: rollout });
+        Object.assign(record, { isKept: false, isReturning: true, mustReturn: true });
+      } else record.goods = record.goods.filter((one) => !isUndone(one));
+    }
+    for (const one of this.#members.fleets) if (one === fleet || one.goods.some(isUndone)) cut(one);
+    fleet.endPause();
+    rollout.shown = { ...rollout.shown, ending: "rollback" };
+  }
+
+  #stop(rollout: Rollout, kind: StopKind, why: string): void {
+    for (const one of this.#pastsOf(rollout.fleet)) one.stop(rollout, kind, why);
+  }
+
+  #prove(fleet: FleetRecord, by?: Rollout): void {
+    const hosts = this.#members.hostsOf(fleet);
+    const { version, config } = stateOf(by?.commit ?? fleet.spec);
+    // A rollout of a version can succeed before any host has answered its first configuration.
+    const isTried = fleet.good.config !== null || hosts.some(({ host }) => host.config !== null);
+    const good = { state: { version, config: isTried ? config : null }, by };
+    fleet.goods.push(good);
+    fleet.endPause();
+    // A later commit has moved the other hosts here, and its rollout is queued.
+    const isCovered = ({ host, isMoving }: HostRecord): boolean =>
+      by === undefined || !isMoving || by.receivers.has(host) || fleetOf(by.git, host) === by.commit;
+    for (const one of hosts.filter(isCovered)) if (one.stopOf(good.state) === undefined) one.prove(good);
+  }
+
+  #pastsOf(fleet: FleetRecord): (FleetRecord | HostRecord)[] {
+    return [fleet, ...this.#members.hostsOf(fleet)];
+  }
+}

@@ -1,0 +1,25 @@
+/** Guarantees 1 and 2: the server must store a user's pause, and accept the rollback of a change that a host runs. */
+import type { ControlName } from "../../../src/domain/rollout/check-control.ts";
+import type { Applied } from "../../../src/store/rollout/controls.ts";
+import { isOpen, nameOf } from "../support/screen.ts";
+import type { Context } from "./context.ts";
+import type { Rollout } from "./records.ts";
+import { carries, partsOf, stateOf } from "./state.ts";
+import { Violation } from "./violation.ts";
+
+/** The server has refused this control, or has changed nothing. */
+export function checkIgnored({ members }: Context, control: ControlName, rollout: Rollout, applied: Applied): void {
+  const { shown, commit, fleet, receivers } = rollout;
+  const details = `${nameOf(shown)}: ${applied.outcome === "refused" ? applied.because : applied.message}`;
+  if (control === "pause" && isOpen(shown) && shown.ending === null && fleet.pause === "no")
+    throw new Violation(1, "a pause was not stored", details);
+  if (control !== "rollback" || rollout.isRevert || shown.ending === "rollback") return;
+  const changed = members.hosts.find(
+    (one) =>
+      receivers.has(one.host) &&
+      !one.mustReturn &&
+      partsOf(stateOf(commit), one.goodBefore(rollout)).some((part) => carries(one.host, part)),
+  );
+  if (changed !== undefined)
+    throw new Violation(2, "a rollback was refused", `${details}; ${changed.host.name} has the change`);
+}

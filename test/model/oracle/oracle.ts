@@ -1,0 +1,32 @@
+/**
+ * Checks the guarantees. Each message to a host must be allowed, and at rest nothing that is due may be missing. The engine's
+ * rows say only which rollout a message belongs to, and what an operator would see.
+ */
+import type { Event, World } from "../support/world.ts";
+import { Arrivals } from "./arrivals.ts";
+import type { Context } from "./context.ts";
+import { Gates } from "./gates.ts";
+import { History } from "./history.ts";
+import { Holds } from "./holds.ts";
+import { Membership } from "./membership.ts";
+import { Messages } from "./messages.ts";
+import { Promotions } from "./promotions.ts";
+
+/** `note` throws a `Violation`. */
+export type Oracle = Context & { note(event: Event): void };
+
+export function createOracle(world: World): Oracle {
+  const members = new Membership(world);
+  const history = new History(members);
+  const context = { world, members, history, reached: new Set<string>() };
+  const gates = [new Gates(context), new Promotions(context)];
+  const observers = [
+    members,
+    history,
+    ...gates,
+    new Holds(context),
+    new Messages(context, gates),
+    new Arrivals(context),
+  ];
+  return { ...context, note: (event) => observers.forEach((one) => one.note(event)) };
+}

@@ -1,0 +1,165 @@
+/** What the oracle remembers of one host, one fleet and one rollout. */
+import type { Host } from "../support/hosts.ts";
+import { INSTALLED, type Config, type Fleet, type Git } from "../support/repository.ts";
+import type { ShownRollout } from "../support/screen.ts";
+import {
+  carries,
+  differenceOf,
+  isPartOf,
+  isSameState,
+  partsOf,
+  singleValues,
+  stateOf,
+  type Part,
+  type State,
+} from "./state.ts";
+
+export type Rollout = {
+  shown: ShownRollout;
+  git: Git;
+  commit: Fleet;
+  fleet: FleetRecord;
+  isRevert: boolean;
+  /** The hosts that it has sent its change to. */
+  receivers: Set<Host>;
+};
+/** `optional`: the guarantees allow a successor with this change to start paused or running. */
+export type StopKind = "user" | "automatic" | "optional";
+export type Stop = { part: Part; kind: StopKind; of: Rollout; why: string };
+/** `by` is undefined for a state that needed no rollout. */
+export type Good = { state: State; by?: Rollout | undefined };
+
+/** The good states and stops of a host, or those that a fleet gives to a new host. */
+class Past {
+  baseline: State = { version: INSTALLED, config: null };
+  /** Oldest first. */
+  goods: Good[] = [];
+  stops: Stop[] = [];
+
+  get good(): State {
+    return this.goods.at(-1)?.state ?? this.baseline;
+  }
+
+  get goodStates(): State[] {
+    return [this.baseline, ...this.goods.map(({ state }) => state)];
+  }
+
+  goodBefore(rollout: Rollout): State {
+    return this.goodStates[this.indexOf(rollout)] ?? this.good;
+  }
+
+  indexOf(rollout: Rollout): number {
+    return this.goods.findIndex(({ by }) => by === rollout);
+  }
+
+  inherit({ baseline, goods, stops }: Past): void {
+    this.baseline = { ...this.baseline, config: baseline.config };
+    this.goods = [...goods];
+    this.stops = [...this.stops, ...stops];
+  }
+
+  /** The first configuration completes the states that had none. */
+  complete(config: Config | null): void {
+    const completed = (state: State): State => ({ ...state, config: state.config ?? config });
+    this.baseline = completed(this.baseline);
+    this.goods = this.goods.map((one) => ({ ...one, state: completed(one.state) }));
+  }
+
+  /** A user stops each setting, and the server only their combination. */
+  stop(of: Rollout, kind: StopKind, why: string): void {
+    const desired = stateOf(of.commit);
+    const parts = partsOf(desired, this.good);
+    const add = (some: Part[], as: StopKind): void => {
+      for (const part of as === "automatic" ? some : some.flatMap(singleValues))
+        this.stops.push({ part, kind: as, of, why });
+    };
+    add(parts, kind);
+    if (this.good.config === null) add([{ ...desired.config }], "optional");
+  }
+
+  /** A value of the last known good state is never stopped. */
+  stopOf(state: Partial<State>): Stop | undefined {
+    return this.stops.find(
+      ({ part, kind }) => kind !== "optional" && carries(state, part) && !carries(this.good, part),
+    );
+  }
+
+  mayBeStopped(state: State, rollout: Rollout): boolean {
+    return this.stops.some(({ part, of }) => of !== rollout && carries(state, part) && !carries(this.good, part));
+  }
+}
+
+/** A renamed fleet keeps its record. */
+export class FleetRecord extends Past {
+  /** A user's pause, which passes to every successor but a revert. `maybe`: the paused rollout was ended since. */
+  pause: "no" | "yes" | "maybe" = "no";
+  catchUp: "free" | "paused" | "aborted" = "free";
+  /** As Git has it now, or had it last. */
+  spec: Fleet;
+
+  constructor(spec: Fleet) {
+    super();
+    this.spec = spec;
+  }
+
+  endPause(): void {
+    if (this.pause === "yes") this.pause = "maybe";
+  }
+}
+
+export class HostRecord extends Past {
+  readonly host: Host;
+  fleet: FleetRecord | undefined;
+  /** The fleet that selected it last, also while none does. */
+  lastFleet: FleetRecord | undefined;
+  /** A commit has moved it, and no rollout of its new fleet has succeeded since. */
+  isMoving = false;
+  /** After an abort, it must keep what it runs. */
+  isKept = false;
+  /** A rollback or revert has asked for its good state, so no window or freeze delays its return. */
+  isReturning = false;
+  /** A rollback has asked for its good state, and no later change has reached it. */
+  mustReturn = false;
+  /** It has failed once, so the engine may leave it alone until a user retries. */
+  isTroubled = false;
+  /** The values that rollbacks have undone since its last good state. */
+  undone: { parts: Part[]; by: Rollout }[] = [];
+
+  constructor(host: Host) {
+    super();
+    this.host = host;
+    this.baseline = { version: host.version, config: null };
+  }
+
+  /** What it runs of a change that is unfinished or was rolled back. A host that is only behind has none. */
+  get change(): Partial<State> {
+    const { version, config } = differenceOf(this.host, this.good);
+    const isChange = (sent: Partial<State>): boolean =>
+      !this.goodStates.some((state) => isPartOf(sent, state)) ||
+      this.undone.some(({ parts }) => parts.some((part) => carries(sent, part)));
+    return {
+      ...(version !== undefined && isChange({ version }) && { version }),
+      ...(config && this.good.config && isChange({ config }) && { config }),
+    };
+  }
+
+  get isChanged(): boolean {
+    return Object.keys(this.change).length > 0;
+  }
+
+  /** What it runs once it has answered the offer in flight. */
+  get next(): State {
+    const { version = this.host.version, config = this.host.config } = this.host.unanswered ?? {};
+    return { version, config };
+  }
+
+  prove(...goods: Good[]): void {
+    const before = this.good;
+    this.goods = [...this.goods, ...goods];
+    this.isReturning &&= isSameState(before, this.good);
+    this.isMoving = false;
+    this.isKept = false;
+    this.mustReturn = false;
+    this.undone = [];
+  }
+}
