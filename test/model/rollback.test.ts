@@ -64,7 +64,7 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
     expect(count(good)).toBe(4);
   });
 
-  test.each(["a freeze", "a closed window"])("leaves a host that joined later, also in %s", async (blocker) => {
+  test.each(["a freeze", "a closed window"])("is rolled back on a host that joined later, also in %s", async (blocker) => {
     const on = await succeed({ ...AT_ONCE, hasWindow: true });
     await world.join();
     expect(count(bad)).toBe(4);
@@ -83,6 +83,29 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
     expect([states(), await world.notRolledBack(on)]).toEqual([["rolled_back"], 1]);
     await world.setConnected(host, true);
     expect([count(good), await world.notRolledBack(on)]).toEqual([4, 0]);
+  });
+});
+
+describe("the rollback of a fleet", () => {
+  test("undoes the newest change that reached a host, and goes further back only with --to", async () => {
+    await createFleet();
+    for (const batch of [101, 102, 103]) await world.commit({ batch });
+    await world.commit({ batch: 104, policy: ASKS_FIRST });
+    for (let i = 0; i < 2; i += 1) await world.rollBackFleet("edge");
+    expect(count({ batch: 102 })).toBe(3);
+    await world.rollBackFleet("edge", 1);
+    expect(count({ batch: 101 })).toBe(3);
+    await world.rollBackFleet("edge", 0);
+    await world.wait(DAY);
+    expect(count({ batch: 100 })).toBe(3);
+  });
+
+  test("finds the change under the fleet's former name", async () => {
+    await createFleet();
+    await world.commit({ batch: 102 });
+    await world.commit({ fleet: "renamed" });
+    await world.rollBackFleet("renamed");
+    expect(count({ batch: 100 })).toBe(3);
   });
 });
 

@@ -1,5 +1,5 @@
 /**
- * Random sequences of commits, controls, freezes, host events and time on the real planner, catch-up and store, checked
+ * Random sequences of commits, moves, controls, freezes, host events and time on the real planner, catch-up and store, checked
  * against docs/guarantees.md. `MODEL_SEEDS=1-5000` or `MODEL_SEEDS=17,230` runs other seeds than those of CI.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -11,8 +11,10 @@ const SEEDS = process.env["MODEL_SEEDS"] ?? CI_SEEDS;
 /** The seeds of CI, and any run of this many, must reach every situation. */
 const MANY = 500;
 const SITUATIONS = [
-  ...["pause", "resume", "abort", "approve", "retry", "rollback"].map((control) => `control ${control}`),
+  ...["pause", "resume", "abort", "approve", "retry", "rollback", "promote"].map((control) => `control ${control}`),
   ...["baking", "waiting_approval", "waiting_window", "rolled_back", "superseded"].map((state) => `state ${state}`),
+  ...["selector", "priority", "label", "attribute", "split", "merge", "delete", "unassign", "undo"].map((how) => `move ${how}`),
+"a moved host kept a stop","a move was rolled back","a fleet was rolled back","a rollback passed a freeze","a rollback ran behind a newer rollout","a rollback followed a host to another fleet","a rollback was incomplete","catch-up returned a host","a host returned before its fix","a resync followed a stop","a retry followed an approval","a change was promoted","a revocation held a rollout","the server paused for an offline host",
   "a successor inherited a stop",
   "a fix inherited a pause",
   "a fix followed a stop",
@@ -21,7 +23,7 @@ const SITUATIONS = [
   "a host caught up",
   "a host joined after a stop",
   "a first configuration passed a freeze",
-  "a person overrode missing evidence",
+  "a user overrode missing evidence",
   "a regression in state waiting_approval",
   "an empty wave passed its approval on",
   "a commit came during a bake",

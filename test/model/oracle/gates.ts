@@ -120,7 +120,7 @@ export class Gates {
     // A resume overrides only a wave that has nothing left to do.
     for (const k of members.keys()) {
       const isOver = shown.waves[k]?.state === "ended" || Object.keys(shown.holds).some((hold) => hold !== "operator");
-      if (isOver && !proven.has(k)) this.#reached.add("a person overrode missing evidence");
+      if (isOver && !proven.has(k)) this.#reached.add("a user overrode missing evidence");
       if (isOver) proven.add(k);
     }
   }

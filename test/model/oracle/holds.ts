@@ -29,6 +29,7 @@ export class Holds {
     const { state, ending, holds, reason } = rollout.shown;
     this.#context.reached.add(`state ${state}`);
     if (holds.operator?.by === "system") this.#context.reached.add("the server paused for an offline host");
+    if (holds.revoked) this.#context.reached.add("a revocation held a rollout");
     if (ending === "rollback" && state === "paused" && !holds.operator && !holds.threshold)
       throw new Violation(2, "a running rollback shows as paused", reason);
     if (!this.#known.has(rollout) && !rollout.isRevert) this.#checkSuccessor(rollout);
