@@ -64,14 +64,17 @@ describe.each(CHANGES)("a bad $part that has succeeded", ({ good, bad }) => {
     expect(count(good)).toBe(4);
   });
 
-  test.each(["a freeze", "a closed window"])("is rolled back on a host that joined later, also in %s", async (blocker) => {
-    const on = await succeed({ ...AT_ONCE, hasWindow: true });
-    await world.join();
-    expect(count(bad)).toBe(4);
-    await (blocker === "a freeze" ? world.freeze("edge") : world.wait(UNTIL_WINDOW_CLOSED));
-    await accept("rollback");
-    expect([count(good), await world.notRolledBack(on)]).toEqual([4, 0]);
-  });
+  test.each(["a freeze", "a closed window"])(
+    "is rolled back on a host that joined later, also in %s",
+    async (blocker) => {
+      const on = await succeed({ ...AT_ONCE, hasWindow: true });
+      await world.join();
+      expect(count(bad)).toBe(4);
+      await (blocker === "a freeze" ? world.freeze("edge") : world.wait(UNTIL_WINDOW_CLOSED));
+      await accept("rollback");
+      expect([count(good), await world.notRolledBack(on)]).toEqual([4, 0]);
+    },
+  );
 
   test("counts as not rolled back on an offline host, until that host returns during a freeze", async () => {
     const on = await succeed();

@@ -4,6 +4,8 @@
  */
 import { WorkflowExecutionAlreadyStartedError, type Client } from "@temporalio/client";
 import { MockActivityEnvironment } from "@temporalio/testing";
+import { prepareArtifacts } from "../../../src/activities/rollout/prepare-artifacts.ts";
+import type { RolloutDeps } from "../../../src/activities/rollout/rollout-deps.ts";
 import { createRolloutActivities, type RolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
 import { timingsOf } from "../../../src/activities/rollout/timings.ts";
 import { decide } from "../../../src/domain/rollout/decide.ts";
@@ -35,7 +37,7 @@ type Run = {
   sleepsUntilMs?: number | undefined;
   wave?: Wave | undefined;
 };
-type Engine = { activities: RolloutActivities; clock: Clock };
+type Engine = { activities: RolloutActivities; deps: RolloutDeps; clock: Clock };
 type Progress = "continues" | "waits" | "ended";
 
 export const NO_LISTENER = { on: () => () => undefined } as unknown as Listener;
@@ -58,7 +60,7 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock): Wo
   const fail = (...details: unknown[]): never => {
     throw new Error(`the engine logged a problem: ${JSON.stringify(details)}`);
   };
-  const activities = createRolloutActivities({
+  const deps: RolloutDeps = {
     pool,
     listener,
     // Without timed sweeps, an attempt that no report or clock makes due is never evaluated.
@@ -66,7 +68,8 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock): Wo
     client: clientOf((id) => runs.has(id), wake, signal),
     now: () => clock.tick(),
     log: { info: () => undefined, warn: fail, error: fail },
-  });
+  };
+  const activities = createRolloutActivities(deps);
   const turn = async (): Promise<void> => {
     if (planner.isPoked) {
       planner.isPoked = false;
@@ -76,7 +79,7 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock): Wo
         throw new Error(`the planner skipped a fleet that a full plan writes: ${missed.join("\n")}`);
       await activities.ensureWorkflows();
     }
-    for (const [id, run] of runs) if ((await advance({ activities, clock }, run)) === "ended") runs.delete(id);
+    for (const [id, run] of runs) if ((await advance({ activities, deps, clock }, run)) === "ended") runs.delete(id);
     const { reason } = await activities.watchFleets({ fingerprint: planner.fingerprint, quantumMs: 0 });
     if (reason === "changed") planner.isPoked = true;
   };
@@ -138,6 +141,8 @@ async function stepRollout(engine: Engine, run: Run): Promise<Progress> {
   const next = decide(view);
   switch (next.do) {
     case "prepare": {
+      // The activity would not return while the release is revoked.
+      if ((await prepareArtifacts(engine.deps, run.fleet, run.n)).state === "waiting") return "waits";
       const prepared = await activities.ensureArtifacts(ref);
       if (prepared.state === "failed") await end("failed", prepared.because);
       break;
