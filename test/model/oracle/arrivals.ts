@@ -97,7 +97,7 @@ export class Arrivals {
     return catchUp === "free" && !(shown && isHeld(shown)) && !world.isFrozen && isWindowOpen;
   }
 
-  /** Every host that still runs an undone value is counted, and none that runs its good state. */
+  /** Every host that still runs an undone value is counted, and none that has returned. */
   #checkCount(rollout: Rollout, count: number | undefined): void {
     const { members, reached } = this.#context;
     if (count === undefined) return;
@@ -105,15 +105,11 @@ export class Arrivals {
       const last = undone.at(-1);
       return mustReturn && last?.by === rollout && last.parts.some((part) => carries(change, part));
     });
-    const desired = stateOf(rollout.commit);
-    const possible = members.hosts.filter(({ host, good, undone }) =>
-      undone.some(({ by }) => by === rollout)
-        ? !isSameState(host, good)
-        : !isSameState(host, good) || host.version === desired.version || isSameConfig(host.config, desired.config),
-    );
+    const { returning } = rollout;
+    for (const [{ host }, good] of returning) if (isSameState(host, good)) returning.delete(members.of(host));
     const details = `${nameOf(rollout.shown)} counts ${count}; ${left.map(textOf).join("; ")}`;
     if (count < left.length) throw new Violation(2, "notRolledBack misses a host", details);
-    if (count > possible.length) throw new Violation(2, "notRolledBack counts a host that has returned", details);
+    if (count > returning.size) throw new Violation(2, "notRolledBack counts a host that has returned", details);
     if (count > 0) reached.add("a rollback was incomplete");
   }
 }

@@ -165,7 +165,7 @@ export class History {
     // The reverted rollout can be paused after the commit, while its last hosts finish.
     if (isRevert) fleet.endPause();
     const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;
-    const rollout: Rollout = { shown: fresh, git, commit, fleet, isRevert, receivers: new Set() };
+    const rollout: Rollout = { shown: fresh, git, commit, fleet, isRevert, receivers: new Set(), returning: new Map() };
     this.rollouts.push(rollout);
     return rollout;
   }
@@ -185,6 +185,7 @@ export class History {
       const parts = own.flatMap((one) => partsOf(stateOf(one.commit), record.goodBefore(one))).flatMap(singleValues);
       if (record.fleet === fleet || parts.some((part) => carries(record.host, part) || carries(record.next, part))) {
         cut(record);
+        rollout.returning.set(record, record.good);
         record.undone.push({ parts, by: rollout });
         Object.assign(record, { isKept: false, isReturning: true, mustReturn: true });
       } else record.goods = record.goods.filter((one) => !isUndone(one));

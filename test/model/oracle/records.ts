@@ -22,6 +22,8 @@ export type Rollout = {
   isRevert: boolean;
   /** The hosts that it has sent its change to. */
   receivers: Set<Host>;
+  /** Where its rollback must return each host that has not arrived there yet. */
+  returning: Map<HostRecord, State>;
 };
 /** `optional`: the guarantees allow a successor with this change to start paused or running. */
 export type StopKind = "user" | "automatic" | "optional";
