@@ -121,9 +121,9 @@ export class History {
     const pasts = this.#pastsOf(fleet);
     if (pasts.every(({ good }) => isSameState(good, desired)) || pasts.some((one) => one.stopOf(desired))) return;
     if (this.rollouts.some((one) => one.fleet === fleet && isOpen(one.shown))) return;
-    // After a rename, the successor of an unfinished rollout is planned one turn later.
+    // The change was stopped, or its successor under a new name is planned one turn later.
     const last = this.newestOf(fleet);
-    if (last?.shown.state === "superseded" && isSameState(stateOf(last.commit), desired)) return;
+    if (last && last.shown.state !== "succeeded" && isSameState(stateOf(last.commit), desired)) return;
     const hasIt = ({ host }: HostRecord): boolean => partsOf(desired, host).length === 0;
     if (hosts.every(hasIt) && hosts.some(({ host }) => host.config !== null)) this.#prove(fleet);
   }

@@ -60,6 +60,8 @@ export function openingSteps(random: Random, world: World): Step[] {
       1.5,
       [
         { do: "two fleets", isFollowing: true },
+        // The first check of the leader starts the soak.
+        { do: "wait", minutes: 1 },
         { do: "wait", minutes: 35 },
       ],
     ],

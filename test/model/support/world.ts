@@ -38,7 +38,7 @@ const MAX_TURNS = 100;
 const ADVISED: [ControlName, RegExp][] = [
   ["retry", /\bretry\b/],
   ["rollback", /\broll ?back\b/],
-  ["resume", /\bresume\b/],
+  ["resume", /\bresume\b(?! alone)/],
   ["abort", /\babort\b/],
   ["approve", /\bapprove\b/],
 ];
