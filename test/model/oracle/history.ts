@@ -8,7 +8,7 @@ import { isOpen, nameOf, type ShownRollout } from "../support/screen.ts";
 import type { Event } from "../support/world.ts";
 import type { Membership } from "./membership.ts";
 import type { FleetRecord, HostRecord, Rollout, StopKind } from "./records.ts";
-import { carries, isSameState, partsOf, singleValues, stateOf } from "./state.ts";
+import { carries, isPartOf, isSameState, partsOf, singleValues, stateOf } from "./state.ts";
 
 export class History {
   readonly rollouts: Rollout[] = [];
@@ -42,9 +42,13 @@ export class History {
     if (event.is === "answer" && !event.isRefused) this.#noteApplied(event.receipt);
   }
 
-  #noteReceipt({ host, offer }: Receipt): void {
+  #noteReceipt(receipt: Receipt): void {
+    const { host, offer } = receipt;
     const record = this.#members.of(host);
     const rollout = this.find(offer);
+    const other = record.alternatives.find((state) => isPartOf(receipt, state));
+    const isToGood = offer.direction === (offer.n === 0 ? "forward" : "back");
+    if (isToGood && other !== undefined && !isPartOf(receipt, record.good)) record.goods.push({ state: other });
     if (rollout === undefined || offer.direction !== "forward") return;
     rollout.receivers.add(host);
     record.mustReturn = false;
@@ -125,7 +129,8 @@ export class History {
     const last = this.newestOf(fleet);
     if (last && last.shown.state !== "succeeded" && isSameState(stateOf(last.commit), desired)) return;
     const hasIt = ({ host }: HostRecord): boolean => partsOf(desired, host).length === 0;
-    if (hosts.every(hasIt) && hosts.some(({ host }) => host.config !== null)) this.#prove(fleet);
+    if (hosts.every(hasIt) && (hosts.length === 0 || hosts.some(({ host }) => host.config !== null)))
+      this.#prove(fleet);
   }
 
   #noteRollout(shown: ShownRollout): void {
@@ -180,6 +185,7 @@ export class History {
       if (past.goods.some(isUndone)) past.goods = past.goods.slice(0, past.goods.findIndex(isUndone));
       for (const one of all) past.stop(one, this.#endedBy, why);
     };
+    const ofFleet = all.flatMap((one) => partsOf(stateOf(one.commit), fleet.goodBefore(one))).flatMap(singleValues);
     for (const record of this.#members.hosts) {
       const own = all.filter((one) => record.indexOf(one) >= 0 || one.receivers.has(record.host));
       const parts = own.flatMap((one) => partsOf(stateOf(one.commit), record.goodBefore(one))).flatMap(singleValues);
@@ -188,7 +194,15 @@ export class History {
         rollout.returning.set(record, record.good);
         record.undone.push({ parts, by: rollout });
         Object.assign(record, { isKept: false, isReturning: true, mustReturn: true });
-      } else record.goods = record.goods.filter((one) => !isUndone(one));
+        // It came from a fleet in which the same change has succeeded.
+        const shared = ofFleet.filter((part) => carries(record.good, part));
+        parts.push(...shared);
+        if (shared.length > 0) record.alternatives.push(fleet.goodBefore(rollout));
+      } else {
+        record.goods = record.goods.filter((one) => !isUndone(one));
+        const wasTarget = all.some(({ shown }) => shown.targets.some(({ host }) => host === record.host.name));
+        if (wasTarget || own.length > 0) for (const one of all) record.stop(one, "optional", why);
+      }
     }
     for (const one of this.#members.fleets) if (one === fleet || one.goods.some(isUndone)) cut(one);
     fleet.endPause();
@@ -206,6 +220,7 @@ export class History {
     const isTried = fleet.good.config !== null || hosts.some(({ host }) => host.config !== null);
     const good = { state: { version, config: isTried ? config : null }, by };
     fleet.goods.push(good);
+    fleet.commits = fleet.commits.slice(by === undefined ? -1 : fleet.commits.indexOf(by.git));
     fleet.endPause();
     // A later commit has moved the other hosts here, and its rollout is queued.
     const isCovered = ({ host, isMoving }: HostRecord): boolean =>

@@ -1,6 +1,6 @@
 /** Follows each host from fleet to fleet, with the freezes that cover it. */
 import type { Host } from "../support/hosts.ts";
-import type { Fleet } from "../support/repository.ts";
+import { fleetOf, type Fleet } from "../support/repository.ts";
 import type { Event, World } from "../support/world.ts";
 import { FleetRecord, HostRecord } from "./records.ts";
 import { isSameState } from "./state.ts";
@@ -59,6 +59,7 @@ export class Membership {
     const { hosts } = this;
     for (const spec of event.git.fleets) {
       const fleet = this.fleet(spec.fleet) ?? this.#create(spec);
+      fleet.commits.push(event.git);
       this.#fleets.set(spec.fleet, Object.assign(fleet, { spec }));
     }
     for (const record of hosts) this.#move(record, "commit");
@@ -85,6 +86,9 @@ export class Membership {
     if (to === undefined) return;
     record.lastFleet = to;
     if (lastFleet !== undefined && lastFleet.pause !== "no" && to.pause === "no") to.pause = "maybe";
+    // While a commit moves the hosts of a site, a late one may get what the others there still run.
+    const formers = to.commits.flatMap((git) => this.fleet(fleetOf(git, host)?.fleet) ?? []);
+    if (cause === "attribute") record.alternatives = formers.flatMap((one) => (one === to ? [] : one.good));
     if (record.next.config === null && record.stopOf(to.good) === undefined) return record.inherit(to);
     record.stops.push(...to.stops);
     record.isMoving = !isSameState(record.good, to.good);

@@ -55,7 +55,7 @@ class Past {
   }
 
   inherit({ baseline, goods, stops }: Past): void {
-    this.baseline = { ...this.baseline, config: baseline.config };
+    this.baseline = baseline;
     this.goods = [...goods];
     this.stops = [...this.stops, ...stops];
   }
@@ -96,6 +96,8 @@ export class FleetRecord extends Past {
   /** A user's pause, which passes to every successor but a revert. `maybe`: the paused rollout was ended since. */
   pause: "no" | "yes" | "maybe" = "no";
   catchUp: "free" | "paused" | "aborted" = "free";
+  /** The commit of its last known good state, and all later ones. */
+  commits: Git[] = [];
   /** As Git has it now, or had it last. */
   spec: Fleet;
 
@@ -126,11 +128,12 @@ export class HostRecord extends Past {
   isTroubled = false;
   /** The values that rollbacks have undone since its last good state. */
   undone: { parts: Part[]; by: Rollout }[] = [];
+  /** Where the docs allow another good state for it, the first message decides. */
+  alternatives: State[] = [];
 
   constructor(host: Host) {
     super();
     this.host = host;
-    this.baseline = { version: host.version, config: null };
   }
 
   /** What it runs of a change that is unfinished or was rolled back. A host that is only behind has none. */
@@ -163,5 +166,6 @@ export class HostRecord extends Past {
     this.isKept = false;
     this.mustReturn = false;
     this.undone = [];
+    this.alternatives = [];
   }
 }
