@@ -1,7 +1,7 @@
 /** What a stop blocks, and what it must not block. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
-import { APPROVED, AT_ONCE, CHANGES, DAY, helpersOf, must, REST, UNGATED } from "./support/examples.ts";
+import { APPROVED, AT_ONCE, CHANGES, helpersOf, must, REST, UNGATED } from "./support/examples.ts";
 import { OFFLINE_MINUTES } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 

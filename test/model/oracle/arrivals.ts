@@ -1,6 +1,6 @@
 /** Checks at rest that nothing is missing: first configurations, returns, reverts, catch-up, and a rollback's count. */
 import { acceptsVersion } from "../support/hosts.ts";
-import { isInWindow, isSameConfig } from "../support/repository.ts";
+import { configText, isInWindow } from "../support/repository.ts";
 import { isHeld, isInFlight, nameOf } from "../support/screen.ts";
 import type { Event } from "../support/world.ts";
 import type { Context } from "./context.ts";
@@ -51,11 +51,7 @@ export class Arrivals {
         (one) => members.fleet(one.offer.fleet) === fleet || others.includes(members.of(one.host)),
       );
       if (hasFirstGone || fleet.spec.follows !== undefined || fleet.pause !== "no" || record.stops.length > 0) return;
-    } else if (
-      !world.hosts.some((one) => isSameConfig(one.config, good.config)) &&
-      others.every((one) => one.host.config === null)
-    )
-      return;
+    } else if (!world.everyHost.some(({ hasRun }) => hasRun.has(configText(good.config)))) return;
     throw new Violation(3, "a new host waits for its configuration", host.name);
   }
 
@@ -106,7 +102,8 @@ export class Arrivals {
       return mustReturn && last?.by === rollout && last.parts.some((part) => carries(change, part));
     });
     const { returning } = rollout;
-    for (const [{ host }, good] of returning) if (isSameState(host, good)) returning.delete(members.of(host));
+    for (const [{ host, alternatives }, good] of returning)
+      if ([good, ...alternatives].every((one) => isSameState(host, one))) returning.delete(members.of(host));
     const details = `${nameOf(rollout.shown)} counts ${count}; ${left.map(textOf).join("; ")}`;
     if (count < left.length) throw new Violation(2, "notRolledBack misses a host", details);
     if (count > returning.size) throw new Violation(2, "notRolledBack counts a host that has returned", details);

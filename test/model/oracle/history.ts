@@ -170,7 +170,16 @@ export class History {
     // The reverted rollout can be paused after the commit, while its last hosts finish.
     if (isRevert) fleet.endPause();
     const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;
-    const rollout: Rollout = { shown: fresh, git, commit, fleet, isRevert, receivers: new Set(), returning: new Map() };
+    const rollout: Rollout = {
+      shown: fresh,
+      git,
+      commit,
+      fleet,
+      isRevert,
+      commits: [...fleet.commits],
+      receivers: new Set(),
+      returning: new Map(),
+    };
     this.rollouts.push(rollout);
     return rollout;
   }
@@ -194,6 +203,9 @@ export class History {
         rollout.returning.set(record, record.good);
         record.undone.push({ parts, by: rollout });
         Object.assign(record, { isKept: false, isReturning: true, mustReturn: true });
+        const formers = rollout.receivers.has(record.host) ? [] : this.#members.formerStates(record, rollout.commits);
+        record.alternatives.push(...formers);
+        parts.push(...formers.flatMap((former) => partsOf(record.good, former)));
         // It came from a fleet in which the same change has succeeded.
         const shared = ofFleet.filter((part) => carries(record.good, part));
         parts.push(...shared);

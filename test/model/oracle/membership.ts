@@ -3,7 +3,7 @@ import type { Host } from "../support/hosts.ts";
 import { fleetOf, type Fleet } from "../support/repository.ts";
 import type { Event, World } from "../support/world.ts";
 import { FleetRecord, HostRecord } from "./records.ts";
-import { isSameState } from "./state.ts";
+import { isSameState, type State } from "./state.ts";
 
 /** `left`: hosts that have left the fleet during the freeze. */
 type Freeze = { fleet: string | null; untilMs: number; left: Set<Host> };
@@ -43,6 +43,12 @@ export class Membership {
     this.#hosts.set(host, record);
     this.#move(record, "attribute");
     return record;
+  }
+
+  /** A host that joins a site that these commits have moved may be treated like the other hosts there. */
+  formerStates({ host, fleet }: HostRecord, commits: readonly Git[]): State[] {
+    const formers = commits.flatMap((git) => this.fleet(fleetOf(git, host)?.fleet) ?? []);
+    return formers.flatMap((one) => (one === fleet ? [] : one.good));
   }
 
   isFrozen(host: Host): boolean {
@@ -86,9 +92,7 @@ export class Membership {
     if (to === undefined) return;
     record.lastFleet = to;
     if (lastFleet !== undefined && lastFleet.pause !== "no" && to.pause === "no") to.pause = "maybe";
-    // While a commit moves the hosts of a site, a late one may get what the others there still run.
-    const formers = to.commits.flatMap((git) => this.fleet(fleetOf(git, host)?.fleet) ?? []);
-    if (cause === "attribute") record.alternatives = formers.flatMap((one) => (one === to ? [] : one.good));
+    if (cause === "attribute") record.alternatives = this.formerStates(record, to.commits);
     if (record.next.config === null && record.stopOf(to.good) === undefined) return record.inherit(to);
     record.stops.push(...to.stops);
     record.isMoving = !isSameState(record.good, to.good);

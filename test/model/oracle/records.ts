@@ -17,6 +17,8 @@ import {
 export type Rollout = {
   shown: ShownRollout;
   git: Git;
+  /** The commits since the last known good state before it. */
+  commits: Git[];
   commit: Fleet;
   fleet: FleetRecord;
   isRevert: boolean;
@@ -62,6 +64,7 @@ class Past {
 
   /** The first configuration completes the states that had none. */
   complete(config: Config | null): void {
+    if (this.good.config !== null) return;
     const completed = (state: State): State => ({ ...state, config: state.config ?? config });
     this.baseline = completed(this.baseline);
     this.goods = this.goods.map((one) => ({ ...one, state: completed(one.state) }));

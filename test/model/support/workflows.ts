@@ -14,6 +14,7 @@ import type { Direction, FinalState } from "../../../src/domain/rollout/phases.t
 import type { Pool } from "../../../src/store/database.ts";
 import type { Listener } from "../../../src/store/listen.ts";
 import { WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
+import { Violation } from "../oracle/violation.ts";
 import type { Clock } from "./clock.ts";
 import { writtenByFullPlan } from "./full-plan.ts";
 
@@ -76,7 +77,7 @@ export function startWorkflows(pool: Pool, listener: Listener, clock: Clock): Wo
       planner.fingerprint = (await activities.planFleets()).fingerprint;
       const missed = (await writtenByFullPlan(pool, new Date(clock.ms()))) ?? [];
       if (missed.length > 0)
-        throw new Error(`the planner skipped a fleet that a full plan writes: ${missed.join("\n")}`);
+        throw new Violation("error", "the planner skipped a fleet that a full plan writes", missed.join("\n"));
       await activities.ensureWorkflows();
     }
     for (const [id, run] of runs) if ((await advance({ activities, deps, clock }, run)) === "ended") runs.delete(id);
