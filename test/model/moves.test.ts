@@ -1,7 +1,7 @@
 /** Hosts that change fleet keep their last known good state, their stops and their freezes. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
-import { APPROVED, AT_ONCE, CHANGES, DAY, helpersOf, must, runs } from "./support/examples.ts";
+import { APPROVED, ASKS_FIRST, AT_ONCE, BAKED, CHANGES, DAY, helpersOf, must, runs } from "./support/examples.ts";
 import { EDGE, type Fleet, type Git, type Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
@@ -23,16 +23,21 @@ const EACH_MOVE = Object.keys(MOVES) as (keyof typeof MOVES)[];
 const move = (how: keyof typeof MOVES) => world.push(MOVES[how](world.head, must(world.git.fleets[1])));
 const inLab = () => ({ on: must(world.newestOf("lab")) });
 
+/** Three hosts in `edge`, and one in `lab`. */
+async function createEqualFleets(): Promise<void> {
+  world = await World.create(database, { hosts: ["a", "a", "a", "lab"] });
+  await world.push({
+    fleets: [
+      { ...EDGE, sites: ["a"] },
+      { ...EDGE, fleet: "lab", sites: ["lab"] },
+    ],
+  });
+}
+
 describe.each(CHANGES)("a lab with another $part", ({ good, bad }) => {
-  /** Three hosts in `edge`, and one in `lab` on which the change has succeeded. */
+  /** The change has succeeded in `lab`. */
   async function createFleets(policy: Policy): Promise<void> {
-    world = await World.create(database, { hosts: ["a", "a", "a", "lab"] });
-    await world.push({
-      fleets: [
-        { ...EDGE, sites: ["a"] },
-        { ...EDGE, fleet: "lab", sites: ["lab"] },
-      ],
-    });
+    await createEqualFleets();
     await world.commit(bad, "lab");
     await world.commit({ policy }, "lab");
     expect(count(bad)).toBe(1);
@@ -122,4 +127,20 @@ describe.each(CHANGES)("a lab with another $part", ({ good, bad }) => {
     await accept("rollback", rollout);
     expect(count(good)).toBe(4);
   });
+});
+
+test("a rollback returns a host that brought the change from a rollout that is still running", async () => {
+  await createEqualFleets();
+  for (const fleet of ["edge", "lab"]) await world.commit({ batch: 102, policy: BAKED }, fleet);
+  await move("selector");
+  await accept("rollback", inLab());
+  expect(count({ batch: 100 })).toBe(4);
+});
+
+test("a canary that another fleet has returned to the old version is no evidence", async () => {
+  await createEqualFleets();
+  await world.commit({ version: "0.162.0", policy: BAKED });
+  await world.push({ inventory: { [hostWith({ version: "0.162.0" }).name]: "lab" } });
+  await world.wait(DAY);
+  expect([world.newest?.state, count({ version: "0.162.0" })]).toEqual(["paused", 0]);
 });

@@ -19,7 +19,7 @@ import {
 } from "../../store/plan/plan-read.ts";
 import { readDowngrades, readOrigins } from "../../store/rollout/host-history.ts";
 import { createSettingsReader } from "../../store/rollout/rollout-change.ts";
-import type { FleetRow } from "../../store/rollout/rollouts.ts";
+import type { FleetRow, RolloutName } from "../../store/rollout/rollouts.ts";
 import { readSnapshotOf, type DesiredState, type PlanAgent } from "../../store/fleet/desired-state.ts";
 import { readFleetHistories, type FleetHistory } from "./plan-history.ts";
 import { hex, type FleetWork, type Rendered } from "./plan-render.ts";
@@ -77,7 +77,7 @@ export async function readFleetInputs(
     const isRunning = active?.ending === null && isSeen && row.changeKey === row.plannedKey;
     return isRunning ? [{ fleet: row.name, n: active.n }] : [];
   });
-  const origins = await readOrigins(db, uids, running);
+  const origins = await readAllOrigins(db, works, running, historyOf);
   const actives = [...histories].flatMap(([fleet, { active }]) => (active === null ? [] : [{ fleet, n: active.n }]));
   const targets = await readTargetHosts(db, actives);
   const offerable = await readOfferable(db);
@@ -97,6 +97,28 @@ export async function readFleetInputs(
   for (const work of works)
     inputs.push(await readFleetInput(db, work, mustFind(histories, work.fleet.name), shared, context));
   return inputs;
+}
+
+/** A running rollout is skipped only for the hosts of its own fleet: a host that has left takes its change along. */
+async function readAllOrigins(
+  db: Db,
+  works: readonly FleetWork[],
+  running: readonly RolloutName[],
+  historyOf: Facts["historyOf"],
+): Promise<Map<string, Origin>> {
+  const own = Map.groupBy(running, ({ fleet }) => fleet);
+  const hosts = works.flatMap(({ fleet: { name }, hosts: members }) =>
+    members.map(({ agent: { uid } }) => {
+      const { hasMoved, formerFleet } = historyOf(uid);
+      return { uid, skip: hasMoved || (formerFleet ?? name) !== name ? own.get(name) : running };
+    }),
+  );
+  const origins = new Map<string, Origin>();
+  for (const [skip, group] of Map.groupBy(hosts, (host) => host.skip)) {
+    const uids = group.map(({ uid }) => uid);
+    for (const [uid, origin] of await readOrigins(db, uids, skip)) origins.set(uid, origin);
+  }
+  return origins;
 }
 
 /** The hosts whose step down a plan can need. */
