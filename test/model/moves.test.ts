@@ -144,3 +144,15 @@ test("a canary that another fleet has returned to the old version is no evidence
   await world.wait(DAY);
   expect([world.newest?.state, count({ version: "0.162.0" })]).toEqual(["paused", 0]);
 });
+
+test("a move to a version between the host's good and unfinished ones is a rollout with gates", async () => {
+  await createEqualFleets();
+  await world.commit({ version: "0.161.0" }, "lab");
+  await world.commit({ policy: ASKS_FIRST }, "lab");
+  await world.commit({ version: "0.162.0", policy: BAKED });
+  const host = hostWith({ version: "0.162.0" });
+  await world.push({ inventory: { [host.name]: "lab" } });
+  expect(host.version).toBe("0.162.0");
+  await accept("approve", inLab());
+  expect(host.version).toBe("0.161.0");
+});

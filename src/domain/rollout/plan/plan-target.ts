@@ -142,7 +142,10 @@ export function isDowngradeAllowed(
   { toVersion }: Pick<PlanTarget, "toVersion">,
 ): boolean {
   if (allowDowngrade || toVersion === null || host.is.version === "") return true;
-  if (host.origin?.wasChanged === true && toVersion === host.origin.version) return true;
+  const good = host.origin?.wasChanged === true ? host.origin.version : null;
+  // After its step back, a version above the good one is an upgrade.
+  if (toVersion === good || (good !== null && good === host.stepDown && compareVersions(toVersion, good) > 0))
+    return true;
   return compareVersions(toVersion, host.is.version) >= 0 || toVersion === host.stepDown;
 }
 
