@@ -175,3 +175,14 @@ describe("a revoked release", () => {
     expect([count({ version: INSTALLED }), await world.notRolledBack(must(world.newest))]).toEqual([3, 0]);
   });
 });
+
+test("a late host keeps the good version that the rollout of a configuration brought along", async () => {
+  await createFleet();
+  await world.commit({ version: "0.161.0" });
+  await world.commit({ batch: 102, policy: APPROVED });
+  await world.join();
+  await accept("approve");
+  await world.freeze("edge");
+  await accept("rollback");
+  expect(count({ version: "0.161.0", batch: 100 })).toBe(4);
+});

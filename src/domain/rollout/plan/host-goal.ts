@@ -142,7 +142,7 @@ function backVersionOf(good: string | null, { is, origin = null, stepDown }: Pla
 
 export function withRollbackTarget(baseline: KnownGood, host: PlanHost, target: PlanTarget): PlanTarget {
   const { config, ...good } = rollbackTargetOf(baseline, host);
-  const version = backVersionOf(good.version, host);
+  const version = host.want.version === good.version ? good.version : backVersionOf(good.version, host);
   const wasChanged = host.origin?.wasChanged === true;
   const returnsVersion = version !== null && version !== host.is.version && (wasChanged || target.toVersion !== null);
   const returnsConfig = config !== null && config !== host.is.config && (wasChanged || target.toConfig !== null);
