@@ -76,7 +76,8 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
   }
 
   test("finds the freeze, the stops and the holds as they were", async () => {
-    expect(await laterRollouts()).toEqual(RECORDED);
+    // Until their canaries have reconnected, some also have the hold no_evidence.
+    await untilEqual(laterRollouts, RECORDED);
     expect(await it.get("/freezes")).toMatchObject({ items: [{ fleets: ["frozen"], reason: "recorded" }] });
     for (const rollout of ["rolled-back/2", "aborted/2"])
       expect(await it.get(`/rollouts/${rollout}`)).toMatchObject({ endedBy: { reason: "recorded" } });

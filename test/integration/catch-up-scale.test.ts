@@ -26,6 +26,11 @@ describe("a thousand hosts", () => {
   test("that return in the same minute are paced: the cap holds, who came first is first, nobody is forgotten, histories stay small [V37]", async () => {
     const policy = { maxConcurrent: CAP, targetTimeout: "300s" };
     await proven(1, policy);
+    // Returning hosts have a configuration from the start. New ones would take no slot.
+    const config = await one<string>("select config_hash::text from wanted where fleet = $1");
+    await world.pool.query(
+      `alter table agents alter remote_config_hash set default '${config}', alter remote_config_status set default 1`,
+    );
     await world.hosts.addMany("away", THOUSAND, { connected: false });
     await notify(world.pool, CHANNELS.agents);
     const waiting = () =>

@@ -199,7 +199,7 @@ test("the first questions of the troubleshooting page are answered", async () =>
 });
 
 test("the runbook of a bad release brings hosts back, to an archive that the restore had dropped", async () => {
-  await follow(await runbook("troubleshooting", "A bad release"), { "FLEET/N": "demo/3" });
+  await follow(await runbook("troubleshooting", "A bad release"), { FLEET: "demo" });
   await poll(states).toEqual(["superseded", "succeeded", "rolled_back"]);
   expect(begun()).toEqual(onEveryHost(AFTER_RESTORE, AFTER_BACKUP));
 });
