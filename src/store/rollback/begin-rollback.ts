@@ -22,14 +22,16 @@ import { openReturns } from "./rollback-targets.ts";
 
 /** Locks every fleet that the rollback concerns, in the planner's order. Call it before any rollout is locked. */
 export async function lockForRollback(tx: Db, name: RolloutName): Promise<void> {
-  if ((await readRollout(tx, name.fleet, name.n)) === undefined) return;
+  const row = await readRollout(tx, name.fleet, name.n);
+  if (row === undefined) return;
   await lockFleetDelivery(tx, name.fleet);
   const { fleets, moved } = await readRollbackScope(tx, name);
   const all = [...fleets, ...Object.keys(moved)];
   await lockFleets(tx, all);
-  await tx.query("select from rollouts where fleet = any($1) and finished_at is null order by fleet, n for update", [
-    all,
-  ]);
+  await tx.query(
+    "select from rollouts where fleet = any($1) and (finished_at is null or created_at >= $2) order by fleet, n for update",
+    [all, row.createdAt],
+  );
 }
 
 export async function beginRollback(tx: Db, row: RolloutRow, entry: HoldEntry, now: Date): Promise<void> {
