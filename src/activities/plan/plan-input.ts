@@ -233,9 +233,11 @@ function toPlanInput(
       const { uid, serviceName, os, arch } = host.agent;
       const hasArchive = (of: string): boolean =>
         facts.offerable.has(buildText({ distribution: serviceName, version: of, os, arch }));
-      const { wanted } = historyOf(uid);
+      const { wanted, last } = historyOf(uid);
+      // No retry reaches a host that has left the fleet of its failure, so its new fleet tries once.
+      const past = last?.fleet === fleet.name ? historyOf(uid) : { ...historyOf(uid), last: null, failed: null };
       const mayDowngradeNow = wanted?.left?.code === "downgrade_not_allowed" && wants?.allowDowngrade === true;
-      return toPlanHost(host, historyOf(uid), {
+      return toPlanHost(host, past, {
         stepDown: facts.downgrades.get(uid)?.stepDown ?? null,
         allowsDowngrade: facts.downgrades.get(uid)?.allowsDowngrade ?? null,
         isAdmitted: wanted !== null && (wanted.fleet !== fleet.name || mayDowngradeNow),

@@ -61,7 +61,7 @@ export type HostHistory = {
   /** The goal of its pending catch-up. */
   waiting: TriedChange | null;
   hasMoved: boolean;
-  last: (TriedChange & { phase: Phase; direction: string }) | null;
+  last: (TriedChange & { fleet: string; phase: Phase; direction: string }) | null;
   /** The goal that its catch-up recently could not offer, for a reason that still applies. */
   refused: TriedChange | null;
   /** What its last attempt failed at, if that was a catch-up. */
@@ -157,7 +157,7 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
        from (select distinct on (a.host) a.host, a.n, a.intent, coalesce(a.code, '') as code, a.phase,
              coalesce(a.failure_class, '') as failure_class, a.finished_at,
              jsonb_build_object('fromVersion', t.from_version, 'fromConfig', encode(t.from_config_hash, 'hex'), 'phase', a.phase,
-               'direction', a.direction, 'toVersion', t.to_version, 'toConfig', encode(t.to_config_hash, 'hex')) as last
+               'fleet', a.fleet, 'direction', a.direction, 'toVersion', t.to_version, 'toConfig', encode(t.to_config_hash, 'hex')) as last
            from attempts a join targets t using (fleet, n, host)
           where a.host = any($1::uuid[]) and a.finished_at is not null order by a.host, a.finished_at desc) l`,
     [hosts, LASTING_REFUSALS, new Date(now.getTime() - REFUSED_MS), UPDATER_REFUSALS],
