@@ -166,3 +166,14 @@ test("a host that failed in its former fleet catches up in its new one", async (
   await world.setSite(host, "a");
   expect(count({ batch: 102 })).toBe(4);
 });
+
+test.each(CHANGES)(
+  "a rollback returns a host that moved in with its $part, and is no target",
+  async ({ good, bad }) => {
+    await createEqualFleets();
+    for (const fleet of ["edge", "lab"]) await world.commit({ ...bad, policy: BAKED }, fleet);
+    await world.push({ inventory: { h4: "a" } });
+    await accept("rollback");
+    expect(count(good)).toBe(4);
+  },
+);

@@ -4,14 +4,14 @@ import { findSuccessors } from "../../domain/fleet/successors.ts";
 import type { RolloutState } from "../../domain/rollout/phases.ts";
 import { planReturn, undoneOn, type HostPast, type HostReturn } from "../../domain/rollout/plan-rollback.ts";
 import { keepsAll } from "../../domain/rollout/plan/config-changes.ts";
-import type { WantedState } from "../../domain/rollout/plan/plan-target.ts";
+import type { Origin, WantedState } from "../../domain/rollout/plan/plan-target.ts";
 import type { Downgrades } from "../../domain/rollout/way-back.ts";
 import type { Db } from "../database.ts";
 import { readAgentsOf, readSnapshotOf, type PlanAgent } from "../fleet/desired-state.ts";
 import { readBaselineStates, type Configs } from "../plan/baseline-states.ts";
 import { buildText, readOfferable } from "../plan/plan-read.ts";
 import { ITS_ATTEMPT, ITS_TARGET } from "../rollout/counts.ts";
-import { allowsDowngradeOf, stepDownOf } from "../rollout/host-history.ts";
+import { allowsDowngradeOf, readOrigins, stepDownOf } from "../rollout/host-history.ts";
 import { createSettingsReader, readChanges } from "../rollout/rollout-change.ts";
 import type { Baseline, RolloutName, RolloutRow } from "../rollout/rollouts.ts";
 
@@ -58,13 +58,14 @@ export async function readRollbackScope(db: Db, { fleet, n }: RolloutName): Prom
 type HostRow = Downgrades &
   Pick<HostPast, "isMember" | "targets" | "caughtUp"> & {
     uid: string;
+    version: string;
     config: string | null;
     incoming: WantedState | null;
   };
 
 const stateOf = (prefix: string): string =>
   `jsonb_build_object('version', t.${prefix}_version, 'config', encode(t.${prefix}_config_hash, 'hex'))`;
-const HOSTS = `select c.uid, coalesce(w.fleet = any($3), false) as "isMember",
+const HOSTS = `select c.uid, c.version, coalesce(w.fleet = any($3), false) as "isMember",
     (select encode(hash, 'hex') from configs where hash = c.remote_config_hash) as config,
     ${stepDownOf("c")} as "stepDown", ${allowsDowngradeOf("c")} as "allowsDowngrade",
     (select ${stateOf("to")} from attempts a ${ITS_TARGET} where a.host = c.uid and (a.finished_at is null and a.phase <> 'pending') is true
@@ -94,17 +95,22 @@ export async function readReturns(
     undone.map(({ fleet }) => fleet),
     undone.map(({ n }) => n),
   ]);
-  const byUid = new Map(rows.map((host) => [host.uid, host]));
+  const strays = rows.flatMap(({ uid, isMember, targets }) => (isMember && targets.length === 0 ? uid : []));
+  const origins = await readOrigins(db, strays);
+  const keepsChange = await createChangeCheck(
+    db,
+    row,
+    rows.filter(({ uid, isMember }) => !isMember || origins.has(uid)),
+  );
+  const versions = undone.flatMap(({ version }) => version ?? []);
+  const byUid = new Map(
+    rows.map((host) => [host.uid, withBroughtChange(host, origins.get(host.uid), versions, keepsChange)]),
+  );
   const agents = await readAgentsOf(db, { hosts: [...byUid.keys()] });
   const replaced = findSuccessors(agents);
   const hasMoved = ({ uid }: PlanAgent): boolean => byUid.get(uid)?.targets[0]?.isNewcomer === true;
   const states = await readBaselineStates(db, scope.baseline, agents, hasMoved, readSnapshotOf);
   const offerable = await readOfferable(db);
-  const keepsChange = await createChangeCheck(
-    db,
-    row,
-    rows.filter(({ isMember }) => !isMember),
-  );
   const returns = agents.flatMap((agent) => {
     const { uid, hostName, serviceName: distribution, os, arch } = agent;
     const host = byUid.get(uid);
@@ -115,7 +121,7 @@ export async function readReturns(
       runs,
       hasSpread: scope.hasSpread,
       baseline: (): WantedState | null => states.of(uid),
-      joinedWith: agent.firstSeenAt > row.createdAt ? undone.flatMap(({ version }) => version ?? []) : [],
+      joinedWith: agent.firstSeenAt > row.createdAt ? versions : [],
       keepsChange: () => keepsChange(runs),
     };
     const hasArchive = (version: string): boolean => offerable.has(buildText({ distribution, version, os, arch }));
@@ -124,6 +130,21 @@ export async function readReturns(
     );
   });
   return { returns, newcomers: states.newcomers, configs: states.configs };
+}
+
+/** A member that got the same change from another fleet's unfinished rollout is no target, but returns like one. */
+function withBroughtChange(
+  host: HostRow,
+  origin: Origin | undefined,
+  versions: readonly string[],
+  keepsChange: (runs: WantedState) => boolean,
+): HostRow {
+  if (origin?.wasChanged !== true) return host;
+  const brought = (value: string | null): string | null => origin.brought.find((one) => one === value) ?? null;
+  const to = { version: brought(host.version), config: brought(host.config) };
+  if (!versions.includes(to.version ?? "") && !keepsChange(to)) return host;
+  const flags = { isOwn: false, isNewcomer: true, wasChanged: true, wasOffered: true, hasReturned: false };
+  return { ...host, targets: [{ ...flags, from: host, to, back: origin }] };
 }
 
 /** Another fleet may have rendered the same settings into another configuration. */
