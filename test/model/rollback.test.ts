@@ -11,7 +11,7 @@ import {
   must,
   UNTIL_WINDOW_CLOSED,
 } from "./support/examples.ts";
-import { INSTALLED, type Policy } from "./support/repository.ts";
+import { EDGE, INSTALLED, type Policy } from "./support/repository.ts";
 import { World, type WorldOptions } from "./support/world.ts";
 
 let database: Database;
@@ -185,4 +185,19 @@ test("a late host keeps the good version that the rollout of a configuration bro
   await world.freeze("edge");
   await accept("rollback");
   expect(count({ version: "0.161.0", batch: 100 })).toBe(4);
+});
+
+test("the rollback of a follower's first configuration undoes the later ones", async () => {
+  world = await World.create(database, { hosts: 3 });
+  await world.push({
+    fleets: [
+      { ...EDGE, follows: "lab" },
+      { ...EDGE, fleet: "lab", sites: [] },
+    ],
+  });
+  await accept("promote");
+  await world.commit({ batch: 102, follows: undefined });
+  await world.rollBackFleet("edge", 0);
+  await world.wait(DAY);
+  expect([count({ batch: 100 }), world.newest?.state]).toEqual([3, "paused"]);
 });

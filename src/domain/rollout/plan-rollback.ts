@@ -60,7 +60,9 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
     if (own !== null && (first?.isNewcomer === true || !caughtUp.includes(value))) return own;
     return host.baseline()?.[part] ?? own ?? (part === "version" && caughtUp.includes(value) ? host.stepDown : null);
   };
-  const before = { version: beforeIn("version"), config: beforeIn("config") };
+  // A first configuration has no earlier one, but the later ones can return to it.
+  const initial = isMember && first?.to.config !== (incoming?.config ?? runs.config) ? first?.to.config : null;
+  const before = { version: beforeIn("version"), config: beforeIn("config") ?? initial ?? null };
   const isBrought = (part: keyof WantedState, value: string): boolean =>
     caughtUp.includes(value) ||
     (isMember && host.joinedWith.includes(value)) ||
@@ -74,7 +76,8 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
   const hasPart = (part: keyof WantedState): boolean =>
     [runs[part], incoming?.[part]].some((value) => value != null && value !== before[part] && isBrought(part, value));
   const wasReached = caughtUp.length > 0 || targets.some(({ wasOffered, hasReturned }) => wasOffered && !hasReturned);
-  const hasChange = hasPart("version") || hasPart("config") || (wasReached && host.keepsChange());
+  const hasChange =
+    hasPart("version") || (before.config !== null && (hasPart("config") || (wasReached && host.keepsChange())));
   return { before, isUndone: () => hasChange };
 }
 
