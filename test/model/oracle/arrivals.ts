@@ -93,7 +93,7 @@ export class Arrivals {
     return catchUp === "free" && !(shown && isHeld(shown)) && !world.isFrozen && isWindowOpen;
   }
 
-  /** Every host that still runs an undone value is counted, and none that has returned. */
+  /** Every host that still runs an undone value is counted, and none that has returned before a newer change reached it. */
   #checkCount(rollout: Rollout, count: number | undefined): void {
     const { members, reached } = this.#context;
     if (count === undefined) return;
@@ -102,8 +102,12 @@ export class Arrivals {
       return mustReturn && last?.by === rollout && last.parts.some((part) => carries(change, part));
     });
     const { returning } = rollout;
-    for (const [{ host, alternatives }, good] of returning)
-      if ([good, ...alternatives].every((one) => isSameState(host, one))) returning.delete(members.of(host));
+    for (const [record, good] of returning) {
+      const isFollowed = record.mustReturn && record.undone.at(-1)?.by === rollout;
+      const hasEarlier = rollout.fleet.baseline.config !== null;
+      if (isFollowed && hasEarlier && [good, ...record.alternatives].every((one) => isSameState(record.host, one)))
+        returning.delete(record);
+    }
     const details = `${nameOf(rollout.shown)} counts ${count}; ${left.map(textOf).join("; ")}`;
     if (count < left.length) throw new Violation(2, "notRolledBack misses a host", details);
     if (count > returning.size) throw new Violation(2, "notRolledBack counts a host that has returned", details);

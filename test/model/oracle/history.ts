@@ -66,9 +66,8 @@ export class History {
   #noteApplied({ host, offer, config = null }: Receipt): void {
     const record = this.#members.of(host);
     const { fleet } = record;
-    if (offer.n > 0) return;
     record.complete(config);
-    if (fleet === undefined || !isSameConfig(config, fleet.spec)) return;
+    if (offer.n > 0 || fleet === undefined || !isSameConfig(config, fleet.spec)) return;
     for (const one of this.#pastsOf(fleet)) one.complete(config);
   }
 
@@ -166,7 +165,9 @@ export class History {
     const commit = git?.fleets.find((one) => one.fleet === shown.fleet);
     const fleet = this.#members.fleet(shown.fleet);
     if (!git || !commit || !fleet) throw new Error(`${nameOf(shown)} is for an unknown commit`);
-    const isRevert = this.isAtGood(fleet, stateOf(commit));
+    const isRevert = this.#members
+      .hostsOf(fleet)
+      .every(({ good, alternatives }) => [good, ...alternatives].some((one) => isSameState(one, stateOf(commit))));
     // The reverted rollout can be paused after the commit, while its last hosts finish.
     if (isRevert) fleet.endPause();
     const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;
@@ -188,6 +189,7 @@ export class History {
   #undo(rollout: Rollout): void {
     const { fleet } = rollout;
     const all = this.rollouts.slice(this.rollouts.indexOf(rollout)).filter((one) => one.fleet === fleet);
+    for (const later of all.slice(1)) later.isUndone = true;
     const why = `rollback of ${nameOf(rollout.shown)}`;
     const isUndone = ({ by }: { by?: Rollout | undefined }): boolean => by !== undefined && all.includes(by);
     const cut = (past: FleetRecord | HostRecord): void => {

@@ -13,7 +13,7 @@ export function checkIgnored({ members }: Context, control: ControlName, rollout
   const details = `${nameOf(shown)}: ${applied.outcome === "refused" ? applied.because : applied.message}`;
   if (control === "pause" && isOpen(shown) && shown.ending === null && fleet.pause === "no")
     throw new Violation(1, "a pause was not stored", details);
-  if (control !== "rollback" || rollout.isRevert || shown.ending === "rollback") return;
+  if (control !== "rollback" || rollout.isRevert || rollout.isUndone === true || shown.ending === "rollback") return;
   const changed = members.hosts.find(
     (one) =>
       receivers.has(one.host) &&

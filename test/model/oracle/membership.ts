@@ -3,7 +3,7 @@ import type { Host } from "../support/hosts.ts";
 import { fleetOf, type Fleet } from "../support/repository.ts";
 import type { Event, World } from "../support/world.ts";
 import { FleetRecord, HostRecord } from "./records.ts";
-import { isSameState, type State } from "./state.ts";
+import { isSameState, stateOf, type State } from "./state.ts";
 
 /** `left`: hosts that have left the fleet during the freeze. */
 type Freeze = { fleet: string | null; untilMs: number; left: Set<Host> };
@@ -96,8 +96,10 @@ export class Membership {
     if (record.next.config === null && record.stopOf(to.good) === undefined) return record.inherit(to);
     record.stops.push(...to.stops);
     record.isMoving = !isSameState(record.good, to.good);
+    // It needs no rollout, so it may count as a host that the fleet's unfinished change has reached.
+    if (record.isMoving && isSameState(record.good, stateOf(to.spec))) record.alternatives.push(to.good);
     if (cause === "commit" || record.stopOf(to.good) !== undefined) return;
-    record.prove({ state: { version: record.good.version, config: to.baseline.config } }, ...to.goods);
+    record.prove({ state: to.baseline }, ...to.goods);
   }
 
   #copyFreezes(from: FleetRecord, to: string): void {

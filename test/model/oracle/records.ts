@@ -22,6 +22,8 @@ export type Rollout = {
   commit: Fleet;
   fleet: FleetRecord;
   isRevert: boolean;
+  /** By the rollback of an older rollout. */
+  isUndone?: boolean;
   /** The hosts that it has sent its change to. */
   receivers: Set<Host>;
   /** Where its rollback must return each host that has not arrived there yet. */
