@@ -61,16 +61,7 @@ export async function readFleetHistories(
     const { formerFleets, isSeen } = one;
     const from = sourcesOf(one).flatMap((name) => others.get(name) ?? []);
     const replaces = from.find(({ name }) => !inGit.has(name)) ?? null;
-    const received = [one.row, ...from].flatMap(({ receivedStops }) => receivedStops);
-    // Predecessors hide the fleet's own newest rollout, but not its stops.
-    if (from.length > 0) received.push(...(await readUnfinished(db, readLast(one.row))).stops);
-    for (const [name, hosts] of formerFleets) {
-      const left = name === one.row.name ? undefined : others.get(name ?? "");
-      if (left === undefined || from.includes(left)) continue;
-      received.push(
-        ...stopsOfHosts([...(await readUnfinished(db, readLast(left))).stops, ...left.receivedStops], hosts),
-      );
-    }
+    const received = await readReceived(db, one, from, others, readLast);
     const row = {
       ...one.row,
       ...(from.length > 0 && { predecessors: from.flatMap(lastOf) }),
@@ -93,6 +84,25 @@ export async function readFleetHistories(
     });
   }
   return histories;
+}
+
+/** The stops that reach a fleet from the fleets that it replaces (`from`), and with single hosts of `others`. */
+async function readReceived(
+  db: Db,
+  { row, formerFleets }: AskedFleet,
+  from: readonly FleetRow[],
+  others: ReadonlyMap<string, FleetRow>,
+  readLast: (row: FleetRow) => EarlierRollout[],
+): Promise<Stop[]> {
+  const received = [row, ...from].flatMap(({ receivedStops }) => receivedStops);
+  // Predecessors hide the fleet's own newest rollout, but not its stops.
+  if (from.length > 0) received.push(...(await readUnfinished(db, readLast(row))).stops);
+  for (const [name, hosts] of formerFleets) {
+    const left = name === row.name ? undefined : others.get(name ?? "");
+    if (left === undefined || from.includes(left)) continue;
+    received.push(...stopsOfHosts([...(await readUnfinished(db, readLast(left))).stops, ...left.receivedStops], hosts));
+  }
+  return received;
 }
 
 const takenFrom = ({ name, nextN, baseline, plannedKey, formerNames }: FleetRow): Partial<FleetRow> => ({

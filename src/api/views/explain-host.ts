@@ -17,8 +17,7 @@ import {
 import { holdsAgainst, intentOf } from "../../domain/rollout/blockers.ts";
 import { isHeld } from "../../domain/rollout/holds.ts";
 import { isFinalPhase, isFinalState } from "../../domain/rollout/phases.ts";
-import { owedBy } from "../../domain/rollout/plan/host-goal.ts";
-import { whyNotReturned } from "../../domain/rollout/plan/plan-stragglers.ts";
+import { owedBy, whyNotReturned } from "../../domain/rollout/plan/host-goal.ts";
 import type { AgentDetailView } from "../../store/agent/agent-list.ts";
 import { isOperatorBridge } from "../../domain/agents/classify.ts";
 import { artifactFor } from "../../store/artifact/artifacts.ts";

@@ -77,7 +77,7 @@ export type HostFacts = {
   /** Who chose the wanted version by hand; null: Git says it. */
   chosenBy?: string | null;
   /** A rollback has not returned the host yet. `why`: what keeps it, if no attempt is open. */
-  owed?: (OwedReturn & { why: string | null }) | null;
+  owed?: (OwedReturn & { why: { because: string; todo: string } | null }) | null;
 };
 
 type Cause = HostExplained | undefined;
@@ -152,9 +152,11 @@ function ofOwed(it: HostFacts): Cause {
   if (open !== undefined) return open;
   if (owed.why !== null)
     return {
-      ...textOfCode("no_way_back", ""),
+      next: null,
+      waitsFor: "person",
+      todo: owed.why.todo,
       verdict: "failed",
-      says: `${gapText(it)}. It has not returned: ${owed.why}`,
+      says: `${gapText(it)}. It has not returned: ${owed.why.because}`,
     };
   const next = { what: "catch-up returns the host once it is connected and the rollback has ended", atMs: null };
   if (it.fleet !== null)

@@ -85,7 +85,8 @@ function paused({ kind, holds, waves }: StateFacts): Derived {
   const measures = holds.analysis !== undefined && waves.some(({ analysis }) => mayRecover(analysis ?? []));
   const recoveries = `${returns}${flows}${measures ? "a measurement is conclusive, or " : ""}`;
   const needsOperator = holds.threshold !== undefined || holds.earlier_stop !== undefined;
-  const what = `${needsOperator ? "" : recoveries}an operator resumes, aborts or rolls back`;
+  const hasBegun = waves.some(({ state }) => state !== "pending" && state !== "waiting_approval");
+  const what = `${needsOperator ? "" : recoveries}an operator ${hasBegun ? "resumes, aborts or rolls back" : "resumes or aborts"}`;
   return { state: "paused", reason: describeHolds(holds), next: { what, atMs: null } };
 }
 

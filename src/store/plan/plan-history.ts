@@ -12,11 +12,12 @@ export type EarlierRollout = RolloutName & {
   holds: Holds;
   ending: Ending | null;
   endedBy: HoldEntry | null;
-  /** A rollout that waits for promotion is never queued behind: its leader has moved on to the newer change. */
+  /** Nothing queues behind a wait for promotion, whose leader has moved on, or behind an inherited stop, which needs the fix. */
   onNewChange: "supersede" | "queue";
   isRevert: boolean;
   earlierStops: Stop[];
   hasNewcomers: boolean;
+  replacesConfig: boolean;
   changesConfig: boolean;
   /** When the bake of the wave that it ended in would have ended, and the bake that it took over itself. */
   bakeUntil: Date | null;
@@ -30,9 +31,10 @@ const hasTarget = (condition: string): string =>
 export async function readEarlier(db: Db, names: readonly RolloutName[]): Promise<Map<string, EarlierRollout>> {
   const { rows } = await db.query<EarlierRollout>(
     `select r.fleet, r.n, r.wanted_key as "wantedKey", r.state, r.holds, r.ending, r.ended_by as "endedBy",
-        case when r.holds ? 'promotion' then 'supersede' else r.policy->>'onNewChange' end as "onNewChange",
+        case when r.holds ?| '{promotion,earlier_stop}' then 'supersede' else r.policy->>'onNewChange' end as "onNewChange",
         r.is_revert as "isRevert", r.earlier_stops as "earlierStops",
         ${hasTarget("t.is_newcomer")} as "hasNewcomers",
+        r.baseline is not null or ${hasTarget(`coalesce(t.back_config_hash, t.from_config_hash) is not null and ${changesPart("config_hash")}`)} as "replacesConfig",
         ${hasTarget(changesPart("config_hash"))} as "changesConfig",
         (select max(coalesce(w.bake_until, w.finished_at + w.bake_ms * interval '1 ms')) from waves w
           where w.fleet = r.fleet and w.n = r.n and w.state = 'cancelled' and w.started_at is not null and w.bake_ms > 0) as "bakeUntil",

@@ -1,7 +1,13 @@
 /** What a rollout changes, as versions and settings. Stops keep it, and rollbacks look for it on hosts. */
 import { hash } from "node:crypto";
 import { parse } from "yaml";
-import { changesBetween, keptOf, settingsOf, type Settings } from "../../domain/rollout/plan/config-changes.ts";
+import {
+  changesBetween,
+  keptOf,
+  lineSum,
+  settingsOf,
+  type Settings,
+} from "../../domain/rollout/plan/config-changes.ts";
 import {
   isChange,
   type ReadSettings,
@@ -81,12 +87,16 @@ export async function createSettingsReader(
   const { rows } =
     stored.length === 0 ? { rows: [] } : await db.query<{ hash: string; body: Buffer }>(sql, [[...new Set(stored)]]);
   const bodies = new Map(rows.map((row) => [row.hash, row.body]));
-  const parsed = new Map<string, Settings>();
-  return (config) => {
-    const bytes = rendered(config) ?? bodies.get(config);
-    if (bytes !== undefined && !parsed.has(config)) parsed.set(config, readSettings(bytes));
-    return parsed.get(config) ?? new Map();
+  const once = <T>(compute: (bytes: Uint8Array) => T): ((config: string) => T | undefined) => {
+    const results = new Map<string, T>();
+    return (config) => {
+      const bytes = rendered(config) ?? bodies.get(config);
+      if (bytes !== undefined && !results.has(config)) results.set(config, compute(bytes));
+      return results.get(config);
+    };
   };
+  const parsed = once(readSettings);
+  return Object.assign((config: string): Settings => parsed(config) ?? new Map(), { sumOf: once(lineSum) });
 }
 
 /** Whether a host that the rollout was to change runs its version, or any of its settings, now. */

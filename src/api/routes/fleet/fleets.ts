@@ -156,7 +156,7 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
     ),
     choice,
     held: heldView(row, wants?.version, runs, choice),
-    proven: { version: row?.provenVersion ?? null, commit: row?.provenCommit ?? null },
+    proven: { version: row?.baseline?.version ?? row?.provenVersion ?? null, commit: row?.provenCommit ?? null },
     rollout: rolloutView(facts.newest.find(({ fleet }) => fleet === name)),
     flow: facts.flows.get(name) ?? { reporting: 0, stalled: 0, signals: [] },
   };

@@ -41,3 +41,15 @@ export const keepsAll = (changes: readonly SettingChange[], now: Settings): bool
 /** For another host than the one that was compared, whose values may differ: no changed setting has its old value again. */
 export const restoresNone = (changes: readonly SettingChange[], now: Settings): boolean =>
   changes.length > 0 && changes.every(({ path, was }) => (now.get(path) ?? null) !== was);
+
+/** The sum of the hashes of its lines. Pairs of texts that differ in the same lines have the same difference of sums. */
+export function lineSum(bytes: Uint8Array): number {
+  let [sum, line] = [0, 0];
+  for (const byte of bytes) {
+    line = Math.imul(line ^ byte, 0x01000193);
+    if (byte !== 0x0a) continue;
+    sum += line;
+    line = 0;
+  }
+  return sum + line;
+}

@@ -1,6 +1,6 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
 import { compareVersions } from "../../update/version.ts";
-import { closesWayBack, wayBackTo } from "../way-back.ts";
+import { closesWayBack, describeObstacle, wayBackTo, type Downgrades } from "../way-back.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 
 /** What became of the fleet's desired state. */
@@ -70,6 +70,27 @@ function returnOf(
   const way = good === null || failures > 0 ? null : wayBackTo(good, host.is.version, host);
   const version = way === null || way.obstacle !== null || (way.isUncertain && wasRefused) ? null : way.version;
   return version === null && config === null ? null : { version, config };
+}
+
+/** Null: nothing keeps the host from returning. */
+export function whyNotReturned(
+  { version, wasRefused, failures }: OwedReturn,
+  host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
+): { because: string; todo: string } | null {
+  const way = version === null ? null : wayBackTo(version, host.is.version, host);
+  const obstacle = way?.obstacle ?? (way?.isUncertain === true && wasRefused ? "downgrade_refused" : null);
+  if (obstacle === null)
+    return failures === 0
+      ? null
+      : {
+          because: "the host's attempts to return failed",
+          todo: "read the collector's log on the host and repair it, or commit a fix",
+        };
+  const todo =
+    obstacle === "no_archive"
+      ? "upload or unrevoke that release"
+      : "set update.allowDowngrade on the host and restart its updater";
+  return { because: describeObstacle(obstacle, way?.version ?? null), todo: `${todo}, or commit a fix` };
 }
 
 /** For a host that still has an unfinished change: the revert that it missed, or the step back before the fix that it missed. */

@@ -1,8 +1,15 @@
 /** Plans the hosts outside a new rollout: those that join the running one, catch up, or are skipped. */
 import { allows, freezeBlockers } from "../blockers.ts";
 import { frozenText } from "../freeze.ts";
-import { describeObstacle, wayBackTo, type Downgrades } from "../way-back.ts";
-import { goalOfHost, owedBy, runsConfig, withRollbackTarget, type FleetGoal, type HostGoal } from "./host-goal.ts";
+import {
+  goalOfHost,
+  owedBy,
+  runsConfig,
+  whyNotReturned,
+  withRollbackTarget,
+  type FleetGoal,
+  type HostGoal,
+} from "./host-goal.ts";
 import type { PlanInput } from "./plan.ts";
 import {
   inOrder,
@@ -12,7 +19,6 @@ import {
   targetOf,
   whyNotAgain,
   type LeftOut,
-  type OwedReturn,
   type PlanHost,
   type PlanTarget,
   type WantedState,
@@ -110,7 +116,7 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
   if (goal?.by === "rollback") return placeReturn(context, host, goal.state, found);
   const owed = goal === null ? owedBy(context.fleet, host) : null;
   if (owed !== null) {
-    if (!owed.isOpen) found.leftOut.push(leave(host, "no_way_back", whyNotReturned(owed, host) ?? ""));
+    if (!owed.isOpen) found.leftOut.push(leave(host, "no_way_back", whyNotReturned(owed, host)?.because ?? ""));
     return;
   }
   if (host.hasFailed && (goal?.by !== "first_config" || goal.state.config === host.want.config)) {
@@ -151,17 +157,6 @@ function placeReturn(
   );
   if (why === undefined) found.catchUp.push({ ...target, intent: "rollback" });
   else found.leftOut.push(leave(host, why.code, why.message));
-}
-
-/** Null: nothing keeps the host from returning. */
-export function whyNotReturned(
-  { version, wasRefused, failures }: OwedReturn,
-  host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
-): string | null {
-  const way = version === null ? null : wayBackTo(version, host.is.version, host);
-  const obstacle = way?.obstacle ?? (way?.isUncertain === true && wasRefused ? "downgrade_refused" : null);
-  if (obstacle !== null) return describeObstacle(obstacle, way?.version ?? null);
-  return failures > 0 ? "the host's attempts to return failed" : null;
 }
 
 /** A version that is not allowed keeps neither a first configuration nor the rollback of one from the host. */

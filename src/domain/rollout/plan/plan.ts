@@ -27,6 +27,8 @@ export type NewestRollout = {
   config?: FleetGoal["config"];
   /** It moves hosts in from other fleets. */
   hasNewcomers?: boolean;
+  /** False: its configuration is the first that the fleet's hosts get. */
+  replacesConfig?: boolean;
 };
 export type FleetState = {
   changeKey: string | null;
@@ -179,7 +181,8 @@ function withStoppedAsNewcomers(input: PlanInput): PlanInput {
 
 /** Marks the stops that the desired state carries. A user who chooses the blocked version again has lifted its stop. */
 function unliftedStops(input: PlanInput, baseline: KnownGood): Stop[] {
-  const stops = (input.stops ?? []).flatMap((stop) => markStop(stop, desiredOf(input, baseline)));
+  const desired = desiredOf(input, baseline);
+  const stops = (input.stops ?? []).flatMap((stop) => markStop(stop, desired));
   return isChosenAgain(input) ? stops.filter((stop) => stop.isCarried !== true || stop.configs.length > 0) : stops;
 }
 
@@ -216,13 +219,19 @@ function configOf({ newest }: PlanInput, stage: Stage, change: Change | undefine
 
 /** A fleet's first rollout may change only the version: the configuration that catch-up brings beside it is the baseline. */
 function goodOf(
-  { hosts, proven, active }: PlanInput,
+  { hosts, proven, active, newest }: PlanInput,
   stage: Stage,
   action: FleetPlan["action"],
   config: FleetGoal["config"],
 ): FleetPlan["good"] {
   const isGood = stage === "good" && active === null && action.do !== "create";
-  if (!isGood && !(action.do === "create" && proven === null && config === "unchanged")) return null;
+  // A follower's hosts get their first configuration only once its first rollout is promoted.
+  const isPromoted = (): boolean =>
+    stage === "rolling_out" &&
+    config !== "stopped" &&
+    newest?.replacesConfig === false &&
+    hosts.some((host) => runsConfig(host, host.want.config));
+  if (!isGood && !(proven === null && (action.do === "create" ? config === "unchanged" : isPromoted()))) return null;
   return {
     hasVersion: isGood && hosts.some(({ is, want }) => (want.version ?? is.version) === is.version),
     hasRun: hosts.some((host) => runsConfig(host, host.want.config)),

@@ -98,7 +98,9 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
     new Set(refused.map(({ host }) => host)),
     cap,
   );
-  const moves = targets.filter(({ toVersion }) => toVersion !== null);
+  // A host that has the change already is a target only to be watched.
+  const runs = new Map(input.plan.hosts.map(({ uid, is }) => [uid, is]));
+  const moves = targets.filter(({ host, toVersion }) => toVersion !== null && toVersion !== runs.get(host)?.version);
   const down = moves.filter(isDown).length;
   return {
     fleet: input.plan.fleet,
@@ -109,7 +111,7 @@ export function previewFleet(asked: PreviewInput): FleetPreview {
     targets,
     up: moves.length - down,
     down,
-    configs: targets.filter(({ toConfig }) => toConfig !== null).length,
+    configs: targets.filter(({ host, toConfig }) => toConfig !== null && toConfig !== runs.get(host)?.config).length,
     waves,
     maxConcurrent: cap,
     // It is unknown when a revoked release will be allowed again, so its waves have no times either.

@@ -53,7 +53,11 @@ export function markStop(stop: Stop, state: Compared): Stop[] {
   const own = stop.hosts && new Set(stop.hosts);
   const hosts = own === undefined ? state.hosts : state.hosts.filter(({ uid }) => own.has(uid));
   if (own !== undefined && hosts.length === 0) return [{ ...stop, isCarried: false }];
-  const kept = carriedOf(stop, { ...state, hosts, ...(own && { goodOf: ownGoodOf }) }, stop.by !== "system");
+  const kept = carriedOf(
+    stop,
+    own === undefined ? state : { ...state, hosts, goodOf: ownGoodOf },
+    stop.by !== "system",
+  );
   const rest = {
     version: kept.version === null ? stop.version : null,
     configs: stop.configs.map((one, at) => ({
@@ -73,32 +77,57 @@ export const isChange = ({ version, configs }: RolloutChange): boolean =>
   version !== null || configs.some(({ changes }) => changes.length > 0);
 
 /** `isAnyEnough`: a user does not say which setting was harmful. Otherwise, changing one setting is a fix. */
-export function carriedOf(
-  change: RolloutChange,
-  { hosts, version, configOf, goodOf, read }: Compared,
-  isAnyEnough: boolean,
-): RolloutChange {
+export function carriedOf(change: RolloutChange, state: Compared, isAnyEnough: boolean): RolloutChange {
+  const { hosts, version, configOf, goodOf, read } = state;
   const hasVersion =
     version !== null &&
     change.version === version &&
     (hosts.length === 0 || hosts.some((host) => goodOf(host).version !== version));
-  const keptIn = ({ hosts: known, changes }: RolloutChange["configs"][number]): SettingChange[] => {
-    const same = hosts.find((one) => known.includes(one.uid) && configOf(one) !== null);
-    const host = same ?? hosts.find((one) => configOf(one) !== null);
-    if (host === undefined) return changes;
+  const keptOn = (host: PlanHost, changes: SettingChange[], keeps = keepsAll): SettingChange[] => {
     const [config, good] = [configOf(host) ?? "", goodOf(host).config];
     if (config === good) return [];
     const areGood = new Set(good === null || read(good).size === 0 ? [] : keptOf(changes, read(good)));
     const stopped = changes.filter((one) => !areGood.has(one));
+    if (keeps(stopped, read(config))) return stopped;
+    return isAnyEnough ? keptOf(stopped, read(config)) : [];
+  };
+  const keptIn = ({ hosts: known, changes }: RolloutChange["configs"][number]): SettingChange[] => {
+    const same = hosts.find((one) => known.includes(one.uid) && configOf(one) !== null);
+    const host = same ?? hosts.find((one) => configOf(one) !== null);
+    if (host === undefined) return changes;
     // Values that only one of several hosts got depend on the host, so another host cannot match them.
     const isOwn = same === undefined && known.length === 1 && change.configs.length > 1;
-    if ((isOwn ? restoresNone : keepsAll)(stopped, read(config))) return stopped;
-    return isAnyEnough ? keptOf(stopped, read(config)) : [];
+    return [
+      ...new Set([
+        ...keptOn(host, changes, isOwn ? restoresNone : keepsAll),
+        ...sampleOf(state).flatMap((other) => keptOn(other, changes)),
+      ]),
+    ];
   };
   return {
     version: hasVersion ? version : null,
     configs: change.configs.map((one) => ({ ...one, changes: keptIn(one) })),
   };
+}
+
+const SAMPLE = 20;
+const samples = new WeakMap<Compared, PlanHost[]>();
+
+/** One host for each distinct difference between its good and its new configuration. */
+function sampleOf(state: Compared): PlanHost[] {
+  const known = samples.get(state);
+  if (known !== undefined) return known;
+  const { hosts, configOf, goodOf, read } = state;
+  const byDifference = new Map<number, PlanHost>();
+  for (const host of hosts) {
+    const [config, good] = [configOf(host) ?? "", goodOf(host).config ?? ""];
+    const [after, before] = config === good ? [] : [read.sumOf?.(config), read.sumOf?.(good)];
+    if (after !== undefined && before !== undefined) byDifference.set(after - before, host);
+    if (byDifference.size === SAMPLE) break;
+  }
+  const sample = [...byDifference.values()];
+  samples.set(state, sample);
+  return sample;
 }
 
 /** The stops as they apply to these hosts, in another fleet. */
@@ -122,7 +151,10 @@ export function mergeStops(stops: readonly Stop[]): Stop[] {
 }
 
 /** Empty for a configuration whose bytes are not at hand. */
-export type ReadSettings = (config: string) => Settings;
+export type ReadSettings = ((config: string) => Settings) & {
+  /** Its `lineSum`, which costs far less than parsing. */
+  sumOf?: (config: string) => number | undefined;
+};
 
 const VERBS: Partial<Record<StopKind, string>> = {
   pause: "was paused",

@@ -1,0 +1,39 @@
+/** A fix and a new host must not wait behind a rollout that cannot proceed. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { startDatabase, type Database } from "./support/database.ts";
+import { APPROVED, ASKS_FIRST, helpersOf } from "./support/examples.ts";
+import { EDGE } from "./support/repository.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+beforeAll(async () => void (database = await startDatabase()));
+afterAll(() => database.stop());
+const { accept, count } = helpersOf(() => world);
+
+test("a fix does not queue behind a rollout that inherited a stop", async () => {
+  world = await World.create(database, { hosts: 3 });
+  await world.commit({});
+  await world.commit({ batch: 102, policy: { ...APPROVED, onNewChange: "queue" } });
+  await accept("abort");
+  await world.commit({ sampling: 2 });
+  expect(world.newest?.holds).toHaveProperty("earlier_stop");
+  await world.commit({ batch: 103 });
+  expect([world.newest?.state, count({ batch: 103 })]).toEqual(["waiting_approval", 1]);
+});
+
+test("a follower's promoted first configuration reaches new hosts while a later change waits", async () => {
+  world = await World.create(database, { hosts: 0 });
+  await world.push({
+    fleets: [
+      { ...EDGE, follows: "lab", policy: ASKS_FIRST },
+      { ...EDGE, fleet: "lab", sites: [] },
+    ],
+  });
+  await world.join();
+  await accept("promote");
+  expect([world.newest?.state, count({ batch: 100 })]).toEqual(["waiting_approval", 1]);
+  await world.commit({ batch: 102 });
+  expect(world.newest?.holds).toHaveProperty("promotion");
+  expect((await world.join()).config).toMatchObject({ batch: 100 });
+});
