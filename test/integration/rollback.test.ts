@@ -68,6 +68,14 @@ test("a fleet rollback aborts the newer rollout and its workflow, and repeating 
   expect((await world.rollout(3)).state).toBe("succeeded");
 });
 
+test.each(["rollback", "revert"])("a %s does not wait for hosts in their health wait", async (how) => {
+  await world.commit("0.161.0", { healthWait: "1h", targetTimeout: "2h" });
+  await world.until("both are watched", async () => (await world.rollout(1)).counts.health_wait === 2);
+  await (how === "rollback" ? rollBack() : world.commit("0.160.0"));
+  await world.until("both have returned", async () => (await world.hosts.versions())["0.160.0"] === 2);
+  expect((await world.targets(1)).map(({ attempts }) => attempts[0]?.phase)).toEqual(["cancelled", "cancelled"]);
+});
+
 test("a rollback without Temporal is audited, stops the change, and finishes when Temporal is back", async () => {
   await world.commit("0.161.0", {
     waves: [

@@ -1,7 +1,7 @@
-/** A fix and a new host must not wait behind a rollout that cannot proceed. */
+/** A fix, a new host and a rollback must not wait for something that cannot proceed. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
-import { APPROVED, ASKS_FIRST, helpersOf } from "./support/examples.ts";
+import { APPROVED, ASKS_FIRST, helpersOf, must } from "./support/examples.ts";
 import { EDGE } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
@@ -36,4 +36,29 @@ test("a follower's promoted first configuration reaches new hosts while a later 
   await world.commit({ batch: 102 });
   expect(world.newest?.holds).toHaveProperty("promotion");
   expect((await world.join()).config).toMatchObject({ batch: 100 });
+});
+
+test("the canary returns while a host of a later wave does not answer", async () => {
+  world = await World.create(database, { hosts: 2 });
+  await world.commit({});
+  await world.commit({ batch: 102, policy: APPROVED });
+  await world.setBehavior(must(world.hosts.find(({ config }) => config?.batch === 100)), "slow");
+  await accept("approve");
+  await accept("rollback");
+  expect([world.newest?.state, count({ batch: 102 })]).toEqual(["rolling_back", 0]);
+});
+
+test("after an aborted rollback, a host that kept the change is advised another rollback", async () => {
+  world = await World.create(database, { hosts: 2 });
+  await world.commit({});
+  await world.commit({ batch: 102 });
+  const host = must(world.hosts[0]);
+  await world.setConnected(host, false);
+  await accept("rollback");
+  await accept("abort");
+  await world.setConnected(host, true);
+  expect((await world.explain(host)).verdict).toBe("held");
+  expect(await world.tryAdvice(host)).toMatchObject([{ control: "rollback", outcome: "applied" }]);
+  await accept("rollback");
+  expect(count({ batch: 100 })).toBe(2);
 });

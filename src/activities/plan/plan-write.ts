@@ -23,9 +23,10 @@ import {
   type FleetDecision,
 } from "../../store/plan/plan-write.ts";
 import { readRestoreHolds } from "../../store/restore.ts";
-import { recordReturns } from "../../store/rollback/rollback-targets.ts";
+import { endHealthWaits, recordReturns } from "../../store/rollback/rollback-targets.ts";
 import { settleHosts } from "../../store/rollout/host-history.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
+import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type Baseline, type HeldChange } from "../../store/rollout/rollouts.ts";
 import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../store/fleet/desired-state.ts";
 import type { FleetInput } from "./plan-input.ts";
@@ -71,8 +72,11 @@ export async function writePlans(
     if (action.do !== "supersede") continue;
     const { name } = one.work.fleet;
     entries.push(...(await supersedeRollout(tx, name, action.n, causeOf(one, commit), now)));
-    const reverted = action.isRevert ? await readRollout(tx, name, action.n) : undefined;
-    if (reverted !== undefined) await withdrawBeforeStop(tx, reverted, "the change was reverted", now);
+    if (action.isRevert)
+      await changeRollout(tx, { fleet: name, n: action.n }, now, async (reverted) => {
+        await withdrawBeforeStop(tx, reverted, "the change was reverted", now);
+        await endHealthWaits(tx, name, action.n, "superseded", now);
+      });
     superseded.push(`${name}/${action.n}`);
   }
   await recordReturns(

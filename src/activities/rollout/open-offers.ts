@@ -52,7 +52,7 @@ export async function offerBatch(
   const offered: Offered = { opened: 0, cancelled: 0 };
   await changeRollout(tx, at, now, async (row) => {
     if (isFinalState(row.state)) return false;
-    if (at.direction === "back") {
+    if (at.direction === "back" && row.ending === "rollback") {
       await withdrawBeforeStop(tx, row, "rolled back", now);
       await openBackAttempts(tx, at.fleet, at.n, now);
     }

@@ -130,6 +130,7 @@ async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date):
     isHeld:
       isHeld(holdsAgainst(rollout, intentOf(rollout, { ...currentOf(row), part: null }))) &&
       !isFinalState(rollout.state),
+    isUnreturned: isBack && code === "aborted" && rollout.control.isOvertaken !== true,
     explained: explainRow(row, await readExplainedRollout(pool, rollout, now), now),
   };
 }

@@ -245,8 +245,25 @@ const CAME_BACK: CodeText = {
   todo: "run `myrctl explain agent` for the new agent; the old one stays listed until it is deleted or expires",
 };
 
+/** `aborted` and `rolled_back` have a message on an attempt back, where a retry would bring the change again. */
+const WITH_MESSAGE: Partial<Record<TargetCode, CodeText>> = {
+  superseded: CAME_BACK,
+  aborted: {
+    says: "the rollback was aborted before it returned this host",
+    next: null,
+    waitsFor: "person",
+    todo: "repeat the rollback, or commit a revert or a fix",
+  },
+  rolled_back: {
+    says: "the host was offline during the rollback",
+    next: "catch-up returns the host when it reconnects",
+    waitsFor: "host",
+    todo: BRING_BACK,
+  },
+};
+
 /** `text` is the row's own message. `says` is the fallback for a row without one. */
 export function textOfCode(code: TargetCode, text: string): { says: string } & Omit<Explained, "what"> {
-  const { next, ...rest } = code === "superseded" && text !== "" ? CAME_BACK : CODE_TEXTS[code];
+  const { next, ...rest } = (text === "" ? undefined : WITH_MESSAGE[code]) ?? CODE_TEXTS[code];
   return { ...rest, next: next === null ? null : { what: next, atMs: null } };
 }

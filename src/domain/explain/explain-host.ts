@@ -41,6 +41,8 @@ export type HostTarget = {
   /** What the attempt brings it to; null: leaves it as it is. */
   goal: { version: string | null; config: string | null };
   isHeld: boolean;
+  /** Its rollback was aborted before the host had returned, and can be repeated. */
+  isUnreturned?: boolean;
   explained: Explained;
 };
 export type HostFacts = {
@@ -146,6 +148,11 @@ function ofFleet({ hostName, fleet, fleetReason, isPlanned }: HostFacts): Cause 
 /** Git may still specify the rolled-back change, so this comes before the comparison with Git. */
 function ofOwed(it: HostFacts): Cause {
   const { owed = null, target } = it;
+  if (owed === null && target?.isUnreturned === true)
+    return {
+      ...ofTarget(it, target, "held"),
+      says: `${it.hostName} still has the change of ${target.rollout}, because its rollback was aborted`,
+    };
   if (owed === null) return undefined;
   const open =
     owed.why === null || (target !== null && isInFlight(target.phase)) ? (ofFlight(it) ?? ofWaiting(it)) : undefined;

@@ -20,7 +20,7 @@ export type HostReturn = Pick<RollbackHost, "uid" | "hostName" | "isConnected" |
   /** The values that it gives up, and those that it returns to. A null part stays as it is. */
   leaves: WantedState;
   to: WantedState;
-  /** Why it cannot return. Catch-up still returns its configuration. */
+  /** Why it cannot return. Catch-up still returns the part that can. */
   obstacle: Obstacle | null;
   isUncertain: boolean;
 };
@@ -92,8 +92,8 @@ export function planReturn(host: RollbackHost): HostReturn | undefined {
   const way =
     leaves.version === null || before.version === null ? null : wayBackTo(before.version, runs.version ?? "", host);
   const to = { version: way?.version ?? null, config: leaves.config === null ? null : before.config };
-  const isUnknown = leaves.version === null ? to.config === null : way === null;
-  const obstacle = isUnknown ? "no_earlier_state" : (way?.obstacle ?? null);
+  const isUnknown = (leaves.version !== null && way === null) || (leaves.config !== null && to.config === null);
+  const obstacle = way?.obstacle ?? (isUnknown ? "no_earlier_state" : null);
   return { uid, hostName, isConnected, runs, leaves, to, obstacle, isUncertain: way?.isUncertain ?? false };
 }
 
@@ -120,7 +120,7 @@ export function groupReturns(returns: readonly HostReturn[]): ReturnGroup[] {
 }
 
 function toGroup({ runs, to, obstacle, isUncertain }: HostReturn, hosts: readonly HostReturn[]): ReturnGroup {
-  const toVersion = (obstacle === null ? to.version : null) ?? runs.version;
+  const toVersion = (obstacle === null || obstacle === "no_earlier_state" ? to.version : null) ?? runs.version;
   const offline = hosts.filter(({ isConnected }) => !isConnected).length;
   const version =
     toVersion === runs.version

@@ -6,6 +6,7 @@ import { describeObstacle } from "../../domain/rollout/way-back.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { announce } from "../rollout/announce.ts";
+import { ITS_TARGET } from "../rollout/counts.ts";
 import { whyBlocked } from "../rollout/rollout-end.ts";
 import { getRollout, readRollout, type RolloutName } from "../rollout/rollouts.ts";
 
@@ -18,8 +19,36 @@ const DIFFERS = `(${differs("version", "version")} or ${differs("config_hash", "
 const CURRENT = `t.fleet = $1 and t.n = $2 and (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
   and c.uid = t.host`;
 
+/**
+ * A host that the change made unhealthy would keep it until its deadline. Ends the health waits of this rollout, and those
+ * that its attempts back are waiting for.
+ */
+export async function endHealthWaits(
+  tx: Db,
+  fleet: string,
+  n: number,
+  code: "rolled_back" | "superseded",
+  now: Date,
+): Promise<void> {
+  await tx.query(
+    `with waiting as materialized (
+       select a.host from attempts a ${ITS_TARGET}
+        where a.finished_at is null and a.phase = 'health_wait' and a.direction = 'forward' and a.step_back is null
+          and (a.fleet, a.n) in (select fleet, n from attempt_counts where phase = 'health_wait' and direction = 'forward')
+          and exists (select from agents c where c.uid = a.host and (c.version = t.to_version or c.remote_config_hash = t.to_config_hash) offset 0)
+          and ((a.fleet, a.n) = ($1, $2) or exists (select from attempts b
+            where (b.fleet, b.n, b.host) = ($1, $2, a.host) and (b.direction = 'back' and b.phase = 'pending') is true offset 0))),
+     ended as (
+       update attempts a set phase = 'cancelled', code = $3, since = $4, finished_at = $4
+        where a.host = any(array(select host from waiting)) and a.phase = 'health_wait' and a.direction = 'forward' returning a.host)
+     update offers set closed_at = $4, close_reason = 'its target was cancelled' where host = any(array(select host from ended)) and closed_at is null`,
+    [fleet, n, code, now],
+  );
+}
+
 /** Adds the hosts whose forward attempt was still open when the rollback began. Returns how many. */
 export async function openBackAttempts(tx: Db, fleet: string, n: number, now: Date): Promise<number> {
+  await endHealthWaits(tx, fleet, n, "rolled_back", now);
   await tx.query(
     `update attempts a set phase = 'cancelled', code = 'rolled_back', since = $3, finished_at = $3 from targets t, agents c
       where ${CURRENT} and t.was_changed and a.direction = 'forward' and a.phase = 'pending' and ${DIFFERS}`,

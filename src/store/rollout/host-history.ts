@@ -42,6 +42,8 @@ const [BACK_VERSION, BACK_CONFIG] = [backPart("version"), `encode(${backPart("co
 /** `OwedReturn` of the target `t` in the rollout `o`. A later rollout or catch-up that reaches the host replaces it. */
 const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
   select jsonb_build_object('fleet', t.fleet, 'n', t.n, 'isOpen', o.finished_at is null, 'version', ${BACK_VERSION}, 'config', ${BACK_CONFIG},
+      'isPartial', t.to_version is not null and ${BACK_VERSION} is null
+        or (t.to_config_hash = c.remote_config_hash and ${BACK_CONFIG} is null) is true,
       'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused')
     from attempts a join agents c on c.uid = a.host, lateral (
       select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,

@@ -72,7 +72,8 @@ function isOvertaken({ ending, holds }: RolloutRow, outcome: FinalState): boolea
 
 async function cancelWaiting(tx: Db, { fleet, n }: RolloutRow, code: string, now: Date): Promise<void> {
   await tx.query(
-    `update attempts a set phase = 'cancelled', code = $3, finished_at = $4, since = $4
+    `update attempts a set phase = 'cancelled', code = $3, finished_at = $4, since = $4,
+         error = case when a.direction = 'back' then 'the rollback ended before it returned this host' when $3 = 'superseded' then a.error else '' end
        from targets t where a.fleet = $1 and a.n = $2 and a.phase = 'pending' and a.finished_at is null
         and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
     [fleet, n, code, now],

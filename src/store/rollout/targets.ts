@@ -106,7 +106,7 @@ const AFTER_FIRST_CONFIGS = `($2 = 0 or $4 = 'back' or not ${CATCH_UP_RUNS}
 
 /**
  * Can be offered now: connected, its archive can be downloaded, backoff over, nothing else open for the host; and going back,
- * no newer wave is on its way. `$3` now, `$4` direction. Why `offset 0` and `not in`: store/statistics.
+ * no host of a newer wave is returning or able to. `$3` now, `$4` direction. Why `offset 0` and `not in`: store/statistics.
  */
 const READY = `c.connected and (x.not_before is null or x.not_before <= $3)
   and not coalesce(c.version <> x.goal
@@ -114,9 +114,10 @@ const READY = `c.connected and (x.not_before is null or x.not_before <= $3)
   and not exists (select from offers where host = x.host and closed_at is null offset 0)
   and not exists (select from attempts where host = x.host and (finished_at is null and phase <> 'pending') is true offset 0)
   and x.host not in (${IN_FIRST_INSTALL}) and ${AFTER_FIRST_CONFIGS}
-  and ($4 = 'forward' or coalesce(x.wave, -1) >= (select max(coalesce(b.wave, -1)) from attempts b join agents d on d.uid = b.host
+  and ($4 = 'forward' or coalesce(x.wave, -1) >= (select coalesce(max(b.wave), -1) from attempts b join agents d on d.uid = b.host
     where b.fleet = $1 and b.n = $2 and b.finished_at is null
-      and (b.phase <> 'pending' or (b.direction = 'back' and d.connected))))`;
+      and b.direction = 'back' and d.connected
+      and (b.phase <> 'pending' or b.not_before is null and b.host not in (select host from offers where closed_at is null))))`;
 
 const CHOSEN = `chosen cross join lateral (select * from targets
   where fleet = $1 and n = $2 and host = chosen.host offset 0) t ${ITS_ATTEMPT}`;

@@ -26,6 +26,8 @@ export type OwedReturn = WantedState & {
   /** How often catch-up has failed at it. */
   failures: number;
   wasRefused: boolean;
+  /** A part has no earlier state, so the host never counts as returned. */
+  isPartial: boolean;
 };
 /** What a host ran before its unfinished changes, in the parts that they change. */
 export type Origin = WantedState & {

@@ -156,8 +156,7 @@ function historyOf(hosts: readonly PlanHost[], isGood: boolean): Pick<FleetPlan,
     ),
     returned: idle.flatMap((host) => {
       const owed = host.origin?.owed ?? null;
-      const isBack =
-        owed !== null && !owed.isOpen && (owed.version ?? owed.config) !== null && targetOf(host, owed) === undefined;
+      const isBack = owed !== null && !owed.isOpen && !owed.isPartial && targetOf(host, owed) === undefined;
       return isBack ? { host: host.uid, fleet: owed.fleet, n: owed.n } : [];
     }),
   };
