@@ -177,3 +177,13 @@ test.each(CHANGES)(
     expect(count(good)).toBe(4);
   },
 );
+
+test.each([false, true])("a new host of a split-off fleet gets what the others run (paused: %s)", async (isPaused) => {
+  world = await World.create(database, { hosts: ["a", "b"] });
+  await world.commit({});
+  await world.push({
+    fleets: [{ ...EDGE, fleet: "part", sites: ["b"], priority: 1, batch: 102, policy: ASKS_FIRST }, EDGE],
+  });
+  if (isPaused) await accept("pause");
+  expect((await world.join({ site: "b" })).config?.batch).toBe(100);
+});

@@ -64,7 +64,7 @@ export async function readFleetHistories(
     const received = await readReceived(db, one, from, others, readLast);
     const row = {
       ...one.row,
-      ...(from.length > 0 && { predecessors: from.flatMap(lastOf) }),
+      ...(from.length > 0 && { predecessors: from.flatMap(lastOf), baseline: baselineAfter(one.row, from) }),
       ...(replaces && takenFrom(replaces)),
       receivedStops: mergeStops(received),
     };
@@ -103,6 +103,14 @@ async function readReceived(
     received.push(...stopsOfHosts([...(await readUnfinished(db, readLast(left))).stops, ...left.receivedStops], hosts));
   }
   return received;
+}
+
+/**
+ * A fleet that is split off starts from a commit in which it does not exist. So its hosts are newcomers, and a new host gets
+ * the good state of the fleet that they come from.
+ */
+function baselineAfter({ name, seenCommit, baseline }: FleetRow, [source]: readonly FleetRow[]): FleetRow["baseline"] {
+  return seenCommit === null && source?.baseline ? { ...source.baseline, fleet: name, version: null } : baseline;
 }
 
 const takenFrom = ({ name, nextN, baseline, plannedKey, formerNames }: FleetRow): Partial<FleetRow> => ({

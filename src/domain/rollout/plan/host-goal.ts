@@ -138,7 +138,8 @@ function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
 /** What the unchanged hosts run. Null: only a stopped configuration is known. */
 function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, host: PlanHost): string | null {
   if (stage === "good" || config === "unchanged") return host.want.config;
-  if (hasBaselineRun()) return baseline(host.uid)?.config ?? null;
+  const good = hasBaselineRun() ? baseline(host.uid) : null;
+  if (good !== null) return good.config;
   return config === "stopped" ? null : host.want.config;
 }
 
