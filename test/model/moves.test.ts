@@ -187,3 +187,15 @@ test.each([false, true])("a new host of a split-off fleet gets what the others r
   if (isPaused) await accept("pause");
   expect((await world.join({ site: "b" })).config?.batch).toBe(100);
 });
+
+test("a host that comes back keeps the good state that it got in the other fleet", async () => {
+  await createEqualFleets();
+  await world.commit({ batch: 101 }, "lab");
+  await world.commit({ batch: 102, policy: APPROVED });
+  const host = hostWith({ batch: 100 });
+  await world.push({ inventory: { [host.name]: "lab" } });
+  await world.push({ inventory: {} });
+  await accept("rollback");
+  await world.wait(DAY);
+  expect([host.config?.batch, count({ batch: 100 })]).toEqual([101, 2]);
+});

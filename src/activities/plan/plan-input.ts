@@ -17,7 +17,7 @@ import {
   readTargetHosts,
   type HostHistory,
 } from "../../store/plan/plan-read.ts";
-import { readDowngrades, readOrigins } from "../../store/rollout/host-history.ts";
+import { readDowngrades, readOrigins, readReturners } from "../../store/rollout/host-history.ts";
 import { createSettingsReader } from "../../store/rollout/rollout-change.ts";
 import type { FleetRow, RolloutName } from "../../store/rollout/rollouts.ts";
 import { readSnapshotOf, type DesiredState, type PlanAgent } from "../../store/fleet/desired-state.ts";
@@ -294,21 +294,24 @@ function toPlanHost(
 /** The last known good state of each host. */
 async function readProven(
   db: Db,
-  { baseline }: FleetRow,
+  row: FleetRow,
   { fleet, hosts, wants }: FleetWork,
   { commit, proven }: InputContext,
   hasMoved: (agent: PlanAgent) => boolean,
 ): Promise<BaselineStates> {
+  const { baseline } = row;
   const isApplied =
     baseline?.commit === commit && baseline.fleet === fleet.name && baseline.renderVersion === (wants?.version ?? null);
-  if (!isApplied)
-    return readBaselineStates(
+  if (!isApplied) {
+    const agents = hosts.map(({ agent }) => agent);
+    const read = await readBaselineStates(db, baseline, agents, hasMoved, proven);
+    const returners = await readReturners(
       db,
-      baseline,
-      hosts.map(({ agent }) => agent),
-      hasMoved,
-      proven,
+      row,
+      agents.filter(hasMoved).map(({ uid }) => uid),
     );
+    return { ...read, newcomers: new Set([...read.newcomers, ...returners]) };
+  }
   // The applied commit is rendered already.
   const states = new Map(hosts.map(({ agent, want }) => [agent.uid, { ...want, version: baseline.version }]));
   return { of: (uid) => states.get(uid) ?? null, newcomers: new Set(), configs: new Map() };

@@ -3,7 +3,7 @@ import { BRAND } from "../../domain/brand.ts";
 import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
 import type { Downgrades } from "../../domain/rollout/way-back.ts";
 import type { Db } from "../database.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { FleetRow, RolloutName } from "./rollouts.ts";
 
 const ofUpdater = (collector: string, value: string): string => `(select ${value} from agents up
   where up.collector_uid = ${collector}.uid and up.link = 'linked' order by up.connected desc, up.last_seen_at desc limit 1)`;
@@ -86,6 +86,24 @@ export async function readOrigins(
     [hosts, skip.map(({ fleet }) => fleet), skip.map(({ n }) => n)],
   );
   return new Map(rows.map(({ host, ...origin }) => [host, origin]));
+}
+
+/** Of these hosts, those that were in this fleet, and on which another fleet's rollout has succeeded since its baseline. */
+export async function readReturners(
+  db: Db,
+  { name, baseline }: FleetRow,
+  hosts: readonly string[],
+): Promise<Set<string>> {
+  if (hosts.length === 0 || baseline === null) return new Set();
+  const { rows } = await db.query<{ host: string }>(
+    `with later as materialized (
+       select r.fleet, r.n from rollouts r join snapshots s using (commit)
+        where r.fleet <> all($1) and r.n > 0 and r.state = 'succeeded' and s.generation > (select generation from snapshots where commit = $2))
+     select host from attempts where exists (select from later) and host = any($3::uuid[]) and phase = 'succeeded' group by host
+     having max(finished_at) filter (where (fleet, n) in (select * from later)) > max(finished_at) filter (where fleet = any($1))`,
+    [[name, baseline.fleet], baseline.commit, hosts],
+  );
+  return new Set(rows.map(({ host }) => host));
 }
 
 /** These hosts run their fleet's good state, so their earlier changes are finished. */
