@@ -1,7 +1,7 @@
 /** Hosts that change fleet keep their last known good state, their stops and their freezes. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
-import { APPROVED, ASKS_FIRST, AT_ONCE, BAKED, CHANGES, DAY, helpersOf, must, runs } from "./support/examples.ts";
+import { APPROVED, ASKS_FIRST, AT_ONCE, BAKED, CHANGES, DAY, helpersOf, must, REST, runs } from "./support/examples.ts";
 import { EDGE, type Fleet, type Git, type Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
 
@@ -198,4 +198,13 @@ test("a host that comes back keeps the good state that it got in the other fleet
   await accept("rollback");
   await world.wait(DAY);
   expect([host.config?.batch, count({ batch: 100 })]).toEqual([101, 2]);
+});
+
+test("a host that was moved out and back waits for an inherited bake", async () => {
+  await createEqualFleets();
+  await world.commit({ version: "0.162.0", policy: { waves: [{ name: "all", upTo: 3, bake: "30m" }, REST] } });
+  await world.push({ inventory: { h1: "lab" } });
+  await world.push({ inventory: {} });
+  await world.commit({ sampling: 2, policy: AT_ONCE });
+  expect(count({ version: "0.162.0" })).toBe(2);
 });

@@ -151,7 +151,7 @@ function afterEarlierRollouts(input: PlanInput, baseline: KnownGood, targets: Pl
       const bakeUntil = bakes
         .filter(({ of }) =>
           of === null
-            ? target.wasChanged !== true
+            ? target.wasChanged !== true || (target.backVersion ?? target.backConfig) === undefined
             : (gainsVersion && of.version === version) || (gainsConfig && of.configs.length > 0),
         )
         .map(({ until }) => until)
