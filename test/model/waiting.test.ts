@@ -62,3 +62,29 @@ test("after an aborted rollback, a host that kept the change is advised another 
   await accept("rollback");
   expect(count({ batch: 100 })).toBe(2);
 });
+
+test.each([{}, { version: "0.161.0" }])(
+  "hosts that replace all targets of a rollback get a canary, after the commit %j",
+  async (later) => {
+    world = await World.create(database, { hosts: 1 });
+    await world.commit({});
+    await world.commit({ batch: 102, policy: APPROVED });
+    await accept("rollback");
+    await world.setConnected(world.hosts, false);
+    await world.delete(must(world.hosts[0]));
+    await world.commit(later);
+    for (let i = 0; i < 3; i += 1) await world.join();
+    expect([world.newest?.n, world.newest?.state, count({ batch: 100 })]).toEqual([2, "paused", 3]);
+    await accept("resume");
+    expect([world.newest?.state, count({ batch: 102, ...later })]).toEqual(["waiting_approval", 1]);
+  },
+);
+
+test("a rename updates no host that a paused catch-up holds", async () => {
+  world = await World.create(database, { hosts: 1 });
+  await world.commit({ version: "0.161.0" });
+  await accept("pause", { on: must(world.rollouts.find(({ n }) => n === 0)) });
+  const host = await world.join();
+  await world.commit({ fleet: "renamed" });
+  expect([host.version, host.config]).toEqual(["0.160.0", null]);
+});

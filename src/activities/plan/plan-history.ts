@@ -69,7 +69,11 @@ export async function readFleetHistories(
       receivedStops: mergeStops(received),
     };
     const last = readLast(row);
-    const mayChange = !isSeen || row.changeKey !== row.plannedKey || received.length > 0;
+    const mayChange =
+      !isSeen ||
+      row.changeKey !== row.plannedKey ||
+      received.length > 0 ||
+      last.some(({ isDeserted, wantedKey }) => isDeserted && wantedKey === row.changeKey);
     const ofHosts = last.flatMap(({ earlierStops }) => earlierStops.filter(({ hosts }) => hosts !== undefined));
     const { stops, bakes } = mayChange ? await readUnfinished(db, last) : { stops: ofHosts, bakes: [] };
     const deleted = [...formerFleets.keys()].flatMap((name) => (name === null || inGit.has(name) ? [] : name));

@@ -166,7 +166,9 @@ async function readFleetInput(
   const rendered = (config: string): Uint8Array | undefined =>
     context.configs.get(config) ?? states.configs.get(config);
   const settingsOf = await createSettingsReader(db, ownConfigsToCompare(stops, input.hosts), rendered);
-  const plan = { ...input, settingsOf, follows: await readFollows(db, row, work, context) };
+  const leader = followsOf(work.fleet);
+  const follows = leader && { fleet: leader.fleet, soakMs: leader.soakMs, at: context.now.toISOString() };
+  const plan = { ...input, settingsOf, follows, isRedefined: await readRedefined(db, row, input.hosts, context) };
   return { work, row, plan, active, replaces, freezesFrom, covered, configs: states.configs, wantedOf };
 }
 
@@ -182,17 +184,14 @@ function ownConfigsToCompare(stops: readonly Stop[], all: readonly PlanHost[]): 
   });
 }
 
-async function readFollows(
+async function readRedefined(
   db: Db,
-  { seenCommit }: FleetRow,
-  { fleet, hosts }: FleetWork,
-  { commit, proven, now }: InputContext,
-): Promise<NonNullable<PlanInput["follows"]> | null> {
-  const follows = followsOf(fleet);
-  if (follows === null) return null;
-  const isUnseen = hosts.length === 0 && seenCommit !== null && seenCommit !== commit;
-  const redefined = isUnseen && isRedefined(await proven(db, seenCommit), await proven(db, commit), fleet.name);
-  return { fleet: follows.fleet, soakMs: follows.soakMs, isRedefined: redefined, at: now.toISOString() };
+  { seenCommit, name }: FleetRow,
+  hosts: readonly PlanHost[],
+  { commit, proven }: InputContext,
+): Promise<boolean> {
+  if (seenCommit === null || seenCommit === commit || hosts.some(({ before }) => before !== null)) return false;
+  return isRedefined(await proven(db, seenCommit), await proven(db, commit), name);
 }
 
 function mustFind<T>(byFleet: ReadonlyMap<string, T>, name: string): T {

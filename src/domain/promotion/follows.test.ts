@@ -49,7 +49,7 @@ test("a fleet is redefined by its blueprint, and not by other fleets", () => {
 });
 
 describe("the plan of a follower", () => {
-  const follows = { fleet: "staging", soakMs: 1, isRedefined: false, at: "now" };
+  const follows = { fleet: "staging", soakMs: 1, at: "now" };
   const plan = (change: Partial<PlanInput>) => planFleet(planInput({ follows, ...change }));
   const waits = { do: "create", holds: { promotion: expect.anything() } };
   const want = { version: "0.161.0", config: "new" };
@@ -71,8 +71,10 @@ describe("the plan of a follower", () => {
   });
 
   test("a fleet without hosts waits too, if the commit concerns it", () => {
-    const redefined = { ...follows, isRedefined: true };
-    expect(plan({ hosts: [], follows: redefined, newest: superseded })).toMatchObject({ action: waits, good: null });
+    expect(plan({ hosts: [], follows, isRedefined: true, newest: superseded })).toMatchObject({
+      action: waits,
+      good: null,
+    });
     expect(plan({ hosts: [] }).action.do).toBe("nothing");
   });
 

@@ -49,7 +49,7 @@ type Rule = {
   /** `override`: a resume with a reason. */
   liftedBy: "resume" | "override" | "retry" | "promote" | "unrevoke" | "unfreeze" | "server";
   /** `change`: later rollouts that carry the change, in whichever fleet its hosts are. `successor`: also the next fix. */
-  inheritedBy: "successor" | "change" | "hosts" | "nobody";
+  inheritedBy: "successor" | "change" | "hosts" | "none";
 };
 
 const CHANGES = ["forward", "revert", "resync"] as const;
@@ -63,26 +63,26 @@ const rule = (
 
 export const RULES: Record<BlockerKind, Rule> = {
   operator: rule("manual pause", INTENTS, "resume", "successor"),
-  offline: rule("offline hosts", CHANGES, "resume", "nobody"),
-  short_window: rule("windows too short", UPDATES, "resume", "nobody"),
-  restore: rule("database restored", INTENTS, "resume", "nobody"),
+  offline: rule("offline hosts", CHANGES, "resume", "none"),
+  short_window: rule("windows too short", UPDATES, "resume", "none"),
+  restore: rule("database restored", INTENTS, "resume", "none"),
   threshold: rule("failure threshold exceeded", [...CHANGES, "rollback"], "override", "change"),
-  catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "nobody"),
-  approval_timeout: rule("approval timed out", CHANGES, "resume", "nobody"),
-  revoked: rule("release revoked", [...CHANGES, "catch_up"], "unrevoke", "nobody"),
+  catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "none"),
+  approval_timeout: rule("approval timed out", CHANGES, "resume", "none"),
+  revoked: rule("release revoked", [...CHANGES, "catch_up"], "unrevoke", "none"),
   no_evidence: rule("no healthy updated host", CHANGES, "override", "change"),
   // The stops behind it are inherited themselves.
-  earlier_stop: rule("includes a stopped change", CHANGES, "resume", "nobody"),
+  earlier_stop: rule("includes a stopped change", CHANGES, "resume", "none"),
   data_flow: rule("data flow not confirmed", CHANGES, "override", "change"),
   analysis: rule("analysis has not passed", CHANGES, "override", "change"),
-  promotion: rule("waiting for promotion", CHANGES, "promote", "nobody"),
+  promotion: rule("waiting for promotion", CHANGES, "promote", "none"),
   abort: rule("aborted", INTENTS, "retry", "change"),
   rollback: rule("rolled back", CHANGES, "retry", "change"),
-  supersede: rule("superseded", CHANGES, "server", "nobody"),
-  wave: rule("not reached by its rollout yet", CHANGES, "server", "nobody"),
-  blocked: rule("blocked", CHANGES, "retry", "nobody"),
+  supersede: rule("superseded", CHANGES, "server", "none"),
+  wave: rule("not reached by its rollout yet", CHANGES, "server", "none"),
+  blocked: rule("blocked", CHANGES, "retry", "none"),
   freeze: rule("frozen", [...UPDATES, "resync"], "unfreeze", "hosts"),
-  window: rule("outside the maintenance windows", UPDATES, "server", "nobody"),
+  window: rule("outside the maintenance windows", UPDATES, "server", "none"),
 };
 
 /** The blockers that stop this intent. Empty: it may be sent. */

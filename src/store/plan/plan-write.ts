@@ -12,7 +12,7 @@ import { tellStatistics } from "../statistics.ts";
 
 /**
  * Hosts that came after the plan go to the end of the last wave, and count for no share. Like the other targets, they wait
- * for a bake that the rollout inherited.
+ * for a bake that the rollout inherited. If no planned host is left, they count as planned, so that there is a canary.
  */
 export async function joinRollout(
   tx: Db,
@@ -22,10 +22,17 @@ export async function joinRollout(
   now: Date,
 ): Promise<void> {
   if (targets.length === 0) return;
-  const { rows } = await tx.query<{ last: number; next: number; running: boolean; bakeUntil: Date | null }>(
+  const { rows } = await tx.query<{
+    last: number;
+    next: number;
+    running: boolean;
+    hasPlanned: boolean;
+    bakeUntil: Date | null;
+  }>(
     `select (select max(k) from waves where fleet = $1 and n = $2) as last,
         (select coalesce(max(ord) + 1, 0) from targets where fleet = $1 and n = $2) as next,
         (select max(bake_until) from targets where fleet = $1 and n = $2) as "bakeUntil",
+        exists (select from attempt_counts where fleet = $1 and n = $2 and not target_joined and phase <> 'cancelled') as "hasPlanned",
         exists (select from waves where fleet = $1 and n = $2 and state in ('running', 'baking')
           and k = (select max(k) from waves where fleet = $1 and n = $2)) as running`,
     [fleet, n],
@@ -35,7 +42,7 @@ export async function joinRollout(
   const wave = at.running ? at.last : null;
   const bake = at.bakeUntil !== null && at.bakeUntil > now ? { bakeUntil: at.bakeUntil.toISOString() } : {};
   const all = targets.map((target, i) => ({ ...target, ...bake, fleet, n, ord: at.next + i }));
-  await changeRollout(tx, { fleet, n }, now, () => insertTargets(tx, all, { joined: true, wave, now }));
+  await changeRollout(tx, { fleet, n }, now, () => insertTargets(tx, all, { joined: at.hasPlanned, wave, now }));
 }
 
 /** Hosts whose pending catch-up must no longer start. */

@@ -114,7 +114,15 @@ function wantsRollbackTarget(baseline: KnownGood, host: PlanHost): boolean {
   return (want.version ?? version) === version && (config === null || (want.config ?? config) === config);
 }
 
-function changeTargetOf({ allowDowngrade }: PlanInput, baseline: KnownGood, host: PlanHost): PlanTarget | undefined {
+function changeTargetOf(
+  { allowDowngrade, isRenamed }: PlanInput,
+  baseline: KnownGood,
+  host: PlanHost,
+): PlanTarget | undefined {
+  // A rename changes nothing for a host that is merely behind, so it stays with the catch-up and its holds.
+  const good = isRenamed === true && !wasChanged(host) ? baseline.baseline(host.uid) : null;
+  if ([good, host.before].every((state) => state?.version === host.want.version && state.config === host.want.config))
+    return undefined;
   // The first configuration is catch-up's: a rollout changes what an agent has.
   const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
   const target = targetOf(host, want);

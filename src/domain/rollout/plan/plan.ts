@@ -27,6 +27,8 @@ export type NewestRollout = {
   config?: FleetGoal["config"];
   /** It moves hosts in from other fleets. */
   hasNewcomers?: boolean;
+  /** It was aborted or rolled back, and none of its targets is in the fleet anymore. */
+  isDeserted?: boolean;
   /** False: its configuration is the first that the fleet's hosts get. */
   replacesConfig?: boolean;
 };
@@ -71,11 +73,10 @@ export type PlanInput = {
   isRenamed?: boolean;
   /** A rollout that has to end first: one under its former name, or the rollback of its hosts by another fleet. */
   awaits?: string | null;
-  /**
-   * The fleet that this one follows. `isRedefined`: a fleet without hosts got another version or configuration in Git.
-   * `at`: the time of this plan, RFC 3339.
-   */
-  follows?: { fleet: string; soakMs: number; isRedefined: boolean; at: string } | null;
+  /** A fleet without known hosts got another version or configuration in Git. */
+  isRedefined?: boolean;
+  /** The fleet that this one follows. `at`: the time of this plan, RFC 3339. */
+  follows?: { fleet: string; soakMs: number; at: string } | null;
   /** Stable order that spreads a wave over the fleet. */
   order: (uid: string) => string;
   /** Name of a change. */
@@ -274,10 +275,16 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
     stops.some(({ isCarried, isReceived }) => isCarried === true && isReceived === true);
   // Its rollout was cancelled while the fleet was missing from Git.
   const isOrphaned = newest?.state === "superseded" && newest.wantedKey === state.changeKey;
-  // Without a rollout that waits for promotion, the first host to join would get the change.
-  const isUnseen = hosts.length === 0 && !isSame && input.follows != null;
-  const isUnpromoted = isUnseen && (input.follows?.isRedefined === true || seenChoice !== choice);
-  const isRenewed = isChosenAgain(input) || input.isRenamed === true || isOrphaned || isUnpromoted || meetsStop;
+  // The first host to join would get the change without its promotion, or as part of an older rollout.
+  const isUnseen =
+    !isSame &&
+    (input.follows != null || isBlocked) &&
+    hosts.every(({ before }) => before === null) &&
+    (input.isRedefined === true || seenChoice !== choice);
+  // A retry would have no canary, so the hosts that replaced the targets get a rollout of their own.
+  const isDeserted = newest?.isDeserted === true && newest.wantedKey === state.changeKey && hosts.some(isBehind);
+  const isRenewed =
+    isChosenAgain(input) || input.isRenamed === true || isOrphaned || isUnseen || isDeserted || meetsStop;
   if (state.changeKey !== null && !isRenewed && (isSame || !(revivesStop || isMoveUndone || hosts.some(differs))))
     return state.changeKey;
   const wanted = hosts
@@ -285,7 +292,8 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
     .toSorted()
     .join("\n");
   const chosen = choice !== null ? `choice ${choice}\n` : seenChoice === null ? "" : `after choice ${seenChoice}\n`;
-  const after = isOrphaned || meetsStop || input.isRenamed === true ? `after ${state.changeKey ?? ""}\n` : "";
+  const after =
+    isOrphaned || isDeserted || meetsStop || input.isRenamed === true ? `after ${state.changeKey ?? ""}\n` : "";
   return keyOf(`${fleet}\n${commit}\n${chosen}${after}${wanted}`);
 }
 

@@ -31,7 +31,7 @@ type Stoppable = { state: RolloutState; holds: Holds; ending: Ending | null; end
 /** Null: nothing stopped the rollout that its change inherits. */
 export function stopCauseOf(rollout: Stoppable): StopCause | null {
   const { state, holds, ending, endedBy } = rollout;
-  const isInherited = (kind: BlockerKind): boolean => state !== "succeeded" && RULES[kind].inheritedBy !== "nobody";
+  const isInherited = (kind: BlockerKind): boolean => state !== "succeeded" && RULES[kind].inheritedBy !== "none";
   if (ending !== null && isInherited(ending)) return { at: "", by: "system", reason: "", ...endedBy, kind: ending };
   const hold = heldBy(holds).find((one) => isInherited(kindOfHold(rollout, one)));
   const entry = hold && holds[hold];
