@@ -51,6 +51,7 @@ export class History {
     if (isToGood && other !== undefined && !isPartOf(receipt, record.good)) record.goods.push({ state: other });
     if (rollout === undefined || offer.direction !== "forward") return;
     rollout.receivers.add(host);
+    if (record.indexOf(rollout) < 0) record.reachedAt.set(rollout, record.goods.length);
     record.mustReturn = false;
   }
 
@@ -193,7 +194,7 @@ export class History {
     const why = `rollback of ${nameOf(rollout.shown)}`;
     const isUndone = ({ by }: { by?: Rollout | undefined }): boolean => by !== undefined && all.includes(by);
     const cut = (past: FleetRecord | HostRecord): void => {
-      if (past.goods.some(isUndone)) past.goods = past.goods.slice(0, past.goods.findIndex(isUndone));
+      past.undo(all);
       for (const one of all) past.stop(one, this.#endedBy, why);
     };
     const ofFleet = all.flatMap((one) => partsOf(stateOf(one.commit), fleet.goodBefore(one))).flatMap(singleValues);
@@ -213,7 +214,7 @@ export class History {
         parts.push(...shared);
         if (shared.length > 0) record.alternatives.push(fleet.goodBefore(rollout));
       } else {
-        record.goods = record.goods.filter((one) => !isUndone(one));
+        record.goods = record.goods.map((one) => (isUndone(one) ? { state: record.goodBefore(rollout) } : one));
         const wasTarget = all.some(({ shown }) => shown.targets.some(({ host }) => host === record.host.name));
         if (wasTarget || own.length > 0) for (const one of all) record.stop(one, "optional", why);
       }

@@ -41,6 +41,8 @@ class Past {
   /** Oldest first. */
   goods: Good[] = [];
   stops: Stop[] = [];
+  /** How many good states a host had when each rollout first reached it. */
+  readonly reachedAt = new Map<Rollout, number>();
 
   get good(): State {
     return this.goods.at(-1)?.state ?? this.baseline;
@@ -55,7 +57,15 @@ class Past {
   }
 
   indexOf(rollout: Rollout): number {
-    return this.goods.findIndex(({ by }) => by === rollout);
+    return this.reachedAt.get(rollout) ?? this.goods.findIndex(({ by }) => by === rollout);
+  }
+
+  /** Forgets the good states since the first of these rollouts. */
+  undo(rollouts: readonly Rollout[]): void {
+    const length = Math.min(...rollouts.map((one) => this.indexOf(one)).filter((at) => at >= 0));
+    this.goods = this.goods.slice(0, length);
+    for (const [rollout, at] of this.reachedAt)
+      if (at > length || rollouts.includes(rollout)) this.reachedAt.delete(rollout);
   }
 
   inherit({ baseline, goods, stops }: Past): void {

@@ -40,7 +40,7 @@ function randomPolicy(random: Random): Policy {
     ...(random() < 0.3 && { onThreshold: oneOf(random, ["abort", "rollback"] as const) }),
     ...(random() < 0.2 && { onNewChange: "queue" as const }),
     ...(random() < 0.25 && { hasWindow: true }),
-    ...(random() < 0.25 && { offline: "wait" as const }),
+    ...(random() < 0.4 && { offline: "wait" as const }),
   };
 }
 
@@ -117,23 +117,26 @@ function stepIn(random: Random, world: World, fleet: string, hasReverted: boolea
     [hasOthers ? 11 : 1.5, () => randomMove(random, world)],
     [world.rollouts.filter(({ n }) => n > 0).length > 1 ? 2 : 0, () => ({ do: "rollback", on: "older" })],
     [1.5, () => ({ do: "roll back fleet", ...(random() < 0.4 && { to: oneOf(random, [0, 1]) }) })],
-    [newest?.holds.promotion ? 2 : 0, () => ({ do: "promote" })],
+    [newest?.holds.promotion ? 4 : 0, () => ({ do: "promote" })],
     [newest?.holds.promotion ? 8 : 0, () => ({ do: "wait", minutes: 35 })],
     [1, () => ({ do: "revoke", version: oneOf(random, ["desired", "desired", "good"] as const) })],
     [world.revoked.size > 0 ? 2 : 0, () => ({ do: "unrevoke" })],
     [isRunning && !isPaused ? 3 : 0.3, () => ({ do: "pause" })],
-    [isPaused ? 4 : 0.1, () => ({ do: "resume" })],
+    [isPaused ? 7 : 0.1, () => ({ do: "resume" })],
     [isRunning ? 2 : 0.1, () => ({ do: "abort" })],
     [2, () => ({ do: "rollback" })],
-    [isStopped ? 1.5 : 0.2, () => ({ do: "retry" })],
-    [isAsking ? 6 : 0.1, () => ({ do: "approve", by: oneOf(random, ["ada", "bob"]) })],
+    [isStopped && !isRunning ? 6 : 0.7, () => ({ do: "retry" })],
+    [isAsking ? 10 : 0.1, () => ({ do: "approve", by: oneOf(random, ["ada", "bob"]) })],
     [0.4, () => ({ do: oneOf(random, ["pause", "pause", "abort"] as const), on: "catch-up" })],
     [isCatchUpStopped ? 2 : 0.1, () => ({ do: oneOf(random, ["resume", "retry"] as const), on: "catch-up" })],
     [world.isFrozen ? 0 : 2, () => randomFreeze(random)],
     [world.isFrozen ? 2 : 0, () => ({ do: "unfreeze", scope: oneOf(random, ["fleet", "all", "all"] as const) })],
     [world.hosts.length < 6 ? 2.5 : 0, () => randomJoin(random)],
-    [7, () => hostStep(random, world.hosts, newest)],
-    [isRunning && !isPaused ? 5 : 1.5, () => ({ do: "wait", minutes: oneOf(random, [11, 25, 35, 65, 65, 300, 720]) })],
+    [11, () => hostStep(random, world.hosts, newest)],
+    [
+      isRunning && !isPaused ? (newest.state === "running" ? 18 : 6) : 1.5,
+      () => ({ do: "wait", minutes: oneOf(random, [11, 25, 35, 65, 65, 300, 720]) }),
+    ],
     [0.5, () => ({ do: "restart" })],
     [1.5, () => ({ do: "explain" })],
   ])();
@@ -147,7 +150,7 @@ function randomMove(random: Random, world: World): Step {
   const isUnassigned = world.hosts.some((host) => world.fleetOf(host) === undefined);
   return weighted<Step>(random, [
     [3, { do: "label", name, site }],
-    [3, { do: "attribute", name, site }],
+    [5, { do: "attribute", name, site }],
     [3, { do: "move", move: "selector", site, fleet }],
     [3, { do: "move", move: "priority", site, fleet }],
     [length < 3 ? 1.5 : 0, { do: "move", move: "split", site }],

@@ -19,7 +19,7 @@ export type Run = {
   violation?: Violation;
 };
 
-const RANDOM_STEPS = 8;
+const RANDOM_STEPS = 10;
 
 export function runSeed(database: Database, seed: number): Promise<Run> {
   // The generator's first numbers are close to each other for seeds that are.
