@@ -3,7 +3,7 @@
  * and docs/guides/rollback.md; it shares no code with the engine.
  */
 import type { Receipt } from "../support/hosts.ts";
-import { fleetOf, isSameConfig, type Git } from "../support/repository.ts";
+import { isSameConfig, type Git } from "../support/repository.ts";
 import { isOpen, nameOf, type ShownRollout } from "../support/screen.ts";
 import type { Event } from "../support/world.ts";
 import type { Membership } from "./membership.ts";
@@ -68,7 +68,8 @@ export class History {
     const record = this.#members.of(host);
     const { fleet } = record;
     record.complete(config);
-    if (offer.n > 0 || fleet === undefined || !isSameConfig(config, fleet.spec)) return;
+    if (offer.n > 0 || offer.direction !== "forward" || fleet === undefined || !isSameConfig(config, fleet.spec))
+      return;
     for (const one of this.#pastsOf(fleet)) one.complete(config);
   }
 
@@ -237,9 +238,7 @@ export class History {
     fleet.goods.push(good);
     fleet.commits = fleet.commits.slice(by === undefined ? -1 : fleet.commits.indexOf(by.git));
     fleet.endPause();
-    // A later commit has moved the other hosts here, and its rollout is queued.
-    const isCovered = ({ host, isMoving }: HostRecord): boolean =>
-      by === undefined || !isMoving || by.receivers.has(host) || fleetOf(by.git, host) === by.commit;
+    const isCovered = (one: HostRecord): boolean => by === undefined || one.isCoveredBy(by);
     for (const one of hosts.filter(isCovered)) if (one.stopOf(good.state) === undefined) one.prove(good);
   }
 

@@ -131,7 +131,9 @@ export class Messages {
     if (receipt.offer.direction === "forward") return this.#checkForward(rollout, message);
     if (!this.#isGood(message))
       throw new Violation(2, "a rollback sent a state that is not the host's last known good one", what);
-    if (!record.isChanged || record.undone.length === 0)
+    // A host that has not answered its first configuration may have applied it.
+    const mayBeChanged = record.isChanged || (record.host.config === null && record.next.config !== null);
+    if (!mayBeChanged || record.undone.length === 0)
       throw new Violation(2, "a rollback moved a host without the change", what);
     reached.add("a host was rolled back");
     if (members.isFrozen(record.host)) reached.add("a rollback passed a freeze");

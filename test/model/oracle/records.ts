@@ -1,6 +1,6 @@
 /** What the oracle remembers of one host, one fleet and one rollout. */
 import type { Host } from "../support/hosts.ts";
-import { INSTALLED, type Config, type Fleet, type Git } from "../support/repository.ts";
+import { fleetOf, INSTALLED, type Config, type Fleet, type Git } from "../support/repository.ts";
 import type { ShownRollout } from "../support/screen.ts";
 import {
   carries,
@@ -83,9 +83,9 @@ class Past {
   }
 
   /** A user stops each setting, and the server only their combination. */
-  stop(of: Rollout, kind: StopKind, why: string): void {
+  stop(of: Rollout, kind: StopKind, why: string, from = this.good): void {
     const desired = stateOf(of.commit);
-    const parts = partsOf(desired, this.good);
+    const parts = partsOf(desired, from);
     const add = (some: Part[], as: StopKind): void => {
       for (const part of as === "automatic" ? some : some.flatMap(singleValues))
         this.stops.push({ part, kind: as, of, why });
@@ -156,6 +156,7 @@ export class HostRecord extends Past {
     const { version, config } = differenceOf(this.host, this.good);
     const isChange = (sent: Partial<State>): boolean =>
       !this.goodStates.some((state) => isPartOf(sent, state)) ||
+      [...this.reachedAt].some(([{ commit }, at]) => at === this.goods.length && isPartOf(sent, stateOf(commit))) ||
       this.undone.some(({ parts }) => parts.some((part) => carries(sent, part)));
     return {
       ...(version !== undefined && isChange({ version }) && { version }),
@@ -171,6 +172,16 @@ export class HostRecord extends Past {
   get next(): State {
     const { version = this.host.version, config = this.host.config } = this.host.unanswered ?? {};
     return { version, config };
+  }
+
+  /** False: a later commit has moved the host here, and its rollout is queued. */
+  isCoveredBy({ receivers, git, commit }: Rollout): boolean {
+    return !this.isMoving || receivers.has(this.host) || fleetOf(git, this.host) === commit;
+  }
+
+  override stop(of: Rollout, kind: StopKind, why: string): void {
+    super.stop(of, this.isCoveredBy(of) ? kind : "optional", why);
+    if (of.fleet === this.fleet && !this.isCoveredBy(of)) super.stop(of, kind, why, of.fleet.goodBefore(of));
   }
 
   prove(...goods: Good[]): void {
