@@ -201,3 +201,12 @@ test("the rollback of a follower's first configuration undoes the later ones", a
   await world.wait(DAY);
   expect([count({ batch: 100 }), world.newest?.state]).toEqual([3, "paused"]);
 });
+
+test("a rollback to the rollout's own version does not hand over the rollout's configuration", async () => {
+  await createFleet();
+  await world.commit({ version: "0.162.0", policy: APPROVED });
+  await world.commit({ version: INSTALLED, batch: 102, policy: ASKS_FIRST });
+  await accept("rollback");
+  expect(count({ version: INSTALLED, batch: 100 })).toBe(3);
+  expect(world.receipts.filter(({ config }) => config?.batch === 102)).toEqual([]);
+});

@@ -173,6 +173,6 @@ export function configPairedWith(target: TargetChange, version: string | null): 
 export const openingOf = (target: TargetChange, direction: Direction, part: Part): Opening => {
   const goal = goalOf(target, direction);
   return part === "package"
-    ? { kind: "package", direction, version: goal.version, config: configPairedWith(target, goal.version) }
+    ? { kind: "package", direction, version: goal.version, config: target.paired === true ? goal.config : null }
     : { kind: "config", direction, version: null, config: goal.config };
 };
