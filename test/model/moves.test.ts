@@ -208,3 +208,14 @@ test("a host that was moved out and back waits for an inherited bake", async () 
   await world.commit({ sampling: 2, policy: AT_ONCE });
   expect(count({ version: "0.162.0" })).toBe(2);
 });
+
+test("a retry after a rollback chooses another canary if the first one has left", async () => {
+  await createEqualFleets();
+  await world.commit({ batch: 102, policy: BAKED });
+  const { name } = hostWith({ batch: 102 });
+  await world.wait(DAY);
+  await accept("rollback");
+  await world.push({ inventory: { [name]: "lab" } });
+  await accept("retry");
+  expect([world.newest?.state, count({ batch: 102 })]).toEqual(["baking", 1]);
+});

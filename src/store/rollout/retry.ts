@@ -58,6 +58,19 @@ export async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: re
           where a.fleet = w.fleet and a.n = w.n and a.wave = w.k and a.finished_at is null))`,
     [row.fleet, row.n],
   );
+  if (row.ending === "rollback") await refillWaves(tx, row);
+}
+
+/** If a wave's host has left the fleet, the waves choose again. Otherwise the retry could start without a canary. */
+async function refillWaves(tx: Db, { fleet, n }: RolloutRow): Promise<void> {
+  await tx.query(
+    `with gone as (select host from targets where fleet = $1 and n = $2 and wave is not null except select host from wanted where fleet = $1),
+       freed as (update attempts set wave = null where fleet = $1 and n = $2 and phase = 'pending' and finished_at is null
+         and exists (select from gone) returning host),
+       reopened as (update waves set state = 'pending', finished_at = null where fleet = $1 and n = $2 and exists (select from freed))
+     update targets set wave = null where fleet = $1 and n = $2 and host = any(array(select host from freed))`,
+    [fleet, n],
+  );
 }
 
 /** While Git's state is not the good one, only the planner knows a retried host's goal. It plans cancelled hosts again. */
