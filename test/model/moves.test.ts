@@ -219,3 +219,12 @@ test("a retry after a rollback chooses another canary if the first one has left"
   await accept("retry");
   expect([world.newest?.state, count({ batch: 102 })]).toEqual(["baking", 1]);
 });
+
+test("a new host gets the former fleet's configuration after an aborted move to an empty fleet", async () => {
+  await createEqualFleets();
+  await world.push({ inventory: { h4: "a" } });
+  await world.commit({ batch: 102, policy: ASKS_FIRST }, "lab");
+  await move("selector");
+  await accept("abort", inLab());
+  expect((await world.join()).config?.batch).toBe(100);
+});

@@ -138,7 +138,7 @@ function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
 /** What the unchanged hosts run. Null: only a stopped configuration is known. */
 function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, host: PlanHost): string | null {
   if (stage === "good" || config === "unchanged") return host.want.config;
-  const good = hasBaselineRun() ? baseline(host.uid) : null;
+  const good = hasBaselineRun() || host.isNewcomer === true ? baseline(host.uid) : null;
   if (good !== null) return good.config;
   return config === "stopped" ? null : host.want.config;
 }
