@@ -228,3 +228,14 @@ test("a new host gets the former fleet's configuration after an aborted move to 
   await accept("abort", inLab());
   expect((await world.join()).config?.batch).toBe(100);
 });
+
+test("a second rollback undoes the configuration that the first one gave to a moved host", async () => {
+  await createEqualFleets();
+  await world.commit({ version: "0.161.0", batch: 101 });
+  for (const fleet of ["edge", "lab"]) await world.commit({ batch: 102, policy: BAKED }, fleet);
+  await world.setSite(must(world.hostsOf("lab")[0]), "a");
+  await accept("rollback");
+  expect(count({ batch: 101 })).toBe(4);
+  await world.rollBackFleet("edge", 0);
+  expect(count({ batch: 100 })).toBe(4);
+});

@@ -68,6 +68,8 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
     (isMember && host.joinedWith.includes(value)) ||
     targets.some(({ from, to, back, wasChanged, wasOffered, hasReturned }) => {
       if (to[part] === value) return wasOffered || wasChanged;
+      // The rollback of a later rollout has given it this rollout's configuration.
+      if (hasReturned && first === undefined && part === "config") return host.hasSpread && value === back.config;
       if (!wasChanged || hasReturned || (to[part] ?? back[part]) === null) return false;
       return isMember ? value !== host.baseline()?.[part] : value === from[part];
     });
