@@ -239,3 +239,15 @@ test("a second rollback undoes the configuration that the first one gave to a mo
   await world.rollBackFleet("edge", 0);
   expect(count({ batch: 100 })).toBe(4);
 });
+
+test("a rollback does not move a frozen host that only joined the rollout", async () => {
+  await createEqualFleets();
+  await world.commit({ version: "0.162.0", batch: 101 }, "lab");
+  await world.commit({ version: "0.164.0", policy: BAKED }, "lab");
+  await world.commit({ version: "0.162.0", policy: APPROVED });
+  const host = hostWith({ version: "0.162.0" });
+  await world.setSite(host, "lab");
+  await world.freeze(null);
+  await accept("rollback", inLab());
+  expect(host.config?.batch).toBe(100);
+});

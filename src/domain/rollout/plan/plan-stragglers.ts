@@ -4,6 +4,7 @@ import { frozenText } from "../freeze.ts";
 import {
   goalOfHost,
   owedBy,
+  rollbackTargetOf,
   runsConfig,
   whyNotReturned,
   withRollbackTarget,
@@ -138,8 +139,17 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
     found.leftOut.push(leave(host, "frozen", frozenText(frozen)));
   else if (!isDowngradeAllowed(context.allowDowngrade, host, target))
     found.leftOut.push(leaveAsDowngrade(host, target));
-  else if (goal?.by === "rollout") found.joiners.push(withRollbackTarget(context.fleet, host, target));
+  else if (goal?.by === "rollout") found.joiners.push(joinerOf(context.fleet, host, target));
   else found.catchUp.push(target);
+}
+
+/** A change from another fleet that is the good state here leaves a rollback nothing to undo. */
+function joinerOf(fleet: FleetGoal, host: PlanHost, target: PlanTarget): PlanTarget {
+  const isUnfinished = (part: keyof WantedState): boolean =>
+    host.origin?.brought.includes(host.is[part] ?? "") === true &&
+    host.is[part] !== rollbackTargetOf(fleet, host)[part];
+  const isChanged = isUnfinished("version") || isUnfinished("config") || owedBy(fleet, host) !== null;
+  return withRollbackTarget(fleet, isChanged ? host : { ...host, origin: null }, target);
 }
 
 function placeReturn(
