@@ -95,7 +95,11 @@ export class History {
   #lift(rollout: Rollout): void {
     const { fleet, shown } = rollout;
     const desired = stateOf(rollout.commit);
-    const lifted = new Set(this.#pastsOf(fleet).flatMap(({ stops }) => stops.map(({ of }) => of)));
+    const lifted = new Set(
+      [fleet, ...this.#members.hosts.filter(({ lastFleet }) => lastFleet === fleet)].flatMap(({ stops }) =>
+        stops.map(({ of }) => of),
+      ),
+    );
     for (const one of this.#pastsOf(fleet)) one.stops = one.stops.filter(({ part }) => !carries(desired, part));
     // The docs leave open whether this also lifts the same stop for hosts that are now in another fleet.
     for (const { stops } of [...this.#members.fleets, ...this.#members.hosts])
@@ -217,6 +221,12 @@ export class History {
       } else {
         record.goods = record.goods.map((one) => (isUndone(one) ? { state: record.goodBefore(rollout) } : one));
         const wasTarget = all.some(({ shown }) => shown.targets.some(({ host }) => host === record.host.name));
+        // It got the same change from another rollout, so it may return.
+        if (wasTarget && ofFleet.some((part) => carries(record.change, part))) {
+          record.undone.push({ parts: [], by: rollout });
+          record.isReturning = true;
+          rollout.returning.set(record, record.good);
+        }
         if (wasTarget || own.length > 0) for (const one of all) record.stop(one, "optional", why);
       }
     }

@@ -92,7 +92,8 @@ export class Membership {
     if (to === undefined) return;
     record.lastFleet = to;
     if (lastFleet !== undefined && lastFleet.pause !== "no" && to.pause === "no") to.pause = "maybe";
-    if (cause === "attribute") record.alternatives = this.formerStates(record, to.commits);
+    if (cause === "attribute" || host.config === null) record.alternatives = this.formerStates(record, to.commits);
+    if (host.config === null && record.next.config !== null) record.alternatives.push(to.good);
     if (record.next.config === null && record.stopOf(to.good) === undefined) return record.inherit(to);
     record.stops.push(...to.stops);
     record.isMoving = !isSameState(record.good, to.good);
