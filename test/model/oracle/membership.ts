@@ -1,6 +1,6 @@
 /** Follows each host from fleet to fleet, with the freezes that cover it. */
 import type { Host } from "../support/hosts.ts";
-import { fleetOf, type Fleet } from "../support/repository.ts";
+import { fleetOf, type Fleet, type Git } from "../support/repository.ts";
 import type { Event, World } from "../support/world.ts";
 import { FleetRecord, HostRecord } from "./records.ts";
 import { isSameState, stateOf, type State } from "./state.ts";

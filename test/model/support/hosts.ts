@@ -57,7 +57,6 @@ type Agent = { uid: string; record: AgentRecord; connection: Connection | undefi
 
 const COLLECTOR_CAPABILITIES = 0x3n;
 const UPDATER_CAPABILITIES = 0x2819n;
-const ALLOW_DOWNGRADE = "dev.myriarch.updater.allow_downgrade";
 const COLUMNS = {
   attributes: "attributes",
   remoteConfigHash: "remote_config_hash",
@@ -119,7 +118,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     const capabilities = isUpdater ? UPDATER_CAPABILITIES : COLLECTOR_CAPABILITIES;
     const ofUpdater = {
       ...(hasHandover && { [BRAND.attributes.features]: BRAND.features.configHandover }),
-      ...(host.updater !== "released" && { [ALLOW_DOWNGRADE]: String(host.updater === "permissive") }),
+      ...(host.updater !== "released" && { [BRAND.attributes.allowDowngrade]: String(host.updater === "permissive") }),
     };
     const attributes = isUpdater ? ofUpdater : { site: host.site };
     const nothingReported = Object.fromEntries(Object.keys(COLUMNS).map((field) => [field, null]));

@@ -141,7 +141,6 @@ export class World {
     if (applied.outcome === "refused" || !applied.changed) return applied;
     this.observe({ is: "control", control, rollout: on, by, reason });
     this.#workflows.wake(on.fleet, on.n);
-    for (const { fleet, n } of applied.stopped ?? []) this.#workflows.refresh(fleet, n);
     await this.#rest();
     return applied;
   }
