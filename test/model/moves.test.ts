@@ -129,12 +129,14 @@ describe.each(CHANGES)("a lab with another $part", ({ good, bad }) => {
   });
 });
 
-test("a rollback returns a host that brought the change from a rollout that is still running", async () => {
+test("a host keeps the stop of a change that it got from a rollout that is still open", async () => {
   await createEqualFleets();
-  for (const fleet of ["edge", "lab"]) await world.commit({ batch: 102, policy: BAKED }, fleet);
-  await move("selector");
-  await accept("rollback", inLab());
-  expect(count({ batch: 100 })).toBe(4);
+  await world.commit({ version: "0.162.0", batch: 101, policy: BAKED });
+  const { name } = hostWith({ version: "0.162.0" });
+  await accept("pause");
+  await world.commit({ version: "0.162.0", policy: BAKED }, "lab");
+  await world.push({ inventory: { [name]: "lab" } });
+  expect(inLab().on.holds).toHaveProperty("earlier_stop");
 });
 
 test("a canary that another fleet has returned to the old version is no evidence", async () => {
@@ -173,6 +175,7 @@ test.each(CHANGES)(
     await createEqualFleets();
     for (const fleet of ["edge", "lab"]) await world.commit({ ...bad, policy: BAKED }, fleet);
     await world.push({ inventory: { h4: "a" } });
+    await world.freeze(null);
     await accept("rollback");
     expect(count(good)).toBe(4);
   },
@@ -203,9 +206,13 @@ test("a host that comes back keeps the good state that it got in the other fleet
 test("a host that was moved out and back waits for an inherited bake", async () => {
   await createEqualFleets();
   await world.commit({ version: "0.162.0", policy: { waves: [{ name: "all", upTo: 3, bake: "30m" }, REST] } });
+  await world.commit({ batch: 101 }, "lab");
+  const before = inLab();
   await world.push({ inventory: { h1: "lab" } });
   await world.push({ inventory: {} });
+  await accept("rollback", before);
   await world.commit({ sampling: 2, policy: AT_ONCE });
+  await accept("resume");
   expect(count({ version: "0.162.0" })).toBe(2);
 });
 
