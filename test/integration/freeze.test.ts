@@ -184,7 +184,8 @@ test("delivery checks the freeze itself, before the rollout shows it", async () 
       await tx.query("insert into freezes (reason, set_by, starts_at) values ('stop', 'ada', now())");
       if (change !== undefined) await tx.query(`${change} where fleet = $1 and n = 1`, [world.fleet]);
       const offer = await lockOpenOffer(tx, host.updater);
-      return [offer && mayLeave(gateOf(offer)), (await readWindowGate(tx, await world.rollout(1), new Date())).open];
+      const row = await readRollout(tx, world.fleet, 1);
+      return [offer && mayLeave(gateOf(offer)), row && (await readWindowGate(tx, row, new Date())).open];
     } finally {
       await tx.query("rollback");
       tx.release();
