@@ -258,3 +258,13 @@ test("a rollback does not move a frozen host that only joined the rollout", asyn
   await accept("rollback", inLab());
   expect(host.config?.batch).toBe(100);
 });
+
+test("the fix of a move that downgraded a host can be rolled back", async () => {
+  await createEqualFleets();
+  await world.commit({ version: "0.161.0" });
+  await world.commit({ policy: BAKED }, "lab");
+  await move("selector");
+  await world.commit({ version: "0.163.0" }, "lab");
+  await accept("rollback", inLab());
+  expect(count({ version: "0.161.0" })).toBe(3);
+});

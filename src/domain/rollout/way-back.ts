@@ -38,7 +38,7 @@ export const closesWayBack = (good: string, runs: string, next: string, host: Do
   host.allowsDowngrade !== true &&
   host.stepDown === good &&
   runs !== next &&
-  compareVersions(good, runs) < 0 &&
+  runs !== good &&
   compareVersions(good, next) < 0;
 
 export type GoodVersion = Downgrades & { version: string; config: string | null };
