@@ -47,8 +47,14 @@ export class History {
     const record = this.#members.of(host);
     const rollout = this.find(offer);
     const other = record.alternatives.find((state) => isPartOf(receipt, state));
-    const isToGood = offer.direction === (offer.n === 0 ? "forward" : "back");
-    if (isToGood && other !== undefined && !isPartOf(receipt, record.good)) record.goods.push({ state: other });
+    const isStepBack =
+      offer.direction === "forward" && rollout !== undefined && !isPartOf(receipt, stateOf(rollout.commit));
+    const isToGood = isStepBack || offer.direction === (offer.n === 0 ? "forward" : "back");
+    if (isToGood && other !== undefined && !isPartOf(receipt, record.good)) {
+      const parts = partsOf(record.good, other);
+      record.goods.push({ state: other });
+      if (rollout !== undefined && isStepBack) record.undone.push({ parts, by: rollout });
+    }
     if (rollout === undefined || offer.direction !== "forward") return;
     rollout.receivers.add(host);
     if (record.indexOf(rollout) < 0) record.reachedAt.set(rollout, record.goods.length);

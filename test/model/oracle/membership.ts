@@ -100,7 +100,10 @@ export class Membership {
     // It needs no rollout, so it may count as a host that the fleet's unfinished change has reached.
     if (record.isMoving && isSameState(record.good, stateOf(to.spec))) record.alternatives.push(to.good);
     if (cause === "commit" || record.stopOf(to.good) !== undefined) return;
+    const { good, isChanged } = record;
     record.prove({ state: to.baseline }, ...to.goods);
+    // No rollout has finished its change yet.
+    if (isChanged) record.alternatives.push(good);
   }
 
   #copyFreezes(from: FleetRecord, to: string): void {
