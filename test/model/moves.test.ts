@@ -265,6 +265,7 @@ test("the fix of a move that downgraded a host can be rolled back", async () => 
   await world.commit({ policy: BAKED }, "lab");
   await move("selector");
   await world.commit({ version: "0.163.0" }, "lab");
+  expect(hostWith({ version: "0.163.0" }).previousVersion).toBe("0.161.0");
   await accept("rollback", inLab());
   expect(count({ version: "0.161.0" })).toBe(3);
 });
