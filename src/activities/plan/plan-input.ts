@@ -177,9 +177,9 @@ function ownConfigsToCompare(stops: readonly Stop[], all: readonly PlanHost[]): 
   return stops.flatMap((stop) => {
     const own = stop.hosts && new Set(stop.hosts);
     const hosts = own === undefined ? all : all.filter(({ uid }) => own.has(uid));
-    const compared = stop.configs.flatMap(
-      ({ hosts: known }) => hosts.find(({ uid }) => known.includes(uid)) ?? hosts[0] ?? [],
-    );
+    const known = new Set(stop.configs.flatMap((change) => change.hosts));
+    const changing = known.size === 0 ? [] : hosts.filter((host) => host.want.config !== ownGoodOf(host).config);
+    const compared = changing.filter(({ uid }, at) => at === 0 || known.has(uid));
     return compared.flatMap((host) => ownGoodOf(host).config ?? []);
   });
 }

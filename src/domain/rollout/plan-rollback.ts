@@ -67,7 +67,9 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
     caughtUp.includes(value) ||
     (isMember && host.joinedWith.includes(value)) ||
     targets.some(({ from, to, back, wasChanged, wasOffered, hasReturned }) => {
-      if (to[part] === value) return wasOffered || wasChanged;
+      // A member may also have got the change while it was in another fleet.
+      if (to[part] === value)
+        return wasOffered || wasChanged || (isMember && from[part] !== null && value !== host.baseline()?.[part]);
       // The rollback of a later rollout has given it this rollout's configuration.
       if (hasReturned && first === undefined && part === "config") return host.hasSpread && value === back.config;
       if (!wasChanged || hasReturned || (to[part] ?? back[part]) === null) return false;

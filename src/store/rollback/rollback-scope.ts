@@ -58,6 +58,7 @@ export async function readRollbackScope(db: Db, { fleet, n }: RolloutName): Prom
 type HostRow = Downgrades &
   Pick<HostPast, "isMember" | "targets" | "caughtUp"> & {
     uid: string;
+    hasMoved: boolean;
     version: string;
     config: string | null;
     incoming: WantedState | null;
@@ -65,7 +66,7 @@ type HostRow = Downgrades &
 
 const stateOf = (prefix: string): string =>
   `jsonb_build_object('version', t.${prefix}_version, 'config', encode(t.${prefix}_config_hash, 'hex'))`;
-const HOSTS = `select c.uid, c.version, coalesce(w.fleet = any($3), false) as "isMember",
+const HOSTS = `select c.uid, c.version, coalesce(w.fleet = any($3), false) as "isMember", coalesce(w.has_moved, false) as "hasMoved",
     (select encode(hash, 'hex') from configs where hash = c.remote_config_hash) as config,
     ${stepDownOf("c")} as "stepDown", ${allowsDowngradeOf("c")} as "allowsDowngrade",
     (select ${stateOf("to")} from attempts a ${ITS_TARGET} where a.host = c.uid and (a.finished_at is null and a.phase <> 'pending') is true
@@ -87,6 +88,40 @@ export async function readReturns(
   row: RolloutRow,
   scope: RollbackScope,
 ): Promise<{ returns: HostReturn[]; newcomers: ReadonlySet<string>; configs: Configs }> {
+  const { byUid, versions, keepsChange } = await readHosts(db, row, scope);
+  const agents = await readAgentsOf(db, { hosts: [...byUid.keys()] });
+  const replaced = findSuccessors(agents);
+  const hasMoved = ({ uid }: PlanAgent): boolean =>
+    byUid.get(uid)?.targets[0]?.isNewcomer === true || isAdopted(byUid.get(uid));
+  const states = await readBaselineStates(db, scope.baseline, agents, hasMoved, readSnapshotOf);
+  const offerable = await readOfferable(db);
+  const returns = agents.flatMap((agent) => {
+    const { uid, hostName, serviceName: distribution, os, arch } = agent;
+    const host = byUid.get(uid);
+    if (host === undefined || replaced.has(uid)) return [];
+    const runs = { version: agent.version || null, config: host.config === BASE_CONFIG.hash ? null : host.config };
+    const past = {
+      ...host,
+      runs,
+      hasSpread: scope.hasSpread,
+      ...(isAdopted(host) &&
+        !states.newcomers.has(uid) && { caughtUp: keepsChange(runs) ? [...versions, runs.config ?? ""] : versions }),
+      baseline: (): WantedState | null => states.of(uid),
+      joinedWith: agent.firstSeenAt > row.createdAt ? versions : [],
+      keepsChange: () => keepsChange(runs),
+    };
+    const hasArchive = (version: string): boolean => offerable.has(buildText({ distribution, version, os, arch }));
+    return (
+      planReturn({ ...host, ...undoneOn(past), hostName, runs, hasArchive, isConnected: agent.live ?? true }) ?? []
+    );
+  });
+  return { returns, newcomers: states.newcomers, configs: states.configs };
+}
+
+/** `versions`: those of the undone rollouts. */
+type Hosts = { byUid: Map<string, HostRow>; versions: string[]; keepsChange: (runs: WantedState) => boolean };
+
+async function readHosts(db: Db, row: RolloutRow, scope: RollbackScope): Promise<Hosts> {
   const undone = [row, ...scope.later];
   const { rows } = await db.query<HostRow>(HOSTS, [
     row.fleet,
@@ -100,37 +135,18 @@ export async function readReturns(
   const keepsChange = await createChangeCheck(
     db,
     row,
-    rows.filter(({ uid, isMember }) => !isMember || origins.has(uid)),
+    rows.filter((host) => !host.isMember || origins.has(host.uid) || isAdopted(host)),
   );
   const versions = undone.flatMap(({ version }) => version ?? []);
   const byUid = new Map(
     rows.map((host) => [host.uid, withBroughtChange(host, origins.get(host.uid), versions, keepsChange)]),
   );
-  const agents = await readAgentsOf(db, { hosts: [...byUid.keys()] });
-  const replaced = findSuccessors(agents);
-  const hasMoved = ({ uid }: PlanAgent): boolean => byUid.get(uid)?.targets[0]?.isNewcomer === true;
-  const states = await readBaselineStates(db, scope.baseline, agents, hasMoved, readSnapshotOf);
-  const offerable = await readOfferable(db);
-  const returns = agents.flatMap((agent) => {
-    const { uid, hostName, serviceName: distribution, os, arch } = agent;
-    const host = byUid.get(uid);
-    if (host === undefined || replaced.has(uid)) return [];
-    const runs = { version: agent.version || null, config: host.config === BASE_CONFIG.hash ? null : host.config };
-    const past = {
-      ...host,
-      runs,
-      hasSpread: scope.hasSpread,
-      baseline: (): WantedState | null => states.of(uid),
-      joinedWith: agent.firstSeenAt > row.createdAt ? versions : [],
-      keepsChange: () => keepsChange(runs),
-    };
-    const hasArchive = (version: string): boolean => offerable.has(buildText({ distribution, version, os, arch }));
-    return (
-      planReturn({ ...host, ...undoneOn(past), hostName, runs, hasArchive, isConnected: agent.live ?? true }) ?? []
-    );
-  });
-  return { returns, newcomers: states.newcomers, configs: states.configs };
+  return { byUid, versions, keepsChange };
 }
+
+/** It moved in and needed no update. If its own attributes moved it, it returns like a host that caught up. */
+const isAdopted = (host: HostRow | undefined): boolean =>
+  host?.isMember === true && host.hasMoved && host.targets.length + host.caughtUp.length === 0;
 
 /** A member that got the same change from another fleet's unfinished rollout is no target, but returns like one. */
 function withBroughtChange(

@@ -1,5 +1,8 @@
 /** The end of a rollout: pending targets are closed, the change is blocked or becomes the last known good, and the reason is announced. */
+import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
+import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { jsonb } from "../jsonb.ts";
+import { ITS_TARGET } from "./counts.ts";
 import type { HeldChange } from "./rollouts.ts";
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
 import { holdsTheEnd } from "../../domain/rollout/holds.ts";
@@ -105,10 +108,13 @@ export async function proveNewest(tx: Db, fleet: string): Promise<void> {
   );
 }
 
+/** A rollout of a version can succeed on hosts that have no configuration yet, which leaves that untried. */
 async function makeBaseline(tx: Db, { fleet, n, commit, version }: RolloutRow): Promise<void> {
   await tx.query(
     `update fleets set baseline = $3::jsonb || jsonb_build_object('hasRun',
-         exists (select from attempts where fleet = $1 and n = $2 and phase = 'succeeded')) where name = $1`,
+         exists (select from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2 and a.phase = 'succeeded'
+           and (t.to_config_hash is not null or exists (select from agents c join configs g on g.hash = c.remote_config_hash
+             where c.uid = a.host and c.remote_config_status = ${CONFIG_STATUS.applied} and g.hash <> '\\x${BASE_CONFIG.hash}' offset 0)))) where name = $1`,
     [fleet, n, jsonb({ fleet, commit, version, renderVersion: version })],
   );
 }

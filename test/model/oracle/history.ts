@@ -177,9 +177,14 @@ export class History {
     const commit = git?.fleets.find((one) => one.fleet === shown.fleet);
     const fleet = this.#members.fleet(shown.fleet);
     if (!git || !commit || !fleet) throw new Error(`${nameOf(shown)} is for an unknown commit`);
-    const isRevert = this.#members
-      .hostsOf(fleet)
-      .every(({ good, alternatives }) => [good, ...alternatives].some((one) => isSameState(one, stateOf(commit))));
+    const hosts = this.#members.hostsOf(fleet);
+    // A version can be reverted before any host has a configuration.
+    const isVersionRevert =
+      hosts.some(({ isChanged }) => isChanged) &&
+      hosts.every(({ host, good }) => host.config === null && good.version === commit.version);
+    const isRevert =
+      isVersionRevert ||
+      hosts.every(({ good, alternatives }) => [good, ...alternatives].some((one) => isSameState(one, stateOf(commit))));
     // The reverted rollout can be paused after the commit, while its last hosts finish.
     if (isRevert) fleet.endPause();
     const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;

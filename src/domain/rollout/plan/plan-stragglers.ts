@@ -159,7 +159,10 @@ function placeReturn(
   found: Stragglers,
 ): void {
   const target = targetOf(host, state);
-  const isInRevert = fleet.stage === "good" && (planned?.has(host.uid) === true || host.openIn === "rollout");
+  // A revert that cannot bring the version must not keep the configuration from returning.
+  const keepsVersion = state.version === null && (host.want.version ?? host.is.version) !== host.is.version;
+  const isInRevert =
+    fleet.stage === "good" && !keepsVersion && (planned?.has(host.uid) === true || host.openIn === "rollout");
   if (target === undefined || host.openIn === "catch_up" || isInRevert) return;
   const why = whyNotAgain(
     { ...host, isIncompatible: false, failed: null, ...(!isAborted && { aborted: null }) },

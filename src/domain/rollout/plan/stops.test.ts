@@ -54,3 +54,19 @@ test("a stop that came with hosts does not apply without them, and its copies me
     { ...STOP, hosts: ["x", "y"] },
   ]);
 });
+
+test("a stop holds for one returned host, although the others have its settings as their good state", () => {
+  const hosts = ["h0", "h1"].map((uid) => planHost(uid));
+  const stopped = render("", { a: 1, b: 1 });
+  const parts = markStop(
+    { ...STOP, configs: [{ hosts: ["h0", "h1"], changes }] },
+    {
+      hosts,
+      version: null,
+      read: (text) => read(text),
+      configOf: () => stopped,
+      goodOf: ({ uid }) => ({ version: null, config: uid === "h0" ? stopped : render("") }),
+    },
+  );
+  expect(parts).toMatchObject([{ isCarried: true }]);
+});

@@ -83,6 +83,7 @@ export function carriedOf(change: RolloutChange, state: Compared, isAnyEnough: b
     version !== null &&
     change.version === version &&
     (hosts.length === 0 || hosts.some((host) => goodOf(host).version !== version));
+  const wouldChange = (host: PlanHost): boolean => configOf(host) !== null && configOf(host) !== goodOf(host).config;
   const keptOn = (host: PlanHost, changes: SettingChange[], keeps = keepsAll): SettingChange[] => {
     const [config, good] = [configOf(host) ?? "", goodOf(host).config];
     if (config === good) return [];
@@ -92,8 +93,9 @@ export function carriedOf(change: RolloutChange, state: Compared, isAnyEnough: b
     return isAnyEnough ? keptOf(stopped, read(config)) : [];
   };
   const keptIn = ({ hosts: known, changes }: RolloutChange["configs"][number]): SettingChange[] => {
-    const same = hosts.find((one) => known.includes(one.uid) && configOf(one) !== null);
-    const host = same ?? hosts.find((one) => configOf(one) !== null);
+    const own = hosts.filter((one) => known.includes(one.uid) && configOf(one) !== null);
+    const same = own.find(wouldChange) ?? own[0];
+    const host = same ?? hosts.find(wouldChange) ?? hosts.find((one) => configOf(one) !== null);
     if (host === undefined) return changes;
     // Values that only one of several hosts got depend on the host, so another host cannot match them.
     const isOwn = same === undefined && known.length === 1 && change.configs.length > 1;
