@@ -52,6 +52,13 @@ export class History {
     const isToGood = isStepBack || offer.direction === (offer.n === 0 ? "forward" : "back");
     if (isToGood && other !== undefined && !isPartOf(receipt, record.good)) {
       const parts = partsOf(record.good, other);
+      // Guarantee 12: catch-up steps back from an unfinished version on the way to the fleet's good state.
+      const isOnItsWay =
+        offer.n === 0 &&
+        !record.isReturning &&
+        record.change.version !== undefined &&
+        other.version < record.good.version;
+      if (isOnItsWay) record.alternatives.push(record.good);
       record.goods.push({ state: other });
       if (rollout !== undefined && isStepBack) record.undone.push({ parts, by: rollout });
     }
