@@ -24,9 +24,9 @@ const inSpec = (means: string, kind: string, shown: string): CodeNote => ({
   shown: `# spec of ${/^[AEI]/.test(kind) ? "an" : "a"} ${kind}\n${shown}`,
 });
 /** A blueprint that a fleet renders. */
-const inUse = (means: string, shown: string): CodeNote => ({
+const inUse = (means: string, shown: string, more = ""): CodeNote => ({
   ...inSpec(means, "Blueprint", shown),
-  content: `${object("Blueprint", "example", shown)}---\n${object("Fleet", "example", "selector: {}\npriority: 9\nblueprint: example")}`,
+  content: `${object("Blueprint", "example", shown)}---\n${object("Fleet", "example", "selector: {}\npriority: 9\nblueprint: example")}${more}`,
 });
 const whole = (means: string, content: string, file = "fleets/example.yaml"): CodeNote => ({
   means,
@@ -258,6 +258,11 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
   unused_component: inUse(
     "A component is defined, but `service` lists it for no sample agent, in any blueprint with the same root ancestor.",
     "extends: base\nconfig:\n  processors: {batch: {}}",
+  ),
+  data_flow_blind: inUse(
+    "The fleet's policy has `dataFlow`, but the collector's own metrics are off, or an exporter's counters do not prove delivery.",
+    "extends: base\nconfig:\n  service: {telemetry: {metrics: {level: none}}}",
+    `---\n${object("RolloutPolicy", "default", "dataFlow: {}")}`,
   ),
   open_receiver: inUse(
     "A receiver in a pipeline listens on `0.0.0.0`, `[::]` or a port alone, and has neither `auth` nor `tls.client_ca_file`.",

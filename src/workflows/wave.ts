@@ -94,7 +94,7 @@ export async function wave(input: WaveInput): Promise<WaveResult> {
 async function measure(ref: { fleet: string; n: number; k: number }, due: readonly DueCheck[]): Promise<void> {
   await Promise.all(
     due.map(({ check, provider, dueMs, number, count }) => {
-      const summary = `wave ${ref.k + 1}: check ${escapeMarkdown(check)} on ${provider}, ${number} of ${count}`;
+      const summary = `wave ${ref.k + 1}: check ${escapeMarkdown(check)} on ${provider}, ${number > count ? `measurement ${number}` : `${number} of ${count}`}`;
       return measureAnalysis.executeWithOptions({ summary }, [{ ...ref, check, dueMs }]);
     }),
   );

@@ -171,7 +171,7 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     expect((await shown()).waves[0]?.analysis).toMatchObject([{ state: "inconclusive", passed: 0 }]);
     await prometheus.set("late", { h0: 0, h1: 0, [await canary()]: 1 });
     await world.state(1, "succeeded");
-    expect(await checksOf()).toMatchObject([{ state: "passed", passed: 2, failed: 0 }]);
+    expect(await checksOf()).toMatchObject([{ state: "passed", failed: 0 }]);
     expect(await notified()).toEqual(["rollout_paused"]);
 
     const history = await waveHandle().fetchHistory();
@@ -210,6 +210,46 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     await world.state(1, "aborted");
     expect((await shown()).waves[0]?.analysis).toMatchObject([{ state: "overridden" }, { state: "cancelled" }]);
     expect(await world.hosts.versions()).toEqual({ "0.160.0": 1, "0.161.0": 1 });
+  });
+
+  test.each([
+    ["its bake", "baking", [{ bake: "1h" }]],
+    ["the wait for an approval", "waiting_approval", [{}, { name: "all", upTo: "100%", approval: "required" }]],
+  ] as const)(
+    "a check that has passed fails later in %s, and retry reads its correction",
+    async (_when, state, [first, ...rest]) => {
+      const commitWith = (change: object) =>
+        commit([], { waves: [{ name: "canary", upTo: 1, analysis: [check(state, change)], ...first }, ...rest] });
+      await prometheus.set(state, { h0: 1, h1: 1 });
+      await commitWith({});
+      await world.state(1, state);
+      await world.until("it measures beyond its count", async () => ((await checksOf())[0]?.passed ?? 0) > 2);
+      await prometheus.set(state, { h0: 0.25, h1: 0.25 });
+      await heldFor("0.25");
+      await commitWith({ query: "vector(1)" });
+      await world.control("retry");
+      await world.until("the corrected check has passed", async () => (await checksOf())[0]?.state === "passed");
+      expect((await world.state(1, state)).waves[0]?.analysis).toMatchObject([{ query: "vector(1)", failed: 0 }]);
+      await world.control("abort", { reason: "test" });
+    },
+  );
+
+  test("a check of the canary holds a later wave until resume overrides it", async () => {
+    await prometheus.set("earlier", { h0: 1, h1: 1 });
+    const waves = [
+      { name: "canary", upTo: 1, analysis: [check("earlier")] },
+      { name: "all", upTo: "100%", bake: "1h" },
+    ];
+    await commit([], { waves, onThreshold: "rollback" });
+    await world.until(
+      "the last wave bakes",
+      async () => (await world.rollout(1).catch(() => undefined))?.waves[1]?.state === "baking",
+    );
+    await prometheus.set("earlier", { h0: 0.25, h1: 0.25 });
+    expect((await heldFor("0.25")).ending).toBeNull();
+    await world.control("resume", { reason: "the canary is idle" });
+    expect((await world.state(1, "baking")).waves[0]?.analysis).toMatchObject([{ state: "overridden" }]);
+    await world.control("abort", { reason: "test" });
   });
 
   test("a failed check of an empty wave rolls the next wave back, whatever its other checks say", async () => {

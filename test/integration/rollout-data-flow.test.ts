@@ -118,7 +118,7 @@ const undecidedAfterBake = (sustainedMs: number | null): Promise<number> =>
   supposing(
     "update flow_checks set state = 'suspect', status = status || $2::jsonb",
     [JSON.stringify({ waitsFromMs: Date.now() + 60_000, sustainedMs })],
-    async (tx) => (await readGateFacts(tx, { fleet: world.fleet, n: 1, k: 0, bakeUntil: new Date() }, false)).undecided,
+    async (tx) => (await readGateFacts(tx, { fleet: world.fleet, n: 1, k: 0, bakeUntil: new Date() })).undecided,
   );
 
 test("a version that drops data is reverted at the canary; resume accepts the drop and retries it", async () => {
@@ -189,6 +189,57 @@ test("a backend outage holds the rollout without failing a host, and the approve
   expect(rows).toMatchObject([{ data: { dataFlow: { wave: "canary", updated: { hosts: 1 }, others: { hosts: 2 } } } }]);
   const view = await readView(world.pool, world.fleet, 1, new Date());
   expect(view && describeNext(view)).toMatch(/1 updated host.*logs accepted.*→/);
+  await world.control("abort", { reason: "done" });
+});
+
+const APPROVED = { name: "all", upTo: "100%", approval: "required" };
+
+test("a canary that fails while the next wave waits for approval is reverted, and the headline names it", async () => {
+  await addHosts(3);
+  await world.commit(NEW, { waves: [CANARY, APPROVED], dataFlow });
+  await world.state(1, "waiting_approval");
+  const asked = new Date().toISOString();
+  await world.until(
+    "the figures are newer",
+    async () => ((await detail()).waves[0]?.dataFlow?.updated?.measuredAt ?? "") > asked,
+  );
+  scene.fault = "exporter_rejected";
+  await held("threshold");
+  const headline = new RegExp(`^Canary ${(await canary()).hostName} stopped delivering logs and was reverted`);
+  expect((await detail()).reason).toMatch(headline);
+  const text =
+    "select data->>'reason' as reason from notifications where kind = 'threshold_reached' and data->>'fleet' = $1";
+  expect((await world.pool.query(text, [world.fleet])).rows).toEqual([
+    { reason: expect.stringMatching(headline) as unknown },
+  ]);
+  await world.control("approve");
+  expect([(await detail()).state, versions()]).toEqual(["paused", [OLD, OLD, OLD]]);
+  await world.control("abort", { reason: "done" });
+});
+
+test("an outage during the wait for an approval holds the approved wave until it ends", async () => {
+  await addHosts(3);
+  await world.commit(NEW, { waves: [CANARY, APPROVED], dataFlow });
+  await world.state(1, "waiting_approval");
+  await setBackendDown(true);
+  await held("data_flow");
+  await world.control("approve");
+  expect([(await detail()).state, versions()]).toEqual(["paused", [OLD, OLD, NEW]]);
+  await setBackendDown(false);
+  await world.state(1, "succeeded");
+});
+
+test("metrics that vanish hold the rollout although it may continue without evidence", async () => {
+  await addHosts(2);
+  scene.isSilent = true;
+  await world.commit(NEW, {
+    waves: [CANARY, APPROVED],
+    dataFlow: { ...dataFlow, maxWait: "6s", onNoEvidence: "continue" },
+  });
+  await held("data_flow");
+  expect((await canary()).dataFlow?.state).toBe("unconfirmed");
+  scene.isSilent = false;
+  await world.state(1, "waiting_approval");
   await world.control("abort", { reason: "done" });
 });
 

@@ -11,11 +11,12 @@ import { openPool, transaction, type Pool } from "../../src/store/database.ts";
 import { readSnapshot } from "../../src/store/gitops/gitops.ts";
 import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
 import { applyControl } from "../../src/store/rollout/controls.ts";
-import { openRollouts } from "../../src/store/rollout/open-rollouts.ts";
+import { findOutdatedWatches, readUnwellHosts } from "../../src/store/rollout/host-watches.ts";
+import { openRollouts, unwatchedRollouts } from "../../src/store/rollout/open-rollouts.ts";
 import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
 import { changeRollout } from "../../src/store/rollout/rollout-state.ts";
 import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
-import { readEvidence, rolloutsWithRegressions } from "../../src/store/rollout/evidence.ts";
+import { readEvidence } from "../../src/store/rollout/evidence.ts";
 import { openBackAttempts } from "../../src/store/rollback/rollback-targets.ts";
 import {
   assignWave,
@@ -101,7 +102,9 @@ async function look(n: number, now: Date): Promise<void> {
   await countReady(pool, { fleet, n, k: 0, direction: "forward", now, limit: HOSTS, intents: ["forward"] });
   await readWaveFacts(pool, { fleet, n, failuresFrom: null, ending: null }, now);
   await openRollouts(pool, now);
-  await rolloutsWithRegressions(pool);
+  await findOutdatedWatches(pool, now);
+  await unwatchedRollouts(pool, now);
+  await readUnwellHosts(pool, { fleet, n }, now);
   await readEvidence(pool, { fleet, n }, 0);
   await getRollout(pool, fleet, n);
 }

@@ -1,12 +1,12 @@
-/** Analysis as the wave's watcher sees it: the gate's verdict, the start of the checks, and which of them are due. */
+/** Analysis as the wave's watcher sees it: the start of the checks and which of them are due. */
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
-import { analysisVerdict, nextDueMs, startCheck, takenOf } from "../../domain/rollout/analysis/progress.ts";
-import { hasWork, type GateVerdict } from "../../domain/rollout/decide-wave.ts";
+import { nextDueMs, startCheck, takenOf } from "../../domain/rollout/analysis/progress.ts";
+import { hasWork } from "../../domain/rollout/decide-wave.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
-import { transaction, type Db, type Pool } from "../../store/database.ts";
+import { transaction, type Pool } from "../../store/database.ts";
 import { writeChecks } from "../../store/rollout/analysis.ts";
 import { changeRollout, setWave } from "../../store/rollout/rollout-state.ts";
-import { readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
+import { readWaves, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { countWave } from "../../store/rollout/targets.ts";
 import type { Decided } from "../rollout/wave-decisions.ts";
 
@@ -15,19 +15,6 @@ export type DueCheck = { check: string; provider: string; dueMs: number; number:
 
 /** Measurements per round, which bounds the growth of the wave's history. */
 const MAX_AT_ONCE = 10;
-
-export async function readAnalysisGate(
-  db: Db,
-  { row, wave }: { row: RolloutRow; wave: WaveRow },
-): Promise<GateVerdict> {
-  if (wave.analysis !== null) {
-    const verdict = analysisVerdict(wave.analysis);
-    return verdict.is === "wait" && !mayMeasure(row) ? { is: "wait", untilMs: null } : verdict;
-  }
-  if (row.policy.waves.every(({ analysis }) => analysis === undefined)) return { is: "pass" };
-  const checks = checksOfWave(row.policy, await readWaves(db, row.fleet, row.n), wave.k);
-  return checks.length === 0 ? { is: "pass" } : { is: "wait", untilMs: null };
-}
 
 /** Checks continue during a pause. Without a healthy host or a working backend, they would blame the change wrongly. */
 export const mayMeasure = ({ state, ending, holds }: RolloutRow): boolean =>
@@ -43,7 +30,8 @@ export async function advanceAnalysis(
   const isIdle = decision.do === "wait" || decision.do === "offer";
   if (wave === undefined || !isIdle || !mayMeasure(row)) return { due: [], nextMs: null };
   if (wave.analysis === null) {
-    if (decision.do !== "wait" || facts.gates.analysis?.is !== "wait") return { due: [], nextMs: null };
+    const isReady = decision.do === "wait" && !hasWork(facts) && (facts.updatedHosts?.is ?? "pass") === "pass";
+    if (!isReady || facts.gates.analysis?.is !== "wait") return { due: [], nextMs: null };
     await startChecks(pool, row, wave.k, now);
     return { due: [], nextMs: now.getTime() };
   }

@@ -33,32 +33,40 @@ const DISCARDED: Measured = {
 const MAX_SHOWN_QUERY = 500;
 
 export const createAnalysisActivities = (deps: RolloutDeps) => ({
-  /** Safe to repeat: a measurement is stored only while the check is still due at `dueMs`. Heartbeats. */
-  async measureAnalysis(input: MeasureInput): Promise<Measured> {
-    const { pool, now } = deps;
-    const due = await readDue(pool, input);
-    if (due === undefined) return DISCARDED;
-    const { row, wave, check } = due;
-    const hosts = await readUpdatedHosts(pool, row, input.k);
-    const rendered = renderQuery(check.query, {
-      fleet: [row.fleet],
-      wave: [wave],
-      version: row.version === null ? hosts.map(({ version }) => version) : [row.version],
-      hosts: hosts.map(({ name }) => name),
-      uids: hosts.map(({ uid }) => uid),
-    });
-    const result = "problem" in rendered ? rendered : await queryWhileDue(deps, input, check, rendered.query);
-    if (result === undefined) return DISCARDED;
-    const at = now();
-    const measurement = { ...evaluateResult(check.condition, result), at: at.toISOString() };
-    const stored = await transaction(pool, (tx) => store(tx, input, measurement, at));
-    if (stored === undefined) return DISCARDED;
-    const query = oneLine("query" in rendered ? rendered.query : check.query, MAX_SHOWN_QUERY);
-    return { ...measurement, query, condition: check.condition, checkState: stored.state };
-  },
+  /** Heartbeats. */
+  measureAnalysis: (input: MeasureInput): Promise<Measured> =>
+    measure(deps, input, (check, query) => queryWhileDue(deps, input, check, query)),
 });
 
-type Due = { row: RolloutRow; wave: string; check: StartedCheck; checks: readonly StartedCheck[] };
+/** `ask` returns undefined if it gave up. Safe to repeat: a measurement is stored only while the check is still due at `dueMs`. */
+export async function measure(
+  deps: RolloutDeps,
+  input: MeasureInput,
+  ask: (check: StartedCheck, query: string) => Promise<QueryResult | undefined>,
+): Promise<Measured> {
+  const { pool, now } = deps;
+  const due = await readDue(pool, input);
+  if (due === undefined) return DISCARDED;
+  const { row, wave, check } = due;
+  const hosts = await readUpdatedHosts(pool, row, input.k);
+  const rendered = renderQuery(check.query, {
+    fleet: [row.fleet],
+    wave: [wave],
+    version: row.version === null ? hosts.map(({ version }) => version) : [row.version],
+    hosts: hosts.map(({ name }) => name),
+    uids: hosts.map(({ uid }) => uid),
+  });
+  const result = "problem" in rendered ? rendered : await ask(check, rendered.query);
+  if (result === undefined) return DISCARDED;
+  const at = now();
+  const measurement = { ...evaluateResult(check.condition, result), at: at.toISOString() };
+  const stored = await transaction(pool, (tx) => store(tx, input, measurement, at));
+  if (stored === undefined) return DISCARDED;
+  const query = oneLine("query" in rendered ? rendered.query : check.query, MAX_SHOWN_QUERY);
+  return { ...measurement, query, condition: check.condition, checkState: stored.state };
+}
+
+type Due = { row: RolloutRow; wave: string; hasEnded: boolean; check: StartedCheck; checks: readonly StartedCheck[] };
 
 async function readDue(db: Db, { fleet, n, k, check: name, dueMs }: MeasureInput): Promise<Due | undefined> {
   const row = await readRollout(db, fleet, n);
@@ -66,7 +74,7 @@ async function readDue(db: Db, { fleet, n, k, check: name, dueMs }: MeasureInput
   const wave = (await readWaves(db, fleet, n)).find((one) => one.k === k);
   const checks = wave?.analysis ?? [];
   const check = checks.find((one) => one.name === name && one.dueMs === dueMs);
-  return wave && check && { row, wave: wave.name, check, checks };
+  return wave && check && { row, wave: wave.name, hasEnded: wave.state === "ended", check, checks };
 }
 
 /** Undefined if a control made the measurement unnecessary: a slow provider must not delay a rollback. */
@@ -107,12 +115,14 @@ async function store(
     const check = addMeasurement(due.check, measurement, now.getTime());
     const checks = due.checks.with(due.checks.indexOf(due.check), check);
     await writeChecks(tx, row, input.k, checks);
-    const verdict = analysisVerdict(checks);
+    stored = check;
+    // The watcher of the current wave sets the hold. A query may fail days later for reasons of its own, so nothing is undone.
+    if (due.hasEnded) return check.state !== due.check.state || "steps";
+    const verdict = analysisVerdict(checks, now.getTime());
     if (check.state === "failed" && row.policy.onThreshold !== "pause")
       await stopFor(tx, row, `analysis of wave ${due.wave}: ${describeChecks([check])}`, now);
     // The wave reads its gate only after its slowest query, and opens offers first.
     else if (verdict.is === "hold") await hold(tx, row, "analysis", verdict.reason, now);
-    stored = check;
     return true;
   });
   return stored;

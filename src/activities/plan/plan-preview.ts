@@ -25,6 +25,7 @@ import { readPlanAgents } from "../../store/fleet/desired-state.ts";
 import { findDrops } from "../gitops/drop-choices.ts";
 import { createProvenSnapshots, readFleetInputs, type FleetInput } from "./plan-input.ts";
 import { noteMissing, renderAll } from "./plan-render.ts";
+import { previewFlow } from "./preview-flow.ts";
 
 export type Preview = {
   agents: number;
@@ -80,7 +81,12 @@ async function previewAll(tx: Db, { commit, objects }: PreviewRevision, now: Dat
   const fleets: FleetPreview[] = [];
   for (const input of inputs.toSorted((a, b) => depthOf(a) - depthOf(b))) {
     const leader = fleets.find(({ fleet }) => fleet === input.plan.follows?.fleet);
-    fleets.push(await previewOne(tx, input, { objects, leader, now }));
+    const preview = await previewOne(tx, input, { objects, leader, now });
+    const dataFlow =
+      preview.targets.length === 0
+        ? undefined
+        : await previewFlow(tx, preview, { isGated: input.work.policy.dataFlow !== undefined, configs, now });
+    fleets.push(dataFlow === undefined || dataFlow.warnings.length === 0 ? preview : { ...preview, dataFlow });
   }
   return {
     agents: agents.length,

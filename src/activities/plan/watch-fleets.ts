@@ -1,6 +1,6 @@
 /**
  * The planner's wait. Meanwhile it does the sweeps that belong to no running wave: it follows hosts whose rollout has ended
- * before them, counts regressions of updated hosts, closes withdrawals, follows freezes and promotions, advances first
+ * before them, runs the gates of ended waves, closes withdrawals, follows freezes and promotions, advances first
  * installs, and sends delayed events to the web UI.
  */
 import { Context } from "@temporalio/activity";
@@ -9,16 +9,14 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { transaction } from "../../store/database.ts";
 import { closeWithdrawals } from "../../store/offer/offers.ts";
 import { announceDue } from "../../store/rollout/announce.ts";
-import { rolloutsWithRegressions } from "../../store/rollout/evidence.ts";
 import { stragglers } from "../../store/rollout/open-rollouts.ts";
-import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { createFirstInstalls } from "../first-install/first-installs.ts";
 import { followFreezes } from "../freeze/follow-freezes.ts";
 import type { FollowPromotions } from "../promotion/follow-promotions.ts";
-import { advanceAttempts, checkRegressions } from "../rollout/advance-attempts.ts";
+import { advanceAttempts } from "../rollout/advance-attempts.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { timingsOf } from "../rollout/timings.ts";
-import { tellChanged } from "../start-workflows.ts";
+import { createLateAnalysis, sweepGates, sweepHosts } from "../rollout/watch-gates.ts";
 import { createChangeWaiter } from "../wait-for-change.ts";
 import type { Planner } from "./plan-changes.ts";
 
@@ -38,6 +36,7 @@ export function createFleetWatcher(
   const { pool, now } = deps;
   const { fingerprintMs, leastWakeMs } = timingsOf(deps);
   const firstInstalls = createFirstInstalls(deps);
+  const measureEndedWaves = createLateAnalysis(deps);
   return async ({ fingerprint, quantumMs, restMs = 0 }) => {
     const startedMs = now().getTime();
     /** `hosts`: those whose health may have changed. Undefined: any. */
@@ -64,8 +63,10 @@ export function createFleetWatcher(
         const hasStragglers = await settleStragglers(deps, at);
         if (hosts === undefined || atMs >= regressionsMs) {
           regressionsMs = atMs + REGRESSION_ROUNDS * fingerprintMs;
-          await sweepRegressions(deps, at);
-        } else if (hosts.size > 0) await sweepRegressions(deps, at, [...hosts]);
+          await sweepHosts(deps, at);
+        } else if (hosts.size > 0) await sweepHosts(deps, at, [...hosts]);
+        await sweepGates(deps);
+        await measureEndedWaves();
         await closeWithdrawals(pool, at);
         await followFreezes(deps, () => Context.current().heartbeat());
         await followPromotions(() => Context.current().heartbeat());
@@ -90,12 +91,4 @@ async function settleStragglers({ pool }: RolloutDeps, at: Date): Promise<boolea
   const found = await stragglers(pool);
   for (const { fleet, n } of found) await advanceAttempts(pool, fleet, n, at);
   return found.length > 0;
-}
-
-/** A rollout that waits for an approval, a window or a person watches no host itself. */
-async function sweepRegressions({ pool, client }: RolloutDeps, at: Date, hosts?: string[]): Promise<void> {
-  for (const name of await rolloutsWithRegressions(pool, hosts)) {
-    await transaction(pool, (tx) => changeRollout(tx, name, at, (row) => checkRegressions(tx, row, at)));
-    await tellChanged(client, { ...name, kind: "change" }, "regression");
-  }
 }

@@ -11,8 +11,9 @@ import { isFinalState, isInFlight } from "../../domain/rollout/phases.ts";
 import { applyMoves, hostsInFlight, readInFlight, type InFlight, type Move } from "../../store/rollout/attempts.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { indexTransaction, type Db, type Pool } from "../../store/database.ts";
-import { markRegressed } from "../../store/rollout/evidence.ts";
 import { noteThreshold } from "../../store/notify/notify-rollout.ts";
+import { readHeadline } from "../../store/rollout/headline.ts";
+import { updateWatches } from "../../store/rollout/host-watches.ts";
 import { changeRollout, evaluateTallies, setEnding, setHolds } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { checkDataFlow } from "./check-data-flow.ts";
@@ -84,9 +85,14 @@ async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now:
 }
 
 /** Counts updated hosts that became unhealthy. Returns whether that stopped the rollout, which the caller has locked. */
-export async function checkRegressions(tx: Db, row: RolloutRow, now: Date): Promise<boolean> {
+export async function checkRegressions(
+  tx: Db,
+  row: RolloutRow,
+  now: Date,
+  hosts?: readonly string[],
+): Promise<boolean> {
   if (row.kind === "catch_up" || row.ending !== null) return false;
-  return checkThreshold(tx, row, await markRegressed(tx, row, now), now);
+  return checkThreshold(tx, row, await updateWatches(tx, row, now, hosts), now);
 }
 
 /** Holds or ends the rollout when a wave of these, or all of it, has more failures than its policy allows. */
@@ -95,22 +101,24 @@ async function checkThreshold(tx: Db, row: RolloutRow, waves: ReadonlySet<number
   for (const k of waves) {
     const verdict = await evaluateTallies(tx, row, k);
     if (!verdict.broken) continue;
-    await stopFor(tx, row, describeThreshold(verdict), now);
+    const headline = await readHeadline(tx, row);
+    await stopFor(tx, row, [headline ?? [], describeThreshold(verdict)].flat().join("; "), now, headline !== undefined);
     return true;
   }
   return false;
 }
 
 /** Applies the policy's `onThreshold`. */
-export async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date): Promise<void> {
+export async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date, namesCause = false): Promise<void> {
   // A rollback and a catch-up have nothing to return to, and a superseded rollout leaves the decision to its successor.
   const action = row.ending !== null || row.kind === "catch_up" ? "pause" : row.policy.onThreshold;
   const entry = { at: now.toISOString(), by: "system", reason };
-  if (action === "pause") await setHolds(tx, row, { ...row.holds, threshold: entry });
+  if (action === "pause")
+    await setHolds(tx, row, { ...row.holds, threshold: { ...entry, ...(namesCause && { namesCause }) } });
   else await setEnding(tx, row, action, entry);
   if (action === "rollback") await setHolds(tx, row, holdsOfRollback(row.holds), now);
   const object = `rollout/${row.fleet}/${row.n}`;
   const detail = { reason, action };
   await appendAudit(tx, { principal: "system", action: "rollout.threshold", object, outcome: "accepted", detail }, now);
-  await noteThreshold(tx, row, { reason, action }, now);
+  await noteThreshold(tx, row, { reason, action, ...(namesCause && { namesCause }) }, now);
 }

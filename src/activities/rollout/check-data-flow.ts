@@ -1,14 +1,15 @@
 /** Runs the data flow checks that are due. A check is due when its host's next report is, so idle time costs nothing. */
 import { FLOW_TIMING } from "../../domain/flow/summary.ts";
-import type { GateVerdict } from "../../domain/rollout/decide-wave.ts";
-import { checkHost, endCheck, lookbackMs } from "../../domain/rollout/flow/check-host.ts";
+import { checkHost, lookbackMs, watchEveryMs } from "../../domain/rollout/flow/check-host.ts";
 import type { Control } from "../../domain/rollout/flow/controls.ts";
 import { figuresOf } from "../../domain/rollout/flow/figures.ts";
+import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/flow/flow-change.ts";
+import { endCheck } from "../../domain/rollout/flow/flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "../../domain/rollout/flow/flow-policy.ts";
 import { periodsOf } from "../../domain/rollout/flow/totals.ts";
-import { decideFlowGate } from "../../domain/rollout/flow/wave-flow.ts";
-import { isFinalPhase, isOver } from "../../domain/rollout/phases.ts";
+import { isFinalPhase } from "../../domain/rollout/phases.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
+import { readFlowChanges } from "../../store/flow/flow-changes.ts";
 import {
   nextCheckMs,
   readDueChecks,
@@ -25,7 +26,6 @@ import {
   type ControlHost,
 } from "../../store/flow/flow-controls.ts";
 import { readFlowSamples } from "../../store/flow/flow-reports.ts";
-import { readGateFacts } from "../../store/flow/wave-flow.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { flowPolicyOf, MAX_CONTROLS, watchHosts } from "./start-flow-checks.ts";
@@ -44,103 +44,139 @@ const CHUNK = 200;
 /** Checks fall due together, so that they share one read of the controls and one transaction. */
 const TICK_MS = 500;
 
-export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date): Promise<FlowPass> {
+export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, maxChunks = Infinity): Promise<FlowPass> {
   const pass: FlowPass = { changed: [], hasNews: false, nextMs: null };
   if (flowPolicyOf(known) === undefined) return pass;
-  for (;;) {
+  for (let chunks = 0; ; chunks += 1) {
     pass.nextMs = await nextCheckMs(pool, known);
-    if (pass.nextMs === null || pass.nextMs > now.getTime()) return pass;
+    if (pass.nextMs === null || pass.nextMs > now.getTime() || chunks >= maxChunks) return pass;
     // A resume may have changed the policy.
     const row = await readRollout(pool, known.fleet, known.n);
     const policy = row && flowPolicyOf(row);
     const due = await readDueChecks(pool, known, now, CHUNK);
     if (row === undefined || policy === undefined || due.length === 0) return pass;
-    const batch: Batch = { results: [], figures: [], watched: [] };
-    for (const wave of await readWaves(pool, row.fleet, row.n))
-      await checkWave(
-        pool,
-        { row, wave, policy, nowMs: now.getTime() },
-        due.filter((it) => it.wave === wave.k),
-        batch,
-      );
+    const batch = await runChecks(
+      pool,
+      { row, waves: await readWaves(pool, row.fleet, row.n), policy, nowMs: now.getTime() },
+      due,
+    );
     const hasNews = batch.results.some(({ from, check }) => from.check.state !== check.state);
     pass.changed.push(...(await write(pool, row, batch, hasNews, now)));
     pass.hasNews ||= hasNews;
-    await watchHosts(pool, batch.watched, policy);
+    for (const [everyMs, group] of Map.groupBy(batch.watched, ([, ms]) => ms))
+      await watchHosts(
+        pool,
+        group.map(([host]) => host),
+        everyMs,
+      );
   }
 }
 
-type Scope = { row: RolloutRow; wave: WaveRow; policy: FlowPolicy; nowMs: number };
-type Batch = { results: CheckResult[]; figures: ControlFigures[]; watched: string[] };
+type Scope = { row: RolloutRow; waves: readonly WaveRow[]; policy: FlowPolicy; nowMs: number };
+/** `watched`: how often each host should report. */
+type Batch = { results: CheckResult[]; figures: ControlFigures[]; watched: Map<string, number> };
 
-async function checkWave(db: Db, scope: Scope, due: readonly DueCheck[], batch: Batch): Promise<void> {
-  const { wave, policy, nowMs } = scope;
+const waveOf = ({ waves }: Scope, { wave }: DueCheck): WaveRow | undefined => waves.find(({ k }) => k === wave);
+
+async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promise<Batch> {
+  const { policy, nowMs } = scope;
+  const batch: Batch = { results: [], figures: [], watched: new Map() };
   const { over = [], waiting = [], running = [] } = Object.groupBy(due, (it) => stageOf(it, scope));
   for (const from of over)
-    batch.results.push({ from, check: endCheck(from.check, wave.state === "ended"), after: null, nextMs: null });
+    batch.results.push({
+      from,
+      check: endCheck(from.check, waveOf(scope, from)?.state === "ended"),
+      after: null,
+      nextMs: null,
+    });
   for (const from of waiting)
     batch.results.push({ from, check: from.check, after: null, nextMs: onTick(nowMs + reportEveryMs(policy)) });
-  if (running.length === 0) return;
-  const controls = await loadControls(db, scope, batch);
-  const samples = await readFlowSamples(
-    db,
-    running.map(({ host }) => host),
-    nowMs - lookbackMs(policy),
+  if (running.length === 0) return batch;
+  const groups = Map.groupBy(await withChanges(db, running), ({ from, change }) =>
+    lookbackMs(policy, from.baseline, change),
   );
-  const watched = running.flatMap((from) => {
-    const { check, after, isWatched, nextMs } = checkHost({
-      check: from.check,
-      baseline: from.baseline,
-      offeredMs: from.offeredAt.getTime(),
-      changedMs: from.since.getTime(),
-      samples: samples.get(from.host) ?? [],
-      controls: controls.filter(({ host }) => host !== from.host),
-      isWaived: wave.waivedGates.includes("data_flow"),
-      policy,
-      nowMs,
-    });
-    batch.results.push({ from, check, after, nextMs: onTick(nextMs) });
-    return isWatched ? [from.host] : [];
-  });
-  if (watched.length > 0) batch.watched.push(...new Set([...watched, ...controls.map(({ host }) => host)]));
+  const controls = await loadControls(db, scope, Math.max(...groups.keys()), batch);
+  for (const [forMs, group] of groups) {
+    const samples = await readFlowSamples(
+      db,
+      group.map(({ from }) => from.host),
+      nowMs - forMs,
+    );
+    for (const { from, change } of group) {
+      const { isWatched, nextMs, ...result } = checkHost({
+        check: from.check,
+        baseline: from.baseline,
+        change,
+        offeredMs: from.offeredAt.getTime(),
+        changedMs: from.since.getTime(),
+        samples: samples.get(from.host) ?? [],
+        controls: controlsFor(from.host, controls),
+        isWaived: waveOf(scope, from)?.waivedGates.includes("data_flow") === true,
+        policy,
+        nowMs,
+      });
+      batch.results.push({ ...result, from, change, nextMs: onTick(nextMs) });
+      if (isWatched) batch.watched.set(from.host, watchEveryMs(policy, forMs));
+    }
+  }
+  if (batch.watched.size > 0)
+    for (const { host } of controls) batch.watched.set(host, batch.watched.get(host) ?? reportEveryMs(policy));
+  return batch;
+}
+
+/** A check reads the configurations when it first runs, because its offer was made under the rollout's lock. */
+async function withChanges(db: Db, checks: readonly DueCheck[]): Promise<{ from: DueCheck; change: FlowChange }[]> {
+  const pairs = checks.map(({ change, baseline, config }) => ({
+    before: change === null ? (baseline.state?.config ?? null) : null,
+    after: config,
+  }));
+  const changes = await readFlowChanges(db, pairs);
+  return checks.map((from, at) => ({ from, change: from.change ?? changes[at] ?? UNKNOWN_CHANGE }));
+}
+
+/** Peers are asked only if no control is left. */
+function controlsFor(host: string, all: readonly Loaded[]): Loaded[] {
+  const others = all.filter((it) => it.host !== host);
+  return others.some(({ isPeer }) => isPeer !== true) ? others.filter(({ isPeer }) => isPeer !== true) : others;
 }
 
 const onTick = (atMs: number): number => Math.ceil(atMs / TICK_MS) * TICK_MS;
 
-function stageOf(
-  { check, phase, direction, isMember }: DueCheck,
-  { row, wave }: Scope,
-): "over" | "waiting" | "running" {
+function stageOf(due: DueCheck, scope: Scope): "over" | "waiting" | "running" {
+  const [{ check, phase, direction, isMember }, { row }] = [due, scope];
   // A check never delays a rollback or a successor. After an abort it still protects the hosts in flight.
   if (row.ending === "rollback" || row.ending === "supersede" || direction === "back" || !isMember) return "over";
   if (phase === "pending" || (isFinalPhase(phase) && phase !== "succeeded")) return "over";
-  if (phase === "succeeded" && (row.ending !== null || isOver(wave.state))) return "over";
+  if (phase === "succeeded" && (row.ending !== null || row.finishedAt !== null)) return "over";
   // After a retry, its wave has to start again.
-  if (phase === "succeeded" && wave.state !== "running" && wave.state !== "baking") return "waiting";
+  if (phase === "succeeded" && !["running", "baking", "ended"].includes(waveOf(scope, due)?.state ?? ""))
+    return "waiting";
   // A regression stays due until its revert has begun.
   return check.state !== "regressed" && (phase === "health_wait" || phase === "succeeded") ? "running" : "waiting";
 }
 
 type Loaded = Control & ControlHost;
 
-async function loadControls(db: Db, { row, wave, policy, nowMs }: Scope, batch: Batch): Promise<Loaded[]> {
-  const name = { fleet: row.fleet, n: row.n, k: wave.k };
+async function loadControls(db: Db, { row, policy, nowMs }: Scope, forMs: number, batch: Batch): Promise<Loaded[]> {
   const load = async (hosts: readonly ControlHost[]): Promise<Loaded[]> => {
     const samples = await readFlowSamples(
       db,
       hosts.map(({ host }) => host),
-      nowMs - lookbackMs(policy),
+      nowMs - forMs,
     );
     return hosts.map((it) => ({ ...it, samples: samples.get(it.host) ?? [] }));
   };
-  const controls = await load(await readControls(db, name));
+  const controls = await load(await readControls(db, row));
   for (const { host, samples, fromMs } of controls) {
     const recent = samples.filter(({ atMs, windowMs }) => atMs - windowMs / 2 > fromMs);
     const after = figuresOf(periodsOf(recent, policy.windowMs, 1).flat());
-    if (after !== null) batch.figures.push({ k: wave.k, host, after });
+    if (after !== null) batch.figures.push({ host, after, atMs: recent.at(-1)?.atMs ?? nowMs });
   }
   const isReporting = ({ samples }: Loaded): boolean => nowMs - (samples.at(-1)?.atMs ?? 0) <= FLOW_TIMING.staleAfterMs;
-  return controls.some(isReporting) ? controls : load(await readPeers(db, name, MAX_CONTROLS));
+  const reporting = controls.filter(isReporting);
+  // A single updated control needs others for its own check.
+  const isEnough = reporting.length > 1 || reporting[0]?.isChanged === false;
+  return isEnough ? reporting : [...reporting, ...(await load(await readPeers(db, row, MAX_CONTROLS)))];
 }
 
 async function write(
@@ -169,17 +205,4 @@ async function write(
     }),
   );
   return changed;
-}
-
-export async function readFlowGate(
-  db: Db,
-  { row, wave, isWorking, now }: { row: RolloutRow; wave: WaveRow; isWorking: boolean; now: Date },
-): Promise<GateVerdict> {
-  const policy = flowPolicyOf(row);
-  if (policy === undefined) return { is: "pass" };
-  const { k, state, bakeUntil } = wave;
-  // The hosts are counted before the bake and at its end.
-  const isMidBake = state === "baking" && bakeUntil !== null && now < bakeUntil && row.holds.data_flow === undefined;
-  const facts = await readGateFacts(db, { ...row, k, bakeUntil }, isWorking || isMidBake);
-  return decideFlowGate(facts, policy);
 }

@@ -1,24 +1,23 @@
 /** Freezes the baselines of hosts that were just offered a change, and of the control hosts for their wave. */
 import { BASELINE_MS, baselineOf, type Baseline } from "../../domain/rollout/flow/baseline.ts";
-import { chooseBaseline, startCheck } from "../../domain/rollout/flow/check-host.ts";
+import { chooseBaseline } from "../../domain/rollout/flow/choose-baseline.ts";
+import { startCheck } from "../../domain/rollout/flow/flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "../../domain/rollout/flow/flow-policy.ts";
 import type { Db } from "../../store/database.ts";
-import { insertChecks, readEarlierChecks } from "../../store/flow/flow-checks.ts";
+import { insertChecks, readHostPasts } from "../../store/flow/flow-checks.ts";
 import { dropControls, findControls, insertControls, type WaveName } from "../../store/flow/flow-controls.ts";
 import { readFlowSamples, readLatestFlow } from "../../store/flow/flow-reports.ts";
 import { watchFlow } from "../../store/flow/flow-watches.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
 
 export const MAX_CONTROLS = 10;
-/** A baseline of an earlier attempt may be used again for this long. */
-const REUSE_MS = 3_600_000;
 
 /** Undefined: the rollout is not checked. Catch-up only applies what has passed, and a revert's policy has no check. */
 export const flowPolicyOf = ({ kind, policy }: RolloutRow): FlowPolicy | undefined =>
   kind === "change" ? policy.dataFlow : undefined;
 
-export const watchHosts = (db: Db, hosts: readonly string[], policy: FlowPolicy): Promise<void> =>
-  watchFlow(db, hosts, { forMs: 60_000, everyMs: reportEveryMs(policy) });
+export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): Promise<void> =>
+  watchFlow(db, hosts, { forMs: 60_000, everyMs });
 
 /** Call it in the transaction that began these forward attempts. */
 export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
@@ -27,9 +26,11 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   const nowMs = now.getTime();
   const history = await readFlowSamples(tx, hosts, nowMs - BASELINE_MS);
   const latest = await readLatestFlow(tx, hosts);
-  const earlier = await readEarlierChecks(tx, hosts, new Date(nowMs - REUSE_MS));
+  const pasts = await readHostPasts(tx, row.fleet, hosts);
   const checks = hosts.map((host) => {
-    const baseline = chooseBaseline(baselineOf(history.get(host) ?? [], nowMs), earlier.get(host), policy);
+    const past = pasts.get(host);
+    const fresh = baselineOf(history.get(host) ?? [], nowMs, past?.unchangedFromMs ?? -Infinity);
+    const baseline = past && chooseBaseline(fresh, past.earlier ?? undefined, past.state, nowMs);
     return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host)) };
   });
   await insertChecks(tx, row, checks, now);
@@ -42,7 +43,7 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   await watchHosts(
     tx,
     watched.map(({ host }) => host),
-    policy,
+    reportEveryMs(policy),
   );
 }
 

@@ -23,6 +23,7 @@ import { needsEvidence } from "./wave-decisions.ts";
 import { areArtifactsReady } from "./prepare-artifacts.ts";
 import { offerBatch, type Offered, type OfferScope } from "./open-offers.ts";
 import { mustView, whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
+import { readStanding } from "./wave-gates.ts";
 
 export type WaveRef = { fleet: string; n: number; k: number };
 
@@ -98,7 +99,7 @@ async function startWave(
   const updated = Object.values(phases).reduce((sum, count) => sum + count, 0) - (phases.cancelled ?? 0);
   const size = hosts.length + (phases.pending ?? 0) || updated;
   const before = waves.findLast((one) => one.k < k && one.state === "ended");
-  if (size > 0 && before !== undefined && (await hasLostEvidence(tx, row, before)))
+  if (size > 0 && before !== undefined && (await hasLostEvidence(tx, row, waves, before, now)))
     return setWave(tx, fleet, n, before.k, "baking", now);
   if (size > 0 && !isApproved(wave.approval, row.approvals[String(k)] ?? []))
     return setWave(tx, fleet, n, k, "waiting_approval", now, size);
@@ -108,8 +109,15 @@ async function startWave(
   await setWave(tx, fleet, n, k, size === 0 ? "skipped" : "running", now, size);
 }
 
-/** Its hosts went offline or became unhealthy after it had ended. Watching it again holds the rollout. */
-async function hasLostEvidence(tx: Db, row: RolloutRow, wave: WaveRow): Promise<boolean> {
-  const { healthy, isLost } = await readEvidence(tx, row, wave.k);
-  return needsEvidence(row, wave) && healthy === 0 && !isLost;
+/** Updated hosts have got worse since their wave ended. Watching the wave `before` again waits for them, or holds the rollout. */
+async function hasLostEvidence(
+  tx: Db,
+  row: RolloutRow,
+  waves: readonly WaveRow[],
+  before: WaveRow,
+  now: Date,
+): Promise<boolean> {
+  const { healthy, isLost } = await readEvidence(tx, row, before.k);
+  if (isLost) return false;
+  return (needsEvidence(row, before) && healthy === 0) || (await readStanding(tx, row, waves, now)).is !== "pass";
 }

@@ -1,6 +1,6 @@
 /** Reads what `decideWave` needs and carries out its decision. */
 import { plural } from "../../domain/plural.ts";
-import { RULES } from "../../domain/rollout/blockers.ts";
+import { describeHolds } from "../../domain/rollout/blockers.ts";
 import {
   decideWave,
   describeNoEvidence,
@@ -31,7 +31,8 @@ export async function readDecision(
   now: Date,
 ): Promise<Decided> {
   const isCatchUp = row.kind === "catch_up";
-  const wave = k === null || isCatchUp ? undefined : (await readWaves(db, row.fleet, row.n)).find((one) => one.k === k);
+  const waves = k === null || isCatchUp ? [] : await readWaves(db, row.fleet, row.n);
+  const wave = waves.find((one) => one.k === k);
   const isBusy = hasInFlight(phases);
   const evidence = wave === undefined || isBusy ? { healthy: 0, isLost: false } : await readEvidence(db, row, wave.k);
   const facts: WaveFacts = {
@@ -44,7 +45,9 @@ export async function readDecision(
     phases,
     offline,
     holds: row.holds,
-    gates: wave === undefined ? {} : await readGates(db, { row, wave, isWorking: hasWork({ phases, offline }), now }),
+    ...(wave === undefined
+      ? { gates: {} }
+      : await readGates(db, { row, waves, wave, isWorking: hasWork({ phases, offline }), now })),
     policy: offlinePolicyOf(row),
     startedMs: ((wave === undefined ? row.failuresFrom : wave.waitsFrom) ?? now).getTime(),
     nowMs: now.getTime(),
@@ -97,7 +100,7 @@ export async function hold(tx: Db, row: RolloutRow, kind: Hold, reason: string, 
   if (holds[kind] !== undefined) return;
   // A threshold has notified people already.
   if (holds.threshold === undefined)
-    await notePaused(tx, row, kind === "no_evidence" ? reason : `${RULES[kind].name}: ${reason}`, now);
+    await notePaused(tx, row, describeHolds({ [kind]: { at: "", by: "system", reason } }), now);
   const entry = { principal: "system", action: `rollout.${kind}`, object: `rollout/${fleet}/${n}` };
   await appendAudit(tx, { ...entry, outcome: "accepted", detail: { reason } }, now);
 }

@@ -1,28 +1,79 @@
-/** Reads the verdict of each gate that can keep a wave from ending. */
-import type { GateVerdict, GateVerdicts } from "../../domain/rollout/decide-wave.ts";
-import { WAVE_GATES, type WaveGate } from "../../domain/rollout/holds.ts";
+/** Reads the verdict of each gate. Gates cover all hosts that the rollout has updated, also those of earlier waves. */
+import { FLOW_TIMING } from "../../domain/flow/summary.ts";
+import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
+import { analysisVerdict } from "../../domain/rollout/analysis/progress.ts";
+import { strictest, type GateVerdict, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
+import { decideFlowGate, decideOnDoubts } from "../../domain/rollout/flow/wave-flow.ts";
+import { decideHostGate } from "../../domain/rollout/host-watch.ts";
 import type { Db } from "../../store/database.ts";
+import { nextCheckMs } from "../../store/flow/flow-checks.ts";
+import { readDoubts, readGateFacts } from "../../store/flow/wave-flow.ts";
+import { readUnwellHosts } from "../../store/rollout/host-watches.ts";
 import type { RolloutRow, WaveRow } from "../../store/rollout/rollouts.ts";
-import { readAnalysisGate } from "../analysis/analysis-gate.ts";
-import { readFlowGate } from "./check-data-flow.ts";
+import { flowPolicyOf } from "./start-flow-checks.ts";
 
 export type GateContext = {
   row: RolloutRow;
-  wave: WaveRow;
+  waves: readonly WaveRow[];
+  /** The wave that is to end. Undefined between waves. */
+  wave: WaveRow | undefined;
   /** Connected hosts of the wave are still pending or in flight. */
   isWorking: boolean;
   now: Date;
 };
-/** Runs at every check of the wave, so it must not write, and must not query when the policy does not use the gate. */
-type GateReader = (db: Db, context: GateContext) => Promise<GateVerdict>;
 
-const READERS: Record<WaveGate, GateReader> = { data_flow: readFlowGate, analysis: readAnalysisGate };
+/** Runs at every check of a wave, so it writes nothing, and does not query for a gate that the policy lacks. A revert has no gates. */
+export async function readGates(db: Db, context: GateContext): Promise<Pick<WaveFacts, "gates" | "updatedHosts">> {
+  const { row, now } = context;
+  if (row.isRevert) return { gates: {} };
+  const unwell = await readUnwellHosts(db, row, now);
+  return {
+    gates: { data_flow: await readFlowGate(db, context), analysis: analysisGate(context) },
+    updatedHosts: strictest(unwell.map((it) => decideHostGate(it, row.policy.threshold, now.getTime()))),
+  };
+}
 
-/** A revert has no gates, and a gate that `resume` overrode passes for that wave. */
-export async function readGates(db: Db, context: GateContext): Promise<GateVerdicts> {
-  const verdicts: GateVerdicts = {};
-  if (context.row.isRevert) return verdicts;
-  for (const gate of WAVE_GATES)
-    if (!context.wave.waivedGates.includes(gate)) verdicts[gate] = await READERS[gate](db, context);
-  return verdicts;
+/** Between waves: whether the evidence from the ended ones still stands. */
+export async function readStanding(
+  db: Db,
+  row: RolloutRow,
+  waves: readonly WaveRow[],
+  now: Date,
+): Promise<GateVerdict> {
+  const { gates, updatedHosts = { is: "pass" } } = await readGates(db, {
+    row,
+    waves,
+    wave: undefined,
+    isWorking: false,
+    now,
+  });
+  return strictest([...Object.values(gates), updatedHosts]);
+}
+
+async function readFlowGate(db: Db, { row, wave, isWorking, now }: GateContext): Promise<GateVerdict> {
+  const policy = flowPolicyOf(row);
+  if (policy === undefined) return { is: "pass" };
+  const doubts = await readDoubts(db, row);
+  const standing = strictest(doubts.map((it) => decideOnDoubts(it, row.policy.threshold)));
+  if (standing.is === "hold" || isWorking) return standing;
+  // No worker has run the checks lately, so their verdicts are out of date.
+  if (((await nextCheckMs(db, row)) ?? Infinity) < now.getTime() - FLOW_TIMING.restEveryMs)
+    return { is: "wait", untilMs: null };
+  if (wave === undefined || wave.waivedGates.includes("data_flow")) return standing;
+  const { k, state, bakeUntil } = wave;
+  // The hosts are counted before the bake and at its end.
+  if (state === "baking" && bakeUntil !== null && now < bakeUntil && row.holds.data_flow === undefined) return standing;
+  return strictest([standing, decideFlowGate(await readGateFacts(db, { ...row, k, bakeUntil }), policy)]);
+}
+
+function analysisGate({ row, waves, wave, now }: GateContext): GateVerdict {
+  return strictest(
+    waves.map((it): GateVerdict => {
+      if (it.analysis !== null)
+        return it === wave || it.state === "ended" ? analysisVerdict(it.analysis, now.getTime()) : { is: "pass" };
+      return it === wave && checksOfWave(row.policy, waves, it.k).length > 0
+        ? { is: "wait", untilMs: null }
+        : { is: "pass" };
+    }),
+  );
 }

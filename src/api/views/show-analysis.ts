@@ -3,7 +3,7 @@ import type { z } from "zod";
 import type { analysisCheck } from "../../domain/rest/analysis.ts";
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
 import { startCheck } from "../../domain/rollout/analysis/progress.ts";
-import { isFinalState, isOver } from "../../domain/rollout/phases.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { RolloutDetail, WaveRow } from "../../store/rollout/rollouts.ts";
 
 type Shown = z.output<typeof analysisCheck>;
@@ -12,7 +12,11 @@ type Shown = z.output<typeof analysisCheck>;
 export function showAnalysis(wave: WaveRow, it: RolloutDetail): { analysis?: Shown[] } {
   if (it.kind === "catch_up" || wave.state === "skipped") return {};
   const checks = wave.analysis ?? checksOfWave(it.policy, it.waves, wave.k).map((check) => startCheck(check, 0));
-  const isStopped = isOver(wave.state) || isFinalState(it.state) || it.ending !== null;
+  const isStopped =
+    wave.state === "cancelled" ||
+    (wave.state === "ended" && wave.analysis === null) ||
+    isFinalState(it.state) ||
+    it.ending !== null;
   const analysis = checks.map(({ state, dueMs, ...check }): Shown => {
     const { name, provider, query, condition, intervalMs, count, failureLimit, passed, failed, measurements } = check;
     const open = wave.analysis === null ? "pending" : state;
@@ -28,7 +32,7 @@ export function showAnalysis(wave: WaveRow, it: RolloutDetail): { analysis?: Sho
       passed,
       failed,
       measurements,
-      state: dueMs !== null && isStopped ? "cancelled" : open,
+      state: dueMs !== null && isStopped && state !== "passed" ? "cancelled" : open,
       nextAt: isDue ? new Date(dueMs).toISOString() : null,
     };
   });

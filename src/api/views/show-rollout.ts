@@ -15,6 +15,7 @@ import { showWindow } from "../../domain/rollout/window/window-text.ts";
 import type { Pool } from "../../store/database.ts";
 import { readDrops } from "../../store/flow/accept-drops.ts";
 import { readWaveFlows } from "../../store/flow/wave-flow.ts";
+import { readTroubles } from "../../store/rollout/host-watches.ts";
 import { readWaveFacts, type WaveFacts } from "../../store/views/rollout-facts.ts";
 import { readFromVersions, readOrigin } from "../../store/views/rollout-origin.ts";
 import { readSlots } from "../../store/rollout/rollout-state.ts";
@@ -108,6 +109,8 @@ export async function showDetail(
     policy: it.policy.name,
     healthWaitMs: it.policy.healthWaitMs,
     onThreshold: it.policy.onThreshold,
+    ...(it.finishedAt === null &&
+      it.ending === null && { updatedOffline: (await readTroubles(pool, it))?.offline ?? 0 }),
     checksDataFlow: it.policy.dataFlow !== undefined,
     window,
     promotion: it.promotion && showPromotion(it.promotion),

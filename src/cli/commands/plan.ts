@@ -95,6 +95,11 @@ function withoutRollback(it: Fleet): string[] | null {
     : [hosts, "The rollout first fetches missing archives, if the source has them."];
 }
 
+const flowWarnings = ({ dataFlow }: Fleet): string[] | null =>
+  dataFlow?.warnings.map(
+    ({ message, hosts }) => `${message} (${hosts} of ${plural(dataFlow.checked, "checked host")})`,
+  ) ?? null;
+
 function describeFleet(it: Fleet): string {
   const changes = [
     ...(it.up > 0 ? [plural(it.up, "upgrade")] : []),
@@ -114,6 +119,7 @@ function describeFleet(it: Fleet): string {
       ["Start", hasTimes ? whenOf(it.startsAt) : null],
       ["Estimated end", hasTimes ? whenOf(it.endsAt) : null],
       ["Window", hasTimes ? windowLines(it) : null],
+      ["Data flow", flowWarnings(it)],
       ["No signed rollback", withoutRollback(it)],
       ["Joining", it.joiners === 0 ? null : `${plural(it.joiners, "host")}, in the last wave of the active rollout`],
       ["Catching up", it.catchUp === 0 ? null : `${plural(it.catchUp, "host")}, without a rollout`],

@@ -29,7 +29,7 @@ export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit)
     ["Chosen", it.chosen && byText(it.chosen)],
     ["Commit", it.commit.slice(0, 7)],
     ["Policy", it.policy],
-    ["Analysis", analysisLines(it.waves)],
+    ["Analysis", analysisLines(it.waves, Date.now())],
     [
       "Approved",
       it.waves.flatMap(({ name, approvals }) =>
@@ -98,7 +98,7 @@ const waveTable = (it: Detail, fit: Fit): string =>
 
 function flowText({ waves }: Detail): string {
   const rows = waves.flatMap(({ k, name, dataFlow }) =>
-    dataFlow === undefined ? [] : [[plain(`${k + 1} ${name}`), describeWaveFlow(dataFlow)] as const],
+    dataFlow === undefined ? [] : [[plain(`${k + 1} ${name}`), describeWaveFlow(dataFlow, Date.now())] as const],
   );
   return rows.length === 0 ? "" : `Data flow (before → after):\n${fields(rows, "  ")}`;
 }

@@ -3,6 +3,7 @@
  * for. There is one rule per phase.
  */
 import { describeHolds } from "../rollout/blockers.ts";
+import { isUndecided } from "../rollout/flow/flow-check.ts";
 import { describeEnd } from "./explain-end.ts";
 import { explainPending } from "./explain-pending.ts";
 import {
@@ -14,7 +15,6 @@ import {
   type Situation,
 } from "./explain-situation.ts";
 import { instantText, lengthText } from "./explain-time.ts";
-import { isUndecided } from "../rollout/flow/check-host.ts";
 import { isHeld } from "../rollout/holds.ts";
 import { isFinalState, type Phase } from "../rollout/phases.ts";
 

@@ -25,3 +25,7 @@ export function lengthText(ms: number): string {
   const shown = parts.slice(first, first + 2).filter(([, count]) => count > 0);
   return shown.map(([name, count]) => `${count} ${name}`).join(" ");
 }
+
+/** For example "40 s ago", or the time itself without `nowMs`. */
+export const ageText = (atMs: number, nowMs?: number): string =>
+  nowMs === undefined ? `at ${instantText(atMs)}` : `${lengthText(Math.max(1_000, nowMs - atMs))} ago`;

@@ -52,6 +52,14 @@ export function metricsEndpointOf(
   return endpoints[0] ?? { unavailable: "not_local" };
 }
 
+/** Whether the configuration leaves the collector without a Prometheus endpoint for its own metrics. */
+export function disablesMetrics(config: unknown): boolean {
+  const settings = valueAt(config, ["service", "telemetry", "metrics"]);
+  if (settings === undefined) return false;
+  const endpoint = metricsEndpointOf(settings, { environment: {}, ownAddresses: [], hostName: "" });
+  return "unavailable" in endpoint && endpoint.unavailable === "disabled";
+}
+
 function addressesOf(name: string, { ownAddresses, hostName }: HostFacts): readonly string[] {
   if (["", "0.0.0.0", "::", "localhost"].includes(name)) return ["127.0.0.1", "::1"];
   if (name === "::1" || /^127(?:\.(?:25[0-5]|2[0-4]\d|1?\d|1\d\d|[1-9]\d)){3}$/.test(name)) return [name];

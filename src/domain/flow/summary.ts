@@ -14,7 +14,13 @@ export type ProcessorFlow = Component & { incoming: number; outgoing: number };
  * `failed` counts items that were given up or did not fit into the queue. The queue is measured at the end of the
  * window, in the exporter's own unit (requests by default). Its capacity is 0 if the exporter has no queue.
  */
-export type ExporterFlow = Component & { sent: number; failed: number; queueSize: number; queueCapacity: number };
+export type ExporterFlow = Component & {
+  sent: number;
+  failed: number;
+  queueSize: number;
+  queueCapacity: number;
+  maybeRejected?: number;
+};
 
 /** A collector publishes a counter only after its first use, so a component that is not listed has moved nothing. */
 export type FlowSummary = {

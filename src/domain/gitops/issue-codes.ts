@@ -90,6 +90,11 @@ export const ISSUE_CODES = {
     advisory: true,
     todo: "Listen on one address, or set auth or tls.client_ca_file. Keep it if a firewall protects the port.",
   },
+  data_flow_blind: {
+    severity: "warning",
+    advisory: true,
+    todo: "Add an analysis check that queries the backend, or check it yourself before you approve a wave.",
+  },
   collector_inconclusive: {
     severity: "warning",
     advisory: true,

@@ -1,11 +1,14 @@
 /** Finds what a collector accepts but its author rarely means, in a rendered configuration. */
 import { componentsOf, type Component } from "../fleet/components.ts";
+import { whyBlind } from "../flow/components.ts";
+import { disablesMetrics } from "../flow/metrics-endpoint.ts";
+import { UNAVAILABLE_TEXT } from "../flow/summary.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import { pathText, type Path } from "../gitops/parse/yaml-convert.ts";
 import { valueAt } from "./config-origin.ts";
 
 export type Mistake = {
-  code: "memory_limiter_not_first" | "unused_component" | "open_receiver";
+  code: "memory_limiter_not_first" | "unused_component" | "open_receiver" | "data_flow_blind";
   path: Path;
   /** What is rendered at `path`. */
   value: Plain;
@@ -27,14 +30,33 @@ export function findMistakes(config: Plain): Mistake[] {
     extensions: [...listOf(valueAt(config, ["service", "extensions"])), "opamp"],
   };
   const ofComponent = ({ section, id }: Component): Mistake[] => {
+    if (section === "exporters" && used[section].includes(id))
+      return blindAt(config, [section, id], whyBlind(id, valueAt(config, [section, id])));
     if (used[section].includes(id)) return section === "receivers" ? findOpen(config, [section, id]) : [];
     // a list that the host resolves may name any component
     if (used[section].some((it) => typeof it === "string" && it.includes("${"))) return [];
     const message = `${section}.${id} is defined, but service does not list it, so it never runs`;
     return [{ code: "unused_component", path: [section, id], value: {}, message }];
   };
-  return [...pipelines.flatMap(findLateLimiter), ...componentsOf(config).flatMap(ofComponent)];
+  const metrics = blindAt(
+    config,
+    ["service", "telemetry", "metrics"],
+    disablesMetrics(config) ? UNAVAILABLE_TEXT.disabled : null,
+  );
+  return [...pipelines.flatMap(findLateLimiter), ...metrics, ...componentsOf(config).flatMap(ofComponent)];
 }
+
+const blindAt = (config: Plain, path: Path, why: string | null): Mistake[] =>
+  why === null
+    ? []
+    : [
+        {
+          code: "data_flow_blind",
+          path,
+          value: valueAt(config, path) ?? {},
+          message: `the data flow gate cannot confirm delivery: ${why}`,
+        },
+      ];
 
 function findLateLimiter([name, pipeline]: [string, Plain]): Mistake[] {
   const processors = listOf(valueAt(pipeline, ["processors"])).filter((id) => typeof id === "string");

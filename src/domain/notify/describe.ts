@@ -33,8 +33,10 @@ const RULES: Rules = {
     todo: `${dataFlow === undefined ? "" : `Data flow in wave ${dataFlow.wave}: ${describeWaveFlow(dataFlow).join(". ")}. `}Run \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${formatTime(until)}, or the rollout pauses`}.`,
     path: rolloutPath({ fleet, n }),
   }),
-  threshold_reached: ({ fleet, n, reason, action }) => ({
-    title: `Rollout ${n} of fleet ${fleet} ${THRESHOLD[action]}: ${reason}`,
+  threshold_reached: ({ fleet, n, reason, action, namesCause = false }) => ({
+    title: namesCause
+      ? `${reason}. Rollout ${n} of fleet ${fleet} ${THRESHOLD[action]}`
+      : `Rollout ${n} of fleet ${fleet} ${THRESHOLD[action]}: ${reason}`,
     todo: `Run \`myrctl rollouts show ${fleet}/${n}\` to see the failures by cause. ${AFTER_THRESHOLD[action]}`,
     path: rolloutPath({ fleet, n }),
   }),

@@ -26,7 +26,13 @@ export type NotificationData = {
     until: string | null;
     dataFlow?: WaveFlow & { wave: string };
   };
-  threshold_reached: { fleet: string; n: number; reason: string; action: "pause" | "abort" | "rollback" };
+  threshold_reached: {
+    fleet: string;
+    n: number;
+    reason: string;
+    action: "pause" | "abort" | "rollback";
+    namesCause?: boolean;
+  };
   rollout_paused: { fleet: string; n: number; reason: string };
   rollout_succeeded: RolloutEnd;
   rollout_failed: RolloutEnd;

@@ -12,7 +12,7 @@ import { compareVersions } from "../update/version.ts";
 import type { Follows } from "./follows.ts";
 import { isSettled, stopOf, type FleetStanding, type LeaderStop, type Release } from "./leader.ts";
 import { unchecked, type Promotion } from "./promotion.ts";
-import { hasRelease, toleranceLeft, type LeaderHealth, type Soak } from "./soak.ts";
+import { areHostsMissing, hasRelease, toleranceLeft, type LeaderHealth, type Soak } from "./soak.ts";
 
 export type FollowerRollout = {
   commit: string;
@@ -106,6 +106,10 @@ function whyNotSoaked({ leader, health, follows, soak, nowMs }: PromotionFacts):
   if (toleranceLeft(health, follows.maxUnhealthy) < 0) {
     const reason = `fleet ${name} has ${plural(health.unhealthy, "host")} unhealthy or not delivering data, which restarts the soak`;
     return { status: "leader_unhealthy", reason };
+  }
+  if (areHostsMissing(health, follows.maxUnhealthy)) {
+    const reason = `fleet ${name} has ${plural(health.missing ?? 0, "updated host")} offline or without traffic, which stops the soak`;
+    return { status: "no_evidence", reason };
   }
   if (health.healthy === 0 || soak.changeFromMs === null)
     return { status: "no_evidence", reason: `fleet ${name} has no healthy, connected host in its desired state` };

@@ -8,6 +8,8 @@ import { isSettled, stopOf, type FleetStanding, type Release } from "./leader.ts
 export type LeaderHealth = {
   healthy: number;
   unhealthy: number;
+  /** Hosts that its latest rollout updated, and that are offline or have gone quiet since. */
+  missing?: number;
   /** Since when the first of the healthy ones has run that state. */
   sinceMs: number | null;
   /** When healthy ones last recovered or restarted, other than for an update. Newest first. */
@@ -40,6 +42,9 @@ const KEPT_RELEASES = 20;
 export const toleranceLeft = ({ healthy, unhealthy }: LeaderHealth, maxUnhealthy: Share): number =>
   allowDown(maxUnhealthy, healthy + unhealthy) - unhealthy;
 
+export const areHostsMissing = ({ healthy, unhealthy, missing = 0 }: LeaderHealth, maxUnhealthy: Share): boolean =>
+  missing > allowDown(maxUnhealthy, healthy + unhealthy + missing);
+
 /** `before` null: the leader was never observed, so the time that its hosts report counts. */
 export function advanceSoak(before: Soak | null, seen: Observation): Soak {
   const { follows, leader, health, hasChange, nowMs } = seen;
@@ -49,7 +54,7 @@ export function advanceSoak(before: Soak | null, seen: Observation): Soak {
   if (stopOf(leader) !== null || tolerance < 0) return none;
   const stateFromMs = isSettled(leader) && before?.leaderKey === leader.changeKey ? before.stateFromMs : null;
   const changeFromMs = hasChange ? (before?.changeFromMs ?? null) : null;
-  if (!isSettled(leader) || health.healthy === 0)
+  if (!isSettled(leader) || health.healthy === 0 || areHostsMissing(health, follows.maxUnhealthy))
     return { ...none, stateFromMs, changeFromMs, pausedMs: before?.pausedMs ?? nowMs };
   const pausedForMs = nowMs - (before?.pausedMs ?? nowMs);
   const restartMs = health.restartsMs[tolerance] ?? 0;

@@ -69,6 +69,15 @@ export const fleetPreview = z.object({
   follows: follows.describe(
     "Set if the rollout waits for promotion. Times include that fleet's rollout of this revision and its soak, if it has one.",
   ),
+  dataFlow: z
+    .object({
+      checked: z.int().describe("Targets whose traffic was read: all, or an even sample of at most 100."),
+      warnings: z.array(z.object({ message: z.string(), hosts: z.int() })),
+    })
+    .optional()
+    .describe(
+      "Inputs and outputs with traffic that the change removes, and where the data flow gate is blind. Absent if there are none.",
+    ),
   withoutWayBack: z.int().describe("Targets that have no signed rollback target."),
   withoutWayBackHosts: z.array(host.pick({ host: true, hostName: true })).describe("The first 1,000."),
   refused: z.int(),

@@ -1,6 +1,7 @@
 /** What the data flow check found in a wave and on a target. */
 import { z } from "zod";
-import { FLOW_STATES, type FlowState } from "../rollout/flow/check-host.ts";
+import { FLOW_STATES, type FlowState } from "../rollout/flow/flow-check.ts";
+import { time } from "./common.ts";
 
 const rates = z
   .object({ accepted: z.number(), sent: z.number(), failed: z.number() })
@@ -13,7 +14,10 @@ export const flowFigures = z.object({
   memoryBytes: z.number().nullable().describe("Resident memory of the collector. Null if it is not reported."),
 });
 
-const group = z.object({ hosts: z.int(), before: flowFigures, after: flowFigures }).nullable();
+const measuredAt = time
+  .exactOptional()
+  .describe("The time of the latest report in `after`. For several hosts, the oldest such time.");
+const group = z.object({ hosts: z.int(), before: flowFigures, after: flowFigures, measuredAt }).nullable();
 const perState = Object.fromEntries(FLOW_STATES.map((it) => [it, z.int()])) as Record<FlowState, z.ZodInt>;
 
 export const waveFlow = z
@@ -33,5 +37,6 @@ export const targetFlow = z
     says: z.string().describe("The finding. Empty if there is none."),
     before: flowFigures.nullable(),
     after: flowFigures.nullable(),
+    measuredAt,
   })
   .describe("The data flow check of the latest forward attempt. Absent if there is none.");

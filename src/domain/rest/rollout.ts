@@ -141,6 +141,10 @@ export const rolloutDetail = rolloutSummary.extend({
   policy: z.string(),
   healthWaitMs: z.int(),
   onThreshold: z.enum(["pause", "abort", "rollback"]),
+  updatedOffline: z
+    .int()
+    .exactOptional()
+    .describe("Updated hosts that are offline now. Absent once the rollout is ending."),
   checksDataFlow: z.boolean().describe("True if the rollout's policy has `dataFlow`."),
   window: windowShown,
   promotion: rolloutPromotion,

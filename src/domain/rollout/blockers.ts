@@ -169,7 +169,12 @@ export const needsReasonToResume = (holds: Holds): boolean =>
 export const isResumable = (holds: Holds): boolean => heldBy(holds).length > heldBy(clearedHolds(holds)).length;
 
 /** For example "paused by ada: disk alarm; release revoked: bad build". */
-export const describeHolds = (holds: Holds): string => describeBlockers(blockersOf({ holds }));
+export function describeHolds(holds: Holds): string {
+  if (holds.threshold?.namesCause !== true) return describeBlockers(blockersOf({ holds }));
+  // The same failures usually leave the wave without a healthy host, which says nothing new.
+  const others = describeHolds(only(holds, (hold) => hold !== "threshold" && hold !== "no_evidence"));
+  return others === "" ? holds.threshold.reason : `${holds.threshold.reason}; ${others}`;
+}
 
 export const describeBlockers = (blockers: readonly Blocker[]): string =>
   blockers

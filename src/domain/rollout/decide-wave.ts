@@ -12,6 +12,14 @@ export type GateVerdict =
 /** An absent gate passes. */
 export type GateVerdicts = Partial<Record<WaveGate, GateVerdict>>;
 
+/** The first hold, or else the wait that ends first. */
+export function strictest(verdicts: readonly GateVerdict[]): GateVerdict {
+  const waits = verdicts
+    .filter((it) => it.is === "wait")
+    .toSorted((a, b) => (a.untilMs ?? Number.MAX_VALUE) - (b.untilMs ?? Number.MAX_VALUE));
+  return verdicts.find(({ is }) => is === "hold") ?? waits[0] ?? { is: "pass" };
+}
+
 export type WaveFacts = {
   /** Null: a catch-up, a rollback or a drain, which have no bake and need no evidence. */
   wave: { state: WaveState; bakeMs: number; bakeUntilMs: number | null; needsEvidence: boolean } | null;
@@ -25,6 +33,8 @@ export type WaveFacts = {
   isLost: boolean;
   holds: Holds;
   gates: GateVerdicts;
+  /** On the health and connection of all hosts that the rollout has updated. It sets the hold `no_evidence`. */
+  updatedHosts?: GateVerdict;
   policy: FrozenPolicy["offline"];
   startedMs: number;
   nowMs: number;
@@ -71,17 +81,27 @@ function changeGateHold({ gates, holds }: WaveFacts): WaveDecision | undefined {
 }
 
 function decideByHosts(facts: WaveFacts): WaveDecision {
-  const { wave, offline, healthy, holds, nowMs } = facts;
-  const isWorking = hasWork(facts);
-  if (holds.no_evidence !== undefined && wave !== null)
-    return isWorking || healthy > 0 ? { do: "lift_no_evidence" } : { do: "wait", untilMs: null };
-  if (isWorking) return { do: "offer", untilMs: null };
+  const { wave, offline, healthy, nowMs } = facts;
+  const interruption = decideByUpdatedHosts(facts);
+  if (interruption !== undefined) return interruption;
+  if (hasWork(facts)) return { do: "offer", untilMs: null };
   const waiting = offline > 0 ? waitForOffline(facts) : undefined;
   if (waiting !== undefined) return waiting;
   if (wave === null || facts.isLost) return { do: "end" };
   if (wave.needsEvidence && healthy === 0) return { do: "hold_no_evidence" };
   if (wave.bakeMs === 0 || (wave.bakeUntilMs !== null && nowMs >= wave.bakeUntilMs)) return { do: "end" };
   return wave.state === "baking" ? { do: "wait", untilMs: wave.bakeUntilMs } : { do: "bake" };
+}
+
+/** Undefined: they do not keep the wave from continuing. */
+function decideByUpdatedHosts(facts: WaveFacts): WaveDecision | undefined {
+  const { wave, healthy, holds, updatedHosts: verdict = { is: "pass" } } = facts;
+  if (wave === null) return undefined;
+  const isAlive = hasWork(facts) || healthy > 0 || !wave.needsEvidence;
+  if (holds.no_evidence !== undefined)
+    return isAlive && verdict.is !== "hold" ? { do: "lift_no_evidence" } : { do: "wait", untilMs: null };
+  if (verdict.is === "pass") return undefined;
+  return verdict.is === "wait" && isAlive ? { do: "wait", untilMs: verdict.untilMs } : { do: "hold_no_evidence" };
 }
 
 /** Undefined: the wave continues without its offline hosts. */
@@ -94,7 +114,11 @@ function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFact
   return policy.action === "skip" ? undefined : { do: "hold_offline" };
 }
 
-export function describeNoEvidence(name: string, { phases, offline }: Pick<WaveFacts, "phases" | "offline">): string {
+export function describeNoEvidence(
+  name: string,
+  { phases, offline, updatedHosts }: Pick<WaveFacts, "phases" | "offline" | "updatedHosts">,
+): string {
+  if (updatedHosts?.is === "hold") return updatedHosts.reason;
   const counts: [number, string][] = [
     [offline, "offline"],
     [phases.succeeded ?? 0, "updated but now offline, unhealthy or changed again"],

@@ -1,13 +1,13 @@
 /** Derives a rollout's state, reason and next step from its rows. It happens in one place so that writers cannot disagree. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
-import { plural } from "../plural.ts";
 import { describeMeasuring, mayRecover, type StartedCheck } from "./analysis/progress.ts";
 import { nextOfWait, promotionWait } from "../promotion/promotion.ts";
 import { allows, blockersOf, describeHolds, holdsAgainst } from "./blockers.ts";
 import { stepOf } from "./decide.ts";
-import { isOutage } from "./flow/wave-flow.ts";
+import { mayFlowAgain } from "./flow/wave-flow.ts";
 import { isHeld, type Holds } from "./holds.ts";
 import type { ApprovalEntry } from "./check-control.ts";
+import { describeTroubles, type HostTroubles } from "./host-watch.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
@@ -37,8 +37,8 @@ export type StateFacts = {
   closedSays?: { why: string; opening: string };
   /** Why its artifacts are not ready, or that they have too few copies. */
   note?: ArtifactsNote | null;
-  /** Updated hosts that became unhealthy afterwards. */
-  regressed?: number;
+  troubles?: HostTroubles | undefined;
+  nowMs?: number;
 };
 export type Derived = { state: RolloutState; reason: string; next: { what: string; atMs: number | null } | null };
 
@@ -52,18 +52,33 @@ export function deriveState(facts: StateFacts): Derived {
   if (!facts.prepared) return preparing(facts);
   if (!("wave" in step))
     return { state: "running", reason: "all waves have ended", next: { what: "the rollout ends", atMs: null } };
-  const { wave } = step;
-  if (step.at === "approval") return waitingForApproval(facts, wave);
+  const derived = atWave(facts, step);
+  return facts.troubles === undefined
+    ? derived
+    : { ...derived, reason: derived.reason + describeTroubles(facts.troubles) };
+}
+
+function atWave(facts: StateFacts, { at, wave }: { at: string; wave: StateFacts["waves"][number] }): Derived {
+  if (at === "approval") return waitingForApproval(facts, wave);
   if (wave.state === "baking")
     return {
       state: "baking",
-      reason: `wave ${wave.name} is baking`,
-      next: { what: `wave ${wave.name} finishes baking`, atMs: wave.bakeUntilMs },
+      ...describeBake(wave, facts.nowMs),
       ...describeMeasuring(wave.name, wave.analysis ?? []),
     };
   if (facts.closedUntilMs === undefined) return running(facts, wave.name);
   const { why = "outside all maintenance windows", opening = "the maintenance window opens" } = facts.closedSays ?? {};
   return { state: "waiting_window", reason: why, next: { what: opening, atMs: facts.closedUntilMs } };
+}
+
+/** A wave that has baked long enough stays open, or opens again, while a gate is undecided. */
+function describeBake({ name, bakeUntilMs }: StateFacts["waves"][number], nowMs = 0): Omit<Derived, "state"> {
+  return bakeUntilMs !== null && bakeUntilMs <= nowMs
+    ? {
+        reason: "the updated hosts are being checked again",
+        next: { what: "the rollout continues if they pass", atMs: null },
+      }
+    : { reason: `wave ${name} is baking`, next: { what: `wave ${name} finishes baking`, atMs: bakeUntilMs } };
 }
 
 function paused({ kind, holds, waves }: StateFacts): Derived {
@@ -79,9 +94,9 @@ function paused({ kind, holds, waves }: StateFacts): Derived {
   }
   const wait = promotionWait(holds);
   if (wait !== undefined) return { state: "paused", reason: describeHolds(holds), next: nextOfWait(wait) };
-  const returns = holds.no_evidence === undefined ? "" : "a host of the wave becomes healthy, or ";
+  const returns = holds.no_evidence === undefined ? "" : "the updated hosts become healthy and connected, or ";
   const flows =
-    holds.data_flow !== undefined && isOutage(holds.data_flow.reason) ? "the updated hosts deliver data, or " : "";
+    holds.data_flow !== undefined && mayFlowAgain(holds.data_flow.reason) ? "the updated hosts deliver data, or " : "";
   const measures = holds.analysis !== undefined && waves.some(({ analysis }) => mayRecover(analysis ?? []));
   const recoveries = `${returns}${flows}${measures ? "a measurement is conclusive, or " : ""}`;
   const needsOperator = holds.threshold !== undefined || holds.earlier_stop !== undefined;
@@ -91,13 +106,12 @@ function paused({ kind, holds, waves }: StateFacts): Derived {
 }
 
 function waitingForApproval(
-  { approvalTimeoutMs, regressed = 0 }: StateFacts,
+  { approvalTimeoutMs }: StateFacts,
   { name, askedMs }: StateFacts["waves"][number],
 ): Derived {
   const atMs = approvalTimeoutMs === null || askedMs === null ? null : askedMs + approvalTimeoutMs;
   const what = `an operator approves wave ${name}${atMs === null ? "" : "; otherwise the rollout pauses"}`;
-  const warning = regressed === 0 ? "" : `; ${plural(regressed, "updated host")} became unhealthy`;
-  return { state: "waiting_approval", reason: `wave ${name} needs approval${warning}`, next: { what, atMs } };
+  return { state: "waiting_approval", reason: `wave ${name} needs approval`, next: { what, atMs } };
 }
 
 /** The executor is checked again every few seconds. */

@@ -21,6 +21,8 @@ export type HoldEntry = {
   reason: string;
   /** Only of `operator`: why the server paused. It stays when a user pauses too, because `resume` resets that wait. */
   cause?: "window" | "offline";
+  /** Only of `threshold`: the reason starts with what happened to a host. */
+  namesCause?: boolean;
   /** Only of `promotion`, which usually ends without an operator: what it waits for, and until when. */
   waitsFor?: "person" | "host" | "server" | "time";
   untilMs?: number;

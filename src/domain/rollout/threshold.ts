@@ -23,3 +23,10 @@ export function evaluateThreshold(threshold: Threshold, tallies: { wave: Tally; 
 
 export const describeThreshold = (verdict: Extract<ThresholdVerdict, { broken: true }>): string =>
   `${plural(verdict.failures, "host")} failed in this ${verdict.of} (${verdict.allowed} allowed)`;
+
+/** How many hosts of a wave may be in doubt: as many as may fail, but never all. */
+export const toleratedIn = ({ wave, rollout }: Threshold, waveSize: number): number =>
+  Math.min(
+    Math.max(0, waveSize - 1),
+    ...[wave, rollout].map((share) => (share === null ? Infinity : allowDown(share, waveSize))),
+  );

@@ -1,8 +1,10 @@
 /** The data flow check of each target, and what it does to the target's attempt. Writers hold the rollout's row. */
-import type { AttemptFlow } from "../../domain/rollout/attempt/attempt-facts.ts";
-import type { Baseline } from "../../domain/rollout/flow/baseline.ts";
-import { isUndecided, type FlowCheck, type FlowState } from "../../domain/rollout/flow/check-host.ts";
+import { CONFIG_STATUS, type AttemptFlow } from "../../domain/rollout/attempt/attempt-facts.ts";
+import type { Baseline, HostState } from "../../domain/rollout/flow/baseline.ts";
+import type { EarlierCheck } from "../../domain/rollout/flow/choose-baseline.ts";
 import type { Figures } from "../../domain/rollout/flow/figures.ts";
+import type { FlowChange } from "../../domain/rollout/flow/flow-change.ts";
+import { isUndecided, type FlowCheck, type FlowState } from "../../domain/rollout/flow/flow-check.ts";
 import type { Direction, Phase } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
@@ -35,10 +37,10 @@ export async function insertChecks(
          from jsonb_to_recordset($3) as x(host uuid, baseline jsonb, status jsonb, before float8[], flow jsonb)
         where (a.fleet, a.n, a.host) = ($1, $2, x.host) and a.finished_at is null returning a.wave, x.*)
      insert into flow_checks (fleet, n, host, wave, offered_at, baseline, state, status, due_at, before)
-     select $1, $2, host, wave, $4::timestamptz, baseline, status->>'state', status, case when flow is not null then $4 end, before
+     select $1, $2, host, wave, $4::timestamptz, baseline, status->>'state', status, case when baseline is not null then $4 end, before
        from marked where wave is not null
-     on conflict (fleet, n, host) do update set (wave, offered_at, baseline, state, status, due_at, before, after) =
-       (excluded.wave, excluded.offered_at, excluded.baseline, excluded.state, excluded.status, excluded.due_at, excluded.before, null)`,
+     on conflict (fleet, n, host) do update set (wave, offered_at, baseline, state, status, due_at, before, after, after_at, change) =
+       (excluded.wave, excluded.offered_at, excluded.baseline, excluded.state, excluded.status, excluded.due_at, excluded.before, null, null, null)`,
     [fleet, n, jsonb(records), now],
   );
 }
@@ -50,18 +52,20 @@ const flowOf = ({ state, says }: FlowCheck): AttemptFlow | null =>
       ? { is: "checking" }
       : null;
 
-export type EarlierCheck = { state: FlowState; baseline: Baseline | null };
+/** `unchangedFromMs`: when the host's last update ended. */
+export type HostPast = { state: HostState; unchangedFromMs: number | null; earlier: EarlierCheck | null };
 
-/** Each host's latest check in any rollout, if it began after `since`. */
-export async function readEarlierChecks(
-  db: Db,
-  hosts: readonly string[],
-  since: Date,
-): Promise<Map<string, EarlierCheck>> {
-  const { rows } = await db.query<EarlierCheck & { host: string }>(
-    `select distinct on (host) host, state, baseline from flow_checks
-      where host = any($1::uuid[]) and offered_at > $2 order by host, offered_at desc`,
-    [hosts, since],
+export async function readHostPasts(db: Db, fleet: string, hosts: readonly string[]): Promise<Map<string, HostPast>> {
+  const { rows } = await db.query<HostPast & { host: string }>(
+    `select c.uid as host, jsonb_build_object('version', c.version,
+          'config', encode(case when c.remote_config_status = ${CONFIG_STATUS.applied} then c.remote_config_hash end, 'hex')) as state,
+        (select extract(epoch from max(finished_at)) * 1000 from attempts where host = c.uid and offered_at is not null)::float8 as "unchangedFromMs",
+        (select jsonb_build_object('state', f.state, 'baseline', f.baseline, 'offeredMs', extract(epoch from f.offered_at) * 1000,
+             'hadAllowances', (select policy->'dataFlow'->'allowances' <> '[]' from rollouts where (fleet, n) = (f.fleet, f.n)),
+             'isSettled', exists (select from rollouts where fleet in ($1, f.fleet) and n > 0 and state = 'succeeded' and finished_at > f.offered_at))
+           from flow_checks f where f.host = c.uid order by f.offered_at desc limit 1) as earlier
+       from unnest($2::uuid[]) as u(uid) cross join lateral (select * from agents where uid = u.uid offset 0) c`,
+    [fleet, hosts],
   );
   return new Map(rows.map((row) => [row.host, row]));
 }
@@ -82,6 +86,10 @@ export type DueCheck = {
   dueAt: Date;
   baseline: Baseline;
   check: FlowCheck;
+  /** Null until the check has run once. */
+  change: FlowChange | null;
+  /** The hash of the configuration that the host gets, or keeps. */
+  config: string | null;
   /** Of the target's current attempt. */
   phase: Phase;
   direction: Direction;
@@ -91,7 +99,9 @@ export type DueCheck = {
 
 export async function readDueChecks(db: Db, { fleet, n }: RolloutName, now: Date, limit: number): Promise<DueCheck[]> {
   const { rows } = await db.query<DueCheck>(
-    `select f.host, f.wave, f.offered_at as "offeredAt", f.due_at as "dueAt", f.baseline, f.status as check, a.phase,
+    `select f.host, f.wave, f.offered_at as "offeredAt", f.due_at as "dueAt", f.baseline, f.status as check, f.change, a.phase,
+        case when f.change is null then encode(coalesce((select to_config_hash from targets where (fleet, n, host) = ($1, $2, f.host)),
+          (select remote_config_hash from agents where uid = f.host)), 'hex') end as config,
         a.direction, a.since, exists (select from wanted w where w.host = f.host and w.fleet = f.fleet offset 0) as "isMember"
        from (select * from flow_checks where fleet = $1 and n = $2 and due_at <= $3 order by due_at limit $4) f ${CURRENT_ATTEMPT}`,
     [fleet, n, now, limit],
@@ -100,7 +110,14 @@ export async function readDueChecks(db: Db, { fleet, n }: RolloutName, now: Date
 }
 
 /** `after` null keeps the stored figures. `nextMs` null ends the check. */
-export type CheckResult = { from: DueCheck; check: FlowCheck; after: Figures | null; nextMs: number | null };
+export type CheckResult = {
+  from: DueCheck;
+  check: FlowCheck;
+  change?: FlowChange;
+  after: Figures | null;
+  afterMs?: number | null;
+  nextMs: number | null;
+};
 
 /**
  * Skips checks that another worker has written since they were read. Returns the hosts whose attempt has changed.
@@ -111,7 +128,9 @@ export async function writeChecks(
   { fleet, n }: RolloutName,
   results: readonly CheckResult[],
 ): Promise<string[]> {
-  const records = results.map(({ from, check, after, nextMs }) => ({
+  const records = results.map(({ from, check, change, after, afterMs, nextMs }) => ({
+    change: from.change === null ? change : null,
+    after_ms: afterMs,
     host: from.host,
     was_due: from.dueAt.toISOString(),
     due: nextMs === null ? null : new Date(nextMs).toISOString(),
@@ -121,8 +140,10 @@ export async function writeChecks(
   }));
   const { rows } = await tx.query<{ host: string }>(
     `with written as (
-       update flow_checks f set state = x.status->>'state', status = x.status, due_at = x.due, after = coalesce(x.after, f.after)
-         from jsonb_to_recordset($3) as x(host uuid, was_due timestamptz, due timestamptz, status jsonb, after float8[], flow jsonb)
+       update flow_checks f set state = x.status->>'state', status = x.status, due_at = x.due, after = coalesce(x.after, f.after),
+           after_at = coalesce(to_timestamp(x.after_ms / 1000), f.after_at), change = coalesce(f.change, x.change)
+         from jsonb_to_recordset($3) as x(host uuid, was_due timestamptz, due timestamptz, status jsonb, after float8[], after_ms float8,
+           change jsonb, flow jsonb)
         where (f.fleet, f.n, f.host) = ($1, $2, x.host) and f.due_at = x.was_due returning f.host, f.state, x.flow),
      returned as (
        update targets t set from_config_hash = t.back_config_hash from written w
@@ -144,8 +165,8 @@ export async function restartChecks(tx: Db, { fleet, n }: RolloutName, now: Date
         state = case when f.state = any($5) then 'checking' else f.state end,
         status = case when f.state = any($5) then f.status || $4::jsonb else f.status end
        from waves w
-      where (f.fleet, f.n) = ($1, $2) and (w.fleet, w.n, w.k) = (f.fleet, f.n, f.wave) and w.state = 'cancelled'
-        and f.baseline->'signals' <> '[]'`,
+      where (f.fleet, f.n) = ($1, $2) and (w.fleet, w.n, w.k) = (f.fleet, f.n, f.wave) and w.state in ('cancelled', 'ended')
+        and f.baseline is not null`,
     [fleet, n, now, jsonb(restart), ["checking", "suspect", "unfinished"] satisfies FlowState[]],
   );
 }
@@ -168,7 +189,7 @@ export async function reopenRegressed(
         where t.fleet = $1 and t.n = $2 and t.host = any($3::uuid[]) and (f.fleet, f.n, f.host) = (t.fleet, t.n, t.host)
           and (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
           and f.state = 'regressed' and a.direction = 'forward' and a.phase = 'succeeded'
-          and exists (select from waves w where (w.fleet, w.n, w.k) = (f.fleet, f.n, f.wave) and w.state in ('running', 'baking'))
+          and exists (select from waves w where (w.fleet, w.n, w.k) = (f.fleet, f.n, f.wave) and w.state in ('running', 'baking', 'ended'))
           and not exists (select from offers o where o.host = t.host and o.closed_at is null offset 0)
           and not exists (select from attempts o where o.host = t.host and o.finished_at is null and o.phase <> 'pending' offset 0)
         returning t.host, t.attempt, a.wave, a.part, a.paired, a.fallback_config_hash, a.offered_at, f.status->>'says' as says)

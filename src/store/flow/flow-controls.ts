@@ -9,23 +9,28 @@ import { toArray } from "./figure-arrays.ts";
 
 export type WaveName = RolloutName & { k: number };
 /** Its samples count from `fromMs`. */
-export type ControlHost = { host: string; isChanged: boolean; fromMs: number; baseline: Baseline };
+export type ControlHost = { host: string; isChanged: boolean; isPeer?: boolean; fromMs: number; baseline: Baseline };
 
-export async function readControls(db: Db, { fleet, n, k }: WaveName): Promise<ControlHost[]> {
+/** Control `c` has not been offered the change since it was chosen. */
+const IS_UNTOUCHED = `not exists (select from flow_checks f
+  where (f.fleet, f.n, f.host) = (c.fleet, c.n, c.host) and f.offered_at >= c.chosen_at offset 0)`;
+
+/** Of all waves, because the hosts of ended waves are still compared. */
+export async function readControls(db: Db, { fleet, n }: RolloutName): Promise<ControlHost[]> {
   const { rows } = await db.query<ControlHost>(
-    `select host, is_changed as "isChanged", (extract(epoch from chosen_at) * 1000)::float8 as "fromMs", baseline
-       from flow_controls where fleet = $1 and n = $2 and wave = $3`,
-    [fleet, n, k],
+    `select distinct on (host) host, is_changed as "isChanged", (extract(epoch from chosen_at) * 1000)::float8 as "fromMs", baseline
+       from flow_controls c where fleet = $1 and n = $2 and ${IS_UNTOUCHED} order by host, wave desc`,
+    [fleet, n],
   );
   return rows;
 }
 
-/** For a wave that has changed every host: those of its own that are past their first check. */
-export async function readPeers(db: Db, { fleet, n, k }: WaveName, limit: number): Promise<ControlHost[]> {
+/** For a rollout that has changed every host: those that are past their first check. */
+export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number): Promise<ControlHost[]> {
   const { rows } = await db.query<ControlHost>(
-    `select host, true as "isChanged", (status->>'fromMs')::float8 as "fromMs", baseline from flow_checks
-      where fleet = $1 and n = $2 and wave = $3 and state in ('passed', 'suspect', 'backend') order by host limit $4`,
-    [fleet, n, k, limit],
+    `select host, true as "isChanged", true as "isPeer", (status->>'fromMs')::float8 as "fromMs", baseline from flow_checks
+      where fleet = $1 and n = $2 and state in ('passed', 'suspect', 'backend') order by host limit $3`,
+    [fleet, n, limit],
   );
   return rows;
 }
@@ -94,7 +99,7 @@ export async function insertControls(
   );
 }
 
-export type ControlFigures = { k: number; host: string; after: Figures };
+export type ControlFigures = { host: string; after: Figures; atMs: number };
 
 export async function writeControlFigures(
   tx: Db,
@@ -103,8 +108,9 @@ export async function writeControlFigures(
 ): Promise<void> {
   if (figures.length === 0) return;
   await tx.query(
-    `update flow_controls c set after = x.after from jsonb_to_recordset($3) as x(k int, host uuid, after float8[])
-      where (c.fleet, c.n, c.wave, c.host) = ($1, $2, x.k, x.host) and c.after is distinct from x.after`,
+    `update flow_controls c set after = x.after, after_at = to_timestamp(x."atMs" / 1000)
+       from jsonb_to_recordset($3) as x(host uuid, after float8[], "atMs" float8)
+      where (c.fleet, c.n, c.host) = ($1, $2, x.host) and c.after_at is distinct from to_timestamp(x."atMs" / 1000) and ${IS_UNTOUCHED}`,
     [fleet, n, jsonb(figures.map((it) => ({ ...it, after: toArray(it.after) })))],
   );
 }

@@ -33,12 +33,14 @@ async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<voi
        select * from unnest($1::uuid[], $2::float8[], $3::text[], $4::text[], $5::text[])
          as r(host, at_ms, report, rates, delivery)
      ), latest as (
-       insert into flow_hosts as h (host, at, report, rates, samples, delivery, stalled_since, stalled_at)
-       select host, to_timestamp(at_ms / 1000), report, rates::float8[], (rates is not null)::int, delivery, s.at, s.at
+       insert into flow_hosts as h (host, at, report, rates, samples, delivery, stalled_since, stalled_at, sent_at)
+       select host, to_timestamp(at_ms / 1000), report, rates::float8[], (rates is not null)::int, delivery, s.at, s.at,
+           case delivery when 'delivering' then to_timestamp(at_ms / 1000) end
          from received r, lateral (select case delivery when 'stalled' then to_timestamp(at_ms / 1000) end as at) s
         where (select true from agents where uid = r.host) order by host
        on conflict (host) do update set at = excluded.at, report = excluded.report, samples = h.samples + excluded.samples,
          rates = excluded.rates, delivery = excluded.delivery, stalled_at = coalesce(excluded.stalled_at, h.stalled_at),
+         sent_at = coalesce(excluded.sent_at, h.sent_at),
          stalled_since = case when excluded.delivery <> 'delivering' then coalesce(h.stalled_since, excluded.stalled_since) end
        returning h.host, h.at, h.report, h.samples, h.rates
      )

@@ -1,30 +1,61 @@
 /** The data flow checks of a wave taken together: for its gate, and for users. */
-import { FLOW_STATES, type FlowState } from "../../domain/rollout/flow/check-host.ts";
-import type { GateFacts, GroupFlow, WaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
+import { FLOW_STATES, type FlowState } from "../../domain/rollout/flow/flow-check.ts";
+import {
+  decideOnDoubts,
+  type Doubts,
+  type GateFacts,
+  type GroupFlow,
+  type WaveFlow,
+} from "../../domain/rollout/flow/wave-flow.ts";
 import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { Db } from "../database.ts";
-import { readWaves, type RolloutName } from "../rollout/rollouts.ts";
+import { ITS_TARGET, WAVE_SIZE } from "../rollout/counts.ts";
+import { readWaves, type RolloutName, type RolloutRow } from "../rollout/rollouts.ts";
 import { combined, fromArray } from "./figure-arrays.ts";
 import { CURRENT_ATTEMPT } from "./flow-checks.ts";
 import type { WaveName } from "./flow-controls.ts";
 import { SHOWN_STATE } from "./target-flow.ts";
 
-const NOTHING: GateFacts = { outage: null, updated: 0, passed: 0, undecided: 0, whyNoEvidence: null };
+const NOTHING: GateFacts = { updated: 0, passed: 0, undecided: 0, whyNoEvidence: null };
 
-/** `isOutageOnly`: the wave cannot end yet, so only an outage matters. That costs one index lookup. */
+/** Waves without any are absent, which costs one index lookup. */
+export async function readDoubts(db: Db, { fleet, n }: RolloutName): Promise<Doubts[]> {
+  const { rows } = await db.query<Doubts>(
+    `select v.k, x.outage, x.unconfirmed, x.example, x.suspect, x.reverting, ${WAVE_SIZE} as size,
+        'data_flow' = any(v.waived_gates) as "isWaived",
+        x.unconfirmed > 0 and exists (select from flow_checks where (fleet, n, wave) = ($1, $2, v.k) and state = 'passed') as "hasPassed"
+       from (select f.wave, (array_agg(f.status->>'says' order by f.offered_at, f.host) filter (where f.state = 'backend'))[1] as outage,
+                 (array_agg(jsonb_build_object('hostName', t.host_name, 'says', f.status->'says') order by f.offered_at, f.host)
+                   filter (where f.state = 'unconfirmed'))[1] as example,
+                 count(*) filter (where f.state = 'unconfirmed')::int as unconfirmed,
+                 count(*) filter (where f.state = 'suspect')::int as suspect,
+                 count(*) filter (where f.state = 'regressed' and a.phase not in ('pending', 'failed', 'rolled_back', 'cancelled'))::int as reverting
+               from flow_checks f ${CURRENT_ATTEMPT} ${ITS_TARGET}
+              where f.fleet = $1 and f.n = $2 and f.state in ('backend', 'unconfirmed', 'suspect', 'regressed') and f.due_at is not null
+                -- An offline host has a gate of its own.
+                and not exists (select from host_watches h where (h.fleet, h.n, h.host) = ($1, $2, f.host) and h.condition = 'offline')
+              group by 1) x
+         join waves v on (v.fleet, v.n, v.k) = ($1, $2, x.wave) where v.state in ('running', 'baking', 'ended') order by v.k`,
+    [fleet, n],
+  );
+  return rows;
+}
+
+/** For `resume`: overrides the gate for the waves whose doubts hold the rollout, or else for the current one. */
+export async function waiveFlowGate(tx: Db, row: RolloutRow): Promise<void> {
+  const holding = (await readDoubts(tx, row)).filter((it) => decideOnDoubts(it, row.policy.threshold).is === "hold");
+  await tx.query(
+    `update waves set waived_gates = waived_gates || '{data_flow}'
+      where fleet = $1 and n = $2 and (k = any($3::int[]) or $3 = '{}' and state in ('running', 'baking'))`,
+    [row.fleet, row.n, holding.map(({ k }) => k)],
+  );
+}
+
 export async function readGateFacts(
   db: Db,
-  wave: WaveName & { bakeUntil: Date | null },
-  isOutageOnly: boolean,
+  { fleet, n, k, bakeUntil }: WaveName & { bakeUntil: Date | null },
 ): Promise<GateFacts> {
-  const { fleet, n, k, bakeUntil } = wave;
-  const outage = await db.query<{ says: string }>(
-    `select status->>'says' as says from flow_checks
-      where fleet = $1 and n = $2 and wave = $3 and state = 'backend' order by offered_at, host limit 1`,
-    [fleet, n, k],
-  );
-  if (isOutageOnly || outage.rows.length > 0) return { ...NOTHING, outage: outage.rows[0]?.says ?? null };
-  const { rows } = await db.query<Omit<GateFacts, "outage">>(
+  const { rows } = await db.query<GateFacts>(
     `with updated as (
        select f.state, f.status, f.due_at, greatest($4, max(a.finished_at) over ()) as cutoff from flow_checks f ${CURRENT_ATTEMPT}
         where f.fleet = $1 and f.n = $2 and f.wave = $3 and a.direction = 'forward' and a.phase = 'succeeded')
@@ -41,7 +72,15 @@ export async function readGateFacts(
 
 type Checked = RolloutName & { policy: Pick<FrozenPolicy, "dataFlow"> };
 /** Whose finding is shown, most important first. */
-const NOTABLE: readonly FlowState[] = ["regressed", "backend", "suspect", "no_evidence", "checking"];
+const NOTABLE: readonly FlowState[] = [
+  "regressed",
+  "backend",
+  "unconfirmed",
+  "suspect",
+  "no_evidence",
+  "checking",
+  "passed",
+];
 
 /** By wave number. A wave without a check is absent. */
 export async function readWaveFlows(db: Db, { fleet, n, policy }: Checked): Promise<Map<number, WaveFlow>> {
@@ -49,7 +88,7 @@ export async function readWaveFlows(db: Db, { fleet, n, policy }: Checked): Prom
   const states = await db.query<{ wave: number; state: FlowState; count: number; finding: string | null }>(
     `select x.wave, x.state, x.count, t.host_name || ': ' || (f.status->>'says') as finding
        from (select c.wave, ${SHOWN_STATE} as state, count(*)::int as count,
-                 min(c.host::text) filter (where c.state <> 'passed' and c.status->>'says' <> '') as host
+                 min(c.host::text) filter (where c.status->>'says' <> '') as host
                from flow_checks c join waves w on (w.fleet, w.n, w.k) = (c.fleet, c.n, c.wave)
               where c.fleet = $1 and c.n = $2 group by 1, 2) x
          left join flow_checks f on (f.fleet, f.n, f.host) = ($1, $2, x.host::uuid)
@@ -87,12 +126,15 @@ async function readGroups(
   fleet: string,
   n: number,
 ): Promise<Map<number, GroupFlow>> {
-  const { rows } = await db.query<{ wave: number; hosts: number; before: number[]; after: number[] }>(
-    `select wave, count(*)::int as hosts, ${combined("before")} as before, ${combined("after")} as after from ${table}
+  const { rows } = await db.query<{ wave: number; hosts: number; before: number[]; after: number[]; at: Date | null }>(
+    `select wave, count(*)::int as hosts, ${combined("before")} as before, ${combined("after")} as after, min(after_at) as at from ${table}
       where fleet = $1 and n = $2 and before is not null and after is not null group by wave`,
     [fleet, n],
   );
   return new Map(
-    rows.map(({ wave, hosts, before, after }) => [wave, { hosts, before: fromArray(before), after: fromArray(after) }]),
+    rows.map(({ wave, hosts, before, after, at }) => [
+      wave,
+      { hosts, before: fromArray(before), after: fromArray(after), ...(at && { measuredAt: at.toISOString() }) },
+    ]),
   );
 }

@@ -38,11 +38,11 @@ export async function noteApprovalNeeded(
 export async function noteThreshold(
   tx: Db,
   row: Name,
-  { reason, action }: Pick<NotificationData["threshold_reached"], "reason" | "action">,
+  stop: Omit<NotificationData["threshold_reached"], keyof Name>,
   at: Date,
 ): Promise<void> {
   const key = `threshold_reached:${nameOf(row)}:${at.toISOString()}`;
-  const data = { fleet: row.fleet, n: row.n, reason, action };
+  const data = { fleet: row.fleet, n: row.n, ...stop };
   await noteNotification(tx, { key, kind: "threshold_reached", at, data });
 }
 

@@ -77,21 +77,28 @@ export async function readGatedRollouts(db: Db, followers: readonly string[]): P
 
 export const NO_HOSTS: LeaderHealth = { healthy: 0, unhealthy: 0, sinceMs: null, restartsMs: [] };
 
+/** It delivered an even flow before its update `a`, and has reported no delivery for ten minutes. */
+const HAS_GONE_QUIET = `h.sent_at < now() - interval '10 minutes' and exists (select from flow_checks f
+  where (f.fleet, f.n, f.host) = (a.fleet, a.n, w.host) and f.state in ('passed', 'suspect', 'unconfirmed')
+    and h.sent_at > f.offered_at and f.baseline @? '$.signals[*] ? (@.minRate > 0)')`;
+
 /** A host that has stopped delivering is unhealthy. As for a wave, a component that was unhealthy before the host's last update does not count. */
 export async function readLeaderHealth(db: Db, leaders: readonly string[]): Promise<Map<string, LeaderHealth>> {
   const { rows } = await db.query<LeaderHealth & { fleet: string }>(
     `with hosts as materialized (
-       select w.fleet, c.healthy_since, a.finished_at,
-           c.healthy and c.healthy_since is not null and not ${isStalled("h")}
+       select w.fleet, c.healthy_since, a.finished_at, c.connected,
+           case when c.connected then ${HAS_GONE_QUIET} else a.fleet = w.fleet and a.n = (select max(n) from rollouts where fleet = w.fleet) and a.n > 0 end as is_missing,
+           c.connected and c.healthy and c.healthy_since is not null and not ${isStalled("h")}
              and (c.unhealthy_components = '{}' or c.unhealthy_components <@ coalesce(
              (select t.unhealthy_before from targets t where (t.fleet, t.n, t.host) = (a.fleet, a.n, w.host)), '{}')) as is_healthy
          from wanted w join agents c on c.uid = w.host left join flow_hosts h on h.host = w.host
            left join lateral (select fleet, n, finished_at from attempts where host = w.host and phase not in ('pending', 'cancelled')
              order by finished_at desc nulls first limit 1) a on true
-        where w.fleet = any($1) and c.connected and c.version = coalesce(w.version, c.version)
+        where w.fleet = any($1) and c.version = coalesce(w.version, c.version)
           and c.remote_config_hash = w.config_hash and c.remote_config_status = $2
           and (a.n is null or a.finished_at is not null))
-     select fleet, count(*) filter (where is_healthy)::int as healthy, count(*) filter (where not is_healthy)::int as unhealthy,
+     select fleet, count(*) filter (where is_healthy)::int as healthy, count(*) filter (where connected and not is_healthy)::int as unhealthy,
+         count(*) filter (where is_missing)::int as missing,
          ${ms("min(greatest(healthy_since, finished_at)) filter (where is_healthy)")} as "sinceMs",
          coalesce(array_agg(${ms("healthy_since")} order by healthy_since desc)
            filter (where is_healthy and healthy_since > coalesce(finished_at, '-infinity')), '{}') as "restartsMs"

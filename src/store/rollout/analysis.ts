@@ -1,8 +1,11 @@
 /** The analysis checks of waves. Write them with the rollout's row locked. */
-import { overrideChecks, type StartedCheck } from "../../domain/rollout/analysis/progress.ts";
+import { findObject } from "../../domain/gitops/snapshot.ts";
+import { checksOfWave, freezeCheck } from "../../domain/rollout/analysis/checks.ts";
+import { isHolding, overrideChecks, startCheck, type StartedCheck } from "../../domain/rollout/analysis/progress.ts";
 import type { Db } from "../database.ts";
+import { readSnapshot } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
-import { readWaves, type RolloutName } from "./rollouts.ts";
+import { readRollout, readWaves, type RolloutName, type RolloutRow } from "./rollouts.ts";
 
 export async function writeChecks(
   tx: Db,
@@ -17,15 +20,58 @@ export async function writeChecks(
 /** For `resume`. */
 export async function overrideHoldingChecks(tx: Db, name: RolloutName): Promise<void> {
   for (const { k, state, analysis } of await readWaves(tx, name.fleet, name.n))
-    if (state === "baking" && analysis !== null) await writeChecks(tx, name, k, overrideChecks(analysis));
+    if ((state === "baking" || state === "ended") && analysis !== null)
+      await writeChecks(tx, name, k, overrideChecks(analysis));
 }
 
-/** When hosts are retried: every wave that has not ended, or runs again, is measured from the start. */
-export async function resetChecks(tx: Db, { fleet, n }: RolloutName): Promise<void> {
+/** For `retry`: a check that was corrected in Git replaces its namesake. Removing a check takes `resume` with a reason. */
+export async function refreshChecks(tx: Db, { fleet, n, policy }: RolloutRow): Promise<void> {
+  if (policy.waves.every(({ analysis }) => analysis === undefined)) return;
+  const snapshot = await readSnapshot(tx);
+  const spec = snapshot && findObject(snapshot, "RolloutPolicy", policy.name)?.spec;
+  const waves = policy.waves.map(({ analysis, ...wave }) => {
+    const written = spec?.waves.find(({ name }) => name === wave.name)?.analysis?.map(freezeCheck);
+    return { ...wave, analysis: analysis?.map((check) => written?.find(({ name }) => name === check.name) ?? check) };
+  });
+  await tx.query("update rollouts set policy = jsonb_set(policy, '{waves}', $3) where fleet = $1 and n = $2", [
+    fleet,
+    n,
+    jsonb(waves),
+  ]);
+}
+
+/** When hosts are retried: every wave that has not ended, runs again or holds the rollout is measured from the start. */
+export async function resetChecks(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
   await tx.query(
     "update waves set analysis = null where fleet = $1 and n = $2 and state <> 'ended' and analysis is not null",
     [fleet, n],
   );
+  const [row, waves] = [await readRollout(tx, fleet, n), await readWaves(tx, fleet, n)];
+  for (const { k, analysis } of waves)
+    if (row !== undefined && analysis?.some(isHolding) === true)
+      await writeChecks(
+        tx,
+        row,
+        k,
+        checksOfWave(row.policy, waves, k).map((check) => startCheck(check, now.getTime())),
+      );
+}
+
+/** The measurements that are due in ended waves of open rollouts, longest due first. */
+export async function readLateMeasurements(
+  db: Db,
+  now: Date,
+  limit: number,
+): Promise<(RolloutName & { k: number; check: string; dueMs: number })[]> {
+  const { rows } = await db.query<RolloutName & { k: number; check: string; dueMs: number }>(
+    `select r.fleet, r.n, w.k, c.name as check, c."dueMs"
+       from rollouts r cross join lateral (select * from waves where (fleet, n) = (r.fleet, r.n) and state = 'ended' offset 0) w
+         cross join jsonb_to_recordset(w.analysis) as c(name text, "dueMs" float8)
+      where r.finished_at is null and r.n > 0 and r.ending is null and not r.holds ?| '{no_evidence,data_flow}' and c."dueMs" <= $1
+      order by c."dueMs" limit $2`,
+    [now.getTime(), limit],
+  );
+  return rows;
 }
 
 export type UpdatedHost = { uid: string; name: string; version: string };

@@ -3,7 +3,8 @@
  * the result under the idempotency key. The API and the worker both call this, so a pause works without a worker.
  */
 import { clearedHolds, describeHolds, holdsOfRollback, kindOfHold } from "../../domain/rollout/blockers.ts";
-import { isHeld, withoutHold, WAVE_GATES, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
+import { hasWork } from "../../domain/rollout/decide-wave.ts";
+import { isHeld, withoutHold, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
 import {
   countedApprovals,
   checkControl,
@@ -13,14 +14,16 @@ import {
 } from "../../domain/rollout/check-control.ts";
 import { isFinalPhase, isFinalState, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
 import { overridden } from "../../domain/promotion/promotion.ts";
+import { waiveFlowGate } from "../flow/wave-flow.ts";
 import { setPromotion } from "../promotion/promotions.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { beginRollback, lockForRollback } from "../rollback/begin-rollback.ts";
-import { overrideHoldingChecks, resetChecks } from "./analysis.ts";
+import { overrideHoldingChecks, refreshChecks, resetChecks } from "./analysis.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
 import { acceptDrops, refreshFlowPolicy } from "../flow/accept-drops.ts";
 import { jsonb } from "../jsonb.ts";
+import { acceptOfflineHosts } from "./host-watches.ts";
 import { reopen, replanRetries, retryTargets } from "./retry.ts";
 import { answerKey, requestIdOf } from "./rollout-requests.ts";
 import { changeRollout, setEnding, setHolds } from "./rollout-state.ts";
@@ -145,8 +148,9 @@ const EFFECTS: Record<ControlName, Effect> = {
     if (reverted.length > 0) await retryTargets(tx, row, now, reverted);
     else await acceptMissingEvidence(tx, row);
     await waiveGates(tx, row);
+    if (row.holds.no_evidence !== undefined) await acceptOfflineHosts(tx, row);
     // The checks have not seen those hosts with the change.
-    if (reverted.length > 0 && row.holds.analysis === undefined) await resetChecks(tx, row);
+    if (reverted.length > 0 && row.holds.analysis === undefined) await resetChecks(tx, row, now);
     await measureAnew(tx, row, now);
     await setHolds(tx, row, clearedHolds(row.holds), row.holds.threshold === undefined ? undefined : now);
     if (row.holds.operator?.by === "system" || row.holds.operator?.cause !== undefined)
@@ -187,9 +191,10 @@ const EFFECTS: Record<ControlName, Effect> = {
     await setHolds(tx, row, clearedHolds(row.holds), isStopped ? now : undefined);
     if (isFinalState(row.state)) await reopen(tx, row, now);
     await refreshFlowPolicy(tx, row);
+    await refreshChecks(tx, row);
     await retryTargets(tx, row, now);
     if (row.kind === "catch_up") await replanRetries(tx, row, now);
-    await resetChecks(tx, row);
+    await resetChecks(tx, row, now);
   },
   rollback: async (tx, row, call, now) => {
     await setHolds(tx, row, holdsOfRollback(clearedHolds(row.holds)), now);
@@ -218,25 +223,20 @@ async function acceptMissingEvidence(tx: Db, row: RolloutRow): Promise<void> {
     waves.find(({ state }) => state === "running" || state === "baking") ??
     waves.findLast(({ state }) => state === "ended");
   if (wave === undefined) return;
-  if (row.holds.no_evidence === undefined) {
-    const { phases } = await countWave(tx, { ...row, k: wave.k, direction: "forward" });
-    const isOpen = wave.state === "running" && (Object.keys(phases) as Phase[]).some((phase) => !isFinalPhase(phase));
-    if (isOpen || (await readEvidence(tx, row, wave.k)).healthy > 0) return;
-  }
+  const { phases, offline } = await countWave(tx, { ...row, k: wave.k, direction: "forward" });
+  const isOpen =
+    row.holds.no_evidence === undefined
+      ? (Object.keys(phases) as Phase[]).some((phase) => !isFinalPhase(phase))
+      : hasWork({ phases, offline });
+  if ((isOpen && wave.state === "running") || (await readEvidence(tx, row, wave.k)).healthy > 0) return;
   await waiveEvidence(tx, row, wave.k);
 }
 
-/** Overrides the gates that hold the current wave. Later waves are checked again. */
-async function waiveGates(tx: Db, { fleet, n, holds }: RolloutRow): Promise<void> {
+/** Overrides the gates for the waves in which they hold. Other waves are still checked. */
+async function waiveGates(tx: Db, row: RolloutRow): Promise<void> {
   // Analysis is overridden check by check.
-  if (holds.analysis !== undefined) await overrideHoldingChecks(tx, { fleet, n });
-  const gates = WAVE_GATES.filter((gate) => gate !== "analysis" && holds[gate] !== undefined);
-  if (gates.length === 0) return;
-  await tx.query(
-    `update waves set waived_gates = waived_gates || $3::text[]
-      where fleet = $1 and n = $2 and state in ('running', 'baking')`,
-    [fleet, n, gates],
-  );
+  if (row.holds.analysis !== undefined) await overrideHoldingChecks(tx, row);
+  if (row.holds.data_flow !== undefined) await waiveFlowGate(tx, row);
 }
 
 const entryOf = (call: ControlCall, now: Date): HoldEntry => ({

@@ -35,3 +35,7 @@ export type RollbackCounts = { back: number; notRolledBack: number };
 /** Selects `RollbackCounts` from rows of `attempt_counts`. */
 export const ROLLBACK_COUNTS = `coalesce(sum(count) filter (where direction = 'back' and phase = 'succeeded'), 0)::int as back,
   coalesce(sum(count) filter (where direction = 'back' and phase in ('failed', 'rolled_back', 'cancelled')), 0)::int as "notRolledBack"`;
+
+/** The hosts of wave `v`. After a retry, its own `size` counts only the retried ones. */
+export const WAVE_SIZE = `greatest(v.size, (select sum(count) from attempt_counts
+  where (fleet, n, wave) = (v.fleet, v.n, v.k) and direction = 'forward' and phase = 'succeeded'), 1)::int`;

@@ -80,3 +80,18 @@ export async function rolloutsNeedingSignal(db: Db): Promise<RolloutName[]> {
 export async function setNeedsSignal(db: Db, { fleet, n }: RolloutName, needsSignal: boolean): Promise<void> {
   await db.query("update rollouts set needs_signal = $3 where fleet = $1 and n = $2", [fleet, n, needsSignal]);
 }
+
+/** Open rollouts that wait between waves, so that no workflow watches their hosts, and that have something to check. */
+export async function unwatchedRollouts(db: Db, now: Date): Promise<RolloutName[]> {
+  const { rows } = await db.query<RolloutName>(
+    `select fleet, n from rollouts r where finished_at is null and ending is null and n > 0
+        and not exists (select from waves where (fleet, n) = (r.fleet, r.n) and state in ('running', 'baking') offset 0)
+        and (exists (select from flow_checks where (fleet, n) = (r.fleet, r.n) and due_at <= $1 offset 0)
+          or exists (select from attempts where (fleet, n) = (r.fleet, r.n) and finished_at is null and phase in ${IN_FLIGHT_PHASES} offset 0)
+          or exists (select from host_watches where (fleet, n) = (r.fleet, r.n) and condition = 'offline' and not is_accepted offset 0)
+          or exists (select from waves where (fleet, n) = (r.fleet, r.n)
+            and (analysis @> '[{"state": "failed"}]' or analysis @> '[{"state": "inconclusive"}]') offset 0))`,
+    [now],
+  );
+  return rows;
+}

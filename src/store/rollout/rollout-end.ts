@@ -3,6 +3,7 @@ import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_TARGET } from "./counts.ts";
+import { readHeadline } from "./headline.ts";
 import type { HeldChange } from "./rollouts.ts";
 import { describeOutcome } from "../../domain/explain/describe-outcome.ts";
 import { holdsTheEnd } from "../../domain/rollout/holds.ts";
@@ -42,7 +43,9 @@ export async function endRolloutRow(
     [fleet, n, now],
   );
   const ended = await getRollout(tx, fleet, n);
-  const reason = because ?? (ended === undefined ? outcome : describeOutcome(ended, outcome));
+  const headline = outcome === "failed" ? await readHeadline(tx, row) : undefined;
+  const reason =
+    because ?? [headline ?? [], ended === undefined ? outcome : describeOutcome(ended, outcome)].flat().join("; ");
   await tx.query(
     `update rollouts set state = $3, reason = $4, next_what = null, next_at = null, wave = null, finished_at = $5,
         ending = case when $3 = 'aborted' then 'abort' when $3 = 'superseded' then 'supersede' else ending end

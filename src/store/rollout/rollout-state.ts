@@ -20,8 +20,8 @@ import { announce, type Changed } from "./announce.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
 import type { Db } from "../database.ts";
 import { readWaveFlows } from "../flow/wave-flow.ts";
-import { countRegressed } from "./evidence.ts";
 import { noteApprovalNeeded } from "../notify/notify-rollout.ts";
+import { readTroubles } from "./host-watches.ts";
 import { WAITING_INTENTS } from "./open-rollouts.ts";
 import {
   getRollout,
@@ -156,7 +156,8 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
     prepared: row.preparedAt !== null,
     waves: waves.map(toFacts),
     note: row.artifacts,
-    regressed: waves.some(({ state }) => state === "waiting_approval") ? await countRegressed(tx, row) : 0,
+    nowMs: now.getTime(),
+    troubles: row.kind === "change" ? await readTroubles(tx, row) : undefined,
     ...(await limits(tx, row, gate, now)),
   });
   const wave = waves.find(({ state }) => state === "running" || state === "baking" || state === "waiting_approval");

@@ -2,14 +2,10 @@
 import { FLOW_TIMING, HISTORY_SAMPLES, type FlowSample } from "../../../src/domain/flow/summary.ts";
 import { dataFlow } from "../../../src/domain/gitops/kinds/data-flow.ts";
 import { baselineOf, type Baseline } from "../../../src/domain/rollout/flow/baseline.ts";
-import {
-  checkHost,
-  isUndecided,
-  lookbackMs,
-  startCheck,
-  type FlowCheck,
-} from "../../../src/domain/rollout/flow/check-host.ts";
+import { checkHost, lookbackMs } from "../../../src/domain/rollout/flow/check-host.ts";
 import type { Control } from "../../../src/domain/rollout/flow/controls.ts";
+import { UNKNOWN_CHANGE } from "../../../src/domain/rollout/flow/flow-change.ts";
+import { isUndecided, startCheck, type FlowCheck } from "../../../src/domain/rollout/flow/flow-check.ts";
 import { freezeFlowPolicy } from "../../../src/domain/rollout/flow/flow-policy.ts";
 import { decideFlowGate } from "../../../src/domain/rollout/flow/wave-flow.ts";
 import { draw } from "../../../src/sim/draw.ts";
@@ -107,14 +103,14 @@ class VirtualRollout {
       );
       if (!isWorking) bakeUntilMs = Math.min(bakeUntilMs, this.#nowMs + BAKE_MS);
       const facts = {
-        outage: checks.find(({ state }) => state === "backend")?.says ?? null,
         updated: checks.length,
         passed: checks.filter(({ state }) => state === "passed").length,
         undecided: checks.filter(({ state, waitsFromMs }) => isUndecided(state) && (waitsFromMs ?? 0) <= bakeUntilMs)
           .length,
         whyNoEvidence: null,
       };
-      const verdict = decideFlowGate(facts, POLICY);
+      const isHeld = checks.some(({ state }) => state === "backend" || state === "unconfirmed");
+      const verdict = isHeld ? { is: "hold" } : decideFlowGate(facts, POLICY);
       if (verdict.is === "hold") this.#heldMs.push(this.#nowMs);
       if (verdict.is === "pass" && this.#nowMs >= bakeUntilMs) return "succeeded";
     }
@@ -133,7 +129,8 @@ class VirtualRollout {
   #check({ change, ...host }: Host, others: readonly { host: Host; baseline: Baseline }[]): void {
     const nowMs = this.#nowMs;
     if (change?.baseline === undefined || nowMs < change.dueMs) return;
-    const recent = (samples: readonly FlowSample[]) => samples.filter(({ atMs }) => atMs > nowMs - lookbackMs(POLICY));
+    const recent = (samples: readonly FlowSample[]) =>
+      samples.filter(({ atMs }) => atMs > nowMs - lookbackMs(POLICY, change.baseline));
     const controls = others.map(({ host: it, baseline }): Control => ({
       baseline,
       isChanged: it.change !== undefined,
@@ -143,6 +140,7 @@ class VirtualRollout {
     const times = { offeredMs, changedMs: offeredMs, nowMs };
     const checked = checkHost({
       ...times,
+      change: UNKNOWN_CHANGE,
       baseline,
       check,
       controls,

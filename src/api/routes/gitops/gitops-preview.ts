@@ -109,6 +109,7 @@ function showFleet(it: FleetPreview, hostNames: ReadonlyMap<string, string>): z.
     startsAt: timeOf(it.startsMs),
     endsAt: timeOf(it.endsMs),
     window: showWindowTimes(it.window),
+    ...(it.dataFlow && { dataFlow: it.dataFlow }),
     withoutWayBack: it.withoutWayBack.length,
     withoutWayBackHosts: it.withoutWayBack.slice(0, MAX_HOSTS).map(({ host }) => named(host)),
     refused: it.refused.length,

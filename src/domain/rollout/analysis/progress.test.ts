@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { analysisChecks } from "../../gitops/kinds/analysis-check.ts";
 import { analysisMs, checksOf, freezeCheck, type FrozenCheck } from "./checks.ts";
 import { addMeasurement, analysisVerdict, overrideChecks, startCheck, type StartedCheck } from "./progress.ts";
+import { readResponse } from "./prometheus-response.ts";
 
 const WRITTEN = { name: "up", provider: "prometheus", query: "up", condition: "result == 1" };
 const frozen = (change: object = {}): FrozenCheck[] =>
@@ -22,13 +23,32 @@ test.each<[string, object, string, string]>([
   ["++-", {}, "failed", "hold"],
   ["-++", { failureLimit: 1 }, "passed", "pass"],
   ["-+-", { failureLimit: 1 }, "failed", "hold"],
+  ["+++++-", {}, "failed", "hold"],
+  ["+++?", {}, "inconclusive", "hold"],
+  ["+++?+", {}, "passed", "pass"],
+  ["-++-++-", { failureLimit: 1 }, "passed", "pass"],
+  ["+++-+-", { failureLimit: 1 }, "failed", "hold"],
   ["++?", {}, "inconclusive", "hold"],
   ["+??+", {}, "running", "wait"],
   ["?+?", { inconclusiveLimit: 1 }, "running", "wait"],
   ["+??", { inconclusiveLimit: 1 }, "inconclusive", "hold"],
 ])("after the measurements '%s' with %j, a check is %s", (signs, change, state, is) => {
   const checks = after(signs, change);
-  expect([checks[0]?.state, analysisVerdict(checks).is]).toEqual([state, is]);
+  expect([checks[0]?.state, analysisVerdict(checks, 0).is]).toEqual([state, is]);
+});
+
+test("a check that has passed keeps measuring, and its result expires", () => {
+  const checks = after("+++");
+  expect(checks).toMatchObject([{ dueMs: 4 * 60_000 }]);
+  expect([5, 6].map((minutes) => analysisVerdict(checks, minutes * 60_000).is)).toEqual(["pass", "wait"]);
+});
+
+test.each([
+  ["PromQL info: metric might not be a counter", "series"],
+  ["PromQL warning: bucket label is missing", "problem"],
+])("a response with the warning '%s' gives a %s", (warning, key) => {
+  const body = { status: "success", warnings: [warning], data: { resultType: "scalar", result: [0, "1"] } };
+  expect(readResponse(200, JSON.stringify(body))).toHaveProperty(key);
 });
 
 test("a due time never repeats, and only the last measurements are kept", () => {
@@ -39,7 +59,7 @@ test("a due time never repeats, and only the last measurements are kept", () => 
 test("resume overrides the checks that hold, and the others must still pass", () => {
   const checks = overrideChecks([...after("-"), ...after("?"), ...after("+")]);
   expect(checks.map(({ state }) => state)).toEqual(["overridden", "overridden", "running"]);
-  expect(analysisVerdict(checks).is).toBe("wait");
+  expect(analysisVerdict(checks, 0).is).toBe("wait");
 });
 
 test("empty waves pass their checks on, up to the next wave with hosts", () => {

@@ -5,12 +5,14 @@ import type { Evaluation } from "./condition.ts";
 
 export type Measurement = Evaluation & { at: string };
 export type StartedCheck = FrozenCheck & {
-  /** `inconclusive` holds the rollout and keeps measuring. The last three states are final. */
+  /** `inconclusive` holds the rollout. A check measures until the rollout ends, unless it is `failed` or `overridden`. */
   state: "running" | "inconclusive" | "passed" | "failed" | "overridden";
   /** When the next measurement is due. It also identifies that measurement, so that none counts twice. */
   dueMs: number | null;
   passed: number;
   failed: number;
+  /** The numbers of the failed ones among the last `count` conclusive measurements. Absent in rows of 0.2.0. */
+  recentFailures?: number[];
   /** In a row. */
   inconclusive: number;
   /** The latest ones, oldest first. */
@@ -39,15 +41,20 @@ export function addMeasurement(check: StartedCheck, measurement: Measurement, no
     inconclusive: outcome === "inconclusive" ? check.inconclusive + 1 : 0,
     measurements: [...check.measurements, measurement].slice(-KEPT_MEASUREMENTS),
   };
-  if (counted.failed > check.failureLimit) return { ...counted, state: "failed", dueMs: null };
-  if (takenOf(counted) >= check.count) return { ...counted, state: "passed", dueMs: null };
-  const state = counted.inconclusive > check.inconclusiveLimit ? "inconclusive" : "running";
+  const taken = takenOf(counted);
+  const earlier = check.recentFailures ?? Array.from({ length: check.failed }, (_, at) => at + 1);
+  counted.recentFailures = [...earlier, ...(outcome === "failed" ? [taken] : [])].filter(
+    (at) => at > taken - check.count,
+  );
+  if (counted.recentFailures.length > check.failureLimit) return { ...counted, state: "failed", dueMs: null };
+  const state =
+    counted.inconclusive > check.inconclusiveLimit ? "inconclusive" : taken >= check.count ? "passed" : "running";
   // Workers' clocks differ, and the time must never repeat.
   return { ...counted, state, dueMs: Math.max(nowMs, check.dueMs ?? 0) + check.intervalMs };
 }
 
 export const takenOf = ({ passed, failed }: Pick<StartedCheck, "passed" | "failed">): number => passed + failed;
-const isHolding = ({ state }: StartedCheck): boolean => state === "failed" || state === "inconclusive";
+export const isHolding = ({ state }: StartedCheck): boolean => state === "failed" || state === "inconclusive";
 
 /** The hold is lifted automatically once the provider gives a usable result. */
 export const mayRecover = (checks: readonly StartedCheck[]): boolean =>
@@ -57,11 +64,14 @@ export const mayRecover = (checks: readonly StartedCheck[]): boolean =>
 export const overrideChecks = (checks: readonly StartedCheck[]): StartedCheck[] =>
   checks.map((check) => (isHolding(check) ? { ...check, state: "overridden", dueMs: null } : check));
 
-export function analysisVerdict(checks: readonly StartedCheck[]): GateVerdict {
+/** Longer than a query may take. A check that is overdue by more has no current result. */
+const OVERDUE_MS = 90_000;
+
+export function analysisVerdict(checks: readonly StartedCheck[], nowMs: number): GateVerdict {
   const holding = checks.filter(isHolding);
   if (holding.length > 0) return { is: "hold", reason: describeChecks(holding) };
-  const untilMs = nextDueMs(checks);
-  return untilMs === null ? { is: "pass" } : { is: "wait", untilMs };
+  const isOpen = checks.some(({ state, dueMs }) => state === "running" || (dueMs ?? Infinity) < nowMs - OVERDUE_MS);
+  return isOpen ? { is: "wait", untilMs: null } : { is: "pass" };
 }
 
 export function nextDueMs(checks: readonly StartedCheck[]): number | null {
@@ -88,10 +98,11 @@ export function describeMeasuring(
   wave: string,
   checks: readonly StartedCheck[],
 ): { reason: string; next: { what: string; atMs: number | null } } | undefined {
-  const atMs = nextDueMs(checks);
-  const due = checks.find(({ dueMs }) => atMs !== null && dueMs === atMs);
+  const open = checks.filter(({ state }) => state === "running");
+  const atMs = nextDueMs(open);
+  const due = open.find(({ dueMs }) => atMs !== null && dueMs === atMs);
   if (due === undefined) return undefined;
-  const open = checks.filter(({ dueMs }) => dueMs !== null);
+
   const names = open.slice(0, MAX_DESCRIBED).map((check) => `${check.name} (${takenOf(check)} of ${check.count})`);
   return {
     reason: `wave ${wave} is waiting for analysis: ${names.join(", ")}${open.length > MAX_DESCRIBED ? ", …" : ""}`,

@@ -38,7 +38,8 @@ export function readResponse(status: number, body: string): QueryResult {
   }
   const found = data.safeParse(response?.data).data;
   if (response === undefined || found === undefined) return { problem: "did not answer as a Prometheus API does" };
-  const [warning] = response.warnings ?? [];
+  // Thanos lists these hints among the warnings. They do not affect the result.
+  const warning = response.warnings?.find((text) => !text.startsWith("PromQL info:"));
   if (warning !== undefined) return { problem: `warned that the result may be wrong or incomplete: ${warning}` };
   if (response.isPartial === true) return { problem: "returned a partial result" };
   if (found.resultType === "scalar") return { series: [{ labels: {}, value: found.result }] };

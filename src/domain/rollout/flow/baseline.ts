@@ -1,7 +1,18 @@
 /** What a host did before a change, reduced to the few numbers that the comparison needs. Stored as JSON. */
 import { FLOW_TIMING, perSecond, SIGNALS, type FlowSample, type Signal } from "../../flow/summary.ts";
 import { figuresOf, type Figures } from "./figures.ts";
-import { covers, deliveringExporters, exportedBy, periodsOf, ratio, sumOf, totalsOf, type Totals } from "./totals.ts";
+import {
+  acceptedBy,
+  covers,
+  deliveringExporters,
+  exportedBy,
+  periodsOf,
+  ratio,
+  sumOf,
+  totalsOf,
+  type ExporterTotals,
+  type Totals,
+} from "./totals.ts";
 
 export type ExporterBaseline = {
   id: string;
@@ -9,20 +20,32 @@ export type ExporterBaseline = {
   /** The fewest items sent per item accepted that are still normal. */
   share: number;
   failedShare: number;
+  /** The backend was rejecting more items than the collector's log could show. */
+  hadHiddenRejections?: boolean;
   /** The fullest that its queue was while it worked; null without a queue. */
   fill: number | null;
   /** It was in trouble just before the change, so the change cannot be blamed for that. */
   wasFailing: boolean;
+};
+export type ReceiverBaseline = {
+  id: string;
+  rate: number;
+  /** The lowest rate that is still normal; 0 if the traffic has pauses. */
+  minRate: number;
+  /** The share of minutes with traffic. */
+  activeShare: number;
+  /** The median number of items in a minute with traffic. For a slow scraper, that is one scrape. */
+  perBusyMinute: number;
 };
 export type SignalBaseline = {
   signal: Signal;
   /** Only connectors feed this signal. They have no counters, so its rate is the rate sent. */
   isDerived: boolean;
   rate: number;
-  /** The lowest rate that is still normal; 0 if the traffic has pauses. */
   minRate: number;
-  /** The share of minutes with traffic. */
   activeShare: number;
+  /** Absent in rows of 0.2.0. */
+  receivers?: ReceiverBaseline[];
   refusedShare: number;
   filteredShare: number;
   exporters: ExporterBaseline[];
@@ -36,26 +59,41 @@ export type Baseline = {
   signals: SignalBaseline[];
   memoryBytes: number | null;
   figures: Figures | null;
+  /** When it was taken, and what the host ran then. Absent in rows of 0.2.0. */
+  takenMs?: number;
+  state?: HostState;
 };
+/** `config`: a hash, or null if the host has no configuration from Myriarch. */
+export type HostState = { config: string | null; version: string };
 
 export const BASELINE_MS = 30 * 60_000;
-/** Fewer items than this prove nothing. */
+/** A verdict needs this many items, or with sparse traffic those of two minutes. */
 export const MIN_ITEMS = 20;
+/** Fewer items than this prove nothing. */
+const FEWEST_ITEMS = 3;
+export const enoughItems = (rate: number): number => Math.min(MIN_ITEMS, Math.max(FEWEST_ITEMS, rate * 120));
 const MINUTE_MS = 60_000;
 
 /**
- * Undefined if the host has no recent report. Only the collector's current run counts: an earlier one may have had
- * another configuration.
+ * Undefined if the host has no recent report. Earlier runs of the collector count only from `unchangedFromMs`, because
+ * they may have had another configuration before.
  */
-export function baselineOf(history: readonly FlowSample[], nowMs: number): Baseline | undefined {
+export function baselineOf(
+  history: readonly FlowSample[],
+  nowMs: number,
+  unchangedFromMs = Infinity,
+): Baseline | undefined {
   const last = history.at(-1);
   if (last === undefined || nowMs - last.atMs > FLOW_TIMING.staleAfterMs) return undefined;
-  const samples = history.filter(({ run, atMs }) => run === last.run && atMs > nowMs - BASELINE_MS);
+  const samples = history.filter(
+    ({ run, atMs, windowMs }) => (run === last.run || atMs - windowMs > unchangedFromMs) && atMs > nowMs - BASELINE_MS,
+  );
   const minutes = periodsOf(samples, MINUTE_MS).map(totalsOf);
   const all = totalsOf(samples);
   const memory = samples.flatMap(({ memoryBytes }) => memoryBytes ?? []);
   return {
     run: last.run,
+    takenMs: nowMs,
     ms: all.ms,
     signals: SIGNALS.flatMap((signal) => signalBaseline(signal, all, minutes) ?? []),
     memoryBytes: memory.length === 0 ? null : Math.max(...memory),
@@ -73,20 +111,23 @@ export function intakeOf(
 }
 
 function signalBaseline(signal: Signal, all: Totals, minutes: readonly Totals[]): SignalBaseline | undefined {
-  const { accepted, refused, filtered, exporters } = all.signals[signal];
-  const source = { signal, isDerived: accepted < MIN_ITEMS };
-  if (intakeOf(source, all) < MIN_ITEMS) return undefined;
+  const { accepted, refused, filtered, receivers, exporters } = all.signals[signal];
+  const source = { signal, isDerived: accepted < FEWEST_ITEMS };
+  if (intakeOf(source, all) < FEWEST_ITEMS) return undefined;
   const found = deliveringExporters(exporters.keys()).map((id) => exporterBaseline(id, stepsOf(signal, id, minutes)));
-  const working = found.filter(({ sentRate }) => perSecond(MIN_ITEMS, all.ms) <= sentRate);
+  const working = found.filter(({ sentRate }) => perSecond(FEWEST_ITEMS, all.ms) <= sentRate);
   // If nothing was delivered, a change that repairs the exporter can still pass.
   const compared = working.length > 0 ? working : found.filter((it) => it.wasFailing).map(asRepaired);
   if (compared.length === 0) return undefined;
-  const rates = minutes.filter(({ ms }) => covers(ms, MINUTE_MS)).map((it) => perSecond(intakeOf(source, it), it.ms));
+  const { rate, minRate, activeShare } = trafficOf((it) => intakeOf(source, it), all, minutes);
   return {
     ...source,
-    rate: perSecond(intakeOf(source, all), all.ms),
-    minRate: lowestNormal(rates),
-    activeShare: minutes.filter((it) => intakeOf(source, it) > 0).length / minutes.length,
+    rate,
+    minRate,
+    activeShare,
+    receivers: [...receivers].flatMap(([id, count]) =>
+      count < FEWEST_ITEMS ? [] : { id, ...trafficOf((it) => acceptedBy(it.signals[signal], [id]), all, minutes) },
+    ),
     refusedShare: ratio(refused, accepted + refused),
     filteredShare: ratio(filtered, accepted),
     exporters: compared,
@@ -94,8 +135,30 @@ function signalBaseline(signal: Signal, all: Totals, minutes: readonly Totals[])
   };
 }
 
-/** Five standard deviations below the mean, because the rate is read many times on many hosts. Bursty traffic gives 0. */
-function lowestNormal(rates: readonly number[]): number {
+function trafficOf(
+  countOf: (totals: Totals) => number,
+  all: Totals,
+  minutes: readonly Totals[],
+): Omit<ReceiverBaseline, "id"> {
+  const busy = minutes.map(countOf).filter((count) => count > 0);
+  const whole = minutes.filter(({ ms }) => covers(ms, MINUTE_MS));
+  return {
+    rate: perSecond(countOf(all), all.ms),
+    minRate: lowestNormal(whole.map((it) => perSecond(countOf(it), it.ms))),
+    activeShare: Math.min(1, busy.length / Math.max(1, whole.length)),
+    perBusyMinute: medianOf(busy),
+  };
+}
+
+const medianOf = (values: readonly number[]): number =>
+  values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)] ?? 0;
+
+/**
+ * Five standard deviations below the mean, because the rate is read many times on many hosts. Bursty traffic gives 0. The
+ * busiest fifth of the minutes is left out, so that a rare burst does not hide an even flow beneath it.
+ */
+function lowestNormal(all: readonly number[]): number {
+  const rates = all.toSorted((a, b) => b - a).slice(Math.floor(all.length / 5));
   if (rates.length < 2) return 0;
   const mean = sumOf(rates, (rate) => rate) / rates.length;
   const deviation = Math.sqrt(sumOf(rates, (rate) => (rate - mean) ** 2) / (rates.length - 1));
@@ -110,7 +173,7 @@ const asRepaired = (it: ExporterBaseline): ExporterBaseline => ({
 });
 
 /** One minute of one exporter. */
-type Step = { ms: number; accepted: number; sent: number; failed: number; fill: number | null; growth: number };
+type Step = ExporterTotals & { ms: number; accepted: number; growth: number };
 
 function stepsOf(signal: Signal, id: string, minutes: readonly Totals[]): Step[] {
   const steps = minutes.map(({ ms, signals }) => ({
@@ -141,6 +204,7 @@ function exporterBaseline(id: string, all: readonly Step[]): ExporterBaseline {
     sentRate: perSecond(total("sent"), total("ms")),
     share,
     failedShare,
+    hadHiddenRejections: all.some(({ maybeRejected }) => maybeRejected > 0),
     fill: all.every(({ fill }) => fill === null) ? null : Math.max(...steps.map(({ fill }) => fill ?? 0)),
     wasFailing: last !== undefined && (isBehind(last) || isFailing(last)),
   };

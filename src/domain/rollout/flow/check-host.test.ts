@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
 import type { ExporterFlow, FlowSample, FlowSummary } from "../../flow/summary.ts";
 import { dataFlow } from "../../gitops/kinds/data-flow.ts";
-import { baselineOf, type Baseline } from "./baseline.ts";
-import { checkHost, chooseBaseline, startCheck, type FlowCheck, type FlowState } from "./check-host.ts";
+import { baselineOf, type Baseline, type HostState } from "./baseline.ts";
+import { checkHost } from "./check-host.ts";
+import { chooseBaseline, type EarlierCheck } from "./choose-baseline.ts";
+import { UNKNOWN_CHANGE } from "./flow-change.ts";
+import { startCheck, type FlowCheck, type FlowState } from "./flow-check.ts";
 import { freezeFlowPolicy } from "./flow-policy.ts";
 
 const MIB = 2 ** 20;
@@ -75,6 +78,7 @@ function run({ before = WELL, after, control, policy = {}, minutes, untilS = 400
   const baseline = mustBaseline(before, minutes);
   const fixed = {
     baseline,
+    change: UNKNOWN_CHANGE,
     offeredMs: 0,
     changedMs: 0,
     isWaived: false,
@@ -148,20 +152,44 @@ test.each<[string, Case, FlowState, number?]>([
   ],
   ["a pipeline is removed", { before: withMetrics(WELL), after: withMetrics(() => ({})) }, "regressed", 30],
   ["nothing is received any more", { after: at(0), control: WELL }, "regressed", 90],
-  ["the same after a short baseline", { after: at(0), minutes: 4 }, "no_evidence"],
+  ["the same after a short baseline", { after: at(0), minutes: 4 }, "unconfirmed"],
   ["the rate falls by a third", { after: at(54) }, "passed"],
   ["the rate falls at night, in a long bake", { after: (s) => at(s > 900 ? 10 : 80)(s), untilS: 1100 }, "passed"],
   ["the rate check is off", { after: at(5), policy: { maxRateDrop: "100%" } }, "passed"],
   ["a scrape once a minute", { before: eachMinute, after: eachMinute, untilS: 175 }, "passed"],
-  ["a gateway's clients move to a peer", { after: at(0), control: at(160) }, "no_evidence"],
+  ["a gateway's clients move to a peer", { after: at(0), control: at(160) }, "unconfirmed"],
   [
     "a gateway gets a peer's load and queues it",
     { after: (s) => ({ accepted: 160, to: { otlp: [100, 0, s * 0.002] } }) },
     "no_evidence",
   ],
-  ["the metrics stop", { after: () => undefined }, "no_evidence"],
-  ["the metrics have other names", { after: () => ({}) }, "no_evidence"],
-  ["a host goes silent after it has passed", { after: (s) => (s > 60 ? undefined : WELL(s)) }, "passed"],
+  ["the metrics stop", { after: () => undefined }, "unconfirmed"],
+  ["the metrics have other names", { after: () => ({}) }, "unconfirmed"],
+  [
+    "a host goes silent after it has passed",
+    { after: (s) => (s > 60 ? undefined : WELL(s)), untilS: 600 },
+    "unconfirmed",
+  ],
+  ["its metrics return", { after: (s) => (s > 60 && s < 600 ? undefined : WELL(s)), untilS: 700 }, "passed"],
+  [
+    "nothing arrives after a baseline with one burst",
+    { before: (s) => at(s === -300 ? 900 : 80)(s), after: at(0) },
+    "regressed",
+    90,
+  ],
+  ["exports fail a quarter of the time", { after: (s) => (s % 60 < 15 ? rejected : WELL)(s) }, "unconfirmed"],
+  [
+    "nothing arrives late in the rollout",
+    { after: (s) => at(s > 1000 ? 0 : 80)(s), control: WELL, untilS: 1200 },
+    "unconfirmed",
+  ],
+  [
+    "the same on all hosts",
+    { after: (s) => at(s > 1000 ? 0 : 80)(s), control: (s) => at(s > 1000 ? 0 : 80)(s), untilS: 1200 },
+    "no_evidence",
+  ],
+  ["late errors", { after: (s) => (s > 1000 ? rejected : WELL)(s), control: WELL, untilS: 1200 }, "regressed"],
+  ["late errors without a control", { after: (s) => (s > 1000 ? rejected : WELL)(s), untilS: 1200 }, "unconfirmed"],
   ["the backend is down", { after: closedPort, control: closedPort }, "backend"],
   ["the sources are down", { after: at(0), control: at(0) }, "backend"],
   [
@@ -210,7 +238,7 @@ test("a finding has the numbers, and only a drop without errors can be accepted"
       "logs sent by otlp fell from 80/s to 8/s; processors drop 90% (1 other host unaffected) | delivery 0.99",
       "logs sent by otlp fell from 80/s to 0/s; processors drop 100% (1 other host unaffected) | delivery 1",
       "logs sent by otlp_grpc (was otlp) fell from 80/s to 0/s; 80/s fail (1 other host unaffected)",
-      "logs accepted fell from 80/s to 0/s (1 other host unaffected) | rate 1",
+      "logs accepted by in fell from 80/s to 0/s (1 other host unaffected) | rate 1",
       "logs sent by otlp fell from 80/s to 0/s; queue at 12% and growing; the same on unchanged hosts (1 of 1), so the backend is the likely cause",
     ]
   `);
@@ -229,7 +257,17 @@ test.each<[FlowState, number]>([
   const baseline = mustBaseline(WELL);
   const check = { ...startCheck(baseline, undefined), state, fromMs: 0 };
   const policy = freezeFlowPolicy(dataFlow.parse({}));
-  const facts = { check, baseline, policy, offeredMs: 0, changedMs: 0, samples: [], controls: [], isWaived: false };
+  const facts = {
+    check,
+    baseline,
+    policy,
+    change: UNKNOWN_CHANGE,
+    offeredMs: 0,
+    changedMs: 0,
+    samples: [],
+    controls: [],
+    isWaived: false,
+  };
   expect(checkHost({ ...facts, nowMs: 600_000 }).nextMs).toBe(600_000 + afterMs);
 });
 
@@ -238,13 +276,29 @@ test("a baseline has only the collector's current run", () => {
   expect(baseline?.figures?.logs).toEqual({ accepted: 80, sent: 8, failed: 0 });
 });
 
-test.each<[FlowState, number, "earlier" | "fresh"]>([
-  ["unfinished", 20, "earlier"],
-  ["regressed", 0, "earlier"],
-  ["regressed", 20, "fresh"],
-  ["passed", 20, "fresh"],
-])("after a check that ended %s, with %d minutes of reports, the baseline is the %s one", (state, minutes, chosen) => {
-  const baselines = { earlier: mustBaseline(WELL), fresh: minutes === 0 ? undefined : mustBaseline(keeps(8), minutes) };
-  const policy = freezeFlowPolicy(dataFlow.parse({}));
-  expect(chooseBaseline(baselines.fresh, { state, baseline: baselines.earlier }, policy)).toBe(baselines[chosen]);
+const GOOD = { config: "a", version: "1" };
+const CHANGED = { config: "b", version: "1" };
+
+test.each<[string, Partial<EarlierCheck>, HostState, number, "earlier" | "fresh"]>([
+  ["still runs an unchecked change", { state: "unfinished" }, CHANGED, 20, "earlier"],
+  ["still runs a change without evidence", { state: "no_evidence" }, CHANGED, 20, "earlier"],
+  ["passed in a rollout that never succeeded", {}, CHANGED, 20, "earlier"],
+  ["passed with an intended drop", { hadAllowances: true }, CHANGED, 20, "fresh"],
+  ["runs the change of a successful rollout", { isSettled: true }, CHANGED, 20, "fresh"],
+  ["was just reverted", { state: "regressed" }, GOOD, 1, "earlier"],
+  ["was reverted a while ago", { state: "regressed" }, GOOD, 20, "fresh"],
+])("the baseline of a host that %s", (_name, check, state, minutes, chosen) => {
+  const baselines = {
+    earlier: { ...mustBaseline(WELL), state: GOOD },
+    fresh: { ...mustBaseline(keeps(8), minutes), state },
+  };
+  const earlier: EarlierCheck = {
+    state: "passed",
+    offeredMs: 0,
+    isSettled: false,
+    hadAllowances: false,
+    baseline: baselines.earlier,
+    ...check,
+  };
+  expect(chooseBaseline(baselines.fresh, earlier, state, 0)).toEqual(baselines[chosen]);
 });

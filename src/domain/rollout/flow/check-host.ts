@@ -1,86 +1,46 @@
-/** The data flow check of one updated host, from the start of its health wait to the end of its wave. */
-import {
-  collectorStartMs,
-  FLOW_TIMING,
-  UNAVAILABLE_TEXT,
-  type FlowSample,
-  type LatestFlow,
-} from "../../flow/summary.ts";
-import { plural } from "../../plural.ts";
-import type { Baseline } from "./baseline.ts";
-import { compare, rateWindowMs } from "./compare.ts";
-import { isShared, pollControls, type Control, type Poll } from "./controls.ts";
+/** The data flow check of one updated host, from the start of its health wait to the end of its rollout. */
+import { collectorStartMs, FLOW_TIMING, HISTORY_SAMPLES, type FlowSample } from "../../flow/summary.ts";
+import { attributeAll, blameBackend, doubt, type Context } from "./attribute.ts";
+import { enoughItems, MIN_ITEMS, type Baseline } from "./baseline.ts";
+import { CURRENT_FOR_MS } from "./choose-baseline.ts";
+import { compare, type Comparison } from "./compare.ts";
+import { isShared, pollControls, type Control } from "./controls.ts";
 import { figuresOf, type Figures } from "./figures.ts";
-import { reportEveryMs, type Allowance, type FlowPolicy } from "./flow-policy.ts";
-import { longestWindowMs, type Symptom } from "./probe.ts";
-import { covers, periodsOf } from "./totals.ts";
+import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
+import { BLIND_CHANGE, isUndecided, METRICS_OFF, NO_TRAFFIC, settle, type FlowCheck } from "./flow-check.ts";
+import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
+import { rateWindowMs } from "./intake-probes.ts";
+import type { Symptom } from "./probe.ts";
+import type { Route } from "./routes.ts";
+import { LONGEST_WAIT_MS } from "./silence.ts";
+import { periodsOf } from "./totals.ts";
 
-/**
- * `suspect`: it had passed and now shows a symptom. `backend`: control hosts show the symptom too. `unfinished`: the
- * attempt or the rollout ended before the verdict.
- */
-export const FLOW_STATES = [
-  "checking",
-  "passed",
-  "suspect",
-  "backend",
-  "no_evidence",
-  "regressed",
-  "unfinished",
-] as const;
-export type FlowState = (typeof FLOW_STATES)[number];
-export const isUndecided = (state: FlowState): boolean => state === "checking" || state === "suspect";
-
-export type FlowCheck = {
-  state: FlowState;
-  says: string;
-  /** Samples count from then. Null until the health wait starts. */
-  fromMs: number | null;
-  /** Since when a verdict is awaited. Null with a verdict, and during an outage. */
-  waitsFromMs: number | null;
-  /** Since when a sustained symptom waits for the answer of the control hosts. */
-  sustainedMs: number | null;
-  /** What accepting its regression would allow. */
-  allowances: Allowance[];
-};
-
-/** The check as it starts with the offer. `latest` explains a missing baseline. */
-export function startCheck(baseline: Baseline | undefined, latest: LatestFlow | undefined): FlowCheck {
-  const check = { fromMs: null, waitsFromMs: null, sustainedMs: null, allowances: [] };
-  if (baseline !== undefined && baseline.signals.length > 0) return { ...check, state: "checking", says: "" };
-  return {
-    ...check,
-    state: "no_evidence",
-    says: baseline === undefined ? whyNoMetrics(latest) : "no traffic before the change",
-  };
+/** How far back a check reads samples. It has few distinct values, so that hosts can be read together. */
+export function lookbackMs(policy: FlowPolicy, baseline?: Baseline, change = UNKNOWN_CHANGE): number {
+  const leastMs = Math.max(8 * policy.windowMs, 2 * rateWindowMs(policy));
+  const isSparse = baseline?.signals.some(
+    ({ rate, activeShare }) => activeShare < 0.7 || enoughItems(rate) < MIN_ITEMS,
+  );
+  const neededMs = Math.min(LONGEST_WAIT_MS, Math.max(slowestMs(change) * 4, isSparse === true ? 900_000 : 0));
+  return leastMs * 2 ** Math.ceil(Math.log2(Math.max(1, neededMs / leastMs)));
 }
 
-function whyNoMetrics(latest: LatestFlow | undefined): string {
-  if (latest === undefined) return "no updater reports the collector's metrics";
-  return "unavailable" in latest ? UNAVAILABLE_TEXT[latest.unavailable] : "no recent metrics before the change";
-}
+/** The longest time between two signs of life that the new configuration explains. */
+const slowestMs = ({ inputs, outputs }: FlowChange): number =>
+  Math.max(
+    0,
+    ...inputs.map(({ after }) => after?.everyMs ?? 0),
+    ...outputs.map(({ after }) => 2 * (after?.delayMs ?? 0)),
+  );
 
-/**
- * A host that still runs an unverified change, or was reverted a moment ago, is compared with what it did before that
- * change. Otherwise a second commit would make a loss the norm.
- */
-export function chooseBaseline(
-  fresh: Baseline | undefined,
-  earlier: { state: FlowState; baseline: Baseline | null } | undefined,
-  policy: FlowPolicy,
-): Baseline | undefined {
-  if (earlier?.baseline == null || earlier.state === "passed" || earlier.state === "no_evidence") return fresh;
-  const isFirm = fresh !== undefined && fresh.signals.length > 0 && covers(fresh.ms, 2 * policy.windowMs);
-  return earlier.state === "regressed" && isFirm ? fresh : earlier.baseline;
-}
-
-/** How far back a check reads samples. */
-export const lookbackMs = (policy: FlowPolicy): number =>
-  Math.max(longestWindowMs(policy.windowMs), 2 * rateWindowMs(policy));
+/** How often a watched host reports: rarely enough that its history covers the lookback. */
+export const watchEveryMs = (policy: FlowPolicy, forMs: number): number =>
+  forMs <= lookbackMs(policy) ? reportEveryMs(policy) : Math.max(reportEveryMs(policy), forMs / HISTORY_SAMPLES);
 
 export type HostFacts = {
   check: FlowCheck;
   baseline: Baseline;
+  change: FlowChange;
   offeredMs: number;
   /** When its health wait began. */
   changedMs: number;
@@ -94,36 +54,50 @@ export type HostFacts = {
 export type Checked = {
   check: FlowCheck;
   after: Figures | null;
+  /** The time of the latest report in `after`. */
+  afterMs: number | null;
   /** The host and the controls should report often. */
   isWatched: boolean;
   /** When its next report is due. */
   nextMs: number;
 };
 
-/** A change that cuts a host's intake does so at once. Later in a long bake, a lower rate is the time of day. */
-const RATE_HORIZON_MS = 900_000;
+/** A change that cuts a host's intake does so at once. Later, a lower rate is the time of day. */
+const LATE_MS = 900_000;
 
 export function checkHost(facts: HostFacts): Checked {
-  const { baseline, changedMs, policy, nowMs } = facts;
-  const started =
-    facts.check.fromMs === null ? { ...facts.check, fromMs: changedMs, waitsFromMs: changedMs } : facts.check;
+  const { baseline, change, changedMs, policy, nowMs } = facts;
+  const waitsFromMs = isUndecided(facts.check.state) ? changedMs : null;
+  const started = facts.check.fromMs === null ? { ...facts.check, fromMs: changedMs, waitsFromMs } : facts.check;
   const samples = samplesAfterChange(facts, started.fromMs ?? changedMs);
-  const compared = compare(baseline, samples, policy);
-  const isLate = nowMs - changedMs > Math.max(RATE_HORIZON_MS, 2 * policy.maxWaitMs);
-  const symptoms = compared.symptoms.filter(({ probe }) => !isLate || probe.of !== "rate");
-  const check = decide({ ...facts, check: started }, symptoms, compared.missing);
-  const isWatched = isUndecided(check.state) || check.state === "backend" || symptoms.length > 0;
-  const everyMs = reportEveryMs(policy);
   const last = samples.at(-1);
+  const isLate = nowMs - facts.offeredMs > Math.max(LATE_MS, 2 * waitMsOf(facts)) && started.state !== "checking";
+  const isDated = isLate || nowMs - (baseline.takenMs ?? nowMs) > CURRENT_FOR_MS;
+  const compared = compare({ baseline, change, policy, isDated }, samples);
+  const heard = [
+    ...new Set([...(started.heard ?? []), ...compared.streams.flatMap((it) => (it.hasTraffic ? it.key : []))]),
+  ];
+  const hasRestarted = last !== undefined && collectorStartMs(last) > changedMs;
+  const at: Context = { ...facts, check: { ...started, heard }, isLate, isDated, hasRestarted };
+  const isReporting = last !== undefined && nowMs - last.atMs <= FLOW_TIMING.staleAfterMs;
+  const check = isReporting ? decide(at, compared) : decideWithoutMetrics(at);
+  const isOpen = check.state === "backend" || check.waitsFromMs !== null;
+  const isWatched = check.state === "checking" || (isReporting && isOpen);
+  const everyMs = reportEveryMs(policy);
   const expectedMs = isWatched ? 0 : nextReportMs(last, nowMs);
-  const shownMs = symptoms.length > 0 ? policy.windowMs : lookbackMs(policy);
+  const shownMs = compared.symptoms[0]?.probe.windowMs ?? lookbackMs(policy, baseline, change);
   return {
     check,
     after: figuresOf(periodsOf(samples, shownMs, 1).flat()),
+    afterMs: last?.atMs ?? null,
     isWatched,
     nextMs: expectedMs > nowMs ? expectedMs + 1_000 : nowMs + (isWatched ? everyMs / 2 : everyMs),
   };
 }
+
+/** How long a verdict is awaited. */
+const waitMsOf = ({ policy, change }: Pick<HostFacts, "policy" | "change">): number =>
+  Math.max(policy.maxWaitMs, Math.min(LONGEST_WAIT_MS, 2 * slowestMs(change)));
 
 /** A host that has gone silent is looked at as rarely as one at rest, so that a silent wave costs no more. */
 function nextReportMs(last: FlowSample | undefined, nowMs: number): number {
@@ -140,97 +114,74 @@ function samplesAfterChange({ samples, baseline, offeredMs, changedMs }: HostFac
   return samples.filter(({ atMs, windowMs, run }) => atMs - windowMs >= fromMs || newRuns.has(run));
 }
 
-const settle = (check: FlowCheck, state: FlowState, says: string): FlowCheck => ({
-  ...check,
-  state,
-  says,
-  waitsFromMs: null,
-  sustainedMs: null,
-});
-
-/** The check when it stops running. A doubt that arose too late to keep the wave open leaves the host passed. */
-export function endCheck(check: FlowCheck, hasWaveEnded: boolean): FlowCheck {
-  if (check.state === "suspect" && hasWaveEnded) return settle(check, "passed", "");
-  return isUndecided(check.state) || check.state === "backend" ? settle(check, "unfinished", check.says) : check;
+/** The host reported metrics before the change, so their absence is a bad sign. */
+function decideWithoutMetrics(at: Context): FlowCheck {
+  const { check, change, policy, nowMs } = at;
+  const sinceMs = nowMs - (check.fromMs ?? nowMs);
+  if (change.turnsMetricsOff && sinceMs >= policy.windowMs) return doubt(at, METRICS_OFF);
+  const says = check.state === "checking" ? "no metrics since the change" : "the collector's metrics have stopped";
+  if (check.state === "unconfirmed") return doubt(at, check.says);
+  // A host without traffic was not asked to report often.
+  if (check.state === "no_evidence" && sinceMs < FLOW_TIMING.staleAfterMs) return check;
+  return keepWaiting(at, says, policy.maxWaitMs) ?? doubt(at, says);
 }
 
-function decide(facts: HostFacts, symptoms: readonly Symptom[], missing: string | null): FlowCheck {
-  const { check, policy, nowMs } = facts;
-  const [symptom] = symptoms;
-  if (symptom === undefined && missing === null) return settle(check, "passed", "");
-  if (check.state === "backend" && facts.isWaived) return settle(check, "no_evidence", check.says);
+function decide(at: Context, compared: Comparison): FlowCheck {
+  const { check, baseline, nowMs } = at;
+  if (baseline.signals.length === 0) return settle(check, "no_evidence", NO_TRAFFIC);
+  const [symptom] = compared.symptoms;
+  if (check.state === "backend" && at.isWaived) return settle(check, "no_evidence", check.says);
   if (symptom?.isSustained === true)
     return attributeAll(
-      facts,
-      symptoms.filter((it) => it.isSustained),
+      at,
+      compared.symptoms.filter((it) => it.isSustained),
     );
+  const silent = compared.streams.filter(
+    ({ key, quietMs }) => quietMs <= LONGEST_WAIT_MS && check.heard?.includes(key) !== true,
+  );
+  const lost = silent.find(({ quietMs }) => nowMs - (check.fromMs ?? nowMs) >= quietMs);
+  if (lost !== undefined && check.state !== "backend") return doubt(at, symptom?.says ?? lost.says);
+  if (symptom !== undefined) return decideOnSymptom(at, symptom);
+  // With other traffic to show, only a stream that is usually busy is waited for.
+  const awaited = silent.find(({ quietMs }) => compared.missing !== null || quietMs <= waitMsOf(at));
+  const missing = awaited?.says ?? compared.missing;
   // A host that has passed may go idle.
-  if (check.state === "no_evidence" || (check.state === "passed" && symptom === undefined))
-    return settle(check, check.state, check.says);
+  if (missing === null || check.state === "passed") return pass(at, compared.routes);
+  const waiting =
+    check.state === "no_evidence"
+      ? undefined
+      : keepWaiting(at, missing, awaited === undefined ? waitMsOf(at) : Infinity);
+  return waiting ?? unverifiable(at, compared.routes) ?? settle(check, "no_evidence", missing);
+}
+
+/** The symptom has not lasted long enough for a verdict. */
+function decideOnSymptom(at: Context, symptom: Symptom): FlowCheck {
+  const { check, nowMs } = at;
+  const isExcused = symptom.isExcused || symptom.probe.wasFailing;
+  if (check.state === "no_evidence" && isExcused) return settle(check, "no_evidence", check.says);
+  const waiting = keepWaiting(at, symptom.says, waitMsOf(at));
+  if (waiting !== undefined) return waiting;
+  const poll = pollControls(symptom, at.controls, at, nowMs);
+  if (isShared(poll)) return blameBackend(at, symptom, poll);
+  return isExcused ? settle(check, "no_evidence", `inconclusive: ${symptom.says}`) : doubt(at, symptom.says);
+}
+
+/** Undefined: it has waited for `waitMs`. */
+function keepWaiting({ check, isWaived, nowMs }: Context, says: string, waitMs: number): FlowCheck | undefined {
   const waitsFromMs = check.waitsFromMs ?? nowMs;
-  const says = symptom?.says ?? missing ?? "";
-  if (nowMs - waitsFromMs < policy.maxWaitMs) {
-    if (check.state === "backend") return { ...check, waitsFromMs };
-    return {
-      ...check,
-      state: check.state === "passed" ? "suspect" : check.state,
-      says,
-      waitsFromMs,
-      sustainedMs: null,
-    };
-  }
-  if (symptom === undefined) return settle(check, "no_evidence", says);
-  const poll = pollControls(symptom, facts.controls, policy, nowMs);
-  return isShared(poll) ? blameBackend(facts, symptom, poll) : settle(check, "no_evidence", `inconclusive: ${says}`);
+  if (nowMs - waitsFromMs >= waitMs || (isWaived && check.state === "unconfirmed")) return undefined;
+  if (check.state !== "passed" && !isUndecided(check.state)) return { ...check, waitsFromMs };
+  return { ...check, state: check.state === "passed" ? "suspect" : check.state, says, waitsFromMs, sustainedMs: null };
 }
 
-/** The order in which the verdicts of several symptoms win. One cause, such as an outage, may give a host several. */
-const PRECEDENCE: readonly FlowState[] = ["backend", "checking", "suspect", "regressed", "no_evidence"];
-
-function attributeAll(facts: HostFacts, symptoms: readonly Symptom[]): FlowCheck {
-  const verdicts = symptoms.map((symptom) => attribute(facts, symptom));
-  const [first = facts.check] = verdicts.toSorted((a, b) => PRECEDENCE.indexOf(a.state) - PRECEDENCE.indexOf(b.state));
-  if (first.state !== "regressed") return first;
-  return { ...first, allowances: verdicts.flatMap(({ allowances }) => allowances) };
+/** The counters look good, which proves nothing for some exporters. */
+function pass(at: Context, routes: readonly Route[]): FlowCheck {
+  const blind = routes.flatMap((it) => it.blind ?? []);
+  const state = blind.length === routes.length ? "no_evidence" : "passed";
+  return unverifiable(at, routes) ?? settle(at.check, state, blind[0] === undefined ? "" : `not checked: ${blind[0]}`);
 }
 
-/** Controls with sparse traffic get this many windows to answer. */
-const CONTROL_WINDOWS = 4;
-
-/** Decides whether the change caused a sustained symptom. */
-function attribute(facts: HostFacts, symptom: Symptom): FlowCheck {
-  const { check, baseline, policy, nowMs } = facts;
-  const poll = pollControls(symptom, facts.controls, policy, nowMs);
-  if (isShared(poll)) return blameBackend(facts, symptom, poll);
-  const sustainedMs = check.sustainedMs ?? nowMs;
-  const isAnswered = (poll.affected + poll.unaffected) * 2 >= poll.asked;
-  if (check.state === "backend") {
-    if (poll.unaffected === 0) return check;
-    // The outage is over. Exporters retry with a delay, so the host gets a whole new window.
-    if (check.sustainedMs === null) return { ...check, fromMs: nowMs, waitsFromMs: nowMs, sustainedMs };
-  } else if (!isAnswered && nowMs - sustainedMs < CONTROL_WINDOWS * policy.windowMs) {
-    const state = check.state === "passed" ? "suspect" : check.state;
-    return { ...check, state, says: symptom.says, waitsFromMs: check.waitsFromMs ?? nowMs, sustainedMs };
-  }
-  if (symptom.probe.wasFailing)
-    return settle(check, "no_evidence", `${symptom.says}; it was failing before the change`);
-  const lostRate =
-    (baseline.signals.find(({ signal }) => signal === symptom.probe.signal)?.rate ?? 0) * policy.maxRateDrop;
-  if (symptom.probe.of === "rate" && poll.gainedRate >= lostRate / 2 && poll.gainedRate > 0)
-    return settle(check, "no_evidence", `${symptom.says}; its load moved to other hosts`);
-  const others =
-    poll.unaffected === 0 ? "no other host to compare with" : `${plural(poll.unaffected, "other host")} unaffected`;
-  const allowances = symptom.allowance === null ? [] : [symptom.allowance];
-  return { ...settle(check, "regressed", `${symptom.says} (${others})`), allowances };
-}
-
-function blameBackend({ check, isWaived }: HostFacts, { says, probe }: Symptom, poll: Poll): FlowCheck {
-  // The text becomes the reason of a hold, so it stays as it was.
-  if (check.state === "backend") return settle(check, "backend", check.says);
-  const cause = probe.of === "rate" ? "the source of the data" : "the backend";
-  const share = `${poll.affected} of ${poll.affected + poll.unaffected}`;
-  const why = poll.clearsChange
-    ? `the same on unchanged hosts (${share}), so ${cause} is the likely cause`
-    : `the same on hosts that were updated earlier (${share}), so ${cause} or the change may be the cause`;
-  return settle(check, isWaived ? "no_evidence" : "backend", `${says}; ${why}`);
+function unverifiable(at: Context, routes: readonly Route[]): FlowCheck | undefined {
+  const blind = routes.find((it) => it.blind !== null && it.isChanged)?.blind;
+  return blind == null ? undefined : doubt(at, `${BLIND_CHANGE}: ${blind}; check the backend yourself`);
 }

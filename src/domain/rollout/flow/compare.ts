@@ -1,10 +1,13 @@
 /** Compares a host's samples since a change with its baseline. */
 import { perSecond, type FlowSample, type Signal } from "../../flow/summary.ts";
-import { intakeOf, MIN_ITEMS, type Baseline, type SignalBaseline } from "./baseline.ts";
-import { ALMOST_ALL, deliveryProbes, SURGE } from "./delivery-probes.ts";
-import { memoryText, percentText, rateText } from "./figures.ts";
+import { enoughItems, intakeOf, MIN_ITEMS, type SignalBaseline } from "./baseline.ts";
+import { deliveryProbes, SURGE } from "./delivery-probes.ts";
+import { memoryText, percentText } from "./figures.ts";
 import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
-import { longestWindowMs, runProbe, type Probe, type Reading, type Symptom } from "./probe.ts";
+import { intakeProbes, sourcesOf } from "./intake-probes.ts";
+import { runProbe, type Probe, type Reading, type Setting, type Symptom } from "./probe.ts";
+import { routesOf, type Route } from "./routes.ts";
+import { inputStream, outputStreams, type Stream } from "./silence.ts";
 import { covers, ratio, totalsOf, type Totals } from "./totals.ts";
 
 export type Comparison = {
@@ -12,26 +15,42 @@ export type Comparison = {
   symptoms: Symptom[];
   /** What keeps the samples from proving that data flows; null if they do. */
   missing: string | null;
+  streams: Stream[];
+  /** Routes that carried traffic before the change. */
+  routes: Route[];
 };
 
-export function compare(baseline: Baseline, samples: readonly FlowSample[], policy: FlowPolicy): Comparison {
+export function compare(setting: Setting, samples: readonly FlowSample[]): Comparison {
+  const { baseline, change, policy } = setting;
   const after = totalsOf(samples);
-  if (samples.length === 0) return { symptoms: [], missing: "no metrics since the change" };
-  // A version with other metric names looks like this too.
-  if (samples.every(({ receivers, exporters }) => receivers.length + exporters.length === 0))
-    return { symptoms: [], missing: "the collector's metrics list no receiver or exporter since the change" };
-  const results = probesOf(baseline, after, policy).map((probe) => ({ probe, result: runProbe(probe, samples) }));
+  const routes = baseline.signals.flatMap((of) => routesOf(of, after, change)).filter(({ before }) => before !== null);
+  const inputs = baseline.signals
+    .flatMap((of) => sourcesOf(of, after, setting))
+    .map((it) => inputStream(it, after, setting));
+  const known = { routes, streams: [...inputs, ...routes.flatMap((it) => outputStreams(it, inputs, after, setting))] };
+  // A version with other metric names looks like this too, so only a changed receiver can be blamed.
+  if (
+    samples.every((it) => it.receivers.length + it.exporters.length === 0) &&
+    !change.inputs.some((it) => it.isChanged)
+  )
+    return { ...known, symptoms: [], missing: "the collector's metrics list no receiver or exporter since the change" };
+  const results = probesOf(setting, after).map((probe) => ({ probe, result: runProbe(probe, samples) }));
   const symptoms = results
-    .flatMap(({ result }) => (typeof result === "string" ? [] : [result]))
-    .toSorted((a, b) => Number(b.isSustained) - Number(a.isSustained));
-  if (!covers(after.ms, policy.windowMs)) return { symptoms, missing: "too few metrics since the change" };
+    .flatMap(({ probe, result }) =>
+      typeof result === "string" || (probe.isExtra === true && result.isExcused) ? [] : [result],
+    )
+    .toSorted((a, b) => Number(b.isSustained) - Number(a.isSustained) || Number(a.isExcused) - Number(b.isExcused));
+  if (!covers(after.ms, policy.windowMs)) return { ...known, symptoms, missing: "too few metrics since the change" };
   const isShown = ({ signal }: SignalBaseline): boolean =>
     mayVanish(policy, signal) ||
-    results.some(({ probe, result }) => probe.of === "delivery" && probe.signal === signal && result === "good");
+    results.some(
+      ({ probe, result }) =>
+        probe.of === "delivery" && probe.signal === signal && probe.isExtra !== true && result === "good",
+    );
   const isAnyShown = baseline.signals.some(isShown);
   const awaited = baseline.signals.filter((it) => !isShown(it) && (!isAnyShown || isRegular(it, policy)));
   const names = awaited.map(({ signal }) => signal).join(" and ");
-  return { symptoms, missing: awaited.length === 0 ? null : `too few ${names} since the change` };
+  return { ...known, symptoms, missing: awaited.length === 0 ? null : `too few ${names} since the change` };
 }
 
 const mayVanish = (policy: FlowPolicy, signal: Signal): boolean =>
@@ -40,18 +59,18 @@ const mayVanish = (policy: FlowPolicy, signal: Signal): boolean =>
 /** A signal that came rarely is not waited for if another one shows that data flows. */
 const isRegular = ({ activeShare, exporters }: SignalBaseline, { windowMs, maxWaitMs }: FlowPolicy): boolean =>
   activeShare >= 0.5 &&
-  exporters.some(({ sentRate }) => (sentRate * Math.min(maxWaitMs, longestWindowMs(windowMs))) / 1000 >= 3 * MIN_ITEMS);
+  exporters.some(({ sentRate }) => (sentRate * Math.min(maxWaitMs, 8 * windowMs)) / 1000 >= 3 * MIN_ITEMS);
 
-export const probesOf = (baseline: Baseline, after: Totals, policy: FlowPolicy): Probe[] => [
-  ...baseline.signals.flatMap((signal) => [
-    ...deliveryProbes(signal, after, policy),
-    refusalProbe(signal, policy),
-    ...rateProbes(signal, baseline, policy),
+export const probesOf = (setting: Setting, after: Totals): Probe[] => [
+  ...setting.baseline.signals.flatMap((of) => [
+    ...routesOf(of, after, setting.change).flatMap((route) => deliveryProbes(route, setting)),
+    refusalProbe(of, setting.policy),
+    ...sourcesOf(of, after, setting).flatMap((source) => intakeProbes(source, setting)),
   ]),
-  ...memoryProbes(baseline, policy),
+  ...memoryProbes(setting),
 ];
 
-const OF_HOST = { exporter: null, wasFailing: false } as const;
+const OF_HOST = { component: null, wasFailing: false } as const;
 
 function refusalProbe(before: SignalBaseline, { windowMs, maxDeliveryDrop }: FlowPolicy): Probe {
   const { signal } = before;
@@ -69,10 +88,12 @@ function refusalProbe(before: SignalBaseline, { windowMs, maxDeliveryDrop }: Flo
     signal,
     windowMs,
     read: readWith(1),
-    conclude: readWith(MIN_ITEMS),
+    conclude: readWith(enoughItems(before.rate)),
     diagnose: (window) => ({
       says: `receivers refuse ${percentText(shareOf(window))} of ${signal}, up from ${percentText(before.refusedShare)}`,
+      harm: `refused ${signal}`,
       isConfirmed: true,
+      isUnsure: false,
       // It accepts as much as before, so what it refuses is additional load.
       isExcused: perSecond(window.signals[signal].accepted, window.ms) >= before.rate,
       allowance: null,
@@ -80,36 +101,10 @@ function refusalProbe(before: SignalBaseline, { windowMs, maxDeliveryDrop }: Flo
   };
 }
 
-/** Many receivers collect once a minute, so a rate means nothing over less. */
-const RATE_WINDOW_MS = 90_000;
-/** A shorter baseline may have seen only one burst. */
-const FIRM_BASELINE_MS = 600_000;
-export const rateWindowMs = ({ windowMs }: FlowPolicy): number => Math.max(RATE_WINDOW_MS, windowMs);
-
-function rateProbes(before: SignalBaseline, baseline: Baseline, policy: FlowPolicy): Probe[] {
-  const { signal, minRate, isDerived } = before;
-  const allowed = Math.max(
-    allowanceFor(policy, "rate", signal),
-    isDerived ? allowanceFor(policy, "delivery", signal) : 0,
-  );
-  const floor = minRate * (1 - policy.maxRateDrop) * (1 - allowed);
-  const windowMs = rateWindowMs(policy);
-  if ((floor * windowMs) / 1000 < MIN_ITEMS) return [];
-  const rateOf = (totals: Totals): number => perSecond(intakeOf(before, totals), totals.ms);
-  const read = (totals: Totals): Reading => (rateOf(totals) < floor ? "bad" : "good");
-  const diagnose: Probe["diagnose"] = (window) => ({
-    says: `${signal} ${isDerived ? "sent" : "accepted"} fell from ${rateText(before.rate)} to ${rateText(rateOf(window))}`,
-    isConfirmed: true,
-    isExcused: !covers(baseline.ms, FIRM_BASELINE_MS),
-    allowance: { of: "rate", signal, drop: rateOf(window) === 0 ? 1 : ALMOST_ALL },
-  });
-  return [{ ...OF_HOST, of: "rate", signal, windowMs, read, conclude: read, diagnose }];
-}
-
 /** The memory of a small collector doubles for harmless reasons. */
 const MIN_MEMORY_GROWTH = 100 * 2 ** 20;
 
-function memoryProbes({ memoryBytes: before, signals }: Baseline, policy: FlowPolicy): Probe[] {
+function memoryProbes({ baseline: { memoryBytes: before, signals }, policy, isDated }: Setting): Probe[] {
   if (before === null || allowanceFor(policy, "memory", null) > 0) return [];
   const limit = before + Math.max(MIN_MEMORY_GROWTH, before * policy.maxMemoryGrowth);
   const read = ({ memoryBytes }: Totals): Reading =>
@@ -118,6 +113,8 @@ function memoryProbes({ memoryBytes: before, signals }: Baseline, policy: FlowPo
     says: `memory grew from ${memoryText(before)} to ${memoryText(window.memoryBytes ?? 0)}`,
     // A collector that has just started may be working off a backlog.
     isConfirmed: false,
+    harm: "used too much memory",
+    isUnsure: isDated,
     isExcused: signals.some((it) => perSecond(intakeOf(it, window), window.ms) > it.rate * SURGE),
     allowance: { of: "memory", signal: null, drop: 1 },
   });

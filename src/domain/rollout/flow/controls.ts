@@ -2,12 +2,13 @@
 import { FLOW_TIMING, perSecond, type FlowSample } from "../../flow/summary.ts";
 import { intakeOf, type Baseline } from "./baseline.ts";
 import { probesOf } from "./compare.ts";
-import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
-import type { Probe, Symptom } from "./probe.ts";
-import { sumOf, totalsOf } from "./totals.ts";
+import { withoutChange } from "./flow-change.ts";
+import { reportEveryMs } from "./flow-policy.ts";
+import { PERIODS, type Probe, type Setting, type Symptom } from "./probe.ts";
+import { covers, sumOf, totalsOf } from "./totals.ts";
 
-/** `isChanged`: it has the change already. Such hosts are used when no others are left. */
-export type Control = { isChanged: boolean; baseline: Baseline; samples: readonly FlowSample[] };
+/** `isChanged`: it has the change already. Such hosts are used when no others are left. `isPeer`: its baseline is older than the change. */
+export type Control = { isChanged: boolean; isPeer?: boolean; baseline: Baseline; samples: readonly FlowSample[] };
 export type Poll = {
   /** Controls that report and have this kind of traffic. */
   asked: number;
@@ -19,9 +20,9 @@ export type Poll = {
   gainedRate: number;
 };
 
-export function pollControls(symptom: Symptom, controls: readonly Control[], policy: FlowPolicy, nowMs: number): Poll {
+export function pollControls(symptom: Symptom, controls: readonly Control[], setting: Setting, nowMs: number): Poll {
   const answers = controls.flatMap((control) => {
-    const answer = ask(control, symptom, policy, nowMs);
+    const answer = ask(control, symptom, setting, nowMs);
     return answer === undefined ? [] : [{ ...answer, isChanged: control.isChanged }];
   });
   return {
@@ -40,16 +41,18 @@ type Answer = { is: "affected" | "unaffected" | "unknown"; gainedRate: number };
 
 /** Undefined: this control cannot tell, however long we wait. */
 function ask(
-  { baseline, samples }: Control,
+  { baseline, samples, isChanged, isPeer }: Control,
   { probe, sinceMs }: Symptom,
-  policy: FlowPolicy,
+  { change, policy, isDated }: Setting,
   nowMs: number,
 ): Answer | undefined {
   if (nowMs - (samples.at(-1)?.atMs ?? -Infinity) > FLOW_TIMING.staleAfterMs) return undefined;
-  const alike = probesOf(baseline, totalsOf(samples), policy).filter(
-    (it) => it.of === probe.of && it.signal === probe.signal,
+  // Hosts of a fleet have similar configurations, so that of the checked host stands for the control's.
+  const own = isPeer === true ? change : withoutChange(change, isChanged ? "after" : "before");
+  const alike = probesOf({ baseline, change: own, policy, isDated }, totalsOf(samples)).filter(
+    (it) => it.of === probe.of && it.signal === probe.signal && it.isExtra !== true,
   );
-  const same = alike.filter(({ exporter }) => exporter === probe.exporter);
+  const same = alike.filter(({ component }) => component === probe.component);
   const probes = same.length > 0 ? same : alike;
   if (probes.length === 0) return undefined;
   // What a control delivered before the symptom began says nothing.
@@ -71,10 +74,16 @@ function stateOf(probe: Probe, samples: readonly FlowSample[]): Answer["is"] {
   const bad = periods.filter((period) => probe.read(period) === "bad");
   const good = periods.filter((period) => probe.read(period) === "good");
   const reading = probe.conclude(totalsOf(samples));
+  // A scraper is silent in most reports.
+  if (probe.of === "rate" && covers(totalsOf(samples).ms, probe.windowMs / PERIODS))
+    return reading === "bad" ? "affected" : "unaffected";
   // A control that has just recovered has caught up, while the updated host may still be waiting to retry.
   const hadErrors =
-    probe.of === "delivery" && bad.filter((it) => probe.diagnose(it, [it]).allowance === null).length >= 2;
+    probe.of === "delivery" &&
+    bad.filter((it) => probe.diagnose(it, [it]).allowance === null).length >= 2 &&
+    probe.isQueueBatched !== true;
   const isLasting = bad.length >= 2 || (bad[0] !== undefined && bad[0] !== periods.at(-1));
+  if (probe.of === "rate") return reading === "good" ? "unaffected" : "unknown";
   if (bad.length >= good.length && (hadErrors || (reading === "bad" && isLasting))) return "affected";
   return reading === "good" ? "unaffected" : "unknown";
 }

@@ -1,50 +1,54 @@
 /** Compares the share of accepted items that each exporter delivers, its errors and its queue. */
-import { perSecond } from "../../flow/summary.ts";
-import { MIN_ITEMS, type ExporterBaseline, type SignalBaseline } from "./baseline.ts";
+import { perSecond, type FlowSample } from "../../flow/summary.ts";
+import { enoughItems } from "./baseline.ts";
 import { percentText, rateText } from "./figures.ts";
 import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
-import type { Diagnosis, Probe, Reading } from "./probe.ts";
-import { exportedBy, isLocalExporter, ratio, type ExporterTotals, type Totals } from "./totals.ts";
-
-/** The exporters `ids` do the work that `before` did. `before` is null for a new exporter. */
-type Route = {
-  of: SignalBaseline;
-  before: ExporterBaseline | null;
-  ids: string[];
-  isRemoved: boolean;
-  policy: FlowPolicy;
-};
+import type { Diagnosis, Probe, Reading, Setting } from "./probe.ts";
+import type { Route } from "./routes.ts";
+import { acceptedBy, covers, exportedBy, ratio, totalsOf, type ExporterTotals, type Totals } from "./totals.ts";
 
 /** Load above this multiple of the baseline's explains a growing queue, refusals and more memory. */
 export const SURGE = 1.25;
 /** An accepted drop still fails a host that delivers nothing, unless that was the drop. */
 export const ALMOST_ALL = 0.99;
 
-/** `after`: everything since the change. An exporter that is gone is compared with the new ones, so it may be renamed. */
-export function deliveryProbes(of: SignalBaseline, after: Totals, policy: FlowPolicy): Probe[] {
-  const listed = [...after.signals[of.signal].exporters.keys()];
-  const added = listed.filter((id) => !of.ignored.includes(id) && !of.exporters.some((it) => it.id === id));
-  // A collector lists a queue from its start, so a missing queue is no matter of missing traffic.
-  const listsQueues = Object.values(after.signals).some((it) =>
-    [...it.exporters.values()].some(({ fill }) => fill !== null),
-  );
-  const kept = of.exporters.map((before): Route => {
-    if (listed.includes(before.id)) return { of, before, ids: [before.id], isRemoved: false, policy };
-    const ids = added.filter((id) => isLocalExporter(before.id) || !isLocalExporter(id));
-    return { of, before, ids, isRemoved: ids.length === 0 && before.fill !== null && listsQueues, policy };
-  });
-  const fresh = added.map((id): Route => ({ of, before: null, ids: [id], isRemoved: false, policy }));
-  return [...kept, ...fresh].map((route) => ({
-    of: "delivery",
-    signal: of.signal,
-    exporter: route.before?.id ?? null,
-    wasFailing: route.before?.wasFailing ?? false,
-    windowMs: policy.windowMs,
-    read: (period) => read(measure(route, period)),
-    conclude: (window) => conclude(measure(route, window)),
-    diagnose: (window, periods) => diagnose(route, window, periods),
-  }));
+/** A fault that comes and goes is looked for over this many windows. */
+const LONG_WINDOWS = 6;
+
+export function deliveryProbes(route: Route, setting: Setting): Probe[] {
+  const { windowMs } = setting.policy;
+  const main = {
+    ...probeOf(route, setting),
+    windowMs: Math.max(windowMs, 2 * route.delayMs),
+    warmUpMs: route.warmUpMs,
+  };
+  // Errors need neither a warm-up nor a flush.
+  const errors = { ...probeOf({ ...route, share: 0 }, setting), isExtra: true };
+  const isLong = (window: Totals): boolean => covers(window.ms, LONG_WINDOWS * windowMs);
+  const intermittent: Probe = {
+    ...errors,
+    windowMs: LONG_WINDOWS * windowMs,
+    read: (period) => (measure(route, period, setting.policy).isFailing ? "bad" : "good"),
+    diagnose: (window, periods) => ({
+      ...errors.diagnose(window, periods),
+      isUnsure: true,
+      isExcused: !isLong(window) || periods.some((it) => intermittent.read(it) === "good"),
+    }),
+  };
+  return [main, ...(main.windowMs > windowMs || main.warmUpMs > 0 ? [errors] : []), intermittent];
 }
+
+const probeOf = (route: Route, setting: Setting): Probe => ({
+  of: "delivery",
+  signal: route.of.signal,
+  component: route.before?.id ?? null,
+  wasFailing: route.before?.wasFailing ?? false,
+  windowMs: setting.policy.windowMs,
+  isQueueBatched: route.flushMs > 0,
+  read: (period) => read(measure(route, period, setting.policy)),
+  conclude: (window) => conclude(route, window, setting.policy),
+  diagnose: (window, periods) => diagnose(route, window, periods, setting),
+});
 
 type Measured = ExporterTotals & {
   accepted: number;
@@ -52,30 +56,35 @@ type Measured = ExporterTotals & {
   needed: number;
   chance: number;
   isFailing: boolean;
+  /** It fails only if the items that the log may have left out were rejected too. */
+  mayFail: boolean;
   isBackedUp: boolean;
   isRemoved: boolean;
 };
 
-function measure({ of, before, ids, isRemoved, policy }: Route, totals: Totals): Measured {
-  const { accepted } = totals.signals[of.signal];
+function measure({ of, before, ids, inputs, share, removed }: Route, totals: Totals, policy: FlowPolicy): Measured {
+  const accepted = acceptedBy(totals.signals[of.signal], inputs);
   const exported = exportedBy(totals.signals[of.signal], ids);
   const { sent, failed } = exported;
   const fill = exported.fill ?? 0;
   const allowed = allowanceFor(policy, "delivery", of.signal);
-  const share = before === null || of.isDerived ? 0 : before.share;
+  const hidden = before?.hadHiddenRejections === true ? 0 : exported.maybeRejected;
+  const isTooMany = (count: number): boolean =>
+    ratio(count, sent + failed) > (before?.failedShare ?? 0) + policy.maxDeliveryDrop;
   // Items beyond those accepted come from a connector, and do not grow with them.
   const usual = ((before?.sentRate ?? 0) * totals.ms) / 1000;
   const expected = Math.min(accepted * share, Math.max(accepted, usual)) * (1 - allowed);
   const needed = expected * (1 - policy.maxDeliveryDrop);
-  const isStalled = sent === 0 && fill > 0 && accepted > 0;
+  const isStalled = sent === 0 && fill > 0 && (accepted > 0 || share === 0);
   return {
     ...exported,
     accepted,
     needed,
     chance: 3 * Math.sqrt(needed * Math.max(0, 1 - share * (1 - allowed))),
-    isFailing: ratio(failed, sent + failed) > (before?.failedShare ?? 0) + policy.maxDeliveryDrop,
+    isFailing: isTooMany(failed + hidden),
+    mayFail: isTooMany(failed + hidden) && !isTooMany(failed),
     isBackedUp: isStalled || (fill > (before?.fill ?? 0) + policy.maxQueueGrowth && sent < accepted * (share || 1)),
-    isRemoved: isRemoved && allowed < 1,
+    isRemoved: removed === "exporter" ? allowed < 1 : removed === "connector" && allowed === 0,
   };
 }
 
@@ -84,20 +93,40 @@ function read({ sent, needed, isFailing, isBackedUp, isRemoved }: Measured): Rea
   return sent > 0 ? "good" : "empty";
 }
 
-function conclude({ accepted, sent, failed, needed, chance, isFailing, isBackedUp, isRemoved }: Measured): Reading {
-  if (isRemoved || (isFailing && failed >= MIN_ITEMS) || (isBackedUp && accepted >= MIN_ITEMS)) return "bad";
-  if (sent < needed - chance) return needed >= MIN_ITEMS / 2 ? "bad" : "empty";
-  return sent >= MIN_ITEMS && !isFailing ? "good" : "empty";
+function conclude(route: Route, window: Totals, policy: FlowPolicy): Reading {
+  const { of, before, delayMs } = route;
+  const { accepted, sent, failed, needed, chance, isFailing, isBackedUp, isRemoved } = measure(route, window, policy);
+  const enough = enoughItems(before?.sentRate || of.rate);
+  if (isRemoved || (isFailing && failed >= enough)) return "bad";
+  const acceptedBefore = (agoMs: number): number =>
+    agoMs === 0
+      ? accepted
+      : acceptedBy(
+          totalsOf(window.samples.filter(({ atMs }) => atMs < window.endMs - agoMs)).signals[of.signal],
+          route.inputs,
+        );
+  if (isBackedUp && (accepted >= enough || of.isDerived) && isQueuedLonger(route, window)) return "bad";
+  if (sent >= needed - chance) return sent >= enough && !isFailing ? "good" : "empty";
+  // The latest items may still be in a buffer.
+  const due = needed * ratio(acceptedBefore(delayMs), accepted);
+  return sent < due - chance && due >= Math.max(2, enough / 2) ? "bad" : "empty";
 }
 
-function diagnose(route: Route, window: Totals, periods: readonly Totals[]): Diagnosis {
-  const { of, before, ids, policy } = route;
-  const { accepted, sent, failed, fill, isFailing, isBackedUp, isRemoved } = measure(route, window);
+/** Whether data has been in the queue for longer than a batch may wait there. */
+function isQueuedLonger({ of, ids, flushMs }: Route, { samples, endMs }: Totals): boolean {
+  const isQueued = (sample: FlowSample): boolean =>
+    (exportedBy(totalsOf([sample]).signals[of.signal], ids).fill ?? 0) > 0;
+  return flushMs === 0 || endMs - (samples.find(isQueued)?.atMs ?? endMs) > flushMs;
+}
+
+function diagnose(route: Route, window: Totals, periods: readonly Totals[], { policy, isDated }: Setting): Diagnosis {
+  const { of, before, ids } = route;
+  const { accepted, sent, failed, fill, isFailing, mayFail, isBackedUp, isRemoved } = measure(route, window, policy);
   const [acceptedRate, sentRate] = [perSecond(accepted, window.ms), perSecond(sent, window.ms)];
-  const firstFill = periods[0] === undefined ? 0 : (measure(route, periods[0]).fill ?? 0);
+  const firstFill = periods[0] === undefined ? 0 : (measure(route, periods[0], policy).fill ?? 0);
   const isGrowing = (fill ?? 0) > firstFill;
   const isQueued = isBackedUp || isGrowing;
-  const filteredShare = ratio(window.signals[of.signal].filtered, accepted);
+  const filteredShare = ratio(window.signals[of.signal].filtered, window.signals[of.signal].accepted);
   const isFiltered = filteredShare - of.filteredShare > (1 - of.filteredShare) * policy.maxDeliveryDrop;
   const name = ids.length === 0 || ids[0] === before?.id ? before?.id : ids.slice(0, 3).join(", ");
   const subject = `${of.signal} sent by ${name ?? ""}${before === null || name === before.id ? "" : ` (was ${before.id})`}`;
@@ -106,14 +135,20 @@ function diagnose(route: Route, window: Totals, periods: readonly Totals[]): Dia
     hasFallen
       ? `${subject} fell from ${rateText(before.sentRate)} to ${rateText(sentRate)}`
       : `${subject} are ${rateText(sentRate)} of ${rateText(acceptedRate)} accepted`,
-    ...(isFailing ? [`${rateText(perSecond(failed, window.ms))} fail`] : []),
+    ...(isFailing ? [`${mayFail ? "at least " : ""}${rateText(perSecond(failed, window.ms))} fail`] : []),
     ...(isQueued ? [`queue at ${percentText(fill ?? 0)}${isGrowing ? " and growing" : ""}`] : []),
     ...(isFiltered ? [`processors drop ${percentText(Math.min(1, filteredShare))}`] : []),
-    ...(isRemoved ? ["the exporter is gone"] : []),
+    ...(isRemoved ? [`the ${route.removed ?? ""} is gone`] : []),
   ];
   const isError = isFailing || isBackedUp || (isGrowing && !isFiltered);
   return {
     says: says.join("; "),
+    harm:
+      sent === 0
+        ? `stopped delivering ${of.signal}${of.exporters.length > 1 || before === null ? ` to ${name ?? ""}` : ""}`
+        : `lost ${of.signal}`,
+    // What a filter or sampler lets through varies with the time of day.
+    isUnsure: mayFail || (isDated && !isError && !isRemoved && route.share < 0.9),
     // A few requests are always in flight, so only a queue beyond its tolerance or without any success confirms a loss.
     isConfirmed: isFailing || isBackedUp || isFiltered || isRemoved,
     isExcused: isQueued && !isFiltered && sent > 0 && !hasFallen && acceptedRate > of.rate * SURGE,

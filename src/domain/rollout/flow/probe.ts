@@ -1,27 +1,39 @@
 /** A probe is one comparison of a host with its baseline. This file decides when a bad reading is more than noise. */
 import type { FlowSample, Signal } from "../../flow/summary.ts";
-import type { Allowance } from "./flow-policy.ts";
+import type { Baseline } from "./baseline.ts";
+import type { FlowChange } from "./flow-change.ts";
+import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { covers, periodsOf, totalsOf, type Totals } from "./totals.ts";
 
 /** `empty`: too little traffic to tell. */
 export type Reading = "good" | "bad" | "empty";
 export type Diagnosis = {
   says: string;
+  /** Completes a headline that starts with the host, such as "stopped delivering logs". */
+  harm: string;
   /** Another counter shows where the data went, so a buffer in the pipeline cannot be the reason. */
   isConfirmed: boolean;
   /** Something other than the change may explain it, such as more load. It then never fails a host. */
   isExcused: boolean;
+  /** It is bad, but too little points to the change. It then holds the rollout, and reverts nothing. */
+  isUnsure: boolean;
   /** What accepting it would allow; null for errors, which are never intended. */
   allowance: Allowance | null;
 };
 export type Probe = {
   of: "delivery" | "refusals" | "rate" | "memory";
   signal: Signal | null;
-  /** The exporter's ID in the baseline; null for other probes and for new exporters. */
-  exporter: string | null;
+  /** The ID of the receiver or exporter in the baseline; null for other probes and for new exporters. */
+  component: string | null;
   wasFailing: boolean;
   /** The shortest time for which a reading must be bad. */
   windowMs: number;
+  /** Samples from this time after each start of the collector are left out. */
+  warmUpMs?: number;
+  /** It finds a fault that another probe may miss, but never shows that data flows. */
+  isExtra?: boolean;
+  /** Data waits in the queue on purpose, so a short period without a delivery is normal. */
+  isQueueBatched?: boolean;
   /** Reads a short period, however few items it has. */
   read(period: Totals): Reading;
   /** Reads a whole window, allowing for chance. */
@@ -31,16 +43,25 @@ export type Probe = {
 /** `sinceMs`: it has certainly been bad since then. */
 export type Symptom = Diagnosis & { probe: Probe; isSustained: boolean; sinceMs: number };
 
-const PERIODS = 3;
+/** What all probes of a host are made from. */
+export type Setting = {
+  baseline: Baseline;
+  change: FlowChange;
+  policy: FlowPolicy;
+  /** The baseline is too old to compare volumes with, because traffic varies with the time of day. */
+  isDated: boolean;
+};
+
+export const PERIODS = 3;
 /** Sparse traffic is read over longer windows. */
-const SCALES = [1, 2, 4, 8];
-export const longestWindowMs = (windowMs: number): number => windowMs * Math.max(...SCALES);
+const SCALES = [1, 2, 4, 8, 16, 32];
 
 /**
  * A symptom is sustained when the window is bad as a whole, none of its three periods is good, and enough items came
  * before the last period. Data that is only on its way through a batch therefore never looks lost.
  */
-export function runProbe(probe: Probe, samples: readonly FlowSample[]): Symptom | "good" | "empty" {
+export function runProbe(probe: Probe, all: readonly FlowSample[]): Symptom | "good" | "empty" {
+  const samples = all.filter(({ uptimeMs, windowMs }) => uptimeMs - windowMs >= (probe.warmUpMs ?? -Infinity));
   let doubt: Symptom | undefined;
   for (const scale of SCALES) {
     const periodMs = (probe.windowMs * scale) / PERIODS;

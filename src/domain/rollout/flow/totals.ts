@@ -2,43 +2,59 @@
 import type { FlowSample, Signal } from "../../flow/summary.ts";
 
 /** `fill` is the share of the queue in use at the end of the period; null if the exporter has no queue. */
-export type ExporterTotals = { sent: number; failed: number; fill: number | null };
+export type ExporterTotals = { sent: number; failed: number; maybeRejected: number; fill: number | null };
 export type SignalTotals = {
   accepted: number;
   refused: number;
   /** Items that processors took in and did not pass on. */
   filtered: number;
+  /** Items accepted by each receiver. */
+  receivers: Map<string, number>;
   exporters: Map<string, ExporterTotals>;
 };
 export type Totals = {
   /** The time that the samples cover. A lost report is not part of it. */
   ms: number;
   endMs: number;
+  samples: readonly FlowSample[];
   signals: Record<Signal, SignalTotals>;
   memoryBytes: number | null;
 };
 
-const noTotals = (): SignalTotals => ({ accepted: 0, refused: 0, filtered: 0, exporters: new Map() });
+const noTotals = (): SignalTotals => ({
+  accepted: 0,
+  refused: 0,
+  filtered: 0,
+  receivers: new Map(),
+  exporters: new Map(),
+});
 
 /** `samples`: oldest first. */
 export function totalsOf(samples: readonly FlowSample[]): Totals {
   const signals = { traces: noTotals(), metrics: noTotals(), logs: noTotals() };
   for (const { receivers, processors, exporters } of samples) {
-    for (const { signal, accepted, refused } of receivers) {
+    for (const { id, signal, accepted, refused } of receivers) {
+      signals[signal].receivers.set(id, (signals[signal].receivers.get(id) ?? 0) + accepted);
       signals[signal].accepted += accepted;
       signals[signal].refused += refused;
     }
     for (const { signal, incoming, outgoing } of processors) signals[signal].filtered += incoming - outgoing;
-    for (const { id, signal, sent, failed, queueSize, queueCapacity } of exporters) {
-      const sum = signals[signal].exporters.get(id) ?? { sent: 0, failed: 0 };
+    for (const { id, signal, sent, failed, maybeRejected = 0, queueSize, queueCapacity } of exporters) {
+      const sum = signals[signal].exporters.get(id) ?? { sent: 0, failed: 0, maybeRejected: 0 };
       const fill = queueCapacity > 0 ? Math.min(1, queueSize / queueCapacity) : null;
-      signals[signal].exporters.set(id, { sent: sum.sent + sent, failed: sum.failed + failed, fill });
+      signals[signal].exporters.set(id, {
+        sent: sum.sent + sent,
+        failed: sum.failed + failed,
+        maybeRejected: sum.maybeRejected + maybeRejected,
+        fill,
+      });
     }
   }
   const last = samples.at(-1);
   return {
     ms: sumOf(samples, (it) => it.windowMs),
     endMs: last?.atMs ?? 0,
+    samples,
     signals,
     memoryBytes: last?.memoryBytes ?? null,
   };
@@ -49,6 +65,10 @@ export const sumOf = <T>(items: readonly T[], value: (item: T) => number): numbe
 
 export const ratio = (part: number, whole: number): number => (whole > 0 ? part / whole : 0);
 
+/** `ids` null: all receivers. */
+export const acceptedBy = ({ accepted, receivers }: SignalTotals, ids: readonly string[] | null): number =>
+  ids === null ? accepted : sumOf(ids, (id) => receivers.get(id) ?? 0);
+
 /** The exporters `ids` as if they were one. */
 export function exportedBy({ exporters }: SignalTotals, ids: readonly string[]): ExporterTotals {
   const found = ids.flatMap((id) => exporters.get(id) ?? []);
@@ -56,6 +76,7 @@ export function exportedBy({ exporters }: SignalTotals, ids: readonly string[]):
   return {
     sent: sumOf(found, (it) => it.sent),
     failed: sumOf(found, (it) => it.failed),
+    maybeRejected: sumOf(found, (it) => it.maybeRejected),
     fill: fills.length === 0 ? null : Math.max(...fills),
   };
 }

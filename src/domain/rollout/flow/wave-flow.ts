@@ -1,15 +1,43 @@
 /** The data flow of a wave: whether it may end, and how it is shown. */
+import { printableName } from "../../explain/describe-headline.ts";
+import { ageText } from "../../explain/explain-time.ts";
 import { SIGNALS } from "../../flow/summary.ts";
 import { plural } from "../../plural.ts";
 import type { GateVerdict } from "../decide-wave.ts";
-import { FLOW_STATES, type FlowState } from "./check-host.ts";
+import { toleratedIn, type Threshold } from "../threshold.ts";
 import { memoryText, percentText, rateText, type Figures } from "./figures.ts";
+import { BLIND_CHANGE, FLOW_STATES, METRICS_OFF, type FlowState } from "./flow-check.ts";
 import type { FlowPolicy } from "./flow-policy.ts";
+
+/** The hosts of a wave, ended or not, whose data flow is in doubt now. */
+export type Doubts = {
+  k: number;
+  size: number;
+  /** What the first host that saw an outage says. */
+  outage: string | null;
+  unconfirmed: number;
+  /** The first of those. */
+  example: { hostName: string; says: string } | null;
+  suspect: number;
+  /** Regressed hosts whose revert has not ended. */
+  reverting: number;
+  hasPassed: boolean;
+  isWaived: boolean;
+};
+
+export function decideOnDoubts(it: Doubts, threshold: Threshold): GateVerdict {
+  const { size, outage, unconfirmed, example, suspect, reverting, hasPassed, isWaived } = it;
+  if (outage !== null && !isWaived) return { is: "hold", reason: outage };
+  if (example !== null && !isWaived && (!hasPassed || unconfirmed > toleratedIn(threshold, size))) {
+    const more = unconfirmed > 1 ? ` and ${plural(unconfirmed - 1, "other host")}` : "";
+    return { is: "hold", reason: `${printableName(example.hostName)}${more}: ${example.says}` };
+  }
+  // In a large wave, a few hosts are suspect at any time.
+  return reverting > 0 || suspect * 3 >= size ? { is: "wait", untilMs: null } : { is: "pass" };
+}
 
 /** Of the hosts that run the wave's change. */
 export type GateFacts = {
-  /** What the first host that saw an outage says. */
-  outage: string | null;
   updated: number;
   passed: number;
   /**
@@ -22,7 +50,6 @@ export type GateFacts = {
 };
 
 export function decideFlowGate(facts: GateFacts, { onNoEvidence }: FlowPolicy): GateVerdict {
-  if (facts.outage !== null) return { is: "hold", reason: facts.outage };
   if (facts.undecided > 0) return { is: "wait", untilMs: null };
   // A wave without any updated host has its own hold.
   if (facts.passed > 0 || facts.updated === 0 || onNoEvidence === "continue") return { is: "pass" };
@@ -32,10 +59,13 @@ export function decideFlowGate(facts: GateFacts, { onNoEvidence }: FlowPolicy): 
 
 const NO_EVIDENCE = "no evidence from";
 /** Whether the hold with this reason lifts when data flows again. A host without a baseline never gives evidence. */
-export const isOutage = (reason: string): boolean => !reason.startsWith(NO_EVIDENCE);
+export const mayFlowAgain = (reason: string): boolean =>
+  !reason.startsWith(NO_EVIDENCE) && !reason.includes(METRICS_OFF) && !reason.includes(BLIND_CHANGE);
 
 /** Rates are sums over `hosts`; `queueFill` and `memoryBytes` are the highest of any host. */
-export type GroupFlow = { hosts: number; before: Figures; after: Figures };
+export type GroupFlow = { hosts: number; before: Figures; after: Figures } & Measured;
+/** The time of the latest report in `after`; of a group, the oldest such time. Absent in rows of 0.2.0. */
+type Measured = { measuredAt?: string };
 export type WaveFlow = {
   /** Hosts that were offered the change, by the state of their check. */
   counts: Record<FlowState, number>;
@@ -47,7 +77,7 @@ export type WaveFlow = {
   finding: string;
 };
 
-export type ShownCheck = { state: FlowState; says: string; before: Figures | null; after: Figures | null };
+export type ShownCheck = { state: FlowState; says: string; before: Figures | null; after: Figures | null } & Measured;
 
 const STATE_NAMES: Record<FlowState, string> = {
   checking: "being checked",
@@ -57,17 +87,18 @@ const STATE_NAMES: Record<FlowState, string> = {
   no_evidence: "without evidence",
   regressed: "regressed",
   unfinished: "not checked",
+  unconfirmed: "not confirmed",
 };
 
 /** For example "1 passed, 2 without evidence", then a line for the updated hosts, the others and the finding. */
-export function describeWaveFlow({ counts, updated, others, finding }: WaveFlow): string[] {
+export function describeWaveFlow({ counts, updated, others, finding }: WaveFlow, nowMs?: number): string[] {
   const states = FLOW_STATES.filter((state) => counts[state] > 0).map(
     (state) => `${counts[state]} ${STATE_NAMES[state]}`,
   );
   return [
     states.join(", "),
-    ...(updated === null ? [] : [`${plural(updated.hosts, "updated host")}: ${describeGroup(updated)}`]),
-    ...(others === null ? [] : [`${plural(others.hosts, "other host")}: ${describeGroup(others)}`]),
+    ...(updated === null ? [] : [`${plural(updated.hosts, "updated host")}: ${describeGroup(updated, nowMs)}`]),
+    ...(others === null ? [] : [`${plural(others.hosts, "other host")}: ${describeGroup(others, nowMs)}`]),
     ...(finding === "" ? [] : [finding]),
   ];
 }
@@ -80,15 +111,18 @@ const VERDICTS: Record<FlowState, string> = {
   no_evidence: "no evidence of data flow",
   regressed: "data flow has regressed",
   unfinished: "the data flow check did not finish",
+  unconfirmed: "data flow is not confirmed",
 };
 
 /** One clause about a host, with its finding or else its figures. */
-export function describeCheck({ state, says, before, after }: ShownCheck): string {
-  const detail = says !== "" || before === null || after === null ? says : describeGroup({ before, after });
+export function describeCheck({ state, says, before, after, ...measured }: ShownCheck): string {
+  const detail =
+    says !== "" || before === null || after === null ? says : describeGroup({ before, after, ...measured });
   return detail === "" ? VERDICTS[state] : `${VERDICTS[state]} (${detail})`;
 }
 
-function describeGroup({ before, after }: Pick<GroupFlow, "before" | "after">): string {
+/** `nowMs` undefined: the text is kept, so it gets a time instead of an age. */
+function describeGroup({ before, after, measuredAt }: Omit<GroupFlow, "hosts">, nowMs?: number): string {
   const change = (text: (figures: Figures) => string): string => `${text(before)} → ${text(after)}`;
   const signals = SIGNALS.filter((signal) => [before, after].some((it) => it[signal].accepted + it[signal].sent > 0));
   const rates = signals.map((signal) => {
@@ -103,5 +137,6 @@ function describeGroup({ before, after }: Pick<GroupFlow, "before" | "after">): 
     ...rates,
     `queue ${change((it) => percentText(it.queueFill))}`,
     ...(hasMemory ? [`memory ${change((it) => memoryText(it.memoryBytes ?? 0))}`] : []),
+    ...(measuredAt === undefined ? [] : [`measured ${ageText(Date.parse(measuredAt), nowMs)}`]),
   ].join("; ");
 }

@@ -7,6 +7,7 @@ import { takeUp, type Share } from "../../gitops/share.ts";
 import { lengthText } from "../../explain/explain-time.ts";
 import { compareVersions } from "../../update/version.ts";
 import { describeHolds } from "../blockers.ts";
+import type { FlowPreview } from "../flow/preview-flow.ts";
 import { NOTHING_MEASURED } from "./estimate-host.ts";
 import { analysisMs, checksOf } from "../analysis/checks.ts";
 import { estimateWaves } from "./estimate.ts";
@@ -71,6 +72,8 @@ export type FleetPreview = {
   /** Null: its rollout does not wait for promotion. */
   follows: { fleet: string; soakMs: number } | null;
   withoutWayBack: PlanTarget[];
+  /** Absent without a warning. */
+  dataFlow?: FlowPreview;
   refused: (Refusal & { host: string; hostName: string })[];
   leftOut: LeftOut[];
   joiners: number;

@@ -59,6 +59,15 @@ const PlanFacts = ({ plan }: { plan: FleetPlan }) => (
         {plan.revoked.by} revoked {plan.version}: “{plan.revoked.reason}”. The rollout waits until it is unrevoked.
       </Fact>
     )}
+    {plan.dataFlow !== undefined && (
+      <Fact term="Data flow">
+        {plan.dataFlow.warnings.map(({ message, hosts }) => (
+          <div key={message} className="break">
+            {message} ({hosts} of {plural(plan.dataFlow?.checked ?? 0, "checked host")})
+          </div>
+        ))}
+      </Fact>
+    )}
     {plan.withoutWayBack > 0 && (
       <Fact term="No rollback target">
         <Hosts hosts={plan.withoutWayBackHosts} total={plan.withoutWayBack} />

@@ -42,7 +42,7 @@ export const HOLD_LABELS: Record<keyof Rollout["holds"], string> = {
   threshold: "Failure threshold exceeded",
   approval_timeout: "Approval timed out",
   revoked: "Release revoked",
-  no_evidence: "No healthy updated host",
+  no_evidence: "Updated hosts are offline or unhealthy",
   earlier_stop: "Includes a stopped change",
   data_flow: "Data flow not confirmed",
   analysis: "Analysis has not passed",
@@ -62,11 +62,12 @@ export const hasAnalysis = ({ waves }: Rollout): boolean =>
 
 /** Reasons for doubt, and whatever would keep the approved wave from starting at once. */
 export function approvalWarnings(rollout: Rollout): string[] {
-  const { failures, regressed, holds, freezes, window, waves } = rollout;
+  const { failures, regressed, updatedOffline = 0, holds, freezes, window, waves } = rollout;
   const wave = waves.find(({ state }) => state === "waiting_approval");
   return [
     failures > regressed && `${plural(failures - regressed, "host")} failed to update.`,
     regressed > 0 && `${plural(regressed, "updated host")} became unhealthy.`,
+    updatedOffline > 0 && `${plural(updatedOffline, "updated host")} went offline.`,
     ...rollout.noWayBack.map((group) => noRollbackText(rollout, group)),
     wave?.approval === "two_person" && `This wave needs two approvals and has ${number(wave.approvals.length)}.`,
     Object.keys(holds).length > 0 && "The rollout is paused. The wave starts only when the rollout resumes.",

@@ -6,6 +6,7 @@ import { perSecond } from "../../format/rates.ts";
 import { Card } from "../../ui/card.tsx";
 import { DataTable, type Column } from "../../ui/data-table.tsx";
 import { Badge } from "../../ui/status.tsx";
+import { Since } from "../../ui/time.tsx";
 import { capitalize } from "./server-text.tsx";
 
 type Flow = NonNullable<Target["dataFlow"]>;
@@ -17,6 +18,7 @@ const BADGES: Record<Flow["state"], { state: string; label: string }> = {
   passed: { state: "ok", label: "Passed" },
   suspect: { state: "warning", label: "Suspect" },
   backend: { state: "warning", label: "Other hosts are affected too" },
+  unconfirmed: { state: "warning", label: "Not confirmed" },
   no_evidence: { state: "none", label: "No evidence" },
   regressed: { state: "failed", label: "Regressed" },
   unfinished: { state: "skipped", label: "Unfinished" },
@@ -34,7 +36,7 @@ const MEASURES: readonly Measure[] = [
   { label: "Memory", of: (it) => it.memoryBytes, format: bytes },
 ];
 
-export function TargetFlow({ flow: { state, says, before, after } }: { flow: Flow }) {
+export function TargetFlow({ flow: { state, says, before, after, measuredAt } }: { flow: Flow }) {
   const measures = MEASURES.filter(({ of }) => [before, after].some((it) => it !== null && (of(it) ?? 0) > 0));
   const column = (title: string, figures: Figures | null): Column<Measure> => ({
     title,
@@ -61,6 +63,11 @@ export function TargetFlow({ flow: { state, says, before, after } }: { flow: Flo
           rows={measures}
           keyOf={({ label }) => label}
         />
+      )}
+      {measuredAt !== undefined && (
+        <p className="muted">
+          Measured <Since at={measuredAt} seconds />
+        </p>
       )}
     </Card>
   );

@@ -2,7 +2,7 @@
 import type { Wave } from "../../../api/api-types.ts";
 import { number } from "../../../format/counts.ts";
 import { Badge } from "../../../ui/status.tsx";
-import { At, Until } from "../../../ui/time.tsx";
+import { At, Since, Until } from "../../../ui/time.tsx";
 import { CHECK_STATES, type Check } from "./verdicts.ts";
 import css from "./evidence.module.css";
 
@@ -33,8 +33,13 @@ function CheckResult({ wave, check }: { wave: string; check: Check }) {
       <p className="break">
         Needs <code>{condition}</code>.{last !== undefined && ` Last result: ${resultText(last)}.`}{" "}
         <span className="muted">
-          {number(passed)} of {number(count)} passed
+          {number(passed)} of {number(Math.max(count, passed + failed))} passed
           {failed > 0 && `, ${number(failed)} failed`}
+          {last !== undefined && (
+            <>
+              , last at <Since at={last.at} seconds />
+            </>
+          )}
           {nextAt !== null && (
             <>
               , next at <Until at={nextAt} />

@@ -5,6 +5,7 @@ import type { Rollout } from "../../../api/api-types.ts";
 import { readRollout } from "../../../api/reads.ts";
 import { isFinal, plural } from "../../../format/counts.ts";
 import { Badge } from "../../../ui/status.tsx";
+import { Since } from "../../../ui/time.tsx";
 import { flowRows, type Comparison } from "./flow-rows.ts";
 import { flowVerdicts, type WaveFlow } from "./verdicts.ts";
 import css from "./evidence.module.css";
@@ -79,6 +80,13 @@ function FlowTable({ flow }: { flow: WaveFlow }) {
           </tr>
         ))}
       </tbody>
+      <tfoot>
+        <tr>
+          <th scope="row">Measured</th>
+          <Age at={updated.measuredAt} />
+          {others !== null && <Age at={others.measuredAt} />}
+        </tr>
+      </tfoot>
     </table>
   );
 }
@@ -101,3 +109,5 @@ function Cell({ comparison }: { comparison: Comparison | null }) {
     </td>
   );
 }
+
+const Age = ({ at }: { at: string | undefined }) => <td>{at === undefined ? "Unknown" : <Since at={at} seconds />}</td>;

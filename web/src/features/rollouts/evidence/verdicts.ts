@@ -11,6 +11,7 @@ type Verdict = { state: "pending" | "running" | "succeeded" | "warning" | "faile
 const FLOW_STATES: Record<keyof WaveFlow["counts"], Verdict> = {
   regressed: { state: "failed", text: "regressed" },
   backend: { state: "warning", text: "in a backend outage" },
+  unconfirmed: { state: "warning", text: "not confirmed" },
   suspect: { state: "warning", text: "being checked again" },
   checking: { state: "running", text: "being checked" },
   passed: { state: "succeeded", text: "passed" },

@@ -1,0 +1,39 @@
+/** The first words of a stopped rollout: what happened to which host. They reach histories, so they quote no host's error. */
+import type { FailureClass } from "../brand.ts";
+
+export type FailedHost = {
+  hostName: string;
+  isCanary: boolean;
+  isReverted: boolean;
+  failureClass: FailureClass | "regressed" | null;
+  /** From the data flow check, such as "stopped delivering logs". */
+  harm: string | null;
+};
+
+const HARMS: Partial<Record<NonNullable<FailedHost["failureClass"]>, string>> = {
+  data_flow: "lost data",
+  configuration: "could not apply the configuration",
+  health: "did not become healthy",
+  no_data: "stopped reporting",
+  regressed: "became unhealthy after its update",
+  rollback_failed: "failed",
+};
+const MAX_NAME_CHARS = 80;
+
+/** Undefined for a failure that left the collector as it was, such as a failed download. */
+export function describeHeadline({
+  hostName,
+  isCanary,
+  isReverted,
+  failureClass,
+  harm,
+}: FailedHost): string | undefined {
+  const what = harm ?? (failureClass === null ? undefined : HARMS[failureClass]);
+  if (what === undefined) return undefined;
+  const isStuck = failureClass === "rollback_failed" || failureClass === "data_flow";
+  const end = isReverted ? " and was reverted" : isStuck ? " and could not be reverted" : "";
+  return `${isCanary ? "Canary" : "Host"} ${printableName(hostName)} ${what}${end}`;
+}
+
+/** A host chooses its own name. */
+export const printableName = (hostName: string): string => hostName.slice(0, MAX_NAME_CHARS).replaceAll(/\p{C}/gu, "_");

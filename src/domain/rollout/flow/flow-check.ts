@@ -1,0 +1,75 @@
+/** The stored state of one host's data flow check. */
+import { UNAVAILABLE_TEXT, type LatestFlow } from "../../flow/summary.ts";
+import type { Baseline } from "./baseline.ts";
+import type { Allowance } from "./flow-policy.ts";
+
+/**
+ * `suspect`: it had passed and now shows a symptom. `backend`: control hosts show the symptom too. `unfinished`: the
+ * attempt or the rollout ended before the verdict. `unconfirmed`: evidence has vanished, but too little points to the
+ * change to revert it.
+ */
+export const FLOW_STATES = [
+  "checking",
+  "passed",
+  "suspect",
+  "backend",
+  "no_evidence",
+  "regressed",
+  "unfinished",
+  "unconfirmed",
+] as const;
+
+export type FlowState = (typeof FLOW_STATES)[number];
+
+export const isUndecided = (state: FlowState): boolean => state === "checking" || state === "suspect";
+
+export type FlowCheck = {
+  state: FlowState;
+  says: string;
+  /** Samples count from then. Null until the health wait starts. */
+  fromMs: number | null;
+  /** Since when a verdict is awaited. Null with a verdict, and during an outage. */
+  waitsFromMs: number | null;
+  /** Since when a sustained symptom waits for the answer of the control hosts. */
+  sustainedMs: number | null;
+  /** What accepting its regression would allow. */
+  allowances: Allowance[];
+  /** Of a regression: see `Diagnosis`. */
+  harm?: string;
+  /** The keys of the streams that have had traffic since the change. */
+  heard?: string[];
+};
+
+export const NO_TRAFFIC = "no traffic before the change";
+export const METRICS_OFF = "the change turned the collector's own metrics off";
+export const BLIND_CHANGE = "a changed exporter cannot be checked";
+
+/** The check as it starts with the offer. `latest` explains a missing baseline. */
+export function startCheck(baseline: Baseline | undefined, latest: LatestFlow | undefined): FlowCheck {
+  const check = { fromMs: null, waitsFromMs: null, sustainedMs: null, allowances: [] };
+  if (baseline !== undefined && baseline.signals.length > 0) return { ...check, state: "checking", says: "" };
+  return {
+    ...check,
+    state: "no_evidence",
+    says: baseline === undefined ? whyNoMetrics(latest) : NO_TRAFFIC,
+  };
+}
+
+function whyNoMetrics(latest: LatestFlow | undefined): string {
+  if (latest === undefined) return "no updater reports the collector's metrics";
+  return "unavailable" in latest ? UNAVAILABLE_TEXT[latest.unavailable] : "no recent metrics before the change";
+}
+
+export const settle = (check: FlowCheck, state: FlowState, says: string): FlowCheck => ({
+  ...check,
+  state,
+  says,
+  waitsFromMs: null,
+  sustainedMs: null,
+});
+
+/** The check when it stops running. A doubt that arose too late to keep the wave open leaves the host passed. */
+export function endCheck(check: FlowCheck, hasWaveEnded: boolean): FlowCheck {
+  if (check.state === "suspect" && hasWaveEnded) return settle(check, "passed", "");
+  return isUndecided(check.state) || check.state === "backend" ? settle(check, "unfinished", check.says) : check;
+}

@@ -1,0 +1,46 @@
+/** What `plan` says about the data flow gate: where it is blind, and which traffic a change would cut off. */
+import type { Baseline, SignalBaseline } from "./baseline.ts";
+import { pairOf, type FlowChange } from "./flow-change.ts";
+import { BLIND_CHANGE } from "./flow-check.ts";
+import { removalOf, routesOf } from "./routes.ts";
+import { totalsOf } from "./totals.ts";
+
+/** `hosts` of the `checked` targets have each warning. */
+export type FlowPreview = { checked: number; warnings: { message: string; hosts: number }[] };
+
+/** `baseline` undefined: the host reports no metrics. `isGated`: the policy has `dataFlow`. */
+export function flowWarnings(baseline: Baseline | undefined, change: FlowChange, isGated: boolean): string[] {
+  return [
+    ...(baseline?.signals ?? []).flatMap((it) => removalsOf(it, change)),
+    ...(isGated ? blindSpotsOf(baseline, change) : []),
+  ];
+}
+
+function removalsOf({ signal, receivers = [], exporters }: SignalBaseline, change: FlowChange): string[] {
+  const inputs = receivers.flatMap(({ id }) => {
+    const pair = pairOf(change.inputs, signal, id);
+    return pair?.isChanged === true
+      ? `${pair.after === null ? "removes" : "changes"} receiver ${id}, which accepts ${signal} now`
+      : [];
+  });
+  const outputs = exporters.flatMap(({ id, sentRate }) => {
+    const pair = pairOf(change.outputs, signal, id);
+    if (pair === undefined || sentRate === 0) return [];
+    if (pair.after === null) return `removes exporter ${id}, which sends ${signal} now`;
+    return removalOf(pair, change) === "connector"
+      ? `removes the connector that gives exporter ${id} ${signal} now`
+      : [];
+  });
+  return [...inputs, ...outputs];
+}
+
+function blindSpotsOf(baseline: Baseline | undefined, change: FlowChange): string[] {
+  if (baseline === undefined) return ["no evidence: no updater reports the collector's metrics"];
+  if (change.turnsMetricsOff) return ["turns the collector's own metrics off, which holds the rollout"];
+  if (baseline.signals.length === 0) return ["no evidence: the collector has no traffic"];
+  const routes = baseline.signals.flatMap((it) => routesOf(it, totalsOf([]), change));
+  const held = routes.flatMap(({ blind, isChanged }) => (isChanged ? blind : []));
+  return change.outputs
+    .flatMap(({ after }) => after?.blind ?? [])
+    .map((why) => (held.includes(why) ? `${BLIND_CHANGE}, which holds the rollout: ${why}` : `no evidence: ${why}`));
+}

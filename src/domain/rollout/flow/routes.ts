@@ -1,0 +1,119 @@
+/** Which exporters do the work of each earlier one, and what may be expected of them. */
+import { whyBlind } from "../../flow/components.ts";
+import type { Signal } from "../../flow/summary.ts";
+import type { Output } from "../../flow/topology.ts";
+import type { ExporterBaseline, SignalBaseline } from "./baseline.ts";
+import { addedTo, pairOf, successorsOf, type FlowChange, type Pair } from "./flow-change.ts";
+import { isLocalExporter, sumOf, type Totals } from "./totals.ts";
+
+/** The exporters `ids` do the work that `before` did. `before` is null for a new exporter. */
+export type Route = {
+  of: SignalBaseline;
+  before: ExporterBaseline | null;
+  ids: string[];
+  /** The receivers whose items it must deliver; null: all. */
+  inputs: string[] | null;
+  /** The share of those items that it delivered before. 0: only errors and the queue are checked. */
+  share: number;
+  /** What is gone, if the route cannot work any more. */
+  removed: "exporter" | "connector" | null;
+  /** How long data may be on its way, and how much of that time in the exporter's queue. */
+  delayMs: number;
+  flushMs: number;
+  warmUpMs: number;
+  /** Why its counters prove no delivery, and whether the change may have broken what they do not show. */
+  blind: string | null;
+  isChanged: boolean;
+};
+
+/** Shorter delays disappear within a period. */
+const NOTABLE_DELAY_MS = 1_000;
+/** SDKs export metrics once a minute by default. */
+const PUSH_EVERY_MS = 60_000;
+const WARM_UP_SLACK_MS = 15_000;
+
+/** `after`: everything since the change. An exporter that is gone is compared with the new ones, so it may be renamed. */
+export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange): Route[] {
+  const listed = [...after.signals[of.signal].exporters.keys()];
+  const added = listed.filter((id) => !of.ignored.includes(id) && !of.exporters.some((it) => it.id === id));
+  // A collector lists a queue from its start, so a missing queue is no matter of missing traffic.
+  const listsQueues = Object.values(after.signals).some((it) =>
+    [...it.exporters.values()].some(({ fill }) => fill !== null),
+  );
+  const plain = (ids: string[]): Route => ({
+    of,
+    before: null,
+    ids,
+    inputs: null,
+    share: 0,
+    removed: null,
+    isChanged: false,
+    ...settingsOf(ids, of.signal, change),
+  });
+  const kept = of.exporters.map((before): Route => {
+    const pair = pairOf(change.outputs, of.signal, before.id);
+    if (pair?.before != null) {
+      const ids = successorsOf(change, pair).map(({ id }) => id);
+      const removed = removalOf(pair, change);
+
+      return { ...plain(ids), ...expectationOf(of, before, pair.before, change), removed, isChanged: pair.isChanged };
+    }
+    const ids = listed.includes(before.id)
+      ? [before.id]
+      : added.filter((id) => isLocalExporter(before.id) || !isLocalExporter(id));
+    const removed = ids.length === 0 && before.fill !== null && listsQueues ? "exporter" : null;
+    return { ...plain(ids), before, share: of.isDerived ? 0 : before.share, removed, isChanged: ids[0] !== before.id };
+  });
+  return [...kept, ...added.map((id) => plain([id]))];
+}
+
+export function removalOf(pair: Pair<Output>, change: FlowChange): Route["removed"] {
+  if (successorsOf(change, pair).length === 0) return "exporter";
+  const isStillDerived = change.outputs.some(
+    ({ signal, after }) => signal === pair.signal && after?.isDerived === true,
+  );
+  return pair.before?.isDerived === true && !isStillDerived ? "connector" : null;
+}
+
+function settingsOf(
+  ids: readonly string[],
+  signal: Signal,
+  { inputs, outputs }: FlowChange,
+): Pick<Route, "delayMs" | "flushMs" | "warmUpMs" | "blind"> {
+  const found = outputs.flatMap(({ after, ...it }) =>
+    it.signal === signal && after !== null && ids.includes(after.id) ? after : [],
+  );
+  const longest = (key: "delayMs" | "flushMs"): number =>
+    Math.max(0, ...found.map((it) => (it[key] > NOTABLE_DELAY_MS ? it[key] : 0)));
+  const everyMs = Math.max(PUSH_EVERY_MS, ...inputs.map((it) => (it.signal === signal ? (it.after?.everyMs ?? 0) : 0)));
+  const reasons = found.length > 0 ? found.map(({ blind }) => blind) : ids.map((id) => whyBlind(id, undefined));
+  return {
+    delayMs: longest("delayMs"),
+    flushMs: longest("flushMs"),
+    warmUpMs: found.some((it) => it.warmsUp) ? everyMs + WARM_UP_SLACK_MS : 0,
+    blind: reasons.find((reason) => reason !== null) ?? null,
+  };
+}
+
+function expectationOf(
+  of: SignalBaseline,
+  measured: ExporterBaseline,
+  was: NonNullable<Pair<Output>["before"]>,
+  change: FlowChange,
+): Pick<Route, "before" | "inputs" | "share"> {
+  const { signal, receivers = [] } = of;
+  // Data that waited for its batch looked like a stall.
+  const before = was.flushMs > NOTABLE_DELAY_MS ? { ...measured, wasFailing: false } : measured;
+  const inputRate = sumOf(receivers, ({ id, rate }) => (was.inputs.includes(id) ? rate : 0));
+  if (inputRate === 0) return { before, inputs: null, share: was.isDerived || of.isDerived ? 0 : before.share };
+  const inputs = was.inputs.flatMap(
+    (id) => pairOf(change.inputs, signal, id)?.after?.id ?? addedTo(change.inputs, signal).map((it) => it.id),
+  );
+  // A connector's items hide how many of the receivers' own were delivered.
+  const most = was.isDerived
+    ? Math.max(0, 1 - (of.filteredShare * of.rate) / inputRate)
+    : was.delayMs > NOTABLE_DELAY_MS
+      ? 1
+      : Infinity;
+  return { before, inputs: [...new Set(inputs)], share: Math.min(most, (before.share * of.rate) / inputRate) };
+}

@@ -1,0 +1,71 @@
+/** Tells a restart of an updated host from a regression, and a few absent hosts from a change that cut them off. */
+import { plural } from "../plural.ts";
+import type { GateVerdict } from "./decide-wave.ts";
+import { toleratedIn, type Threshold } from "./threshold.ts";
+
+export type Condition = "healthy" | "unhealthy" | "offline";
+/** `spellsMs`: when its recent unhealthy spells began. */
+export type HostWatch = { condition: Condition; sinceMs: number; spellsMs: readonly number[] };
+
+/** A collector is unhealthy for a few seconds at each start. */
+export const UNHEALTHY_FOR_MS = 60_000;
+/** Long enough for a reboot. */
+export const OFFLINE_FOR_MS = 300_000;
+const SPELLS = { most: 2, withinMs: 3_600_000, apartMs: 20_000 };
+
+export function observeCondition(before: HostWatch | undefined, condition: Condition, nowMs: number): HostWatch {
+  if (before?.condition === condition) return before;
+  const recent = (before?.spellsMs ?? []).filter((atMs) => nowMs - atMs < SPELLS.withinMs);
+  // One start can report several changes of health.
+  const isNew = condition === "unhealthy" && nowMs - (recent.at(-1) ?? -Infinity) >= SPELLS.apartMs;
+  const wasShutdown = condition === "offline" && before?.condition === "unhealthy" && recent.at(-1) === before.sinceMs;
+  return {
+    condition,
+    sinceMs: nowMs,
+    spellsMs: isNew ? [...recent, nowMs] : wasShutdown ? recent.slice(0, -1) : recent,
+  };
+}
+
+/** Its unhealthiness has lasted, or keeps returning. */
+export const hasRegressed = ({ condition, sinceMs, spellsMs }: HostWatch, nowMs: number): boolean =>
+  condition === "unhealthy" && (nowMs - sinceMs >= UNHEALTHY_FOR_MS || spellsMs.length > SPELLS.most);
+
+/** The updated hosts of one wave that are unwell now, without those that count as failures already. */
+export type UnwellHosts = {
+  k: number;
+  wave: string;
+  size: number;
+  unhealthy: number;
+  offline: number;
+  /** Those of `offline` that have been so for longer than a reboot takes. */
+  gone: number;
+  /** The share of the fleet's hosts without the change that went offline since the wave started. */
+  othersOfflineShare: number;
+};
+
+export function decideHostGate(
+  { wave, size, unhealthy, offline, gone, othersOfflineShare }: UnwellHosts,
+  threshold: Threshold,
+  nowMs: number,
+): GateVerdict {
+  const tolerated = toleratedIn(threshold, size);
+  // Twice the others' share allows for chance. More than half of a wave is never explained that way.
+  const usual = Math.floor(size * Math.min(0.5, 2 * othersOfflineShare));
+  if (gone > tolerated + usual)
+    return { is: "hold", reason: `${plural(gone, "host")} of ${size} in wave ${wave} went offline after the update` };
+  return unhealthy + Math.max(0, offline - usual) > tolerated
+    ? { is: "wait", untilMs: nowMs + RECHECK_MS }
+    : { is: "pass" };
+}
+const RECHECK_MS = 5_000;
+
+export type HostTroubles = { regressed: number; unhealthy: number; offline: number };
+
+/** Clauses for a rollout's reason, each after a semicolon. */
+export function describeTroubles({ regressed, unhealthy, offline }: HostTroubles): string {
+  const parts = [
+    [regressed + unhealthy, "became unhealthy"],
+    [offline, "went offline"],
+  ] as const;
+  return parts.map(([count, what]) => (count === 0 ? "" : `; ${plural(count, "updated host")} ${what}`)).join("");
+}

@@ -1,0 +1,20 @@
+/** Finds the failure that a stopped rollout leads with. */
+import { describeHeadline, type FailedHost } from "../../domain/explain/describe-headline.ts";
+import type { Db } from "../database.ts";
+import { ITS_TARGET } from "./counts.ts";
+import type { RolloutRow } from "./rollouts.ts";
+
+/** Of the latest failure on the way forward. */
+export async function readHeadline(db: Db, { fleet, n, ending, waveCount }: RolloutRow): Promise<string | undefined> {
+  if (ending === "rollback") return undefined;
+  const { rows } = await db.query<FailedHost>(
+    `select t.host_name as "hostName", a.phase = 'rolled_back' as "isReverted", a.failure_class as "failureClass",
+        coalesce($3 > 1 and a.wave = 0, false) as "isCanary",
+        (select status->>'harm' from flow_checks where (fleet, n, host) = ($1, $2, a.host) and state = 'regressed') as harm
+       from (select * from attempts where fleet = $1 and n = $2 and direction = 'forward' and not is_replaced
+               and (phase in ('failed', 'rolled_back') or regressed_at is not null)
+             order by coalesce(regressed_at, finished_at) desc, host limit 1) a ${ITS_TARGET}`,
+    [fleet, n, waveCount],
+  );
+  return rows[0] && describeHeadline(rows[0]);
+}

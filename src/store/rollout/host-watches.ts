@@ -1,0 +1,135 @@
+/** Follows the health and the connection of the hosts that open rollouts have updated. Why `offset 0`: store/statistics. */
+import {
+  hasRegressed,
+  observeCondition,
+  OFFLINE_FOR_MS,
+  UNHEALTHY_FOR_MS,
+  type Condition,
+  type HostTroubles,
+  type HostWatch,
+  type UnwellHosts,
+} from "../../domain/rollout/host-watch.ts";
+import type { Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+import { ITS_ATTEMPT, WAVE_SIZE } from "./counts.ts";
+import { IS_HEALTHY } from "./evidence.ts";
+import type { RolloutName } from "./rollouts.ts";
+
+/** Of target `t`. A host that has moved, that is deleted, or that another attempt restarts says nothing about this rollout. */
+const CONDITION = `case when c.uid is null or (a.direction, a.phase) <> ('forward', 'succeeded') or a.regressed_at is not null
+    or not exists (select from wanted w where w.host = a.host and w.fleet = a.fleet offset 0)
+    or exists (select from attempts o where o.host = a.host and o.finished_at is null and o.phase <> 'pending' offset 0) then 'healthy'
+  when not c.connected then 'offline' when ${IS_HEALTHY} then 'healthy' else 'unhealthy' end`;
+const SEEMS_UNWELL = "(not c.connected or not c.healthy or c.unhealthy_components <> '{}')";
+
+/** The targets `x` whose watch is out of date. `$1`: hosts that are unhealthy since then have regressed. */
+const OUTDATED = `from x cross join lateral (select * from targets where (fleet, n, host) = (x.fleet, x.n, x.host) offset 0) t ${ITS_ATTEMPT}
+    left join lateral (select * from agents where uid = x.host offset 0) c on true
+    left join lateral (select * from host_watches where (fleet, n, host) = (x.fleet, x.n, x.host) offset 0) h on true
+    cross join lateral (select ${CONDITION} as condition offset 0) s
+  where s.condition <> coalesce(h.condition, 'healthy') or s.condition = 'unhealthy' and h.since <= $1`;
+const lastingSince = (now: Date): Date => new Date(now.getTime() - UNHEALTHY_FOR_MS);
+
+/** Open rollouts with hosts for `updateWatches`, among `hosts` or all. It starts from the unwell ones, which are few. */
+export async function findOutdatedWatches(
+  db: Db,
+  now: Date,
+  hosts?: readonly string[],
+): Promise<(RolloutName & { hosts: string[] })[]> {
+  const agents =
+    hosts === undefined
+      ? "agents c"
+      : "unnest($2::uuid[]) as u(uid) cross join lateral (select * from agents where uid = u.uid offset 0) c";
+  const { rows } = await db.query<RolloutName & { hosts: string[] }>(
+    `with open as materialized (select fleet, n from rollouts where finished_at is null and ending is null and n > 0),
+       unwell as materialized (select c.uid from ${agents} where exists (select from open) and ${SEEMS_UNWELL}),
+       x as (select r.fleet, r.n, c.uid as host
+               from unwell c cross join lateral (select fleet from wanted where host = c.uid offset 0) m join open r using (fleet)
+             union select fleet, n, host from open join host_watches using (fleet, n)
+              where condition <> 'healthy' ${hosts === undefined ? "" : "and host = any($2)"})
+     select x.fleet, x.n, array_agg(x.host) as hosts ${OUTDATED} group by 1, 2`,
+    [lastingSince(now), ...(hosts === undefined ? [] : [hosts])],
+  );
+  return rows;
+}
+
+type Observed = { host: string; attempt: number; wave: number | null; condition: Condition; before: HostWatch | null };
+
+/**
+ * Records the condition of `hosts`, or of all updated hosts, and marks regressions: they count against the threshold, and
+ * their phase stays. Returns the waves with new regressions. Call it with the rollout's row locked.
+ */
+export async function updateWatches(
+  tx: Db,
+  { fleet, n }: RolloutName,
+  now: Date,
+  hosts?: readonly string[],
+): Promise<Set<number | null>> {
+  const candidates =
+    hosts === undefined
+      ? `select fleet, n, host from attempts a where fleet = $2 and n = $3 and phase = 'succeeded'
+           and exists (select from agents c where c.uid = a.host and ${SEEMS_UNWELL} offset 0)
+         union select fleet, n, host from host_watches where fleet = $2 and n = $3 and condition <> 'healthy'`
+      : "select $2::text as fleet, $3::int as n, unnest($4::uuid[]) as host";
+  const { rows } = await tx.query<Observed>(
+    `with x as (${candidates})
+     select x.host, a.attempt, a.wave, s.condition, case when h.attempt = a.attempt then jsonb_build_object(
+       'condition', h.condition, 'sinceMs', extract(epoch from h.since) * 1000, 'spellsMs', h.spells_ms) end as before ${OUTDATED}`,
+    [lastingSince(now), fleet, n, ...(hosts === undefined ? [] : [hosts])],
+  );
+  const watches = rows.map(({ before, condition, ...row }) => {
+    const watch = observeCondition(before ?? undefined, condition, now.getTime());
+    return { ...row, ...watch, isRegressed: hasRegressed(watch, now.getTime()) };
+  });
+  if (watches.length > 0)
+    await tx.query(
+      `with x as (select * from jsonb_to_recordset($3)
+           as x(host uuid, attempt int, wave int, condition text, "sinceMs" float8, "spellsMs" float8[], "isRegressed" boolean)),
+         marked as (update attempts set regressed_at = $4, failure_class = 'regressed'
+           where fleet = $1 and n = $2 and host = any(array(select host from x where "isRegressed")) and not is_replaced and phase = 'succeeded')
+       insert into host_watches (fleet, n, host, attempt, wave, condition, since, spells_ms)
+       select $1, $2, host, attempt, wave, case when "isRegressed" then 'healthy' else condition end, to_timestamp("sinceMs" / 1000), "spellsMs" from x
+       on conflict (fleet, n, host) do update set (attempt, wave, condition, since, spells_ms, is_accepted) =
+         (excluded.attempt, excluded.wave, excluded.condition, excluded.since, excluded.spells_ms, false)`,
+      [fleet, n, jsonb(watches), now],
+    );
+  return new Set(watches.flatMap(({ isRegressed, wave }) => (isRegressed ? [wave] : [])));
+}
+
+/** By wave. Waves without such hosts are absent. */
+export async function readUnwellHosts(db: Db, { fleet, n }: RolloutName, now: Date): Promise<UnwellHosts[]> {
+  const { rows } = await db.query<UnwellHosts>(
+    `select v.k, v.name as wave, x.unhealthy, x.offline, x.gone, ${WAVE_SIZE} as size,
+        case when x.offline = 0 then 0 else (select coalesce(avg((not c.connected)::int), 0)::float8
+          from (select host from wanted w where w.fleet = $1 and not exists (select from attempts a
+                  where (a.fleet, a.n, a.host) = ($1, $2, w.host) and a.phase not in ('pending', 'cancelled') offset 0) limit ${COMPARED_HOSTS}) w
+            cross join lateral (select * from agents where uid = w.host offset 0) c
+          where c.connected or c.last_seen_at > v.started_at) end as "othersOfflineShare"
+       from (select wave, count(*) filter (where condition = 'unhealthy')::int as unhealthy,
+                 count(*) filter (where condition = 'offline')::int as offline,
+                 count(*) filter (where condition = 'offline' and since <= $3)::int as gone
+               from host_watches where fleet = $1 and n = $2 and condition <> 'healthy' and not is_accepted group by 1) x
+         join waves v on (v.fleet, v.n, v.k) = ($1, $2, x.wave) order by v.k`,
+    [fleet, n, new Date(now.getTime() - OFFLINE_FOR_MS)],
+  );
+  return rows;
+}
+const COMPARED_HOSTS = 200;
+
+export async function readTroubles(db: Db, { fleet, n }: RolloutName): Promise<HostTroubles | undefined> {
+  const { rows } = await db.query<HostTroubles>(
+    `select count(*) filter (where condition = 'unhealthy')::int as unhealthy, count(*) filter (where condition = 'offline')::int as offline,
+        (select count(*)::int from attempts where fleet = $1 and n = $2 and regressed_at is not null and not is_replaced) as regressed
+       from host_watches where fleet = $1 and n = $2`,
+    [fleet, n],
+  );
+  return rows[0];
+}
+
+/** For `resume`. Hosts that go offline later count again. */
+export async function acceptOfflineHosts(tx: Db, { fleet, n }: RolloutName): Promise<void> {
+  await tx.query("update host_watches set is_accepted = true where fleet = $1 and n = $2 and condition = 'offline'", [
+    fleet,
+    n,
+  ]);
+}
