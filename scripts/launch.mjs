@@ -27,6 +27,7 @@ const OTHER_PROGRAMS = {
   chaos: "chaos/main.ts",
   conformance: "scripts/conformance.ts",
   screenshots: "scripts/screenshots/main.ts",
+  "scorecard-record": "test/scorecard/record/main.ts",
 };
 
 /** What serves the pages, or tests them. The quickstart builds them itself, while its services start. */

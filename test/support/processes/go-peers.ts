@@ -33,6 +33,8 @@ export const buildSupervisor = (generation: Generation): Promise<string> =>
 
 export const buildReference = (): Promise<string> => buildModule("reference", ".");
 
+export const buildScorecardCollector = (): Promise<string> => buildModule("collector-scorecard", ".");
+
 /** One link per generation serves all releases: each is a copy with a line appended (test/interop/peers/release). */
 export async function buildCollector({ generation, ...claims }: Release): Promise<string> {
   const linked = await buildModule(moduleOf("collector", generation), ".", ["release"]);

@@ -1,0 +1,55 @@
+/** Runs one collector process. */
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { promisify } from "node:util";
+import type { Config } from "./scenario.ts";
+
+/** The supervisor waits as long before it kills a collector. */
+const STOP_GRACE_MS = 10_000;
+
+/** `address` is the host's own loopback address, so that all hosts can use the same ports. */
+export type Machine = { binary: string; address: string; folder: string };
+
+function writeConfig({ address, folder }: Machine, config: Config): string {
+  writeFileSync(join(folder, "config.json"), JSON.stringify(config).replaceAll("127.0.0.1", address));
+  return "--config=config.json";
+}
+
+export async function validate(machine: Machine, config: Config): Promise<void> {
+  await promisify(execFile)(machine.binary, ["validate", writeConfig(machine, config)], { cwd: machine.folder });
+}
+
+/** Resolves when the collector is ready, with a function that stops it. */
+export async function startCollector(
+  machine: Machine,
+  config: Config,
+  onLine: (line: string) => void,
+): Promise<() => Promise<void>> {
+  const child = spawn(machine.binary, [writeConfig(machine, config)], {
+    cwd: machine.folder,
+    env: { GOMAXPROCS: "1" },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  const kill = (): void => void child.kill("SIGKILL");
+  process.once("exit", kill);
+  const closed = once(child, "close");
+  let lastLine = "";
+  const failure = (): Error => new Error(`the collector exited: ${lastLine}`);
+  await new Promise<void>((resolve, reject) => {
+    child.once("close", () => reject(failure()));
+    createInterface(child.stderr).on("line", (line) => {
+      lastLine = line;
+      if (line.includes("Everything is ready")) resolve();
+      onLine(line);
+    });
+  });
+  return async () => {
+    if (!child.kill("SIGTERM")) throw failure();
+    const timer = setTimeout(kill, STOP_GRACE_MS);
+    await closed;
+    clearTimeout(timer);
+  };
+}

@@ -1,0 +1,82 @@
+/**
+ * Records the scorecard's scenarios with real collectors, in about 30 minutes. Needs Linux and Go. `--smoke` runs them
+ * for a minute and saves nothing; that is too short for sparse traffic, late refusals and slow components.
+ */
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { gzipSync } from "node:zlib";
+import { buildScorecardCollector } from "../../support/processes/go-peers.ts";
+import { folderOf, type Recording } from "../recording.ts";
+import { FULL, SMOKE, startRound } from "./round.ts";
+import type { Scenario } from "./scenario.ts";
+import { HELD_OUT } from "./scenarios/held-out.ts";
+import { TUNING } from "./scenarios/tuning.ts";
+import { shareOf } from "./truth.ts";
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { smoke: { type: "boolean" }, isolated: { type: "boolean" } },
+});
+const [set, ...names] = positionals;
+if (set !== "tuning" && set !== "held-out")
+  fail("usage: npm run scorecard:record -- tuning|held-out [name…] [--smoke]");
+const all = set === "tuning" ? TUNING : HELD_OUT;
+const named = names.map((name) => all.find((it) => it.name === name) ?? fail(`${set} has no scenario "${name}"`));
+const binary = await buildScorecardCollector();
+if (!values.isolated) restartInOwnNetwork();
+
+const folder = mkdtempSync(join(tmpdir(), "myriarch-scorecard-"));
+process.setMaxListeners(0); // each collector is killed on exit
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => finish(1));
+const round = await startRound(named.length > 0 ? named : all, { binary, folder, timing: values.smoke ? SMOKE : FULL });
+console.log(`Recording ${round.size} scenarios. Figures are delivered/offered, before and after the change.`);
+const outcomes = [...round].map(async ([scenario, pending]) => {
+  try {
+    const recording = await pending;
+    if (!values.smoke) save(folderOf(set), recording);
+    check(scenario, recording);
+    return true;
+  } catch (error) {
+    console.error(`FAILED ${scenario.name}: ${(error as Error).message}`);
+    return false;
+  }
+});
+finish((await Promise.all(outcomes)).every(Boolean) ? 0 : 1);
+
+/** A network namespace keeps the hosts' ports apart from those of other programs. */
+function restartInOwnNetwork(): void {
+  const unshare = ["--net", "--map-root-user", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+  if (spawnSync("unshare", [...unshare, "true"]).status === 0)
+    process.execve?.("/usr/bin/env", ["env", "unshare", ...unshare, ...process.argv, "--isolated"], process.env);
+  console.warn("Cannot create a network namespace. Using this machine's loopback interface.");
+}
+
+function save(target: string, recording: Recording): void {
+  mkdirSync(target, { recursive: true });
+  writeFileSync(join(target, `${recording.name}.json.gz`), gzipSync(JSON.stringify(recording), { level: 9 }));
+}
+
+function check({ name, intent }: Scenario, { truth, harm }: Recording): void {
+  const figures = truth.map(
+    ({ stream, before, after }) =>
+      `${stream} ${before.delivered}/${before.offered} → ${after.delivered}/${after.offered}`,
+  );
+  console.log(`${name}: ${intent}, harm ${harm} (${figures.join("; ")})`);
+  if (values.smoke) return;
+  if (truth.length === 0 || truth.some(({ before }) => shareOf(before) < 0.5))
+    throw new Error("the host did not deliver before the change");
+  if ((intent === "harmless") !== (harm === "none")) throw new Error("the backend's count contradicts the intent");
+}
+
+function finish(code: number): never {
+  process.once("exit", () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+  process.exit(code);
+}
+
+function fail(message: string): never {
+  console.error(message);
+  process.exit(2);
+}

@@ -1,0 +1,49 @@
+/**
+ * What real collectors reported around one configuration change, and what their backend received. Written by
+ * `npm run scorecard:record`. Times are milliseconds from the change: 0 is the SIGTERM to the canary's old collector.
+ */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import type { Reading } from "../../src/domain/flow/meter.ts";
+import type { UnavailableReason } from "../../src/domain/flow/summary.ts";
+
+/** The gate is never tuned on `held-out`. */
+export type RecordingSet = "tuning" | "held-out";
+
+export type HostRecording = {
+  /** The collector's own metrics, every 5 seconds. */
+  readings: { atMs: number; reading: Reading | { unavailable: UnavailableReason } }[];
+  /** The collector's JSON log lines about partial successes, verbatim. */
+  logLines: { atMs: number; line: string }[];
+};
+
+/** Items that should have reached the backend, and those of them that did. */
+export type Delivery = { offered: number; delivered: number };
+
+export type Recording = {
+  name: string;
+  description: string;
+  traffic: "even" | "bursty" | "sparse" | "scraped";
+  /** The canary's configurations. Controls stay on `before`. */
+  before: object;
+  after: object;
+  /** When the new collector was ready. */
+  startedMs: number;
+  endMs: number;
+  canary: HostRecording;
+  controls: HostRecording[];
+  /** The canary's items by the time of their creation, counted after a final drain. */
+  truth: { stream: string; before: Delivery; after: Delivery }[];
+  /** Computed from `truth`. `total` means that at least one stream stopped. */
+  harm: "none" | "partial" | "total";
+};
+
+export const folderOf = (set: RecordingSet): string => join(import.meta.dirname, "recordings", set);
+
+/** Sorted by name. Empty if the set has not been recorded. */
+export function readRecordings(set: RecordingSet): Recording[] {
+  const folder = folderOf(set);
+  const files = existsSync(folder) ? readdirSync(folder).toSorted() : [];
+  return files.map((file) => JSON.parse(gunzipSync(readFileSync(join(folder, file))).toString()) as Recording);
+}
