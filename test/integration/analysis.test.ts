@@ -219,7 +219,12 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     "a check that has passed fails later in %s, and retry reads its correction",
     async (_when, state, [first, ...rest]) => {
       const commitWith = (change: object) =>
-        commit([], { waves: [{ name: "canary", upTo: 1, analysis: [check(state, change)], ...first }, ...rest] });
+        commit([], {
+          waves: [
+            { name: "canary", upTo: 1, analysis: [check(state, { name: "late", ...change })], ...first },
+            ...rest,
+          ],
+        });
       await prometheus.set(state, { h0: 1, h1: 1 });
       await commitWith({});
       await world.state(1, state);

@@ -227,5 +227,5 @@ test("only connected hosts in the desired state are evidence, and one that stopp
   expect(await health()).toMatchObject({ healthy: 1, unhealthy: 1 });
   await world.hosts.set("p0", { connected: false });
   await world.hosts.set("p1", { remote_config_status: 3 });
-  expect(await health()).toBeUndefined();
+  expect(await health()).toMatchObject({ healthy: 0, unhealthy: 0 });
 });

@@ -6,7 +6,7 @@ import { applyControl } from "../../src/store/rollout/controls.ts";
 import { transaction } from "../../src/store/database.ts";
 import { WORKFLOW_IDS } from "../../src/temporal/messages.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { createRolloutWorld, staysUnhealthy, type World } from "../support/worlds/rollout-world.ts";
 
 let world: World;
 beforeAll(async () => {
@@ -119,7 +119,7 @@ test("the next wave begins when the one before is baked; who regresses makes the
     ),
   ).toBe(true);
   const ill = (await world.targets(1)).find(({ wave }) => wave === 1)?.hostName ?? "";
-  await world.hosts.set(ill, { healthy: false, healthy_since: null });
+  await staysUnhealthy(world, ill);
   await world.until("it goes back", async () => (await world.rollout(1)).ending === "rollback");
   await world.hosts.set(ill, { healthy: true, healthy_since: new Date() });
   await world.state(1, "rolled_back");

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
-import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { createRolloutWorld, staysUnhealthy, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
 
 let world: World;
@@ -276,7 +276,7 @@ describe("changes", () => {
     await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, bake: "1h" }], failureThreshold: { wave: 0 } });
     await world.state(1, "baking");
     const canary = (await world.targets(1)).find(({ wave }) => wave === 0)?.hostName ?? "";
-    await world.hosts.set(canary, { healthy: false, healthy_since: null });
+    await staysUnhealthy(world, canary);
     const paused = await world.state(1, "paused");
     expect(paused.holds.threshold).toBeDefined();
     expect(await phases(1)).toMatchObject({ [canary]: "succeeded" });

@@ -239,9 +239,16 @@ export class World {
     await this.#rest();
   }
 
+  /** Unhealthiness lasts for a minute at least, which makes it a regression. */
   async setHealthy(host: Host, isHealthy: boolean): Promise<void> {
+    await this.reportHealth(host, isHealthy);
+    if (host.isHealthy) return;
+    this.observe({ is: "regression", host });
+    await this.wait(1);
+  }
+
+  async reportHealth(host: Host, isHealthy: boolean): Promise<void> {
     await this.#hosts.setHealthy(host, isHealthy);
-    if (!isHealthy) this.observe({ is: "regression", host });
     await this.#rest();
   }
 

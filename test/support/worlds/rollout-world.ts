@@ -326,3 +326,12 @@ export async function applySnapshot(pool: Pool, commit: string, objects: GitObje
     [commit, JSON.stringify(objects)],
   );
 }
+
+/** Makes an updated host unhealthy, and moves the start of that into the past. */
+export async function staysUnhealthy(world: World, host: string): Promise<void> {
+  await world.hosts.set(host, { healthy: false, healthy_since: null });
+  const text =
+    "update host_watches set since = since - interval '1 minute' where fleet = $1 and condition = 'unhealthy'";
+  await world.until("the server has noticed", async () => (await world.pool.query(text, [world.fleet])).rowCount === 1);
+  await world.hosts.set(host, { healthy: false });
+}

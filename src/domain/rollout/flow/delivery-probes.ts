@@ -143,10 +143,9 @@ function diagnose(route: Route, window: Totals, periods: readonly Totals[], { po
   const isError = isFailing || isBackedUp || (isGrowing && !isFiltered);
   return {
     says: says.join("; "),
-    harm:
-      sent === 0
-        ? `stopped delivering ${of.signal}${of.exporters.length > 1 || before === null ? ` to ${name ?? ""}` : ""}`
-        : `lost ${of.signal}`,
+    harm: periods.slice(1).every((it) => measure(route, it, policy).sent === 0)
+      ? `stopped delivering ${of.signal}${of.exporters.length > 1 || before === null ? ` to ${name ?? ""}` : ""}`
+      : `lost ${of.signal}`,
     // What a filter or sampler lets through varies with the time of day.
     isUnsure: mayFail || (isDated && !isError && !isRemoved && route.share < 0.9),
     // A few requests are always in flight, so only a queue beyond its tolerance or without any success confirms a loss.

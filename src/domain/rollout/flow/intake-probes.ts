@@ -9,7 +9,7 @@ import { rateText } from "./figures.ts";
 import { addedTo, pairOf, type Pair } from "./flow-change.ts";
 import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
 import { PERIODS, type Probe, type Reading, type Setting } from "./probe.ts";
-import { acceptedBy, covers, sumOf, type Totals } from "./totals.ts";
+import { acceptedBy, covers, sumOf, totalsOf, type Totals } from "./totals.ts";
 
 /** The receivers `ids` do the work that `before` did. Null: all receivers of the signal are compared as one. */
 export type Source = {
@@ -96,8 +96,10 @@ export function intakeProbes(source: Source, { baseline, policy, isDated }: Sett
   const read = (totals: Totals): Reading =>
     rateOf(totals) === 0 || (!isDated && rateOf(totals) < floor) ? "bad" : "good";
   const isFirm = covers(baseline.ms, FIRM_BASELINE_MS) || everyMs > 0;
-  const diagnose: Probe["diagnose"] = (window) => {
-    const [isSilent, isAllSilent] = [rateOf(window) === 0, window.signals[signal].accepted === 0];
+  const diagnose: Probe["diagnose"] = (window, periods) => {
+    // The drop may have begun within the first period.
+    const since = totalsOf(periods.slice(1 - PERIODS).flatMap(({ samples }) => samples));
+    const [isSilent, isAllSilent] = [rateOf(since) === 0, since.signals[signal].accepted === 0];
     const isClear = isChanged ? (isFirm || isSilent) && otherRate === 0 : isFirm && !isDated && before.rate >= rate / 2;
     const by = ids === null ? "" : ` by ${before.id}`;
     return {
