@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { agentErrorText, SEE_HOST_LOG } from "./agent-error.ts";
+import { agentErrorText, RETRY_FOR_CAUSE, SEE_HOST_LOG } from "./agent-error.ts";
 import { MASK } from "./redact-config.ts";
 import { redactLogText } from "./redact-log.ts";
 
@@ -15,6 +15,7 @@ describe("an agent's error", () => {
     ["after more log than is read", [...Array.from({ length: 5_000 }, () => INFO), ...fatal(BIND)], BIND],
     ["when the tail begins inside the first copy", ["n denied", `2026/12/25 20:07:10 ${BIND}`], BIND],
     ["when the second copy has no date", [`Error: ${BIND}`, BIND], BIND],
+    ["with records between its lines", ["Error: cannot start:", INFO, BIND, INFO], `cannot start: ${BIND}`],
     ["before later records", [`Error: ${BIND}`, INFO], BIND],
     [
       "in an error record",
@@ -36,6 +37,16 @@ describe("an agent's error", () => {
     ],
   ])("has the cause from a log tail: %s", (_, lines, cause) => {
     expect(withTail(...lines)).toBe(`${EXITED}: ${cause}`);
+  });
+
+  it("has the redacted cause from the supervisor's own validation", () => {
+    const failed = "configuration validation failed: config validation failed: exit status 1";
+    const output = fatal('unsupported compression type "planted"').join("\n");
+    expect(agentErrorText(`${failed}, output: ${output}`)).toBe(`${failed}: unsupported compression type "${MASK}"`);
+  });
+
+  it("says how to get a cause that the supervisor lost", () => {
+    expect(agentErrorText(EXITED)).toBe(`${EXITED}; ${SEE_HOST_LOG}; ${RETRY_FOR_CAUSE}`);
   });
 
   it.each([

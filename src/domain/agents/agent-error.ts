@@ -10,7 +10,11 @@ import { maskInText } from "./redact-config.ts";
 export const SEE_HOST_LOG =
   "for the cause, run `journalctl -u opampsupervisor` on the host, or read the container's log";
 
-const TAIL_MARK = "\nCollector log tail:\n";
+/** The supervisor sometimes closes the collector's output before it has read the error. Then no log has the cause. */
+export const RETRY_FOR_CAUSE = "if the cause is missing there, the supervisor lost it: retry the rollout";
+
+/** The collector's output follows: after its exit, or after the `validate` that `agent.validate_config` runs. */
+const TAIL_MARK = /\nCollector log tail:\n|(?<=validation failed: exit status \d{1,3}), output: /;
 /** What a supervisor says when it knows only that the collector did not start. */
 const WITHOUT_CAUSE = /^(?:Agent (?:process (?:PID=\d+ )?)?exited unexpectedly|Config apply timeout exceeded)/;
 const MAX_TEXT_CHARS = 2_000;
@@ -20,21 +24,24 @@ const MAX_CAUSE_CHARS = 600;
 const MAX_READ_CHARS = 64 * 1024;
 
 export function agentErrorText(error: string): string {
-  const at = error.indexOf(TAIL_MARK);
-  if (at < 0) {
+  const mark = TAIL_MARK.exec(error);
+  if (mark === null) {
     const text = maskInText(error.slice(0, MAX_TEXT_CHARS));
-    return WITHOUT_CAUSE.test(text) ? `${headlineOf(text)}; ${SEE_HOST_LOG}` : text;
+    return WITHOUT_CAUSE.test(text) ? withoutCause(headlineOf(text)) : text;
   }
-  const headline = headlineOf(maskInText(error.slice(0, Math.min(at, MAX_HEADLINE_CHARS))));
+  const headline = headlineOf(maskInText(error.slice(0, Math.min(mark.index, MAX_HEADLINE_CHARS))));
   const cause = causeIn(
     error
-      .slice(at + TAIL_MARK.length)
+      .slice(mark.index + mark[0].length)
       .slice(-MAX_READ_CHARS)
       .split(/\r?\n/),
   );
-  if (cause === undefined) return `${headline}; ${SEE_HOST_LOG}`;
+  if (cause === undefined) return withoutCause(headline);
   return `${headline}: ${shortened(redactLogText(wholeWords(cause)).replace(/\s+/g, " ").trim())}`;
 }
+
+const withoutCause = (headline: string): string =>
+  `${headline}; ${SEE_HOST_LOG}${headline.endsWith("while applying configuration") ? `; ${RETRY_FOR_CAUSE}` : ""}`;
 
 /** Redaction gets a bounded text. A word that the bound splits is dropped: half a secret is not recognized as one. */
 const wholeWords = (text: string): string =>
@@ -60,8 +67,10 @@ function causeIn(lines: readonly string[]): string | undefined {
   const start = marked >= 0 ? marked : lines.findLastIndex((line) => DATED.test(line));
   if (start < 0) return lines.map(errorOfRecord).findLast((text) => text !== undefined);
   const first = (lines[start] ?? "").replace(/^Error: /, "");
-  const end = lines.findIndex((line, i) => i > start && (line === first || DATED.test(line) || LOG_RECORD.test(line)));
-  const text = lines.slice(start, end < 0 ? undefined : end).join("\n");
+  // The supervisor reads two pipes, so records from stdout can land between the lines of the error.
+  const rest = lines.slice(start).filter((line) => !line.startsWith('{"level":'));
+  const end = rest.findIndex((line, i) => i > 0 && (line === first || DATED.test(line) || LOG_RECORD.test(line)));
+  const text = rest.slice(0, end < 0 ? undefined : end).join("\n");
   return text
     .replace(/^Error: /, "")
     .replace(DATED, "")

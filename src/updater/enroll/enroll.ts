@@ -139,7 +139,9 @@ async function waitForCollector({ plan, timeoutMs, signal }: Run): Promise<void>
   try {
     await waitHealthy({ ...health.settings, ...HEALTH, timeoutMs }, deps, { signal });
   } catch (error) {
-    const cause = (await service.saidSinceStart())?.split("\n").findLast((line) => /\bError: |failed to /.test(line));
+    const cause = (await service.saidSinceStart())
+      ?.split("\n")
+      .findLast((line) => /\bError: |[Ff]ailed to start|failed to /.test(line));
     const lines = [
       `the adopted collector: ${(error as Error).message}`,
       cause,
