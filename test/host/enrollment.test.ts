@@ -5,8 +5,9 @@ import { describe, it } from "vitest";
 import { stringify } from "yaml";
 import { publicTrustedRoot } from "../../src/updater/enroll/public-root.ts";
 import { stepOf } from "../support/page-steps.ts";
+import { provokeLoggedFailure } from "../support/processes/lost-output.ts";
 import { editSettings, settled } from "./support/enrolled-host.ts";
-import { collectorConfig, openFleet } from "./support/fleet.ts";
+import { collectorConfig, openFleet, type Desired, type Fleet } from "./support/fleet.ts";
 import { bootHost, DOWNLOADS, type Host } from "./support/host.ts";
 import { EXITS_AFTER_1500_MS, FIRST, OLD, SECOND, SUPERVISOR_VERSIONS } from "./support/releases.ts";
 import { operator, until } from "./support/server.ts";
@@ -17,8 +18,9 @@ const HOST_COMMANDS = stepOf("docs/install.md", "A host").trim().split("\n");
 const [INSTALL_SUPERVISOR = "", INSTALL_UPDATER = "", ENROLL = ""] = HOST_COMMANDS;
 const UPDATER_CONFIG = "/etc/myriarch/updater.yaml";
 
-/** The collector's account cannot bind this port. */
-const UNBINDABLE = collectorConfig({}, { receivers: { otlp: { protocols: { http: { endpoint: "127.0.0.1:81" } } } } });
+/** The collector's account cannot bind a port below 1024. */
+const unbindable = (port: number): object =>
+  collectorConfig({}, { receivers: { otlp: { protocols: { http: { endpoint: `127.0.0.1:${port}` } } } } });
 const marked = (value: string): object =>
   collectorConfig({ resource: { attributes: [{ key: "configured.by", value, action: "upsert" }] } });
 
@@ -47,10 +49,13 @@ async function shortenWaits(host: Host): Promise<void> {
   await host.run("systemctl restart myriarch-updater");
 }
 
-const journalTells = (host: Host, text: string): Promise<boolean> =>
-  until(`the journal of ${host.name} has "${text}"`, async () =>
-    (await host.journal("opampsupervisor")).includes(text),
-  );
+/** Commits a configuration that the collector cannot start with, and requires the cause in the journal. */
+const failToBind = (host: Host, fleet: Fleet, desired: Desired = {}): Promise<void> =>
+  provokeLoggedFailure({
+    cause: "bind: permission denied",
+    log: () => host.journal("opampsupervisor"),
+    provoke: (n) => fleet.commit({ ...desired, config: unbindable(81 + n) }),
+  });
 
 /** Sends logs until one arrives with this mark. The collector may be restarting meanwhile. */
 const delivers = (host: Host, mark: string): Promise<boolean> => {
@@ -107,8 +112,7 @@ describe.skipIf(cannotBoot).concurrent("enrollment", () => {
     await host.run(ENROLL);
     expect(await running()).toEqual(enrolled);
 
-    await fleet.startRollout({ config: UNBINDABLE });
-    await journalTells(host, "bind: permission denied");
+    await failToBind(host, fleet);
     expect(output + (await host.journal())).not.toContain(token);
   });
 
@@ -159,8 +163,7 @@ apt-get -y --allow-downgrades install ./opampsupervisor_*.deb`);
     await until("the start limit", async () => (await unit(host, "opampsupervisor", "ActiveState"))[0] === "failed");
     await host.run("dpkg --install myriarch-updater_*.deb");
     await delivers(host, "after-the-upgrade");
-    await fleet.startRollout({ version: FIRST, config: UNBINDABLE });
-    await journalTells(host, "bind: permission denied");
+    await failToBind(host, fleet, { version: FIRST });
   });
 
   it("adopts upstream's collector package only when asked, undoes a failed adoption, and lets go again", async (test) => {
@@ -200,8 +203,7 @@ usermod -aG adm otelcol-contrib`);
     await host.collector(({ link }) => link.state === "linked");
 
     const fleet = openFleet(host.name);
-    await fleet.commit({ config: UNBINDABLE });
-    await journalTells(host, "bind: permission denied");
+    await failToBind(host, fleet);
     await delivers(host, "from-the-package");
     await host.collector(({ remoteConfig }) => remoteConfig.state === "returned" && remoteConfig.drift?.length === 0);
     await fleet.commit({ config: marked("from-git") });

@@ -3,6 +3,8 @@ import { readFile } from "node:fs/promises";
 import { Client, Connection } from "@temporalio/client";
 import { describe, it } from "vitest";
 import { parse } from "yaml";
+import { RETRY_FOR_CAUSE } from "../../src/domain/agents/agent-error.ts";
+import { provokeLoggedFailure } from "../support/processes/lost-output.ts";
 import { enrolledHost } from "./support/enrolled-host.ts";
 import { collectorConfig } from "./support/fleet.ts";
 import { BACKEND_URL } from "./support/network.ts";
@@ -46,20 +48,31 @@ describe.skipIf(cannotBoot).concurrent("the reports about a host", () => {
     expect(await host.collector(isRenamed)).toMatchObject({ serviceName: DISTRIBUTION, version: SECOND });
     expect((await checked()).remoteConfig.drift).toEqual([]);
 
-    const refuse = async (config: object, cause: string): Promise<void> => {
-      const { rollout, target } = await fleet.rollOut({ config });
-      const path = `/rollouts/${fleet.name}/${rollout.n}`;
-      const { says } = await host.explain(({ verdict }) => verdict === "failed");
-      for (const shown of [says, target, await api(`${path}/failures`), await api(`${path}/log?kinds=host`)]) {
-        expect(JSON.stringify(shown)).toContain(cause);
+    const expectInEach = (views: unknown[], text: string): void => {
+      for (const shown of views) {
+        expect(JSON.stringify(shown)).toContain(text);
         expect(JSON.stringify(shown)).not.toContain(SECRET);
       }
-      expect(await host.journal("opampsupervisor")).toContain(cause);
+    };
+    const refuse = async (sections: object, cause: string): Promise<void> => {
+      const views = await provokeLoggedFailure({
+        cause,
+        log: () => host.journal("opampsupervisor"),
+        provoke: async (n) => {
+          const config = collectorConfig({ [`batch/${n}`]: {} }, sections);
+          const { rollout, target } = await fleet.rollOut({ config });
+          const path = `/rollouts/${fleet.name}/${rollout.n}`;
+          const { says } = await host.explain(({ verdict }) => verdict === "failed");
+          return [says, target, await api(`${path}/failures`), await api(`${path}/log?kinds=host`)];
+        },
+        whenLost: (lost) => expectInEach(lost, RETRY_FOR_CAUSE),
+      });
+      expectInEach(views, cause);
     };
     const privileged = { otlp: { protocols: { http: { endpoint: "127.0.0.1:81" } } } };
-    await refuse(collectorConfig({}, { receivers: privileged }), "bind: permission denied");
+    await refuse({ receivers: privileged }, "bind: permission denied");
     const leaking = { otlp_http: { endpoint: BACKEND_URL, compression: "${env:OTLP_TOKEN}" } };
-    await refuse(collectorConfig({}, { exporters: leaking }), "unsupported compression type");
+    await refuse({ exporters: leaking }, "unsupported compression type");
 
     expect(await host.journal("opampsupervisor")).toContain(SECRET);
     expect(JSON.stringify(await host.collector())).not.toContain(SECRET);

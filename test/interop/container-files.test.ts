@@ -3,17 +3,32 @@ import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { agentErrorText, RETRY_FOR_CAUSE, SEE_HOST_LOG } from "../../src/domain/agents/agent-error.ts";
 import { editYaml } from "../../src/domain/update/supervisor-config.ts";
 import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
 import { systemClock } from "../../src/updater/clock.ts";
 import { createProcessManager } from "../../src/updater/host/process.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildCollector, buildSupervisor } from "../support/processes/go-peers.ts";
+import { provokeLoggedFailure } from "../support/processes/lost-output.ts";
 import { lowPort } from "../support/low-port.ts";
 import { silentLog } from "../support/worlds/opamp.ts";
 import { replaceEach } from "../support/page-steps.ts";
 import { skipPeers } from "../support/processes/peers.ts";
 import { RecordingOpamp } from "../support/processes/updater-process.ts";
+
+/** Offers a configuration, and resolves with the error that the server would show for it. */
+async function refusalOf(server: RecordingOpamp, yaml: string): Promise<string> {
+  const body = Buffer.from(yaml);
+  const remoteConfig = { config: new Map([["", { body, contentType: "text/yaml" }]]), configHash: body };
+  server.send(server.stateOf(false).instanceUid ?? "", { remoteConfig });
+  const { errorMessage } = await eventually("FAILED", () =>
+    server.messages
+      .map(({ remoteConfigStatus }) => remoteConfigStatus)
+      .find((said) => said?.status === REMOTE_CONFIG_STATUS.failed && body.equals(said.lastRemoteConfigHash)),
+  );
+  return agentErrorText(errorMessage);
+}
 
 describe.skipIf(skipPeers() !== undefined)("the container's supervisor.yaml", () => {
   it.each([
@@ -51,19 +66,13 @@ describe.skipIf(skipPeers() !== undefined)("the container's supervisor.yaml", ()
 
       await manager.start();
       await server.until("a healthy collector", () => server.stateOf(false).health?.healthy === true);
-      const body = Buffer.from("receivers: {nop: {mistyped_key: 1}}\nexporters: {nop: {}}\n");
-      const remoteConfig = {
-        config: new Map([["", { body, contentType: "text/yaml" }]]),
-        configHash: Buffer.from("1"),
-      };
-      server.send(server.stateOf(false).instanceUid ?? "", { remoteConfig });
-
-      await server.until("FAILED", () =>
-        server.messages.some(({ remoteConfigStatus }) => remoteConfigStatus?.status === REMOTE_CONFIG_STATUS.failed),
-      );
-      await eventually("the cause is logged", async () => (await readFile(logFile, "utf8")).includes("mistyped_key"));
-      const told = server.messages.map(({ remoteConfigStatus }) => remoteConfigStatus?.errorMessage).join();
-      if (generation === "current") expect(told).toContain("mistyped_key");
+      const shown = await provokeLoggedFailure({
+        cause: "mistyped_key",
+        log: () => readFile(logFile, "utf8"),
+        provoke: (n) => refusalOf(server, `receivers: {nop: {mistyped_key: ${n}}}\nexporters: {nop: {}}\n`),
+        whenLost: (text) => expect(text).toContain(RETRY_FOR_CAUSE),
+      });
+      expect(shown).toContain(generation === "current" ? "mistyped_key" : SEE_HOST_LOG);
       expect(await readFile(file, "utf8")).toBe(mounted);
     },
   );
