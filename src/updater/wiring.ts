@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { failure } from "../domain/errors.ts";
+import { PARTIAL_SUCCESS } from "../domain/flow/rejection-log.ts";
 import { headerProblem } from "../domain/text/secret-text.ts";
 import { healthUrlOf } from "../domain/update/health-endpoint.ts";
 import { collectorProblem } from "../domain/update/supervisor-support.ts";
@@ -17,6 +18,8 @@ import { createConfigHandover } from "./install/config-handover.ts";
 import type { UpdaterSettings } from "./config.ts";
 import type { Downloader } from "./install/download.ts";
 import type { Perform } from "./disk/effect.ts";
+import { fileTail, journalTail, type LogTail } from "./flow/log-tail.ts";
+import { createRejectionSource } from "./flow/rejection-source.ts";
 import { createMetricsSource } from "./flow/metrics-source.ts";
 import { FlowReporting } from "./flow/report-flow.ts";
 import type { HostPorts } from "./host-ports.ts";
@@ -107,7 +110,17 @@ function flowOf(
     environment: async () => (await launch()).environment ?? {},
     clock,
   });
-  return new FlowReporting({ source, clock, log });
+  // `agent.passthrough_logs` decides which of them has the collector's lines.
+  const tails = [fileTail(agentLogOf(settings)), ...supervisorOutputOf(settings)];
+  return new FlowReporting({ source, rejections: createRejectionSource({ tails, clock, log }), clock, log });
+}
+
+function supervisorOutputOf(settings: UpdaterSettings): LogTail[] {
+  const { manager, service: unit = "" } = settings.supervisor;
+  const clock = systemClock;
+  if (manager === "systemd")
+    return [journalTail({ unit, pattern: PARTIAL_SUCCESS, run: (it) => runProgram(it, clock), clock })];
+  return manager === "windows" ? [] : [fileTail(childLogOf(settings))];
 }
 
 type HealthParts = { service: ServiceManager; mending: StartupRepair; launch: () => Promise<CollectorLaunch> };
@@ -150,6 +163,10 @@ const effectiveConfigOf = ({ collector, supervisor }: UpdaterSettings): string =
 
 const savedConfigOf = ({ supervisor }: UpdaterSettings): string => join(supervisor.storageDir, SAVED_CONFIG_FILE);
 
+const agentLogOf = ({ supervisor }: UpdaterSettings): string => join(supervisor.storageDir, "agent.log");
+
+const childLogOf = ({ stateDir }: UpdaterSettings): string => join(stateDir, "supervisor.log");
+
 const collectorsOf = ({ installDir, binary }: UpdaterSettings) => isCollectorOf(installDir, binary);
 
 function mendingOf(settings: UpdaterSettings, deps: Pick<HostDeps, "service" | "files" | "log">): StartupRepair {
@@ -157,7 +174,7 @@ function mendingOf(settings: UpdaterSettings, deps: Pick<HostDeps, "service" | "
     ...deps,
     clock: systemClock,
     savedConfig: savedConfigOf(settings),
-    agentLog: join(settings.supervisor.storageDir, "agent.log"),
+    agentLog: agentLogOf(settings),
     isCollector: collectorsOf(settings),
     holders: findHolders,
   });
@@ -181,14 +198,14 @@ const containerLog = (logFile: string, log: Log): FollowOutput =>
   });
 
 function createService(settings: UpdaterSettings, log: Log, perform: Perform): ServiceManager {
-  const { supervisor, installDir, binary, stateDir } = settings;
+  const { supervisor, installDir, binary } = settings;
   const { service = "", command = [], user, environmentFile, stopTimeout: stopTimeoutMs } = supervisor;
   const clock = systemClock;
   const run = runCommand;
   if (supervisor.manager === "systemd")
     return createSystemdManager({ service, installDir, binary, stopTimeoutMs, run, clock, log, perform });
   if (supervisor.manager === "windows") return createWindowsManager({ service, installDir, stopTimeoutMs, run, clock });
-  const logFile = join(stateDir, "supervisor.log");
+  const logFile = childLogOf(settings);
   const options = { command, installDir, binary, logFile, user, environmentFile, stopTimeoutMs, clock, log, perform };
   return createProcessManager({ ...options, follow: settings.container && containerLog(logFile, log) });
 }

@@ -2,10 +2,13 @@
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import { parseDocument } from "yaml";
+import type { z } from "zod";
+import type { agentFlow } from "../../src/domain/rest/flow.ts";
 import { enrolledHost } from "./support/enrolled-host.ts";
+import { REJECT_ME } from "./support/network.ts";
 import { FIRST, SECOND } from "./support/releases.ts";
 import { running } from "./support/running.ts";
-import { until } from "./support/server.ts";
+import { api, until } from "./support/server.ts";
 import { cannotBoot } from "./support/site.ts";
 
 const STARTER = new URL("../../examples/starter/blueprints/base.yaml", import.meta.url);
@@ -34,8 +37,16 @@ describe.skipIf(cannotBoot).concurrent("a commit that changes version and config
     const delivered = await host.deliverLog();
     expect(delivered).toMatchObject({ path: "/v1/logs", authorization: `Bearer ${TOKEN}` });
     expect(delivered.body.includes(fleet.name)).toBe(true);
-    const { remoteConfig } = await host.collector((agent) => agent.remoteConfig.drift !== null);
+    const { uid, remoteConfig } = await host.collector((agent) => agent.remoteConfig.drift !== null);
     expect(remoteConfig.drift).toEqual([]);
     expect(await host.explain()).toMatchObject({ verdict: "in_sync" });
+
+    // The collector counts a rejected record as sent. Only the journal has the rejection.
+    await until("the data flow shows a rejected record", async () => {
+      await host.deliverLog(REJECT_ME);
+      const { history } = await api<z.output<typeof agentFlow>>(`/agents/${uid}/flow`);
+      return history.some(({ rates }) => rates.exporters.some(({ signal, failed }) => signal === "logs" && failed > 0));
+    });
+    expect(await host.journal("myriarch-updater")).not.toContain("cannot read the collector's log");
   });
 });

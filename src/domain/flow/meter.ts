@@ -45,7 +45,7 @@ export function measure(
 }
 
 /** Uptime alone cannot tell: a new run can have a longer uptime than the old one had at its last reading. */
-const isSameRun = (a: TimedReading, b: TimedReading): boolean =>
+export const isSameRun = (a: TimedReading, b: TimedReading): boolean =>
   b.fromMs - b.uptimeMs <= a.toMs - a.uptimeMs + CLOCK_SLACK_MS &&
   a.fromMs - a.uptimeMs <= b.toMs - b.uptimeMs + CLOCK_SLACK_MS;
 

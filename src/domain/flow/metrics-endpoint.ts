@@ -8,13 +8,16 @@ import { valueAt } from "../value-at.ts";
 /** `addresses`: IP addresses of this host, to be tried in order. */
 export type MetricsEndpoint = { addresses: readonly string[]; port: number };
 
-/** The section `service.telemetry.metrics`, after the collector's `--set` flags, which override its configuration. */
-export function metricsSettingsOf(config: unknown, args: readonly string[]): unknown {
+export const metricsSettingsOf = (config: unknown, args: readonly string[]): unknown =>
+  valueAt(telemetrySettingsOf(config, args), ["metrics"]);
+
+/** The section `service.telemetry`, after the collector's `--set` flags, which override its configuration. */
+export function telemetrySettingsOf(config: unknown, args: readonly string[]): unknown {
   const assignments = args.flatMap((word, at) => {
     if (word === "--set") return args[at + 1] ?? [];
     return word.startsWith("--set=") ? word.slice("--set=".length) : [];
   });
-  return valueAt(mergeConfigLayers([config, ...assignments.map(layerOf)]), ["service", "telemetry", "metrics"]);
+  return valueAt(mergeConfigLayers([config, ...assignments.map(layerOf)]), ["service", "telemetry"]);
 }
 
 function layerOf(assignment: string): unknown {

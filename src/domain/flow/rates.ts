@@ -107,8 +107,8 @@ export function joinRecent(samples: readonly FlowSample[], atLeastMs: number): F
       ["incoming", "outgoing"],
     ),
     exporters: total(
-      taken.flatMap((it) => it.exporters),
-      ["sent", "failed"],
-    ),
+      taken.flatMap((it) => it.exporters).map((it) => ({ maybeRejected: 0, ...it })),
+      ["sent", "failed", "maybeRejected"],
+    ).map(({ maybeRejected, ...it }) => (maybeRejected > 0 ? { ...it, maybeRejected } : it)),
   };
 }

@@ -1,12 +1,17 @@
 /** Decides when an updater reads its collector's metrics and what it reports. Times are from a monotonic clock. */
-import { measure, type Baseline, type TimedReading } from "./meter.ts";
+import { isSameRun, measure, type Baseline, type TimedReading } from "./meter.ts";
+import { RejectionCounter, type LogExcerpt } from "./rejections.ts";
 import { FLOW_TIMING, type FlowReport, type UnavailableReason } from "./summary.ts";
 import { encodeReport, FLOW_LIMITS, type WatchRequest } from "./wire.ts";
 
 export type ReportTiming = { restEveryMs: number; fastEveryMs: number; fastForMs: number };
 
+const sentByOtlp = ({ exporters }: TimedReading): number =>
+  exporters.reduce((sum, { id, sent }) => (id.startsWith("otlp") ? sum + sent : sum), 0);
+
 export class FlowReporter {
   private readonly timing: ReportTiming;
+  private readonly rejections = new RejectionCounter();
   private baseline: Baseline | undefined;
   private readAtMs = Number.NEGATIVE_INFINITY;
   /** Replaces the interval once, if it is shorter. */
@@ -41,6 +46,17 @@ export class FlowReporter {
     this.nextInMs = FLOW_LIMITS.minEveryMs;
   }
 
+  /** The collector's log matters only if an OTLP exporter has sent something in the open window. */
+  needsLog(reading: TimedReading): boolean {
+    const { baseline } = this;
+    return sentByOtlp(reading) !== (baseline !== undefined && isSameRun(baseline, reading) ? sentByOtlp(baseline) : 0);
+  }
+
+  /** Call before `noteReading`. Rejections that are newer than that reading wait for the next one. */
+  noteLog(excerpt: LogExcerpt): void {
+    this.rejections.note(excerpt);
+  }
+
   /** `newRun`: a name that no earlier run of the collector had. */
   noteReading(
     reading: TimedReading,
@@ -49,7 +65,16 @@ export class FlowReporter {
     const { fastEveryMs } = this.timing;
     const { baseline, summary } = measure(this.baseline, reading, { newRun, minWindowMs: fastEveryMs / 10 });
     this.baseline = baseline;
-    const report = summary && { ...summary, restarts };
+    if (summary === undefined) this.rejections.skipUntil(baseline.toMs);
+    const report = summary && {
+      ...summary,
+      restarts,
+      exporters: this.rejections.correct(summary.exporters, {
+        startedAtMs: reading.fromMs - reading.uptimeMs,
+        fromMs: reading.fromMs - summary.windowMs,
+        toMs: reading.toMs,
+      }),
+    };
     if (report !== undefined && encodeReport(report).length > FLOW_LIMITS.reportChars)
       return this.noteFailure(reading.toMs, "too_large");
     this.failure = undefined;

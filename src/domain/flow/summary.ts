@@ -11,14 +11,16 @@ type Component = { id: string; signal: Signal };
 export type ReceiverFlow = Component & { accepted: number; refused: number };
 export type ProcessorFlow = Component & { incoming: number; outgoing: number };
 /**
- * `failed` counts items that were given up or did not fit into the queue. The queue is measured at the end of the
- * window, in the exporter's own unit (requests by default). Its capacity is 0 if the exporter has no queue.
+ * `failed` counts items that were given up, did not fit into the queue, or that the collector's log shows as rejected.
+ * The queue is measured at the end of the window, in the exporter's own unit (requests by default). Its capacity is 0
+ * if the exporter has no queue.
  */
 export type ExporterFlow = Component & {
   sent: number;
   failed: number;
   queueSize: number;
   queueCapacity: number;
+  /** Items in `sent` that may have been rejected too: the log shows rejections, but not all responses. Absent if 0. */
   maybeRejected?: number;
 };
 

@@ -2,7 +2,7 @@
  * The JSON form of flow reports and watch requests. Components are arrays, because the server also stores this form,
  * up to `HISTORY_SAMPLES` times for each host. Decoders ignore keys and trailing elements that they do not know.
  */
-import { SIGNALS, UNAVAILABLE_REASONS, type FlowReport, type Signal } from "./summary.ts";
+import { SIGNALS, UNAVAILABLE_REASONS, type ExporterFlow, type FlowReport, type Signal } from "./summary.ts";
 
 export const FLOW_LIMITS = {
   /** Pairs of component and signal in one report. */
@@ -26,7 +26,15 @@ export function encodeReport(report: FlowReport): string {
     restarts,
     receivers: report.receivers.map((it) => [it.id, it.signal, it.accepted, it.refused]),
     processors: report.processors.map((it) => [it.id, it.signal, it.incoming, it.outgoing]),
-    exporters: report.exporters.map((it) => [it.id, it.signal, it.sent, it.failed, it.queueSize, it.queueCapacity]),
+    exporters: report.exporters.map((it) => [
+      it.id,
+      it.signal,
+      it.sent,
+      it.failed,
+      it.queueSize,
+      it.queueCapacity,
+      ...(it.maybeRejected === undefined ? [] : [it.maybeRejected]),
+    ]),
   });
 }
 
@@ -58,13 +66,14 @@ function decodeComponents(json: Readonly<Record<string, unknown>>) {
   return {
     receivers: receivers.map(([id, signal, accepted, refused]) => ({ id, signal, accepted, refused })),
     processors: processors.map(([id, signal, incoming, outgoing]) => ({ id, signal, incoming, outgoing })),
-    exporters: exporters.map(([id, signal, sent, failed, queueSize, queueCapacity]) => {
-      return { id, signal, sent, failed, queueSize, queueCapacity };
+    exporters: exporters.map(([id, signal, sent, failed, queueSize, queueCapacity, maybe]): ExporterFlow => {
+      const exporter = { id, signal, sent, failed, queueSize, queueCapacity };
+      return isCount(maybe) && maybe > 0 && maybe <= sent ? { ...exporter, maybeRejected: maybe } : exporter;
     }),
   };
 }
 
-type Row = [string, Signal, number, number, number, number];
+type Row = [string, Signal, number, number, number, number, unknown?];
 
 function rowsOf(value: unknown, counts: number): Row[] | undefined {
   if (!Array.isArray(value) || !value.every((row): row is unknown[] => Array.isArray(row))) return undefined;
@@ -80,7 +89,7 @@ const COMPONENT_ID = /^[^\p{C}\p{Z}]+$/u;
 export const isComponentId = (value: unknown): value is string =>
   typeof value === "string" && value.length <= FLOW_LIMITS.idChars && COMPONENT_ID.test(value);
 
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 
 /** The server asks for a report every `everyMs`, for the next `forMs`. */
 export type WatchRequest = { everyMs: number; forMs: number };
@@ -92,7 +101,7 @@ export function decodeWatch(text: string): WatchRequest | undefined {
   return { everyMs: Math.max(everyMs, FLOW_LIMITS.minEveryMs), forMs: Math.min(forMs, FLOW_LIMITS.maxWatchMs) };
 }
 
-function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
+export function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : undefined;

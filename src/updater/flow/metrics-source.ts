@@ -2,8 +2,14 @@
 import { hostname, networkInterfaces } from "node:os";
 import { inspect } from "node:util";
 import type { TimedReading } from "../../domain/flow/meter.ts";
-import { metricsEndpointOf, metricsSettingsOf, type MetricsEndpoint } from "../../domain/flow/metrics-endpoint.ts";
+import {
+  metricsEndpointOf,
+  metricsSettingsOf,
+  telemetrySettingsOf,
+  type MetricsEndpoint,
+} from "../../domain/flow/metrics-endpoint.ts";
 import { parseMetrics } from "../../domain/flow/prometheus-text.ts";
+import { DEFAULT_SAMPLING, logSamplingOf, type LogSampling } from "../../domain/flow/rejection-log.ts";
 import type { UnavailableReason } from "../../domain/flow/summary.ts";
 import type { Environment } from "../../domain/update/collector-launch.ts";
 import { runningId } from "../../domain/update/collector-runs.ts";
@@ -16,10 +22,13 @@ import { parseConfig } from "../install/collector-launch.ts";
 import { scrape } from "./scrape.ts";
 
 type Unavailable = { unavailable: UnavailableReason };
+type Located = MetricsEndpoint & { sampling: LogSampling };
 
 export type MetricsSource = {
   /** Changes whenever the supervisor rewrites the effective configuration. */
   configStamp(): string;
+  /** Of the collector that the last `read` found. */
+  logSampling(): LogSampling;
   read(): Promise<(TimedReading & { restarts: number }) | Unavailable>;
 };
 
@@ -36,9 +45,11 @@ export type MetricsSourceDeps = {
 export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
   const { effectiveConfig, watch, clock } = deps;
   /** Finding the endpoint scans the process table, so it is done once for each process and configuration. */
-  let known: { key: string; endpoint: MetricsEndpoint | Unavailable } | undefined;
+  let known: { key: string; endpoint: Located | Unavailable } | undefined;
   return {
     configStamp: () => stampOf(effectiveConfig),
+    logSampling: () =>
+      known !== undefined && "sampling" in known.endpoint ? known.endpoint.sampling : DEFAULT_SAMPLING,
     async read() {
       const runs = (await watch?.())?.runs;
       const key = `${runs && runningId(runs)} ${stampOf(effectiveConfig)}`;
@@ -53,19 +64,21 @@ export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
   };
 }
 
-async function locate(deps: MetricsSourceDeps): Promise<MetricsEndpoint | Unavailable> {
+async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
   const collector = (await listProcesses()).find((it) => deps.isCollector(it) && isService(it));
   const file = await readForeignFile(deps.effectiveConfig);
   if (collector === undefined || file === undefined) return { unavailable: "unreachable" };
-  const settings = metricsSettingsOf(parseConfig(file.toString("utf8")), collector.args);
+  const config = parseConfig(file.toString("utf8"));
+  const settings = metricsSettingsOf(config, collector.args);
   const endpoint = metricsEndpointOf(settings, {
     environment: inspect(settings, { depth: 8 }).includes("${") ? await deps.environment() : {},
     ownAddresses: ownAddresses(),
     hostName: hostname(),
   });
+  if ("unavailable" in endpoint) return endpoint;
   // Another process on that port, such as a second collector, would be false evidence.
-  if ("unavailable" in endpoint || process.platform !== "linux" || listensOn(collector, endpoint.port)) return endpoint;
-  return { unavailable: "unreachable" };
+  if (process.platform === "linux" && !listensOn(collector, endpoint.port)) return { unavailable: "unreachable" };
+  return { ...endpoint, sampling: logSamplingOf(telemetrySettingsOf(config, collector.args)) };
 }
 
 function ownAddresses(): string[] {

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { BRAND } from "../../domain/brand.ts";
+import { DEFAULT_SAMPLING } from "../../domain/flow/rejection-log.ts";
 import { watchMessage } from "../../protocol/data-flow.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
 import { systemClock } from "../clock.ts";
@@ -28,8 +29,10 @@ async function reportTimes(endS: number, events: Record<number, (controls: Contr
   const flow = new FlowReporting({
     source: {
       configStamp: () => host.stamp,
+      logSampling: () => DEFAULT_SAMPLING,
       read: async () => ({ ...counters, fromMs: nowMs, toMs: nowMs, uptimeMs: nowMs }),
     },
+    rejections: async () => ({ rejections: [] }),
     clock: { ...systemClock, monotonicMs: () => nowMs, sleep },
     log: { info: () => undefined, warn: () => undefined, error: () => undefined },
   });

@@ -8,9 +8,10 @@ import type { ServerToAgent } from "../../protocol/messages.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 import type { MetricsSource } from "./metrics-source.ts";
+import type { RejectionSource } from "./rejection-source.ts";
 
 type Handlers = Pick<AgentClientOptions, "onMessage" | "onDisconnected">;
-type Deps = { source: MetricsSource; clock: Clock; log: Log };
+type Deps = { source: MetricsSource; rejections: RejectionSource; clock: Clock; log: Log };
 
 export class FlowReporting {
   private readonly deps: Deps;
@@ -69,13 +70,16 @@ export class FlowReporting {
 
   /** Reports if a reading is due. Returns the time until the next one. */
   private async poll(isUpdating: boolean): Promise<number> {
-    const { source, clock } = this.deps;
+    const { source, rejections, clock } = this.deps;
     const { reporter } = this;
     const stamp = source.configStamp();
     if (isUpdating || stamp !== (this.stamp ?? stamp)) reporter.noteChange(clock.monotonicMs());
     this.stamp = stamp;
     if (reporter.dueInMs(clock.monotonicMs()) === 0) {
       const read = await source.read();
+      // After the counters, because the collector logs a response before it counts the items.
+      if (!("unavailable" in read) && reporter.needsLog(read))
+        reporter.noteLog({ ...(await rejections()), sampling: source.logSampling() });
       const newRun = (clock.nowNanos() / 1_000_000n).toString(36);
       this.send(
         "unavailable" in read

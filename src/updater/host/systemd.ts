@@ -126,7 +126,7 @@ export function createSystemdManager(options: SystemdOptions): ServiceManager {
 }
 
 /** As journalctl reads a moment; a whole second would have the words of the run before in it. */
-const microseconds = (nanos: bigint): string =>
+export const microseconds = (nanos: bigint): string =>
   `${nanos / 1_000_000_000n}.${String((nanos / 1_000n) % 1_000_000n).padStart(6, "0")}`;
 
 export async function isSystemStopping(run: RunCommand): Promise<boolean> {

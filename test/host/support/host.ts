@@ -60,7 +60,7 @@ export type Host = Omit<Machine, "stop"> & {
   /** About the collector, or about the updater while the host has no collector. */
   explain(fits?: (explanation: Explanation) => boolean): Promise<Explanation>;
   /** Sends one log record to port 4318 and resolves with the export in which the backend got it. */
-  deliverLog(): Promise<Export>;
+  deliverLog(text?: string): Promise<Export>;
 };
 
 /** `name` must be unique among all host tests. If the test fails, the host's journal is printed. */
@@ -147,8 +147,8 @@ function hostOn(machine: Machine, name: string, exports: Export[]): Host {
     collector: waitFor("the collector", () => agentOf(name, "collector")),
     updater: waitFor("the updater", () => agentOf(name, "updater")),
     explain: waitFor("the explanation", () => explanationOf(name)),
-    deliverLog: async () => {
-      const marker = randomUUID();
+    deliverLog: async (text = "") => {
+      const marker = text + randomUUID();
       const logs = { resourceLogs: [{ scopeLogs: [{ logRecords: [{ body: { stringValue: marker } }] }] }] };
       await run("curl -fsS --json @- http://127.0.0.1:4318/v1/logs", JSON.stringify(logs));
       return await until(`the backend gets a log from ${name}`, () =>

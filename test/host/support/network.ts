@@ -19,6 +19,9 @@ const PEERS = [
 export const DNS_NAMES = PEERS.map(({ name }) => name);
 export const PUBLIC_URL = "https://fleet.example.com";
 export const BACKEND_URL = "https://otlp.example.com";
+/** The backend answers a request that has this text with a partial success, which rejects one log record. */
+export const REJECT_ME = "reject-this-record";
+const ONE_REJECTED = JSON.stringify({ partialSuccess: { rejectedLogRecords: 1 } });
 /** Where the folder with the Unix sockets is mounted in the host. */
 export const SOCKETS = "/srv/network";
 
@@ -59,7 +62,9 @@ export async function openNetwork(
     const { authorization, "content-encoding": encoding } = request.headers;
     buffer(request).then(
       (body) => {
-        exports.push({ path: request.url ?? "", authorization, body: encoding === "gzip" ? gunzipSync(body) : body });
+        const plain = encoding === "gzip" ? gunzipSync(body) : body;
+        exports.push({ path: request.url ?? "", authorization, body: plain });
+        if (plain.includes(REJECT_ME)) response.setHeader("content-type", "application/json").write(ONE_REJECTED);
         response.end();
       },
       () => response.destroy(),

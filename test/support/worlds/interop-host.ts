@@ -27,6 +27,8 @@ export type InteropHostOptions = {
   peers: Peers;
   name: string;
   collectorArgs?: readonly string[];
+  /** In place of the files that enrollment writes. */
+  snippet?: RealHostOptions["snippet"];
 };
 
 export class InteropHost {
@@ -101,7 +103,7 @@ export class InteropHost {
   }
 
   private real(env: Readonly<Record<string, string>> = {}): RealHostOptions {
-    const { server, peers, name, collectorArgs } = this.options;
+    const { server, peers, name, collectorArgs, snippet } = this.options;
     return {
       name,
       folder: this.folder,
@@ -111,6 +113,7 @@ export class InteropHost {
       trustedRootFile: server.authority.trustedRootFile,
       ports: this.ports,
       attributes: {},
+      ...(snippet && { snippet }),
       software: realSoftware(peers, "websocket", collectorArgs),
       env,
     };
