@@ -1,6 +1,7 @@
 /** Runs a recording through the updater's reporter and the gate, as the canary of a rollout with the starter policy. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
+import { rejectionIn } from "../../src/domain/flow/rejection-log.ts";
 import { FlowReporter } from "../../src/domain/flow/reporter.ts";
 import { HISTORY_SAMPLES, type FlowSample } from "../../src/domain/flow/summary.ts";
 import { topologyOf } from "../../src/domain/flow/topology.ts";
@@ -24,9 +25,11 @@ class ReplayedHost {
   readonly reporter = new FlowReporter();
   samples: FlowSample[] = [];
   readonly #readings: HostRecording["readings"];
+  #log: HostRecording["logLines"];
   #watchedUntilMs = -Infinity;
 
-  constructor({ readings }: HostRecording, phase: number) {
+  constructor({ readings, logLines }: HostRecording, phase: number) {
+    this.#log = logLines;
     this.#readings = readings.slice(phase);
   }
 
@@ -35,6 +38,8 @@ class ReplayedHost {
       this.#readings.shift();
       const { atMs, reading } = next;
       if (this.reporter.dueInMs(atMs) > JITTER_MS) continue;
+      if (!("unavailable" in reading) && this.reporter.needsLog({ ...reading, fromMs: atMs, toMs: atMs }))
+        this.#readLog(atMs);
       const report =
         "unavailable" in reading
           ? this.reporter.noteFailure(atMs, reading.unavailable)
@@ -45,6 +50,15 @@ class ReplayedHost {
       if (report !== undefined && !("unavailable" in report))
         this.samples = [...this.samples.slice(1 - HISTORY_SAMPLES), { ...report, atMs }];
     }
+  }
+
+  #readLog(nowMs: number): void {
+    const rejections = this.#log.flatMap(({ atMs, line }) => {
+      const rejection = atMs <= nowMs ? rejectionIn(line) : undefined;
+      return rejection === undefined ? [] : { ...rejection, atMs };
+    });
+    this.#log = this.#log.filter(({ atMs }) => atMs > nowMs);
+    this.reporter.noteLog({ rejections });
   }
 
   watch(nowMs: number, everyMs: number): void {

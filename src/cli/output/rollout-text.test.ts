@@ -192,7 +192,16 @@ test("rollouts show and watch have a wave's data flow, with the updated hosts be
     return { traces: none, metrics: none, logs: { accepted, sent, failed: 0 }, queueFill, memoryBytes: 2 ** 26 };
   };
   const dataFlow = {
-    counts: { checking: 0, passed: 0, suspect: 0, backend: 0, no_evidence: 2, regressed: 1, unfinished: 0 },
+    counts: {
+      checking: 0,
+      passed: 0,
+      suspect: 0,
+      backend: 0,
+      no_evidence: 2,
+      regressed: 1,
+      unfinished: 0,
+      unconfirmed: 0,
+    },
     updated: { hosts: 1, before: figures(80, 80, 0), after: figures(80, 0, 0.64) },
     others: { hosts: 9, before: figures(72_000, 72_000, 0), after: figures(71_000, 71_000, 0.001) },
     finding: "edge-1: logs sent by otlp_http fell from 80/s to 0/s",
