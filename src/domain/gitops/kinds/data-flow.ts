@@ -23,13 +23,13 @@ export const dataFlow = z
       description: "How long a host is observed before it passes, and how long a drop must last. From 3s to 5m.",
     }),
     maxWait: duration.default("5m").meta({
-      description: "How long to wait for enough traffic before a host counts as no evidence. At least twice `window`.",
+      description: "How long to wait for traffic and metrics after the change. Slow scrapes and batches extend it. At least twice `window`.",
     }),
     maxDeliveryDrop: percent.default("10%").meta({
       description: "How far the share of accepted items that an exporter delivers may fall.",
     }),
     maxRateDrop: percent.default("50%").meta({
-      description: "How far the rate of accepted items may fall below its earlier low. `100%` turns this check off.",
+      description: "How far a receiver's rate may fall below its earlier low. `100%` turns this check off.",
     }),
     maxQueueGrowth: percent.default("20%").meta({
       description: "How much of its capacity an exporter's queue may grow by.",
@@ -38,7 +38,7 @@ export const dataFlow = z
       description: "How much the collector's memory may grow. Growth of up to 100 MiB is always allowed.",
     }),
     onNoEvidence: z.enum(["hold", "continue"]).default("hold").meta({
-      description: "What a wave does if none of its hosts shows that data flows, for lack of traffic or metrics.",
+      description: "What a wave does if none of its hosts shows that data flows, because they had no traffic or metrics. Evidence that vanishes always holds.",
     }),
     expectedDrops: z
       .strictObject({ traces: expectedDrop("traces"), metrics: expectedDrop("metrics"), logs: expectedDrop("logs") })
