@@ -27,7 +27,13 @@ export default defineConfig({
         test: {
           name: "unit",
           ...SHARED_MODULES,
-          include: ["src/**/*.test.ts", "web/src/**/*.test.ts", "scripts/**/*.test.ts", "chaos/**/*.test.ts"],
+          include: [
+            "src/**/*.test.ts",
+            "web/src/**/*.test.ts",
+            "scripts/**/*.test.ts",
+            "chaos/**/*.test.ts",
+            "test/scorecard/*.test.ts",
+          ],
           setupFiles: ["test/support/setup/chance.ts", NO_PROXY],
           testTimeout: 120_000, // ends a hang; other tiers share the cores
           maxWorkers: "100%", // not one less than there are cores: on two that is one

@@ -216,6 +216,27 @@ test("the retry of a rollout from before `follows` is held from its first moment
   await reaches(1, "soaking");
 });
 
+test("a leader's host that goes offline or quiet after its update stops the soak", async () => {
+  const { uid } = await addHost("s1", staging);
+  await world.until(
+    "it is configured",
+    async () => (await readLeaderHealth(world.pool, [staging])).get(staging)?.healthy === 2,
+  );
+  await commit({ version: "0.161.0" });
+  const status = (wanted: string) =>
+    world.until(wanted, async () => (await world.rollout(1).catch(() => undefined))?.promotion?.status === wanted);
+  await status("soaking");
+  await world.pool.query(
+    `with quiet as (insert into flow_hosts (host, at, report, delivery, samples, sent_at) values ($2, now(), '{}', 'idle', 1, now() - interval '11 minutes'))
+     insert into flow_checks (fleet, n, host, wave, offered_at, baseline, state, status)
+     values ($1, 1, $2, 0, now() - interval '1 hour', '{"signals": [{"minRate": 5}]}', 'passed', '{}')`,
+    [staging, uid],
+  );
+  await world.hosts.set("s0", { connected: false });
+  expect((await readLeaderHealth(world.pool, [staging])).get(staging)).toMatchObject({ healthy: 1, missing: 2 });
+  await status("no_evidence");
+});
+
 test("only connected hosts in the desired state are evidence, and one that stopped delivering is unhealthy", async () => {
   const health = async () => (await readLeaderHealth(world.pool, [production])).get(production);
   expect(await health()).toMatchObject({ healthy: 2, unhealthy: 0, restartsMs: [] });

@@ -71,10 +71,13 @@ type Due = { row: RolloutRow; wave: string; hasEnded: boolean; check: StartedChe
 async function readDue(db: Db, { fleet, n, k, check: name, dueMs }: MeasureInput): Promise<Due | undefined> {
   const row = await readRollout(db, fleet, n);
   if (row === undefined || !mayMeasure(row)) return undefined;
-  const wave = (await readWaves(db, fleet, n)).find((one) => one.k === k);
+  const waves = await readWaves(db, fleet, n);
+  const wave = waves.find((one) => one.k === k);
+  // An ended wave is open again while it holds the rollout.
+  const hasEnded = wave?.state === "ended" || waves.some((one) => one.k > k && one.state === "waiting_approval");
   const checks = wave?.analysis ?? [];
   const check = checks.find((one) => one.name === name && one.dueMs === dueMs);
-  return wave && check && { row, wave: wave.name, hasEnded: wave.state === "ended", check, checks };
+  return wave && check && { row, wave: wave.name, hasEnded, check, checks };
 }
 
 /** Undefined if a control made the measurement unnecessary: a slow provider must not delay a rollback. */
@@ -117,7 +120,7 @@ async function store(
     await writeChecks(tx, row, input.k, checks);
     stored = check;
     // The watcher of the current wave sets the hold. A query may fail days later for reasons of its own, so nothing is undone.
-    if (due.hasEnded) return check.state !== due.check.state || "steps";
+    if (due.hasEnded) return true;
     const verdict = analysisVerdict(checks, now.getTime());
     if (check.state === "failed" && row.policy.onThreshold !== "pause")
       await stopFor(tx, row, `analysis of wave ${due.wave}: ${describeChecks([check])}`, now);

@@ -10,9 +10,7 @@ export const analysisLines = (waves: readonly Wave[], nowMs?: number): string[] 
   waves.flatMap((wave) =>
     (wave.analysis ?? []).map(({ name, state, passed, failed, count, condition, measurements }) => {
       const counts = `${passed} of ${Math.max(count, passed + failed)} passed${failed === 0 ? "" : `, ${failed} failed`}`;
-      const last = measurements
-        .slice(-1)
-        .map(({ message, at }) => `; last: ${message} (${ageText(Date.parse(at), nowMs)})`);
+      const last = measurements.slice(-1).map(({ message, at }) => `; last: ${message} (${ageText(at, nowMs)})`);
       return plain(`${wave.name}/${name}: ${state}, ${counts} (${condition})${last.join("")}`);
     }),
   );

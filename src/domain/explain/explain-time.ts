@@ -27,5 +27,7 @@ export function lengthText(ms: number): string {
 }
 
 /** For example "40 s ago", or the time itself without `nowMs`. */
-export const ageText = (atMs: number, nowMs?: number): string =>
-  nowMs === undefined ? `at ${instantText(atMs)}` : `${lengthText(Math.max(1_000, nowMs - atMs))} ago`;
+export function ageText(at: string, nowMs?: number): string {
+  const atMs = DateTime.fromISO(at).toMillis();
+  return nowMs === undefined ? `at ${instantText(atMs)}` : `${lengthText(nowMs - atMs)} ago`;
+}

@@ -37,7 +37,8 @@ export function metricsEndpointOf(
   settings: unknown,
   host: HostFacts,
 ): MetricsEndpoint | { unavailable: "disabled" | "not_local" } {
-  const text = (value: unknown): string => expandVariables(String(value), host.environment);
+  const text = (value: unknown): string =>
+    typeof value === "string" || typeof value === "number" ? expandVariables(String(value), host.environment) : "";
   const { level = "", readers, address } = isMap(settings) ? settings : {};
   if (text(level).toLowerCase() === "none") return { unavailable: "disabled" };
   const written = Array.isArray(readers)

@@ -21,6 +21,8 @@ export const PUBLIC_URL = "https://fleet.example.com";
 export const BACKEND_URL = "https://otlp.example.com";
 /** The backend answers a request that has this text with a partial success, which rejects one log record. */
 export const REJECT_ME = "reject-this-record";
+/** The backend answers 401 to a request that has this text. */
+export const REFUSE_ME = "refuse-this-request";
 const ONE_REJECTED = JSON.stringify({ partialSuccess: { rejectedLogRecords: 1 } });
 /** Where the folder with the Unix sockets is mounted in the host. */
 export const SOCKETS = "/srv/network";
@@ -64,6 +66,7 @@ export async function openNetwork(
       (body) => {
         const plain = encoding === "gzip" ? gunzipSync(body) : body;
         exports.push({ path: request.url ?? "", authorization, body: plain });
+        if (plain.includes(REFUSE_ME)) response.statusCode = 401;
         if (plain.includes(REJECT_ME)) response.setHeader("content-type", "application/json").write(ONE_REJECTED);
         response.end();
       },

@@ -36,20 +36,17 @@ const check = z
         examples: ["result >= 0.99"],
       }),
     interval: duration.default("1m").meta({ description: "Time between two measurements, at least 1s." }),
-    count: z
-      .int()
-      .min(1)
-      .max(1_000)
-      .default(3)
-      .meta({ description: "Number of measurements. Inconclusive ones do not count." }),
+    count: z.int().min(1).max(1_000).default(3).meta({
+      description:
+        "Measurements needed to pass. The check continues until the rollout ends. Inconclusive measurements do not count.",
+    }),
     initialDelay: duration.optional().meta({
       description: "Time from the wave's last update to the first measurement. Defaults to `interval`.",
     }),
-    failureLimit: z
-      .int()
-      .min(0)
-      .default(0)
-      .meta({ description: "Failed measurements allowed. One more fails the check and applies `onThreshold`." }),
+    failureLimit: z.int().min(0).default(0).meta({
+      description:
+        "Failed measurements allowed among the last `count`. One more fails the check and applies `onThreshold`.",
+    }),
     inconclusiveLimit: z
       .int()
       .min(0)

@@ -23,7 +23,8 @@ export const dataFlow = z
       description: "How long a host is observed before it passes, and how long a drop must last. From 3s to 5m.",
     }),
     maxWait: duration.default("5m").meta({
-      description: "How long to wait for traffic and metrics after the change. Slow scrapes and batches extend it. At least twice `window`.",
+      description:
+        "How long to wait for traffic and metrics after the change. Slow scrapes and batches extend it. At least twice `window`.",
     }),
     maxDeliveryDrop: percent.default("10%").meta({
       description: "How far the share of accepted items that an exporter delivers may fall.",
@@ -38,7 +39,8 @@ export const dataFlow = z
       description: "How much the collector's memory may grow. Growth of up to 100 MiB is always allowed.",
     }),
     onNoEvidence: z.enum(["hold", "continue"]).default("hold").meta({
-      description: "What a wave does if none of its hosts shows that data flows, because they had no traffic or metrics. Evidence that vanishes always holds.",
+      description:
+        "What a wave does if none of its hosts shows that data flows, because they had no traffic or metrics. Evidence that vanishes always holds.",
     }),
     expectedDrops: z
       .strictObject({ traces: expectedDrop("traces"), metrics: expectedDrop("metrics"), logs: expectedDrop("logs") })

@@ -137,6 +137,6 @@ function describeGroup({ before, after, measuredAt }: Omit<GroupFlow, "hosts">, 
     ...rates,
     `queue ${change((it) => percentText(it.queueFill))}`,
     ...(hasMemory ? [`memory ${change((it) => memoryText(it.memoryBytes ?? 0))}`] : []),
-    ...(measuredAt === undefined ? [] : [`measured ${ageText(Date.parse(measuredAt), nowMs)}`]),
+    ...(measuredAt === undefined ? [] : [`measured ${ageText(measuredAt, nowMs)}`]),
   ].join("; ");
 }

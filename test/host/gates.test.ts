@@ -1,0 +1,91 @@
+/** The gates with their default settings, on hosts with traffic. */
+import { describe, it } from "vitest";
+import { connectedHost, enrolledHost, settled } from "./support/enrolled-host.ts";
+import { collectorConfig, openFleet, type Rollout } from "./support/fleet.ts";
+import type { Host } from "./support/host.ts";
+import { REFUSE_ME } from "./support/network.ts";
+import { FIRST } from "./support/releases.ts";
+import { api, until } from "./support/server.ts";
+import { cannotBoot } from "./support/site.ts";
+
+/** As in the starter policy. */
+const dataFlow = { onNoEvidence: "continue" };
+
+const SENDER = `[Service]
+ExecStart=/bin/sh -c 'while sleep 1; do curl -s -o /dev/null --json @/root/logs.json http://127.0.0.1:4318/v1/logs; done'
+[Install]
+WantedBy=multi-user.target
+`;
+
+/** Sends 100 log records with this text each second, also after a reboot. */
+async function send(host: Host, text: string): Promise<void> {
+  const logRecords = Array.from({ length: 100 }, () => ({ body: { stringValue: text } }));
+  await host.write("/root/logs.json", JSON.stringify({ resourceLogs: [{ scopeLogs: [{ logRecords }] }] }));
+  await host.write("/etc/systemd/system/sender.service", SENDER);
+  await host.run("systemctl daemon-reload; systemctl enable --now sender");
+}
+
+async function hasReported(host: Host, forMs: number): Promise<void> {
+  const { uid } = await host.collector();
+  const untilMs = Date.now() + forMs;
+  await until(`${host.name} has reported its traffic`, async () => {
+    const { state, reportedAt } = await api<{ state: string; reportedAt: string }>(`/agents/${uid}/flow`);
+    return state === "reporting" && Date.parse(reportedAt) > untilMs;
+  });
+}
+
+describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () => {
+  it("stops when the receiver of a young collector moves to another port, also after one more commit", async (test) => {
+    const { host, fleet } = await enrolledHost(test, "port", {
+      policy: { dataFlow },
+      prepare: (it) => send(it, "a line"),
+    });
+    await hasReported(host, 120_000);
+    const receivers = { otlp: { protocols: { http: { endpoint: "127.0.0.1:14318" } } } };
+    await fleet.startRollout({ config: collectorConfig({}, { receivers }) });
+    await host.collector(({ phase }) => phase === "health_wait");
+    const { rollout, target } = await fleet.rollOut({ config: collectorConfig({ batch: {} }, { receivers }) });
+    test
+      .expect([rollout.state, target?.phase, target?.dataFlow?.state])
+      .toEqual(["failed", "rolled_back", "regressed"]);
+    test.expect(rollout.reason).toMatch(/^Host port stopped receiving logs and was reverted/);
+    await host.deliverLog();
+  });
+
+  it("outlives a reboot of its canary during the wait for an approval, and reverts it when the backend refuses it", async (test) => {
+    const [canary, other] = await Promise.all([
+      connectedHost(test, "late-1", { prepare: (it) => send(it, "a line") }),
+      connectedHost(test, "late-2", { prepare: (it) => send(it, "a line") }),
+    ]);
+    const fleet = openFleet("late");
+    const selector = { matchExpressions: [{ key: "host.name", operator: "In", values: [canary.name, other.name] }] };
+    await fleet.commit({ version: FIRST, fleet: { selector } });
+    await Promise.all([canary, other].map((it) => settled(it, FIRST).then(() => hasReported(it, 15_000))));
+    const waves = [
+      { name: "canary", selector: { matchLabels: { "host.name": canary.name } } },
+      { name: "all", upTo: "100%", approval: "required" },
+    ];
+    const n = await fleet.startRollout({ config: collectorConfig({ batch: {} }), policy: { waves, dataFlow } });
+    const passedAfter = (at: string): Promise<Rollout> =>
+      until("the approver sees current figures of a canary that passed", async () => {
+        const rollout = await api<Rollout>(`/rollouts/late/${n}`);
+        const flow = rollout.waves[0]?.dataFlow;
+        return (
+          rollout.state === "waiting_approval" &&
+          flow?.counts.passed === 1 &&
+          (flow.updated?.measuredAt ?? "") > at &&
+          rollout
+        );
+      });
+    await passedAfter("");
+
+    await canary.reboot();
+    const { failures, holds } = await passedAfter(new Date().toISOString());
+    test.expect({ failures, holds }).toEqual({ failures: 0, holds: {} });
+
+    await send(canary, REFUSE_ME);
+    const { rollout } = await fleet.outcome(n);
+    test.expect(rollout).toMatchObject({ state: "paused", counts: { rolled_back: 1, pending: 1 } });
+    test.expect(rollout.reason).toMatch(/^Canary late-1 stopped delivering logs and was reverted/);
+  });
+});

@@ -1,0 +1,80 @@
+/** The gate's targets on recordings of real collectors. `vitest -u` rewrites the tables in docs/reference/scorecard.md. */
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { readRecordings, type Recording, type RecordingSet } from "./recording.ts";
+import { replay, type Verdict } from "./replay.ts";
+
+const PAGE = fileURLToPath(new URL("../../docs/reference/scorecard.md", import.meta.url));
+const RECORDINGS = { tuning: readRecordings("tuning"), "held-out": readRecordings("held-out") };
+
+type Result = Recording & Verdict;
+const resultsOf = (set: RecordingSet, phase = 0): Result[] =>
+  RECORDINGS[set].map((it) => ({ ...it, ...replay(it, phase) }));
+
+function scoreOf(results: readonly Result[]) {
+  const { harmful = [], harmless = [] } = Object.groupBy(results, ({ harm }) =>
+    harm === "none" ? "harmless" : "harmful",
+  );
+  const names = (among: readonly Result[], fits: (it: Result) => boolean): string[] =>
+    among.filter(fits).map(({ name }) => name);
+  const times = harmful.flatMap(({ isStopped, stopMs }) => (isStopped ? (stopMs ?? []) : [])).toSorted((a, b) => a - b);
+  return {
+    harmful: harmful.length,
+    harmless: harmless.length,
+    reverted: names(harmful, (it) => it.outcome === "reverted"),
+    missed: names(harmful, (it) => !it.isStopped),
+    missedTotal: names(harmful, (it) => !it.isStopped && it.harm === "total"),
+    wronglyReverted: names(harmless, (it) => it.outcome === "reverted"),
+    wronglyHeld: names(harmless, (it) => it.outcome === "held"),
+    medianMs: times[Math.floor(times.length / 2)] ?? null,
+  };
+}
+
+test.each([0, 3, 6, 9])("the gate meets its targets if updaters start %d readings late", (phase) => {
+  const score = scoreOf([...resultsOf("tuning", phase), ...resultsOf("held-out", phase)]);
+  expect(Math.min(score.harmful, score.harmless)).toBeGreaterThanOrEqual(25);
+  expect(score).toMatchObject({ missedTotal: [], wronglyReverted: [] });
+  expect(score.missed.length, score.missed.join()).toBeLessThanOrEqual(0.05 * score.harmful);
+  expect(score.wronglyHeld.length, score.wronglyHeld.join()).toBeLessThanOrEqual(0.05 * score.harmless);
+});
+
+const seconds = (ms: number | null): string => (ms === null ? "" : `${Math.round(ms / 1000)} s`);
+const listed = (names: readonly string[]): string => names.map((name) => `\`${name}\``).join(", ") || "none";
+const table = (head: string[], rows: (string | number)[][]): string =>
+  [`| ${head.join(" | ")} |`, `|${"---|".repeat(head.length)}`, ...rows.map((row) => `| ${row.join(" | ")} |`)].join(
+    "\n",
+  );
+
+const details = (results: readonly Result[]): string =>
+  table(
+    ["recording", "traffic", "controls", "loss", "verdict", "after"],
+    results
+      .toSorted((a, b) => b.harm.localeCompare(a.harm))
+      .map((it) => [`\`${it.name}\``, it.traffic, it.controls.length, it.harm, it.outcome, seconds(it.stopMs)]),
+  );
+
+test("the published scorecard is current", async () => {
+  const [tuning, heldOut] = [resultsOf("tuning"), resultsOf("held-out")];
+  const row = (title: string, cell: (score: ReturnType<typeof scoreOf>) => string | number) => [
+    title,
+    cell(scoreOf(tuning)),
+    cell(scoreOf(heldOut)),
+  ];
+  const summary = table(
+    ["", "tuning set", "held-out set"],
+    [
+      row("Harmful changes stopped", (it) => `${it.harmful - it.missed.length} of ${it.harmful}`),
+      row("Of those, reverted", (it) => it.reverted.length),
+      row("Median time from the change to the stop", (it) => seconds(it.medianMs)),
+      row("Missed", (it) => listed(it.missed)),
+      row("Harmless changes", (it) => it.harmless),
+      row("Of those, reverted", (it) => listed(it.wronglyReverted)),
+      row("Of those, held", (it) => listed(it.wronglyHeld)),
+    ],
+  );
+  const tables = [summary, details(tuning), details(heldOut)];
+  const page = readFileSync(PAGE, "utf8").replaceAll(/(?:^\|.*\n)+/gm, () => `${tables.shift()}\n`);
+  expect(tables).toEqual([]);
+  await expect(page).toMatchFileSnapshot(PAGE);
+});
