@@ -89,6 +89,7 @@ describe("rollouts", () => {
         n: 1,
         reason: expect.stringContaining("failed") as string,
         action: "pause",
+        namesCause: true,
       },
     ]);
   });

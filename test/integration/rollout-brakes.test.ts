@@ -102,7 +102,7 @@ test("the policy's spacing lies between any two offers", async () => {
   for (const gap of gaps) expect(gap).toBeGreaterThanOrEqual(600);
 });
 
-test("the next wave begins when the one before is baked; who regresses makes the policy's rollback begin", async () => {
+test("the next wave begins when the one before is baked; a regression starts the policy's rollback", async () => {
   await addHosts(4);
   const waves = [
     { name: "canary", upTo: 1, bake: "1500ms" },

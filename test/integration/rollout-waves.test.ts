@@ -271,14 +271,13 @@ describe("changes", () => {
     await world.until("it is tried again", async () => (await tries()).length > 2);
   });
 
-  test("a wave bakes before it ends; who falls ill meanwhile counts as regressed", async () => {
+  test("a wave bakes before it ends; a host that stays unhealthy meanwhile has regressed", async () => {
     await addHosts(2);
     await world.commit("0.161.0", { waves: [{ name: "canary", upTo: 1, bake: "1h" }], failureThreshold: { wave: 0 } });
     await world.state(1, "baking");
     const canary = (await world.targets(1)).find(({ wave }) => wave === 0)?.hostName ?? "";
     await staysUnhealthy(world, canary);
-    const paused = await world.state(1, "paused");
-    expect(paused.holds.threshold).toBeDefined();
+    await world.until("it counts as a failure", async () => (await world.rollout(1)).holds.threshold);
     expect(await phases(1)).toMatchObject({ [canary]: "succeeded" });
   });
 

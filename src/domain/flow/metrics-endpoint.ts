@@ -38,7 +38,9 @@ export function metricsEndpointOf(
   host: HostFacts,
 ): MetricsEndpoint | { unavailable: "disabled" | "not_local" } {
   const text = (value: unknown): string =>
-    typeof value === "string" || typeof value === "number" ? expandVariables(String(value), host.environment) : "";
+    typeof value === "string" || typeof value === "number" || typeof value === "bigint"
+      ? expandVariables(String(value), host.environment)
+      : "";
   const { level = "", readers, address } = isMap(settings) ? settings : {};
   if (text(level).toLowerCase() === "none") return { unavailable: "disabled" };
   const written = Array.isArray(readers)
