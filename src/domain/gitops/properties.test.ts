@@ -408,7 +408,7 @@ function corrupt(files: readonly RepositoryFile[], { file, at, do: what, bytes }
 function expectPlaces({ issues }: Verdict, files: readonly RepositoryFile[]): void {
   for (const issue of issues) {
     const bytes = files.find(({ path }) => path === issue.file)?.bytes;
-    const lines = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes).split("\n");
+    const lines = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes).split(/\r\n?|\n/);
     expect(issue.line, JSON.stringify(issue)).toBeGreaterThanOrEqual(1);
     expect(issue.line, JSON.stringify(issue)).toBeLessThanOrEqual(lines.length);
     expect(issue.column, JSON.stringify(issue)).toBeGreaterThanOrEqual(1);
