@@ -239,6 +239,30 @@ describe.skipIf(!canRun)("rollouts (skipped without prometheus)", () => {
     },
   );
 
+  test("after a retry, a later wave makes no offer until the canary's check has passed again", async () => {
+    await prometheus.set("again", { h0: 1, h1: 1 });
+
+    const canaryWave = { name: "canary", upTo: 1, approval: "required", analysis: [check("again")] };
+    await commit([], { waves: [canaryWave], offline: { action: "wait" } });
+    await world.state(1, "waiting_approval");
+    const second = (await world.targets(1))[1]?.hostName ?? "";
+    await world.hosts.set(second, { connected: false });
+    await world.control("approve");
+    await world.until(
+      "the second wave runs",
+      async () => (await world.rollout(1).catch(() => undefined))?.waves[1]?.state === "running",
+    );
+    await prometheus.set("again", { h0: 0.25, h1: 0.25 });
+    await heldFor("0.25");
+    await world.hosts.set(second, { connected: true });
+    await prometheus.set("again", { h0: 0.75, h1: 0.75 });
+    await world.control("retry");
+    expect((await heldFor("0.75")).counts.pending).toBe(1);
+    await prometheus.set("again", { h0: 1, h1: 1 });
+    await world.control("retry");
+    await world.state(1, "succeeded");
+  });
+
   test("a check of the canary holds a later wave until resume overrides it", async () => {
     await prometheus.set("earlier", { h0: 1, h1: 1 });
     const waves = [

@@ -33,6 +33,7 @@ import { readWindowGate } from "../../store/rollout/window-gate.ts";
 import type { ExecutorGate } from "../executor/executor-gate.ts";
 import { startFlowChecks } from "./start-flow-checks.ts";
 import { timingsOf } from "./timings.ts";
+import { readUpdatedHostsGate } from "./wave-gates.ts";
 
 export type OfferScope = { fleet: string; n: number; k: number | null; direction: Direction };
 export type Offered = { opened: number; cancelled: number };
@@ -62,7 +63,7 @@ export async function offerBatch(
       const most = Math.min(limit - read.length, takesSlots && row.policy.spacingMs > 0 ? 1 : room);
       read.push(...(await readCandidates(tx, { ...at, now, limit: most, intents })));
     }
-    if (read.length === 0) return false;
+    if (read.length === 0 || (await awaitsUpdatedHosts(tx, row, at, now))) return false;
     const { executor, carrier, isNews } = await chooseCarrier(tx, at, read, whyUnusable);
     const candidates = await separateFirstConfigs(tx, row, read, carrier, blockers);
     const sorted = sortOut(row, at.direction, candidates, carrier);
@@ -74,6 +75,13 @@ export async function offerBatch(
   });
   return offered;
 }
+
+const awaitsUpdatedHosts = async (db: Db, row: RolloutRow, { k, direction }: OfferScope, now: Date): Promise<boolean> =>
+  row.kind === "change" &&
+  !row.isRevert &&
+  direction === "forward" &&
+  k !== null &&
+  (await readUpdatedHostsGate(db, row, now)).is !== "pass";
 
 /**
  * A first configuration goes with its version where that can be offered now, and otherwise alone: the next plan brings the

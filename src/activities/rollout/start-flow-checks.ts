@@ -30,7 +30,7 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   const checks = hosts.map((host) => {
     const past = pasts.get(host);
     const fresh = baselineOf(history.get(host) ?? [], nowMs, past?.unchangedFromMs ?? -Infinity);
-    const baseline = past && chooseBaseline(fresh, past.earlier ?? undefined, past.state, nowMs);
+    const baseline = past && chooseBaseline(fresh, past, nowMs);
     return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host)) };
   });
   await insertChecks(tx, row, checks, now);

@@ -9,7 +9,7 @@ import type { Db } from "../../store/database.ts";
 import { nextCheckMs } from "../../store/flow/flow-checks.ts";
 import { readDoubts, readGateFacts } from "../../store/flow/wave-flow.ts";
 import { readUnwellHosts } from "../../store/rollout/host-watches.ts";
-import type { RolloutRow, WaveRow } from "../../store/rollout/rollouts.ts";
+import { readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { flowPolicyOf } from "./start-flow-checks.ts";
 
 export type GateContext = {
@@ -26,11 +26,26 @@ export type GateContext = {
 export async function readGates(db: Db, context: GateContext): Promise<Pick<WaveFacts, "gates" | "updatedHosts">> {
   const { row, now } = context;
   if (row.isRevert) return { gates: {} };
-  const unwell = await readUnwellHosts(db, row, now);
+
   return {
     gates: { data_flow: await readFlowGate(db, context), analysis: analysisGate(context) },
-    updatedHosts: strictest(unwell.map((it) => decideHostGate(it, row.policy.threshold, now.getTime()))),
+    updatedHosts: await readUpdatedHostsGate(db, row, now),
   };
+}
+
+/** No further host gets the change unless this passes. */
+export async function readUpdatedHostsGate(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
+  const verdicts = (await readUnwellHosts(db, row, now)).map((it) =>
+    decideHostGate(it, row.policy.threshold, now.getTime()),
+  );
+  const waves = row.policy.waves.some(({ analysis }) => analysis !== undefined)
+    ? await readWaves(db, row.fleet, row.n)
+    : [];
+  // After a retry, the checks of an ended wave must pass again.
+  const isMeasuring = waves.some(
+    ({ state, analysis }) => state === "ended" && analysisVerdict(analysis ?? [], now.getTime()).is !== "pass",
+  );
+  return strictest([...verdicts, isMeasuring ? { is: "wait", untilMs: null } : { is: "pass" }]);
 }
 
 /** Between waves: whether the evidence from the ended ones still stands. */

@@ -63,6 +63,10 @@ export function describePlan(it: PlanPreview, all: boolean): string {
   return [
     `Plan for ${name}: ${plural(rollouts.length, "rollout")}, affecting ${hosts} of ${plural(it.agents, "host")}`,
     ...shown.map(describeFleet),
+    // Only the server knows its providers, so `validate` cannot warn of these.
+    ...it.issues
+      .filter(({ code }) => code === "unknown_provider")
+      .map((one) => `Warning: ${one.file}:${one.line}:${one.column}: ${one.message} (${one.code})`),
     ...it.cancelled.map(
       ({ fleet, n }) => `Fleet ${fleet} is not in this revision: rollout ${fleet}/${n} would be cancelled.`,
     ),

@@ -27,7 +27,7 @@ export const TO_DO: Record<FailureClass, string> = {
   incompatible: "remove the missing components from the configuration in Git, or choose a build that has them",
   regressed: "read the collector's log on the host, then commit a fix or revert the change",
   data_flow:
-    "commit a fix or revert the change; if the drop is intended, resume with a reason, or add it to dataFlow.expectedDrops in the policy and retry",
+    "commit a fix or revert the change; if the drop is intended and exports neither fail nor stall, resume with a reason, or add it to dataFlow.expectedDrops in the policy and retry",
 };
 
 /** Preflight refused a change of version and configuration on a host whose updater has no configuration handover. */

@@ -141,7 +141,13 @@ const CHECKS: Record<ControlName, Check> = {
   approve: checkApproval,
   retry: ({ ending, unsuccessful, holds }) => {
     if (ending !== null) return conflict(ENDING[ending]);
-    return unsuccessful > 0 || holds.analysis !== undefined ? APPLY : nothing("no host has failed");
+    return unsuccessful > 0 || holds.analysis !== undefined
+      ? APPLY
+      : nothing(
+          holds.threshold === undefined
+            ? "no host has failed"
+            : "no update has failed; a host that became unhealthy after its update is not retried, so resume or roll back",
+        );
   },
   rollback: (view) => {
     const { ending, kind } = view;

@@ -100,7 +100,7 @@ function decideByUpdatedHosts(facts: WaveFacts): WaveDecision | undefined {
   const isAlive = hasWork(facts) || healthy > 0 || !wave.needsEvidence;
   if (holds.no_evidence !== undefined)
     return isAlive && verdict.is !== "hold" ? { do: "lift_no_evidence" } : { do: "wait", untilMs: null };
-  if (verdict.is === "pass") return undefined;
+  if (verdict.is === "pass" || facts.isLost) return undefined;
   return verdict.is === "wait" && isAlive ? { do: "wait", untilMs: verdict.untilMs } : { do: "hold_no_evidence" };
 }
 

@@ -66,6 +66,17 @@ function atWave(facts: StateFacts, { at, wave }: { at: string; wave: StateFacts[
       ...describeBake(wave, facts.nowMs),
       ...describeMeasuring(wave.name, wave.analysis ?? []),
     };
+  const earlier = facts.waves.find(
+    ({ state, analysis }) => state === "ended" && analysis?.some((it) => it.state === "running") === true,
+  );
+  const measuring = earlier && describeMeasuring(earlier.name, earlier.analysis ?? []);
+  if (measuring !== undefined && facts.closedUntilMs === undefined) return { state: "running", ...measuring };
+  if (at === "open_wave" && wave.state === "waiting_approval" && wave.k > 0)
+    return {
+      state: "running",
+      reason: `wave ${wave.name} is approved`,
+      next: { what: "it starts if the earlier waves still pass", atMs: null },
+    };
   if (facts.closedUntilMs === undefined) return running(facts, wave.name);
   const { why = "outside all maintenance windows", opening = "the maintenance window opens" } = facts.closedSays ?? {};
   return { state: "waiting_window", reason: why, next: { what: opening, atMs: facts.closedUntilMs } };

@@ -1,7 +1,7 @@
 /** The data flow check of each target, and what it does to the target's attempt. Writers hold the rollout's row. */
 import { CONFIG_STATUS, type AttemptFlow } from "../../domain/rollout/attempt/attempt-facts.ts";
-import type { Baseline, HostState } from "../../domain/rollout/flow/baseline.ts";
-import type { EarlierCheck } from "../../domain/rollout/flow/choose-baseline.ts";
+import type { Baseline } from "../../domain/rollout/flow/baseline.ts";
+import type { HostPast } from "../../domain/rollout/flow/choose-baseline.ts";
 import type { Figures } from "../../domain/rollout/flow/figures.ts";
 import type { FlowChange } from "../../domain/rollout/flow/flow-change.ts";
 import { isUndecided, type FlowCheck, type FlowState } from "../../domain/rollout/flow/flow-check.ts";
@@ -52,15 +52,12 @@ const flowOf = ({ state, says }: FlowCheck): AttemptFlow | null =>
       ? { is: "checking" }
       : null;
 
-/** `unchangedFromMs`: when the host's last update ended. */
-export type HostPast = { state: HostState; unchangedFromMs: number | null; earlier: EarlierCheck | null };
-
 export async function readHostPasts(db: Db, fleet: string, hosts: readonly string[]): Promise<Map<string, HostPast>> {
   const { rows } = await db.query<HostPast & { host: string }>(
     `select c.uid as host, jsonb_build_object('version', c.version,
           'config', encode(case when c.remote_config_status = ${CONFIG_STATUS.applied} then c.remote_config_hash end, 'hex')) as state,
         (select extract(epoch from max(finished_at)) * 1000 from attempts where host = c.uid and offered_at is not null)::float8 as "unchangedFromMs",
-        (select jsonb_build_object('state', f.state, 'baseline', f.baseline, 'offeredMs', extract(epoch from f.offered_at) * 1000,
+        (select jsonb_build_object('state', f.state, 'baseline', f.baseline,
              'hadAllowances', (select policy->'dataFlow'->'allowances' <> '[]' from rollouts where (fleet, n) = (f.fleet, f.n)),
              'isSettled', exists (select from rollouts where fleet in ($1, f.fleet) and n > 0 and state = 'succeeded' and finished_at > f.offered_at))
            from flow_checks f where f.host = c.uid order by f.offered_at desc limit 1) as earlier

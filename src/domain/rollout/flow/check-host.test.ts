@@ -290,15 +290,16 @@ test.each<[string, Partial<EarlierCheck>, HostState, number, "earlier" | "fresh"
 ])("the baseline of a host that %s", (_name, check, state, minutes, chosen) => {
   const baselines = {
     earlier: { ...mustBaseline(WELL), state: GOOD },
-    fresh: { ...mustBaseline(keeps(8), minutes), state },
+    fresh: { ...mustBaseline(keeps(8)), state },
   };
   const earlier: EarlierCheck = {
     state: "passed",
-    offeredMs: 0,
     isSettled: false,
     hadAllowances: false,
     baseline: baselines.earlier,
     ...check,
   };
-  expect(chooseBaseline(baselines.fresh, earlier, state, 0)).toEqual(baselines[chosen]);
+  expect(chooseBaseline(baselines.fresh, { earlier, state, unchangedFromMs: -minutes * 60_000 }, 0)).toEqual(
+    baselines[chosen],
+  );
 });

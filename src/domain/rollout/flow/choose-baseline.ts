@@ -6,23 +6,25 @@ import type { FlowState } from "./flow-check.ts";
 export type EarlierCheck = {
   state: FlowState;
   baseline: Baseline | null;
-  offeredMs: number;
+
   /** A rollout of its fleet has succeeded since. */
   isSettled: boolean;
   /** Its rollout allowed a drop. */
   hadAllowances: boolean;
 };
 
+/** `unchangedFromMs`: when the host's last update ended. */
+export type HostPast = { state: HostState; unchangedFromMs: number | null; earlier: EarlierCheck | null };
+
 /** After this time, the rates of a baseline say little about the present. */
 export const CURRENT_FOR_MS = 3_600_000;
 /** A shorter baseline may have seen only one burst. */
 export const FIRM_BASELINE_MS = 600_000;
 
-/** `fresh`: from the latest reports of the host, which runs `state`. */
+/** `fresh`: from the latest reports of the host. */
 export function chooseBaseline(
   fresh: Baseline | undefined,
-  earlier: EarlierCheck | undefined,
-  state: HostState,
+  { earlier, state, unchangedFromMs }: HostPast,
   nowMs: number,
 ): Baseline | undefined {
   const own = fresh && { ...fresh, state };
@@ -33,7 +35,11 @@ export function chooseBaseline(
       ? earlier.state === "regressed"
       : baseline.state.config === state.config && baseline.state.version === state.version;
   if (!isBack) return isSettled || (hadAllowances && earlier.state === "passed") ? own : baseline;
-  // A revert has restarted the collector, so its reports may be too few.
-  const isFirm = own !== undefined && own.signals.length > 0 && own.ms >= Math.min(baseline.ms, FIRM_BASELINE_MS);
-  return isFirm || nowMs - (baseline.takenMs ?? earlier.offeredMs) > CURRENT_FOR_MS ? own : baseline;
+  // Just after a revert, its reports are too few, or still those of the change.
+  const backForMs = nowMs - (unchangedFromMs ?? 0);
+  const isFirm =
+    own !== undefined &&
+    own.signals.length > 0 &&
+    Math.min(own.ms, backForMs) >= Math.min(baseline.ms, FIRM_BASELINE_MS);
+  return isFirm || backForMs > CURRENT_FOR_MS ? own : baseline;
 }
