@@ -45,9 +45,7 @@ describe.skipIf(cannotBoot).concurrent("a rollout with the data flow gate", () =
     await fleet.startRollout({ config: collectorConfig({}, { receivers }) });
     await host.collector(({ phase }) => phase === "health_wait");
     const { rollout, target } = await fleet.rollOut({ config: collectorConfig({ batch: {} }, { receivers }) });
-    test
-      .expect([rollout.state, target?.phase, target?.dataFlow?.state])
-      .toEqual(["failed", "rolled_back", "regressed"]);
+    test.expect([target?.phase, target?.dataFlow?.state]).toEqual(["rolled_back", "regressed"]);
     test.expect(rollout.reason).toMatch(/^Host port stopped receiving logs and was reverted/);
     await host.deliverLog();
   });

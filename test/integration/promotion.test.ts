@@ -235,6 +235,10 @@ test("a leader's host that goes offline or quiet after its update stops the soak
   await world.hosts.set("s0", { connected: false });
   expect((await readLeaderHealth(world.pool, [staging])).get(staging)).toMatchObject({ healthy: 1, missing: 2 });
   await status("no_evidence");
+  await world.pool.query("update flow_hosts set delivery = 'stalled', at = now(), sent_at = now() where host = $1", [
+    uid,
+  ]);
+  expect((await readLeaderHealth(world.pool, [staging])).get(staging)?.missing).toBe(2);
 });
 
 test("only connected hosts in the desired state are evidence, and one that stopped delivering is unhealthy", async () => {

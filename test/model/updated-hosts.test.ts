@@ -107,3 +107,13 @@ test("updated hosts may go offline as often as the others", async () => {
   await world.wait(60);
   expect(standing()).toEqual(["waiting_approval", [], 5]);
 });
+
+test("time in which the server was down does not count against an offline canary", async () => {
+  const canary = await start(APPROVED);
+  await world.setConnected(canary, false);
+  world.clock.advance(60 * 60_000);
+  await world.restart();
+  expect(standing()).toEqual(["waiting_approval", [], 1]);
+  await world.wait(6);
+  expect(standing()).toEqual(["paused", ["no_evidence"], 1]);
+});

@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib";
 import type { Reading } from "../../src/domain/flow/meter.ts";
 import type { UnavailableReason } from "../../src/domain/flow/summary.ts";
 
-/** The gate is never tuned on `held-out`. */
+/** `held-out` was recorded after the gate was tuned. */
 export type RecordingSet = "tuning" | "held-out";
 
 export type HostRecording = {

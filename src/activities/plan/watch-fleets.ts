@@ -9,6 +9,7 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { transaction } from "../../store/database.ts";
 import { closeWithdrawals } from "../../store/offer/offers.ts";
 import { announceDue } from "../../store/rollout/announce.ts";
+import { restartAbsences } from "../../store/rollout/host-watches.ts";
 import { stragglers } from "../../store/rollout/open-rollouts.ts";
 import { createFirstInstalls } from "../first-install/first-installs.ts";
 import { followFreezes } from "../freeze/follow-freezes.ts";
@@ -37,7 +38,10 @@ export function createFleetWatcher(
   const { fingerprintMs, leastWakeMs } = timingsOf(deps);
   const firstInstalls = createFirstInstalls(deps);
   const measureEndedWaves = createLateAnalysis(deps);
+  let hasRun = false;
   return async ({ fingerprint, quantumMs, restMs = 0 }) => {
+    if (!hasRun) await restartAbsences(pool, now());
+    hasRun = true;
     const startedMs = now().getTime();
     /** `hosts`: those whose health may have changed. Undefined: any. */
     const heard: { anything: boolean; hosts: Set<string> | undefined } = { anything: true, hosts: undefined };

@@ -109,6 +109,7 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
         change,
         offeredMs: from.offeredAt.getTime(),
         changedMs: from.since.getTime(),
+        dueMs: from.dueAt.getTime(),
         samples: samples.get(from.host) ?? [],
         controls: controlsFor(from.host, controls),
         isWaived: waveOf(scope, from)?.waivedGates.includes("data_flow") === true,

@@ -106,7 +106,7 @@ export async function hold(tx: Db, row: RolloutRow, kind: Hold, reason: string, 
 }
 
 async function lift(tx: Db, row: RolloutRow, k: number, kind: Hold, now: Date): Promise<void> {
-  await extendBake(tx, row, k, now.getTime() - Date.parse(row.holds[kind]?.at ?? now.toISOString()));
+  await extendBake(tx, row, k, new Date(row.holds[kind]?.at ?? now), now);
   await setHolds(tx, row, withoutHold(row.holds, kind));
 }
 

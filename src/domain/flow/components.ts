@@ -52,9 +52,23 @@ export const queueFlushMs = (settings: unknown): number =>
 /** Whether a processor drops the first point of each series after a start. */
 export const warmsUp = (id: string): boolean => ["cumulativetodelta", "metricstarttime"].includes(typeOf(id));
 
+/** Whether a processor's or connector's output has delta metrics. `hadDeltas`: whether its input has. */
+export function leavesDeltas(id: string, settings: unknown, hadDeltas: boolean): boolean {
+  if (typeOf(id) === "deltatocumulative") return false;
+  return (
+    hadDeltas ||
+    ["cumulativetodelta", "count", "sum"].includes(typeOf(id)) ||
+    valueAt(settings, ["aggregation_temporality"]) === "AGGREGATION_TEMPORALITY_DELTA"
+  );
+}
+
+/** Whether a processor chooses which items pass. */
+export const selects = (id: string): boolean => /filter|sampl/.test(typeOf(id));
+
 /** Why an exporter's counters do not prove that a backend got the data. Null: they do. */
-export function whyBlind(id: string, settings: unknown): string | null {
+export function whyBlind(id: string, settings: unknown, hasDeltas = false): string | null {
   const type = typeOf(id);
+  if (type === "prometheusremotewrite" && hasDeltas) return `${id} drops delta metrics and counts them as sent`;
   if (type === "prometheus") return `${id} counts data as sent even if nothing scrapes it`;
   if (type === "loadbalancing" && valueAt(settings, ["protocol", "otlp", "sending_queue", "enabled"]) !== false)
     return `${id} counts data as sent when it enters an internal queue`;

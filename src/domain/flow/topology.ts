@@ -1,7 +1,16 @@
 /** The inputs and outputs of a collector's configuration, and the paths between them. */
 import { isMap } from "../agents/config-compare.ts";
 import { valueAt } from "../value-at.ts";
-import { bufferMs, connectionOf, queueFlushMs, scrapeIntervalMs, warmsUp, whyBlind } from "./components.ts";
+import {
+  bufferMs,
+  connectionOf,
+  leavesDeltas,
+  queueFlushMs,
+  scrapeIntervalMs,
+  selects,
+  warmsUp,
+  whyBlind,
+} from "./components.ts";
 import { disablesMetrics } from "./metrics-endpoint.ts";
 import { SIGNALS, type Signal } from "./summary.ts";
 
@@ -17,6 +26,9 @@ export type Path = {
   /** The longest time from a receiver to the backend. */
   delayMs: number;
   warmsUp: boolean;
+  hasDeltas: boolean;
+  /** The settings of its filters and samplers. Like `connection`, they are only compared. */
+  selection: string[];
 };
 export type Output = Component & Path & { blind: string | null; flushMs: number };
 export type Topology = { inputs: Input[]; outputs: Output[]; hasMetrics: boolean };
@@ -42,7 +54,8 @@ export function topologyOf(config: unknown): Topology {
     outputs: used("exporters").map(({ settings, ...it }) => {
       const feeding = pipelines.filter(({ signal, exporters }) => signal === it.signal && exporters.includes(it.id));
       const flushMs = queueFlushMs(settings);
-      return { ...it, ...join(feeding.map(pathOf), flushMs), flushMs, blind: whyBlind(it.id, settings) };
+      const path = join(feeding.map(pathOf), flushMs);
+      return { ...it, ...path, flushMs, blind: whyBlind(it.id, settings, path.hasDeltas) };
     }),
     hasMetrics: !disablesMetrics(config),
   };
@@ -66,6 +79,8 @@ const join = (paths: readonly Path[], moreMs = 0): Path => ({
   isDerived: paths.some((it) => it.isDerived),
   delayMs: Math.max(0, ...paths.map(({ delayMs }) => delayMs)) + moreMs,
   warmsUp: paths.some((it) => it.warmsUp),
+  hasDeltas: paths.some((it) => it.hasDeltas),
+  selection: [...new Set(paths.flatMap((it) => it.selection))],
 });
 
 function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pipeline: Pipeline) => Path {
@@ -75,7 +90,9 @@ function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pip
     const paths = pipelines
       .filter(({ exporters }) => exporters.includes(id))
       .map((it) => (it.signal === signal ? pathOf(it) : { ...pathOf(it), inputs: [], isDerived: true }));
-    return join(paths, bufferMs(id, valueAt(config, ["connectors", id])));
+    const settings = valueAt(config, ["connectors", id]);
+    const path = join(paths, bufferMs(id, settings));
+    return { ...path, hasDeltas: leavesDeltas(id, settings, path.hasDeltas) };
   };
   const pathOf = (pipeline: Pipeline): Path => {
     const found = known.get(pipeline);
@@ -83,12 +100,14 @@ function createPathReader(config: unknown, pipelines: readonly Pipeline[]): (pip
     // Ends a cycle, which the collector refuses.
     known.set(pipeline, join([]));
     const { signal, receivers, processors } = pipeline;
-    const heldMs = processors.reduce((sum, id) => sum + bufferMs(id, valueAt(config, ["processors", id])), 0);
-    const path = join(
-      receivers.map((id) => through(id, signal)),
-      heldMs,
-    );
-    path.warmsUp ||= processors.some(warmsUp);
+    const path = join(receivers.map((id) => through(id, signal)));
+    for (const id of processors) {
+      const settings = valueAt(config, ["processors", id]);
+      path.delayMs += bufferMs(id, settings);
+      path.warmsUp ||= warmsUp(id);
+      path.hasDeltas = leavesDeltas(id, settings, path.hasDeltas);
+      if (selects(id)) path.selection.push(connectionOf(id, settings, undefined));
+    }
     known.set(pipeline, path);
     return path;
   };

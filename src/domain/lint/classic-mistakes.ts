@@ -3,6 +3,7 @@ import { componentsOf, type Component } from "../fleet/components.ts";
 import { whyBlind } from "../flow/components.ts";
 import { disablesMetrics } from "../flow/metrics-endpoint.ts";
 import { UNAVAILABLE_TEXT } from "../flow/summary.ts";
+import { topologyOf } from "../flow/topology.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import { pathText, type Path } from "../gitops/parse/yaml-convert.ts";
 import { valueAt } from "./config-origin.ts";
@@ -30,8 +31,6 @@ export function findMistakes(config: Plain): Mistake[] {
     extensions: [...listOf(valueAt(config, ["service", "extensions"])), "opamp"],
   };
   const ofComponent = ({ section, id }: Component): Mistake[] => {
-    if (section === "exporters" && used[section].includes(id))
-      return blindAt(config, [section, id], whyBlind(id, valueAt(config, [section, id])));
     if (used[section].includes(id)) return section === "receivers" ? findOpen(config, [section, id]) : [];
     // a list that the host resolves may name any component
     if (used[section].some((it) => typeof it === "string" && it.includes("${"))) return [];
@@ -43,7 +42,12 @@ export function findMistakes(config: Plain): Mistake[] {
     ["service", "telemetry", "metrics"],
     disablesMetrics(config) ? UNAVAILABLE_TEXT.disabled : null,
   );
-  return [...pipelines.flatMap(findLateLimiter), ...metrics, ...componentsOf(config).flatMap(ofComponent)];
+  return [
+    ...pipelines.flatMap(findLateLimiter),
+    ...metrics,
+    ...findBlindExporters(config),
+    ...componentsOf(config).flatMap(ofComponent),
+  ];
 }
 
 const blindAt = (config: Plain, path: Path, why: string | null): Mistake[] =>
@@ -57,6 +61,13 @@ const blindAt = (config: Plain, path: Path, why: string | null): Mistake[] =>
           message: `the data flow gate cannot confirm delivery: ${why}`,
         },
       ];
+
+function findBlindExporters(config: Plain): Mistake[] {
+  // This runs for every rendering, and few have such an exporter.
+  if (entriesOf(valueAt(config, ["exporters"])).every(([id, settings]) => whyBlind(id, settings, true) === null))
+    return [];
+  return topologyOf(config).outputs.flatMap(({ id, blind }) => blindAt(config, ["exporters", id], blind));
+}
 
 function findLateLimiter([name, pipeline]: [string, Plain]): Mistake[] {
   const processors = listOf(valueAt(pipeline, ["processors"])).filter((id) => typeof id === "string");

@@ -8,7 +8,7 @@ import { isSettled, stopOf, type FleetStanding, type Release } from "./leader.ts
 export type LeaderHealth = {
   healthy: number;
   unhealthy: number;
-  /** Hosts that its latest rollout updated, and that are offline or have gone quiet since. */
+  /** Hosts whose latest report shows a stall, and updated hosts that are offline or have gone quiet. */
   missing?: number;
   /** Since when the first of the healthy ones has run that state. */
   sinceMs: number | null;

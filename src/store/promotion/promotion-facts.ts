@@ -1,4 +1,5 @@
 /** What the promotion rule reads. Each query covers all fleets that are involved. */
+import { FLOW_TIMING } from "../../domain/flow/summary.ts";
 import type { FleetStanding, Release } from "../../domain/promotion/leader.ts";
 import type { Promotion } from "../../domain/promotion/promotion.ts";
 import type { LeaderHealth } from "../../domain/promotion/soak.ts";
@@ -87,7 +88,8 @@ export async function readLeaderHealth(db: Db, leaders: readonly string[]): Prom
   const { rows } = await db.query<LeaderHealth & { fleet: string }>(
     `with hosts as materialized (
        select w.fleet, c.healthy_since, a.finished_at, c.connected,
-           case when c.connected then ${HAS_GONE_QUIET} else a.fleet = w.fleet and a.n = (select max(n) from rollouts where fleet = w.fleet) and a.n > 0 end as is_missing,
+           case when c.connected then h.delivery = 'stalled' and h.at > now() - interval '${FLOW_TIMING.staleAfterMs} ms' or ${HAS_GONE_QUIET}
+             else a.fleet = w.fleet and a.n = (select max(n) from rollouts where fleet = w.fleet) and a.n > 0 end as is_missing,
            c.connected and c.healthy and c.healthy_since is not null and not ${isStalled("h")}
              and (c.unhealthy_components = '{}' or c.unhealthy_components <@ coalesce(
              (select t.unhealthy_before from targets t where (t.fleet, t.n, t.host) = (a.fleet, a.n, w.host)), '{}')) as is_healthy

@@ -38,10 +38,10 @@ export async function waiveEvidence(tx: Db, { fleet, n }: RolloutName, k: number
   await tx.query("update waves set evidence_waived = true where fleet = $1 and n = $2 and k = $3", [fleet, n, k]);
 }
 
-/** Time without evidence does not count as bake time. */
-export async function extendBake(tx: Db, { fleet, n }: RolloutName, k: number, byMs: number): Promise<void> {
+/** Time under a hold does not count as bake time. A bake that was over when the hold began stays over. */
+export async function extendBake(tx: Db, { fleet, n }: RolloutName, k: number, heldAt: Date, now: Date): Promise<void> {
   await tx.query(
-    "update waves set bake_until = bake_until + $4 * interval '1 ms' where fleet = $1 and n = $2 and k = $3",
-    [fleet, n, k, Math.max(0, byMs)],
+    "update waves set bake_until = bake_until + $5 * interval '1 ms' where fleet = $1 and n = $2 and k = $3 and bake_until > $4",
+    [fleet, n, k, heldAt, Math.max(0, now.getTime() - heldAt.getTime())],
   );
 }

@@ -133,3 +133,12 @@ export async function acceptOfflineHosts(tx: Db, { fleet, n }: RolloutName): Pro
     n,
   ]);
 }
+
+/** For a worker that has just started: the server may have been down, so hosts get their full time to reconnect. */
+export async function restartAbsences(db: Db, now: Date): Promise<void> {
+  await db.query(
+    `update host_watches set since = $1 where (fleet, n, host) in (select fleet, n, host from host_watches h join rollouts r using (fleet, n)
+       where r.finished_at is null and not r.holds ? 'no_evidence' and h.condition = 'offline' for update of h skip locked)`,
+    [now],
+  );
+}

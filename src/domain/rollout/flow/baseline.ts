@@ -19,6 +19,8 @@ export type ExporterBaseline = {
   sentRate: number;
   /** The fewest items sent per item accepted that are still normal. */
   share: number;
+  /** Of a filtered or sampled flow: its mean share, and how much that varies from minute to minute. */
+  spread?: { mean: number; deviation: number };
   failedShare: number;
   /** The backend was rejecting more items than the collector's log could show. */
   hadHiddenRejections?: boolean;
@@ -195,7 +197,7 @@ function exporterBaseline(id: string, all: readonly Step[]): ExporterBaseline {
   const steps = sumOf(normal, (it) => it.sent) >= MIN_ITEMS ? normal : all;
   const total = (key: "ms" | "accepted" | "sent" | "failed"): number => sumOf(steps, (it) => it[key]);
   const failedShare = failedShareOf({ sent: total("sent"), failed: total("failed") });
-  const share = shareOf(steps, ratio(total("sent"), total("accepted")));
+  const { share, ...varying } = shareOf(steps, ratio(total("sent"), total("accepted")));
   const last = all.findLast(({ accepted, sent, failed }) => accepted + sent + failed > 0);
   const isBehind = (it: Step): boolean => isStalled(it) || ((it.fill ?? 0) > 0 && it.sent < (it.accepted * share) / 2);
   const isFailing = (it: Step): boolean => failedShareOf(it) > Math.min(0.9, failedShare + 0.1);
@@ -203,6 +205,7 @@ function exporterBaseline(id: string, all: readonly Step[]): ExporterBaseline {
     id,
     sentRate: perSecond(total("sent"), total("ms")),
     share,
+    ...varying,
     failedShare,
     hadHiddenRejections: all.some(({ maybeRejected }) => maybeRejected > 0),
     fill: all.every(({ fill }) => fill === null) ? null : Math.max(...steps.map(({ fill }) => fill ?? 0)),
@@ -211,11 +214,13 @@ function exporterBaseline(id: string, all: readonly Step[]): ExporterBaseline {
 }
 
 /** What a filter or sampler lets through depends on the data, so its share may vary as much as it did before. */
-function shareOf(steps: readonly Step[], mean: number): number {
+function shareOf(steps: readonly Step[], mean: number): Pick<ExporterBaseline, "share" | "spread"> {
   const busy = steps.filter(({ accepted }) => accepted > 0);
   // More than was accepted is normal only if it always was, as with a connector. Otherwise a backlog was sent.
-  if (mean >= 0.9) return Math.min(mean, Math.max(1, Math.min(...busy.map(({ sent, accepted }) => sent / accepted))));
-  if (busy.length < 3) return mean / 2;
+  if (mean >= 0.9)
+    return { share: Math.min(mean, Math.max(1, Math.min(...busy.map(({ sent, accepted }) => sent / accepted)))) };
+  if (busy.length < 3) return { share: mean / 2 };
   const squares = sumOf(busy, ({ accepted, sent }) => accepted * (sent / accepted - mean) ** 2);
-  return Math.max(mean / 4, mean - 3 * Math.sqrt(squares / sumOf(busy, (it) => it.accepted)));
+  const deviation = Math.sqrt(squares / sumOf(busy, (it) => it.accepted));
+  return { share: Math.max(mean / 4, mean - 3 * deviation), spread: { mean, deviation } };
 }

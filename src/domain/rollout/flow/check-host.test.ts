@@ -4,7 +4,7 @@ import { dataFlow } from "../../gitops/kinds/data-flow.ts";
 import { baselineOf, type Baseline, type HostState } from "./baseline.ts";
 import { checkHost } from "./check-host.ts";
 import { chooseBaseline, type EarlierCheck } from "./choose-baseline.ts";
-import { UNKNOWN_CHANGE } from "./flow-change.ts";
+import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
 import { startCheck, type FlowCheck, type FlowState } from "./flow-check.ts";
 import { freezeFlowPolicy } from "./flow-policy.ts";
 
@@ -71,14 +71,30 @@ function mustBaseline(script: Script, minutes = 20): Baseline {
   return baseline;
 }
 
-type Case = { before?: Script; after: Script; control?: Script; policy?: object; minutes?: number; untilS?: number };
+type Case = {
+  before?: Script;
+  after: Script;
+  control?: Script;
+  policy?: object;
+  minutes?: number;
+  untilS?: number;
+  change?: FlowChange;
+};
 
 /** The check after `untilS`, or at its regression. */
-function run({ before = WELL, after, control, policy = {}, minutes, untilS = 400 }: Case): FlowCheck & { s: number } {
+function run({
+  before = WELL,
+  after,
+  control,
+  policy = {},
+  minutes,
+  untilS = 400,
+  change = UNKNOWN_CHANGE,
+}: Case): FlowCheck & { s: number } {
   const baseline = mustBaseline(before, minutes);
   const fixed = {
     baseline,
-    change: UNKNOWN_CHANGE,
+    change,
     offeredMs: 0,
     changedMs: 0,
     isWaived: false,
@@ -95,6 +111,11 @@ function run({ before = WELL, after, control, policy = {}, minutes, untilS = 400
   return { ...check, s };
 }
 
+const RECEIVER = { id: "in", everyMs: 0 };
+const MOVED: FlowChange = {
+  ...UNKNOWN_CHANGE,
+  inputs: [{ signal: "logs", before: RECEIVER, after: RECEIVER, isChanged: true }],
+};
 const closedPort: Script = (s) => ({ accepted: 80, to: { otlp: [0, 0, s * 0.004] } });
 const rejected: Script = () => ({ accepted: 80, to: { otlp: [0, 80, 0] } });
 const keeps =
@@ -170,6 +191,7 @@ test.each<[string, Case, FlowState, number?]>([
     { after: (s) => (s > 60 ? undefined : WELL(s)), untilS: 600 },
     "unconfirmed",
   ],
+  ["an early doubt does not expire", { after: at(20), minutes: 6, change: MOVED, untilS: 1200 }, "unconfirmed"],
   ["its metrics return", { after: (s) => (s > 60 && s < 600 ? undefined : WELL(s)), untilS: 700 }, "passed"],
   [
     "nothing arrives after a baseline with one burst",
@@ -251,11 +273,17 @@ test("a host without traffic, or without recent metrics, is no evidence at once"
 });
 
 test.each<[FlowState, number]>([
-  ["passed", 61_000],
+  ["passed", 2_500],
+  ["suspect", 61_000],
   ["checking", 2_500],
 ])("a silent host that is %s is checked again after %d ms", (state, afterMs) => {
   const baseline = mustBaseline(WELL);
-  const check = { ...startCheck(baseline, undefined), state, fromMs: 0 };
+  const check = {
+    ...startCheck(baseline, undefined),
+    state,
+    fromMs: 0,
+    waitsFromMs: state === "suspect" ? 500_000 : null,
+  };
   const policy = freezeFlowPolicy(dataFlow.parse({}));
   const facts = {
     check,
@@ -302,4 +330,21 @@ test.each<[string, Partial<EarlierCheck>, HostState, number, "earlier" | "fresh"
   expect(chooseBaseline(baselines.fresh, { earlier, state, unchangedFromMs: -minutes * 60_000 }, 0)).toEqual(
     baselines[chosen],
   );
+});
+
+test.each([
+  [0, "checking"],
+  [600_000, "unconfirmed"],
+])("a silent host whose check was due at %d ms is %s after ten minutes", (dueMs, state) => {
+  const baseline = mustBaseline(WELL);
+  const check = { ...startCheck(baseline, undefined), fromMs: 0, waitsFromMs: 0 };
+  const facts = {
+    check,
+    baseline,
+    change: UNKNOWN_CHANGE,
+    policy: freezeFlowPolicy(dataFlow.parse({})),
+    isWaived: false,
+  };
+  const times = { offeredMs: 0, changedMs: 0, nowMs: 600_000, dueMs };
+  expect(checkHost({ ...facts, ...times, samples: [], controls: [] }).check.state).toBe(state);
 });

@@ -5,6 +5,7 @@ import { enoughItems, MIN_ITEMS, type Baseline } from "./baseline.ts";
 import { CURRENT_FOR_MS } from "./choose-baseline.ts";
 import { compare, type Comparison } from "./compare.ts";
 import { isShared, pollControls, type Control } from "./controls.ts";
+import { SELECTION_WINDOW_MS } from "./delivery-probes.ts";
 import { figuresOf, type Figures } from "./figures.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
 import { BLIND_CHANGE, isUndecided, METRICS_OFF, NO_TRAFFIC, settle, type FlowCheck } from "./flow-check.ts";
@@ -21,7 +22,11 @@ export function lookbackMs(policy: FlowPolicy, baseline?: Baseline, change = UNK
   const isSparse = baseline?.signals.some(
     ({ rate, activeShare }) => activeShare < 0.7 || enoughItems(rate) < MIN_ITEMS,
   );
-  const neededMs = Math.min(LONGEST_WAIT_MS, Math.max(slowestMs(change) * 4, isSparse === true ? 900_000 : 0));
+  const selectionMs = change.outputs.some((it) => it.selectsOtherwise === true) ? SELECTION_WINDOW_MS : 0;
+  const neededMs = Math.min(
+    LONGEST_WAIT_MS,
+    Math.max(selectionMs, slowestMs(change) * 4, isSparse === true ? 900_000 : 0),
+  );
   return leastMs * 2 ** Math.ceil(Math.log2(Math.max(1, neededMs / leastMs)));
 }
 
@@ -44,6 +49,8 @@ export type HostFacts = {
   offeredMs: number;
   /** When its health wait began. */
   changedMs: number;
+  /** When this check should have run. */
+  dueMs?: number;
   samples: readonly FlowSample[];
   controls: readonly Control[];
   /** A person has overridden this wave's hold. */
@@ -67,22 +74,25 @@ const LATE_MS = 900_000;
 
 export function checkHost(facts: HostFacts): Checked {
   const { baseline, change, changedMs, policy, nowMs } = facts;
-  const waitsFromMs = isUndecided(facts.check.state) ? changedMs : null;
-  const started = facts.check.fromMs === null ? { ...facts.check, fromMs: changedMs, waitsFromMs } : facts.check;
+  const started = startClocks(facts);
   const samples = samplesAfterChange(facts, started.fromMs ?? changedMs);
   const last = samples.at(-1);
-  const isLate = nowMs - facts.offeredMs > Math.max(LATE_MS, 2 * waitMsOf(facts)) && started.state !== "checking";
-  const isDated = isLate || nowMs - (baseline.takenMs ?? nowMs) > CURRENT_FOR_MS;
+  const isSettled = started.state === "passed" || started.state === "no_evidence";
+  const isLate =
+    started.isLate === true || (isSettled && nowMs - facts.offeredMs > Math.max(LATE_MS, 2 * waitMsOf(facts)));
+  const isDated = isLate || facts.offeredMs - (baseline.takenMs ?? nowMs) > CURRENT_FOR_MS;
   const compared = compare({ baseline, change, policy, isDated }, samples);
   const heard = [
     ...new Set([...(started.heard ?? []), ...compared.streams.flatMap((it) => (it.hasTraffic ? it.key : []))]),
   ];
   const hasRestarted = last !== undefined && collectorStartMs(last) > changedMs;
-  const at: Context = { ...facts, check: { ...started, heard }, isLate, isDated, hasRestarted };
+  const at: Context = { ...facts, check: { ...started, heard, isLate }, isLate, isDated, hasRestarted };
   const isReporting = last !== undefined && nowMs - last.atMs <= FLOW_TIMING.staleAfterMs;
   const check = isReporting ? decide(at, compared) : decideWithoutMetrics(at);
   const isOpen = check.state === "backend" || check.waitsFromMs !== null;
-  const isWatched = check.state === "checking" || (isReporting && isOpen);
+  const isWatched =
+    check.state === "checking" ||
+    (isOpen && (isReporting || nowMs - (check.waitsFromMs ?? 0) < FLOW_TIMING.restEveryMs));
   const everyMs = reportEveryMs(policy);
   const expectedMs = isWatched ? 0 : nextReportMs(last, nowMs);
   const shownMs = compared.symptoms[0]?.probe.windowMs ?? lookbackMs(policy, baseline, change);
@@ -93,6 +103,15 @@ export function checkHost(facts: HostFacts): Checked {
     isWatched,
     nextMs: expectedMs > nowMs ? expectedMs + 1_000 : nowMs + (isWatched ? everyMs / 2 : everyMs),
   };
+}
+
+/** Time in which no worker ran the check does not count as waiting, because the server may have got no reports either. */
+function startClocks({ check, changedMs, nowMs, dueMs = nowMs }: HostFacts): FlowCheck {
+  if (check.fromMs === null)
+    return { ...check, fromMs: changedMs, waitsFromMs: isUndecided(check.state) ? nowMs : null };
+  return check.waitsFromMs !== null && nowMs - dueMs > FLOW_TIMING.restEveryMs
+    ? { ...check, waitsFromMs: nowMs }
+    : check;
 }
 
 /** How long a verdict is awaited. */

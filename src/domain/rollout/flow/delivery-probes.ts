@@ -1,6 +1,7 @@
 /** Compares the share of accepted items that each exporter delivers, its errors and its queue. */
 import { perSecond, type FlowSample } from "../../flow/summary.ts";
 import { enoughItems } from "./baseline.ts";
+import { FIRM_BASELINE_MS } from "./choose-baseline.ts";
 import { percentText, rateText } from "./figures.ts";
 import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
 import type { Diagnosis, Probe, Reading, Setting } from "./probe.ts";
@@ -35,7 +36,41 @@ export function deliveryProbes(route: Route, setting: Setting): Probe[] {
       isExcused: !isLong(window) || periods.some((it) => intermittent.read(it) === "good"),
     }),
   };
-  return [main, ...(main.windowMs > windowMs || main.warmUpMs > 0 ? [errors] : []), intermittent];
+  return [
+    main,
+    ...(main.windowMs > windowMs || main.warmUpMs > 0 ? [errors] : []),
+    intermittent,
+    ...selectionProbes(route, setting),
+  ];
+}
+
+export const SELECTION_WINDOW_MS = 360_000;
+
+/** The share of a changed filter or sampler may vary widely in one minute, but much less over several. */
+function selectionProbes(route: Route, setting: Setting): Probe[] {
+  const { before, share, selectsOtherwise = false } = route;
+  if (before?.spread === undefined || share === 0 || !selectsOtherwise || setting.isDated) return [];
+  const { mean, deviation } = before.spread;
+  const withShare = (own: number): Probe =>
+    probeOf({ ...route, share: (share * Math.max(0, own)) / before.share, delayMs: 0 }, setting);
+  const probe = withShare(
+    mean - 2 * deviation * Math.sqrt(60_000 / SELECTION_WINDOW_MS + 60_000 / setting.baseline.ms),
+  );
+  return [
+    {
+      ...probe,
+      isExtra: true,
+      windowMs: SELECTION_WINDOW_MS,
+      warmUpMs: route.warmUpMs + route.delayMs,
+      read: (period) => withShare(mean).read(period),
+      diagnose: (window, periods) => ({
+        ...probe.diagnose(window, periods),
+        isConfirmed: true,
+        isExcused: !covers(window.ms, SELECTION_WINDOW_MS),
+        isUnsure: !covers(setting.baseline.ms, FIRM_BASELINE_MS),
+      }),
+    },
+  ];
 }
 
 const probeOf = (route: Route, setting: Setting): Probe => ({

@@ -6,10 +6,12 @@ import { isLocalExporter } from "./totals.ts";
 /** A component of either configuration. `before` null: it is new. `after` null: it is removed. A renamed one has both. */
 export type Pair<T> = {
   signal: Signal;
-  before: Omit<T, "connection" | "signal"> | null;
-  after: Omit<T, "connection" | "signal"> | null;
-  /** Its source, destination or credentials differ. */
+  before: Omit<T, "connection" | "selection" | "signal"> | null;
+  after: Omit<T, "connection" | "selection" | "signal"> | null;
+  /** Its source, destination or credentials differ, or its counters mean something else now. */
   isChanged: boolean;
+  /** A filter or sampler before this exporter differs. */
+  selectsOtherwise?: boolean;
 };
 export type FlowChange = { inputs: Pair<Input>[]; outputs: Pair<Output>[]; turnsMetricsOff: boolean };
 
@@ -26,8 +28,11 @@ export function changeBetween(before: Topology | undefined, after: Topology): Fl
   };
 }
 
-function pair<T extends Input | Output>(before: readonly T[], after: readonly T[]): Pair<T>[] {
-  const stored = ({ connection: _connection, signal: _signal, ...rest }: T) => rest;
+function pair<T extends Pick<Input, "id" | "signal" | "connection"> & Partial<Pick<Output, "selection" | "blind">>>(
+  before: readonly T[],
+  after: readonly T[],
+): Pair<T>[] {
+  const stored = ({ connection: _connection, selection: _selection, signal: _signal, ...rest }: T) => rest;
   const namesake = (all: readonly T[], { id, signal }: T) => all.find((it) => it.id === id && it.signal === signal);
   const added = new Set(after.filter((it) => namesake(before, it) === undefined));
   const kept = before.map((old): Pair<T> => {
@@ -38,7 +43,8 @@ function pair<T extends Input | Output>(before: readonly T[], after: readonly T[
       signal,
       before: stored(old),
       after: now === undefined ? null : stored(now),
-      isChanged: now?.connection !== connection,
+      isChanged: now?.connection !== connection || now.blind !== old.blind,
+      ...(now?.selection?.join() !== old.selection?.join() && { selectsOtherwise: true }),
     };
   });
   return [

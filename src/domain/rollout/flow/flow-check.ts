@@ -38,6 +38,8 @@ export type FlowCheck = {
   harm?: string;
   /** The keys of the streams that have had traffic since the change. */
   heard?: string[];
+  /** The host has run the change for a while without a doubt, so volumes are no longer compared. */
+  isLate?: boolean;
 };
 
 export const NO_TRAFFIC = "no traffic before the change";

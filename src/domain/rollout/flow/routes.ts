@@ -24,6 +24,7 @@ export type Route = {
   /** Why its counters prove no delivery, and whether the change may have broken what they do not show. */
   blind: string | null;
   isChanged: boolean;
+  selectsOtherwise?: boolean;
 };
 
 /** Shorter delays disappear within a period. */
@@ -56,7 +57,13 @@ export function routesOf(of: SignalBaseline, after: Totals, change: FlowChange):
       const ids = successorsOf(change, pair).map(({ id }) => id);
       const removed = removalOf(pair, change);
 
-      return { ...plain(ids), ...expectationOf(of, before, pair.before, change), removed, isChanged: pair.isChanged };
+      return {
+        ...plain(ids),
+        ...expectationOf(of, before, pair.before, change),
+        removed,
+        isChanged: pair.isChanged,
+        selectsOtherwise: pair.selectsOtherwise === true,
+      };
     }
     const ids = listed.includes(before.id)
       ? [before.id]
