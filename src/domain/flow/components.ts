@@ -17,14 +17,14 @@ function durationAt(settings: unknown, ...path: string[]): number | undefined {
 
 const SCRAPES_EACH_MINUTE = new Set(["hostmetrics", "httpcheck", "filestats", "mongodb", "windowsperfcounters"]);
 
-/** The longest time between two scrapes; 0 if the receiver is not known to scrape. */
-export function scrapeIntervalMs(id: string, settings: unknown): number {
+/** The times between two scrapes, for each job. 0: the receiver is not known to scrape. */
+export function scrapeIntervalsMs(id: string, settings: unknown): number[] {
   if (typeOf(id) !== "prometheus")
-    return durationAt(settings, "collection_interval") ?? (SCRAPES_EACH_MINUTE.has(typeOf(id)) ? MINUTE_MS : 0);
+    return [durationAt(settings, "collection_interval") ?? (SCRAPES_EACH_MINUTE.has(typeOf(id)) ? MINUTE_MS : 0)];
   const globalMs = durationAt(settings, "config", "global", "scrape_interval") ?? MINUTE_MS;
   const jobs = valueAt(settings, ["config", "scrape_configs"]);
-  if (!Array.isArray(jobs) || jobs.length === 0) return globalMs;
-  return Math.max(...jobs.map((job) => durationAt(job, "scrape_interval") ?? globalMs));
+  if (!Array.isArray(jobs) || jobs.length === 0) return [globalMs];
+  return jobs.map((job) => durationAt(job, "scrape_interval") ?? globalMs);
 }
 
 /** The setting for how long a processor or connector holds data, and its default. */

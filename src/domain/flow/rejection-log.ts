@@ -50,7 +50,11 @@ export const DEFAULT_SAMPLING: LogSampling = { tickMs: 10_000, initial: 10 };
 
 /** `telemetry`: the section `service.telemetry`. */
 export function logSamplingOf(telemetry: unknown): LogSampling {
-  const setting = (name: string): unknown => valueAt(telemetry, ["logs", "sampling", name]);
+  const setting = (name: string): unknown => {
+    const value = valueAt(telemetry, ["logs", "sampling", name]);
+    // The updater parses the effective configuration's integers as bigints.
+    return typeof value === "bigint" ? Number(value) : value;
+  };
   const [tick, initial] = [setting("tick"), setting("initial")];
   const tickMs = (typeof tick === "string" ? parseDuration(tick) : undefined) ?? DEFAULT_SAMPLING.tickMs;
   if (setting("enabled") === false || setting("thereafter") === 1) return { tickMs, initial: Number.POSITIVE_INFINITY };

@@ -102,3 +102,7 @@ describe("reports", () => {
     expect(next.map((one) => reporter.needsLog(one))).toEqual([false, true, true]);
   });
 });
+
+test("reads sampling settings that were parsed as bigints", () => {
+  expect(logSamplingOf({ logs: { sampling: { initial: 2n } } }).initial).toBe(2);
+});

@@ -6,7 +6,7 @@ import {
   connectionOf,
   leavesDeltas,
   queueFlushMs,
-  scrapeIntervalMs,
+  scrapeIntervalsMs,
   selects,
   warmsUp,
   whyBlind,
@@ -16,7 +16,8 @@ import { SIGNALS, type Signal } from "./summary.ts";
 
 /** `connection` can hold secrets, so it is only compared. */
 type Component = { id: string; signal: Signal; connection: string };
-export type Input = Component & { everyMs: number };
+/** `everyMs` is the longest scrape interval. `jobsMs` has those of all jobs, if there are several. */
+export type Input = Component & { everyMs: number; jobsMs?: number[] };
 /** What lies before an exporter. */
 export type Path = {
   /** Receivers of the exporter's own signal. */
@@ -50,7 +51,10 @@ export function topologyOf(config: unknown): Topology {
     );
 
   return {
-    inputs: used("receivers").map(({ settings, ...it }) => ({ ...it, everyMs: scrapeIntervalMs(it.id, settings) })),
+    inputs: used("receivers").map(({ settings, ...it }) => {
+      const jobsMs = scrapeIntervalsMs(it.id, settings);
+      return { ...it, everyMs: Math.max(...jobsMs), ...(jobsMs.length > 1 && { jobsMs }) };
+    }),
     outputs: used("exporters").map(({ settings, ...it }) => {
       const feeding = pipelines.filter(({ signal, exporters }) => signal === it.signal && exporters.includes(it.id));
       const flushMs = queueFlushMs(settings);

@@ -17,12 +17,13 @@ type Rates = {
   to?: Record<string, readonly [number, number?, number?]>;
   metrics?: number;
   mib?: number;
+  maybeRejected?: number;
 };
 type Script = (s: number) => Rates | undefined;
 const WELL: Script = () => ({ accepted: 80, to: { otlp: [80, 0, 0] } });
 
 function sampleOf(
-  { accepted = 0, refused = 0, filtered = 0, to = {}, metrics, mib = 100 }: Rates,
+  { accepted = 0, refused = 0, filtered = 0, to = {}, metrics, mib = 100, maybeRejected = 0 }: Rates,
   s: number,
   length: number,
 ): FlowSample {
@@ -32,6 +33,7 @@ function sampleOf(
     signal: "logs",
     sent: count(sent),
     failed: count(failed),
+    maybeRejected: count(maybeRejected),
     queueSize: Math.round(Math.min(1, fill ?? 0) * 1000),
     queueCapacity: fill === undefined ? 0 : 1000,
   });
@@ -116,6 +118,11 @@ const MOVED: FlowChange = {
   ...UNKNOWN_CHANGE,
   inputs: [{ signal: "logs", before: RECEIVER, after: RECEIVER, isChanged: true }],
 };
+const scraper = (...jobsMs: number[]) => ({ id: "in", everyMs: Math.max(...jobsMs), jobsMs });
+const scraping = (before: number[], after: number[]): FlowChange => ({
+  ...UNKNOWN_CHANGE,
+  inputs: [{ signal: "logs", before: scraper(...before), after: scraper(...after), isChanged: false }],
+});
 const closedPort: Script = (s) => ({ accepted: 80, to: { otlp: [0, 0, s * 0.004] } });
 const rejected: Script = () => ({ accepted: 80, to: { otlp: [0, 80, 0] } });
 const keeps =
@@ -192,6 +199,26 @@ test.each<[string, Case, FlowState, number?]>([
     "unconfirmed",
   ],
   ["an early doubt does not expire", { after: at(20), minutes: 6, change: MOVED, untilS: 1200 }, "unconfirmed"],
+  [
+    "one of two jobs is scraped less often",
+    { after: at(25), change: scraping([15_000, 60_000], [60_000, 60_000]) },
+    "passed",
+  ],
+  [
+    "the same rate without that reason",
+    { after: at(25), change: scraping([15_000, 60_000], [15_000, 60_000]) },
+    "regressed",
+  ],
+  [
+    "a scrape once an hour",
+    { after: (s) => at(s === 5 ? 960 : 0)(s), change: scraping([60_000], [3_600_000]), untilS: 3000 },
+    "passed",
+  ],
+  [
+    "the log shows only a few of many rejections",
+    { after: (s) => ({ ...to({ otlp: [78, 2, 0] })(s), maybeRejected: 78 }) },
+    "unconfirmed",
+  ],
   ["its metrics return", { after: (s) => (s > 60 && s < 600 ? undefined : WELL(s)), untilS: 700 }, "passed"],
   [
     "nothing arrives after a baseline with one burst",

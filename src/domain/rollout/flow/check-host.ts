@@ -11,9 +11,8 @@ import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
 import { BLIND_CHANGE, isUndecided, METRICS_OFF, NO_TRAFFIC, settle, type FlowCheck } from "./flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
 import { rateWindowMs } from "./intake-probes.ts";
-import type { Symptom } from "./probe.ts";
+import { LONGEST_WAIT_MS, type Symptom } from "./probe.ts";
 import type { Route } from "./routes.ts";
-import { LONGEST_WAIT_MS } from "./silence.ts";
 import { periodsOf } from "./totals.ts";
 
 /** How far back a check reads samples. It has few distinct values, so that hosts can be read together. */

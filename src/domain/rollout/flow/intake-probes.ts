@@ -8,8 +8,8 @@ import { ALMOST_ALL } from "./delivery-probes.ts";
 import { rateText } from "./figures.ts";
 import { addedTo, pairOf, type Pair } from "./flow-change.ts";
 import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
-import { PERIODS, type Probe, type Reading, type Setting } from "./probe.ts";
-import { acceptedBy, covers, sumOf, totalsOf, type Totals } from "./totals.ts";
+import { LONGEST_WAIT_MS, PERIODS, type Probe, type Reading, type Setting } from "./probe.ts";
+import { acceptedBy, covers, ratio, sumOf, totalsOf, type Totals } from "./totals.ts";
 
 /** The receivers `ids` do the work that `before` did. Null: all receivers of the signal are compared as one. */
 export type Source = {
@@ -22,6 +22,8 @@ export type Source = {
   /** The scrape intervals before and after the change; 0 if it does not scrape. */
   wasEveryMs: number;
   everyMs: number;
+  /** The largest factor by which the interval of one of its jobs has grown. */
+  slowdown?: number;
 };
 
 /** `after`: everything since the change. The output of a connector starts anew with the collector, so it has no source. */
@@ -45,9 +47,12 @@ export function sourcesOf(of: SignalBaseline, after: Totals, { change, policy }:
     const ids = pair === undefined ? [before.id, ...unknown] : replacementsOf(pair, pairs);
     const otherRate = sumOf(receivers, (it) => (it !== before && ids.includes(it.id) ? it.rate : 0));
     const times = { wasEveryMs: pair?.before?.everyMs ?? 0, everyMs: pair?.after?.everyMs ?? slowest("after", ids) };
-    return { of, before, ids, otherRate, isChanged: pair?.isChanged ?? false, ...times };
+    return { of, before, ids, otherRate, isChanged: pair?.isChanged ?? false, slowdown: slowdownOf(pair), ...times };
   });
 }
+
+const slowdownOf = (pair: Pair<Input> | undefined): number =>
+  Math.max(1, ...(pair?.after?.jobsMs ?? []).map((ms, at) => ratio(ms, pair?.before?.jobsMs?.[at] ?? ms)));
 
 /** A changed receiver may be split, and a removed one may be replaced or merged into another. */
 function replacementsOf({ signal, after, isChanged }: Pair<Input>, pairs: readonly Pair<Input>[]): string[] {
@@ -64,7 +69,7 @@ export const rateWindowMs = ({ windowMs }: FlowPolicy, everyMs = 0): number =>
   Math.max(RATE_WINDOW_MS, windowMs, PERIODS * everyMs * WHOLE_INTERVAL);
 
 /** The lowest normal rate after the change. A scraper is expected to keep the size of a scrape, not its rate. */
-function expectedRate({ before: { rate, minRate, perBusyMinute }, wasEveryMs, everyMs }: Source): number {
+function expectedRate({ before: { rate, minRate, perBusyMinute }, wasEveryMs, everyMs, slowdown = 1 }: Source): number {
   if (everyMs === 0) return minRate;
   // Most scrapers whose default is not known here have this one.
   const beforeMs = wasEveryMs || 10_000;
@@ -72,7 +77,7 @@ function expectedRate({ before: { rate, minRate, perBusyMinute }, wasEveryMs, ev
     beforeMs >= 60_000
       ? Math.max(perBusyMinute, (minRate * beforeMs) / 1000)
       : (Math.min(rate, perBusyMinute / 60) * beforeMs) / 1000;
-  return perSecond(perScrape, Math.max(beforeMs, everyMs));
+  return perSecond(perScrape, Math.max(beforeMs * slowdown, everyMs));
 }
 
 export function intakeProbes(source: Source, { baseline, policy, isDated }: Setting): Probe[] {
@@ -87,6 +92,8 @@ export function intakeProbes(source: Source, { baseline, policy, isDated }: Sett
   const isRemoved = ids?.length === 0;
   const windowMs = isRemoved ? policy.windowMs : rateWindowMs(policy, everyMs);
   const floor = expectedRate(source) * (1 - policy.maxRateDrop) * (1 - allowanceFor(policy, "rate", signal));
+  // The history is too short for a very slow scraper.
+  if (windowMs > LONGEST_WAIT_MS) return [];
   if (!isRemoved && (floor * windowMs) / 1000 < (everyMs > 0 ? 1 : MIN_ITEMS)) return [];
   const rateOf = (totals: Totals): number =>
     Math.max(

@@ -52,6 +52,8 @@ export type Setting = {
   isDated: boolean;
 };
 
+/** Slower components are not waited for. */
+export const LONGEST_WAIT_MS = 1_800_000;
 export const PERIODS = 3;
 /** Sparse traffic is read over longer windows. */
 const SCALES = [1, 2, 4, 8, 16, 32];

@@ -17,8 +17,6 @@ export type Stream = {
   quietMs: number;
 };
 
-/** Slower components are not waited for. */
-export const LONGEST_WAIT_MS = 1_800_000;
 const MINUTE_MS = 60_000;
 /** The accepted chance that a pause is mistaken for a loss. */
 const FALSE_ALARM = 0.001;
