@@ -103,6 +103,6 @@ describe("reports", () => {
   });
 });
 
-test("reads sampling settings that were parsed as bigints", () => {
+it("reads sampling settings that were parsed as bigints", () => {
   expect(logSamplingOf({ logs: { sampling: { initial: 2n } } }).initial).toBe(2);
 });

@@ -23,6 +23,8 @@ const SAID_TAKEN =
 const USABLE = savedRemoteConfig("a: 1\n");
 const REFUSED = savedRemoteConfig("a: [\n");
 
+/** Quarantined files are named by the millisecond, and a test can quarantine two within one. */
+let nowNanos = systemClock.nowNanos();
 let root: string;
 let said: string | undefined;
 let starts: number;
@@ -55,7 +57,7 @@ const mending = (over: Partial<StartupRepairDeps> = {}) =>
     agentLog: join(root, "agent.log"),
     isCollector: isCollectorOf(root, "otelcol"),
     files: systemFiles,
-    clock: systemClock,
+    clock: { ...systemClock, nowNanos: () => (nowNanos += 1_000_000n) },
     log: { info: note, warn: note, error: note },
     holders: async () => [],
     ...over,
