@@ -150,9 +150,10 @@ describe.skipIf(skipPeers() !== undefined)("a commit", () => {
     await collector((it) => it.healthy && it.version === NEW);
   });
 
-  it("whose configuration the collector refuses pauses its rollout, and the host gets back what it had", async () => {
+  it("whose configuration the collector refuses stops its rollout, and the host gets back what it had", async () => {
     await push("A level of detail that does not exist", (work) => exportTo(work, "debug", { verbosity: "loud" }));
-    await rolloutIs(3, "paused");
+    await rolloutIs(3, "failed");
+    expect((await api.rollout("demo", 3)).holds).toHaveProperty("threshold");
     const [target] = await api.targets("demo", 3);
     expect(target?.attempts).toMatchObject([{ failureClass: "configuration" }]);
     expect(target?.phase).toBe("rolled_back");
