@@ -108,7 +108,7 @@ function whyNotSoaked({ leader, health, follows, soak, nowMs }: PromotionFacts):
     return { status: "leader_unhealthy", reason };
   }
   if (areHostsMissing(health, follows.maxUnhealthy)) {
-    const reason = `fleet ${name} has ${plural(health.missing ?? 0, "host")} offline or not delivering data, which stops the soak`;
+    const reason = `fleet ${name} has ${plural(health.missing ?? 0, "host")} offline or not delivering data, which pauses the soak`;
     return { status: "no_evidence", reason };
   }
   if (health.healthy === 0 || soak.changeFromMs === null)

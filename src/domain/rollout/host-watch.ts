@@ -32,7 +32,6 @@ export const hasRegressed = ({ condition, sinceMs, spellsMs }: HostWatch, nowMs:
 
 /** The updated hosts of one wave that are unwell now, without those that count as failures already. */
 export type UnwellHosts = {
-  k: number;
   wave: string;
   size: number;
   unhealthy: number;

@@ -99,7 +99,7 @@ export async function updateWatches(
 /** By wave. Waves without such hosts are absent. */
 export async function readUnwellHosts(db: Db, { fleet, n }: RolloutName, now: Date): Promise<UnwellHosts[]> {
   const { rows } = await db.query<UnwellHosts>(
-    `select v.k, v.name as wave, x.unhealthy, x.offline, x.gone, ${WAVE_SIZE} as size,
+    `select v.name as wave, x.unhealthy, x.offline, x.gone, ${WAVE_SIZE} as size,
         case when x.offline = 0 then 0 else (select coalesce(avg((not c.connected)::int), 0)::float8
           from (select host from wanted w where w.fleet = $1 and not exists (select from attempts a
                   where (a.fleet, a.n, a.host) = ($1, $2, w.host) and a.phase not in ('pending', 'cancelled') offset 0) limit ${COMPARED_HOSTS}) w

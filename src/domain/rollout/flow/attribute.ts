@@ -22,15 +22,7 @@ export const doubt = ({ check, isWaived }: Context, says: string): FlowCheck =>
   settle(check, isWaived ? "no_evidence" : "unconfirmed", check.state === "unconfirmed" ? check.says : says);
 
 /** The order in which the verdicts of several symptoms win. One cause, such as an outage, may give a host several. */
-const PRECEDENCE: readonly FlowState[] = [
-  "backend",
-  "checking",
-  "suspect",
-  "regressed",
-  "unconfirmed",
-  "no_evidence",
-  "passed",
-];
+const PRECEDENCE: readonly FlowState[] = ["backend", "checking", "suspect", "regressed", "unconfirmed", "no_evidence"];
 
 export function attributeAll(facts: Context, symptoms: readonly Symptom[]): FlowCheck {
   const verdicts = symptoms.map((symptom) => attribute(facts, symptom));

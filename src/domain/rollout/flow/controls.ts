@@ -70,20 +70,24 @@ function ask(
 }
 
 function stateOf(probe: Probe, samples: readonly FlowSample[]): Answer["is"] {
+  const total = totalsOf(samples);
+  const reading = probe.conclude(total);
+  if (probe.of === "rate") {
+    if (reading === "good") return "unaffected";
+    // A scraper is silent in most reports.
+    return covers(total.ms, probe.windowMs / PERIODS) ? "affected" : "unknown";
+  }
   const periods = samples.map((sample) => totalsOf([sample]));
   const bad = periods.filter((period) => probe.read(period) === "bad");
   const good = periods.filter((period) => probe.read(period) === "good");
-  const reading = probe.conclude(totalsOf(samples));
-  // A scraper is silent in most reports.
-  if (probe.of === "rate" && covers(totalsOf(samples).ms, probe.windowMs / PERIODS))
-    return reading === "bad" ? "affected" : "unaffected";
+
   // A control that has just recovered has caught up, while the updated host may still be waiting to retry.
   const hadErrors =
     probe.of === "delivery" &&
     bad.filter((it) => probe.diagnose(it, [it]).allowance === null).length >= 2 &&
     probe.isQueueBatched !== true;
   const isLasting = bad.length >= 2 || (bad[0] !== undefined && bad[0] !== periods.at(-1));
-  if (probe.of === "rate") return reading === "good" ? "unaffected" : "unknown";
+
   if (bad.length >= good.length && (hadErrors || (reading === "bad" && isLasting))) return "affected";
   return reading === "good" ? "unaffected" : "unknown";
 }

@@ -28,7 +28,7 @@ function removalsOf({ signal, receivers = [], exporters }: SignalBaseline, chang
     if (pair === undefined || sentRate === 0) return [];
     if (pair.after === null) return `removes exporter ${id}, which sends ${signal} now`;
     return removalOf(pair, change) === "connector"
-      ? `removes the connector that gives exporter ${id} ${signal} now`
+      ? `removes the connector that produces ${signal} for exporter ${id}`
       : [];
   });
   return [...inputs, ...outputs];
