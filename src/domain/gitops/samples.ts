@@ -17,7 +17,7 @@ import { locate, locatedOf, report, type LocatedOf, type Revision } from "./revi
 import type { Finding } from "./parse/schema-issues.ts";
 import { findNewerNames, isUpstream, type KnownBuilds } from "./checks/check-upstream.ts";
 import { templateHint } from "./checks/template-hints.ts";
-import { findObject } from "./snapshot.ts";
+import { policyOf } from "./snapshot.ts";
 
 /**
  * Renders every fleet for every sample that it matches; `known` are issues that need no second report. What is wrong at
@@ -100,8 +100,7 @@ function problemsOf(
   if ("problems" in outcome) return outcome.problems.filter(({ code }) => code !== "unknown_reference");
   const blueprints = recipeOf(revision, fleet.spec.blueprint)?.blueprints ?? [];
   const { components } = outcome;
-  const isGated =
-    findObject(revision, "RolloutPolicy", fleet.spec.rolloutPolicy ?? "default")?.spec.dataFlow !== undefined;
+  const isGated = policyOf(revision, fleet).spec.dataFlow !== undefined;
   const mistakes = mistakesOf(outcome, blueprints, usage).filter(({ code }) => isGated || code !== "data_flow_blind");
   const warnings = [...outcome.warnings, ...mistakes];
   if (builds.components !== undefined)
