@@ -2,7 +2,7 @@
 variables:
   # myrctl is in no package registry. Build its package with `npm run build:myrctl`, from the Myriarch revision that your
   # server runs. Set this project variable (Settings > CI/CD > Variables) to the package's URL, or to its path in this
-  # repository, such as ./ci/myrctl-0.3.0.tgz.
+  # repository, such as ./ci/myrctl-0.4.0.tgz.
   MYRCTL_PACKAGE: ""
   # the comparison below needs the target branch
   GIT_DEPTH: "0"

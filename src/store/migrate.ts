@@ -13,7 +13,7 @@ const LOCK = 7_319_042;
  * Release 0.2 (migrations up to 0075) shipped as the first of this list. With a place of its own, it would find the
  * schema of 0.3 two releases ahead, and refuse to start on it.
  */
-export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3"];
+export const RELEASES: readonly string[] = ["0.1 and 0.2", "0.3", "0.4"];
 
 /**
  * Brings the schema up to this release. Afterwards every migration file is applied; concurrent callers wait. Fails with

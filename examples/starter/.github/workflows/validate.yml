@@ -8,7 +8,7 @@ permissions:
 env:
   # myrctl is in no package registry. Build its package with `npm run build:myrctl`, from the Myriarch revision that your
   # server runs. Set this repository variable (Settings > Secrets and variables > Actions > Variables) to the package's
-  # URL, or to its path in this repository, such as ./ci/myrctl-0.3.0.tgz.
+  # URL, or to its path in this repository, such as ./ci/myrctl-0.4.0.tgz.
   MYRCTL_PACKAGE: ${{ vars.MYRCTL_PACKAGE }}
 jobs:
   validate:
