@@ -18,7 +18,7 @@ export function createChangeWaiter(
   channels: Record<string, (payload: string) => boolean>,
   beat = (): void => waitContext().heartbeat(),
 ): ChangeWaiter {
-  const { leastWakeMs } = timingsOf(deps);
+  const { leastWakeMs, longestWaitMs = BEAT_MS } = timingsOf(deps);
   let rung = false;
   let ring = (): void => undefined;
   const offs = Object.entries(channels).map(([channel, fits]) =>
@@ -33,7 +33,7 @@ export function createChangeWaiter(
     wait: async (nowMs, atMs) => {
       beat();
       await sleep(leastWakeMs);
-      const untilMs = Math.min(BEAT_MS, Math.max(0, (atMs ?? Number.POSITIVE_INFINITY) - nowMs)) - leastWakeMs;
+      const untilMs = Math.min(longestWaitMs, Math.max(0, (atMs ?? Number.POSITIVE_INFINITY) - nowMs)) - leastWakeMs;
       if (!rung && untilMs > 0) {
         const rings = new Promise<void>((resolve) => {
           ring = resolve;

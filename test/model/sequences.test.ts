@@ -46,6 +46,9 @@ const SITUATIONS = [
   "advice resume",
   "advice retry",
   "the fleet converged",
+  "a watcher refilled its slots",
+  "a wave was parked",
+  "a signal woke a parked wave",
 ];
 
 let database: Database;

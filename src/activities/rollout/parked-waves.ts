@@ -51,23 +51,61 @@ export async function watchOrPark(
 
 type WakerDeps = Pick<RolloutDeps, "pool" | "listener" | "client" | "now" | "log" | "minCopies" | "timings">;
 
-/** Wakes parked waves until the returned function is called. It first wakes all of them, because earlier notifications are lost. */
+export type WaveWaker = {
+  /** Signals the parked waves that the changes since the last call concern, and those that are due. */
+  wake(): Promise<void>;
+  close(): void;
+};
+
+/** Calls `onChange` when `wake` may have work. The first `wake` signals all waves, because earlier notifications are lost. */
+export function createWaveWaker({ pool, client, listener, now }: WakerDeps, onChange: () => void): WaveWaker {
+  let heard = { isAll: true, fleets: new Set<string>(), hosts: new Set<string>() };
+  let isClosed = false;
+  const offs = [
+    listener.on(CHANNELS.rollouts, (payload) => {
+      if (payload === undefined) heard.isAll = true;
+      else heard.fleets.add(payload.slice(0, payload.indexOf("/")));
+      onChange();
+    }),
+    listener.on(CHANNELS.agents, (payload) => {
+      const change = readAgentChange(payload);
+      if (change !== undefined && !isAboutStatus(change)) return;
+      if (change === undefined || heard.hosts.size > MOST_HOSTS) heard.isAll = true;
+      else for (const host of change.hosts) heard.hosts.add(host);
+      onChange();
+    }),
+  ];
+  return {
+    wake: async () => {
+      const { isAll, fleets, hosts } = heard;
+      heard = { isAll: false, fleets: new Set(), hosts: new Set() };
+      try {
+        for (const wave of await readWavesToWake(pool, { isAll, fleets: [...fleets], hosts: [...hosts] }, now())) {
+          if (isClosed) return;
+          await signalWave(client, wave.workflowId);
+          await unparkWave(pool, wave);
+        }
+      } catch (error) {
+        heard.isAll = true;
+        throw error;
+      }
+    },
+    close: () => {
+      isClosed = true;
+      for (const off of offs) off();
+    },
+  };
+}
+
+/** Wakes parked waves until the returned function is called. */
 export function keepWakingWaves(deps: WakerDeps): () => Promise<void> {
-  const { pool, client, listener, log } = deps;
   const { leastWakeMs } = timingsOf(deps);
   const followStock = createStockFollower(deps);
-  let heard = { isAll: true, fleets: new Set<string>(), hosts: new Set<string>() };
   let [isRung, isStopped] = [false, false];
   let running: Promise<void> | undefined;
   const wake = async (): Promise<void> => {
-    const { isAll, fleets, hosts } = heard;
-    heard = { isAll: false, fleets: new Set(), hosts: new Set() };
-    for (const wave of await readWavesToWake(pool, { isAll, fleets: [...fleets], hosts: [...hosts] }, deps.now())) {
-      if (isStopped) return;
-      await signalWave(client, wave.workflowId);
-      await unparkWave(pool, wave);
-    }
-    await followStock();
+    await waker.wake();
+    if (!isStopped) await followStock();
   };
   const work = async (): Promise<void> => {
     while (isRung && !isStopped) {
@@ -78,34 +116,21 @@ export function keepWakingWaves(deps: WakerDeps): () => Promise<void> {
     running = undefined;
   };
   const retrySoon = (err: unknown): number => {
-    log.warn({ err }, "failed to wake waiting waves; retrying");
-    heard.isAll = isRung = true;
+    deps.log.warn({ err }, "failed to wake waiting waves; retrying");
+    isRung = true;
     return 4 * leastWakeMs;
   };
   const ring = (): void => {
     isRung = true;
     if (!isStopped) running ??= work();
   };
-  const offs = [
-    listener.on(CHANNELS.rollouts, (payload) => {
-      if (payload === undefined) heard.isAll = true;
-      else heard.fleets.add(payload.slice(0, payload.indexOf("/")));
-      ring();
-    }),
-    listener.on(CHANNELS.agents, (payload) => {
-      const change = readAgentChange(payload);
-      if (change !== undefined && !isAboutStatus(change)) return;
-      if (change === undefined || heard.hosts.size > MOST_HOSTS) heard.isAll = true;
-      else for (const host of change.hosts) heard.hosts.add(host);
-      ring();
-    }),
-  ];
+  const waker = createWaveWaker(deps, ring);
   const timer = setInterval(ring, SWEEP_MS).unref();
   ring();
   return async () => {
     isStopped = true;
     clearInterval(timer);
-    for (const off of offs) off();
+    waker.close();
     await running;
   };
 }

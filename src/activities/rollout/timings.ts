@@ -10,6 +10,8 @@ export type Timings = {
   postponeMs: number;
   /** A watcher evaluates all attempts in flight this often, in case a notification was lost. Less often if they are many. */
   sweepMs?: number;
+  /** A waiting activity checks at least this often, with or without a notification. */
+  longestWaitMs?: number;
 };
 
 const DEFAULTS: Timings = { leastWakeMs: 250, fingerprintMs: 1_000, coalesceMs: 1_000, postponeMs: 5_000 };

@@ -151,7 +151,9 @@ class WaveWatch {
     const isIdle = this.#agenda.size === 0;
     if (this.#isStale || (this.#haveOthersChanged && isIdle)) return 0;
     const restMs = this.#haveOthersChanged && this.#look.lacksHosts === true ? BUSY_LOOK_MS : LOOK_MS;
-    return Math.min(this.#look.nextMs ?? NEVER, this.#lookedMs + restMs * this.#agenda.slowdown);
+    const { longestWaitMs = restMs } = timingsOf(this.#deps);
+    const waitMs = Math.min(restMs, longestWaitMs) * this.#agenda.slowdown;
+    return Math.min(this.#look.nextMs ?? NEVER, this.#lookedMs + waitMs);
   }
 
   /** Does whatever is due. */

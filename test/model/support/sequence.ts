@@ -66,6 +66,7 @@ async function run(database: Database, options: WorldOptions, stepsOf: (world: W
     result.log.push(`    = ${screenText(world)}`);
     if (result.violation !== undefined) return result;
   }
+  for (const path of world.paths) oracle.reached.add(path);
   const wrong = await miscounts(database.pool);
   if (wrong.length > 0) result.violation = new Violation("error", "a kept count is wrong", wrong.join("\n"));
   return result;

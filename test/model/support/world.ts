@@ -52,6 +52,8 @@ export class World {
   observe: (event: Event) => void = () => undefined;
   git: Git = { fleets: [EDGE], inventory: {} };
   readonly revoked = new Set<string>();
+  /** The paths that the workflows have taken, such as "a wave was parked". */
+  readonly paths = new Set<string>();
   readonly #updater: Updater;
   readonly #database;
   readonly #hosts;
@@ -66,7 +68,7 @@ export class World {
     this.#updater = updater;
     this.#database = database;
     this.#hosts = createHosts(database.pool, this.clock, hasHandover);
-    this.#workflows = startWorkflows(database.pool, database.newListener(), this.clock);
+    this.#workflows = startWorkflows(database.pool, database.newListener(), this.clock, this.paths);
   }
 
   /** Hosts `h1`, `h2` and so on, without a configuration, and no commit yet. */
@@ -289,7 +291,7 @@ export class World {
 
   /** The worker loses its memory and Temporal its workflows. */
   async restart(): Promise<void> {
-    this.#workflows = startWorkflows(this.#database.pool, this.#database.newListener(), this.clock);
+    this.#workflows = startWorkflows(this.#database.pool, this.#database.newListener(), this.clock, this.paths);
     await this.#rest();
   }
 

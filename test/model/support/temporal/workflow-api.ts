@@ -1,0 +1,71 @@
+/**
+ * `@temporalio/workflow` as the workflows see it in the model. A function that is not replaced here is the SDK's, and throws
+ * outside its sandbox. Cancellation, updates and replay are the subject of test/workflow and test/integration.
+ */
+import { msToNumber, type Duration } from "@temporalio/common";
+import { ContinuedAsNew, currentRun, type Callable, type Run } from "./server.ts";
+
+export * from "@temporalio/workflow";
+
+function run(): Run {
+  const found = currentRun.getStore();
+  if (found === undefined) throw new Error("the workflow API was called outside a workflow");
+  return found;
+}
+
+/** The sandbox has the workflow's time in `Date`. */
+export class WorkflowDate extends Date {
+  static override now(): number {
+    return run().server.clock.ms();
+  }
+}
+
+export function condition(isMet: () => boolean, timeout?: Duration): Promise<boolean> {
+  const { server, waits } = run();
+  const untilMs = timeout === undefined ? Number.POSITIVE_INFINITY : server.clock.ms() + msToNumber(timeout);
+  return new Promise((resolve) => {
+    waits.add({ isOver: () => isMet() || server.clock.ms() >= untilMs, end: () => resolve(isMet()) });
+  });
+}
+
+export const sleep = async (duration: Duration): Promise<void> => void (await condition(() => false, duration));
+
+export function proxyActivities(): unknown {
+  const activityOf = (name: string): unknown => {
+    const call = (...args: unknown[]): Promise<unknown> => run().server.schedule(run(), name, args);
+    return Object.assign(call, { executeWithOptions: (_options: unknown, args: unknown[]) => call(...args) });
+  };
+  return new Proxy({}, { get: (_, name: string) => activityOf(name) });
+}
+
+export const executeChild = async (
+  { name }: Callable,
+  { workflowId, args }: { workflowId: string; args: unknown[] },
+): Promise<unknown> => run().server.start(name, workflowId, args, run());
+
+export const continueAsNew = (...args: unknown[]): Promise<never> => Promise.reject(new ContinuedAsNew(args));
+
+export const getExternalWorkflowHandle = (id: string): unknown => ({
+  signal: async ({ name }: { name: string }, ...args: unknown[]) => run().server.signal(id, name, args),
+});
+
+export function setHandler({ type, name }: { type: string; name: string }, handler: () => unknown): void {
+  if (type === "signal") run().handlers.set(name, handler);
+}
+
+export function workflowInfo(): unknown {
+  const { id, historyLength, parent } = run();
+  return {
+    workflowId: id,
+    historyLength,
+    parent: parent && { workflowId: parent.id },
+    typedSearchAttributes: new Map(),
+  };
+}
+
+/** Every run is new, so it takes the newest branch. */
+export const patched = (): boolean => true;
+/** The server refuses a handler that waits. */
+export const allHandlersFinished = (): boolean => true;
+export const setDefaultSignalHandler = (): void => undefined;
+export const setCurrentDetails = (): void => undefined;
