@@ -97,6 +97,7 @@ export const FAILURE_CLASSES = [
   "regressed",
   "data_flow",
   "unresolved_reference",
+  "already_unhealthy",
 ] as const;
 export type FailureClass = (typeof FAILURE_CLASSES)[number];
 export const isFailureClass = (text: string | null): text is FailureClass =>

@@ -60,6 +60,12 @@ test("a baking wave is woken by its hosts, by its depots, and by an abort while 
   await bake("24h");
   await parked();
   await setConnected(false);
+  await world.until("the grace period is over", async () => {
+    const sql =
+      "update waves set grace_since = grace_since - interval '5 min' where fleet = $1 and grace_since is not null";
+    return (await world.pool.query(sql, [world.fleet])).rowCount === 1;
+  });
+  await setConnected(false);
   expect((await world.state(1, "paused")).holds).toHaveProperty("no_evidence");
   await parked();
   await setConnected(true);

@@ -18,14 +18,8 @@ import { changeRollout } from "../../src/store/rollout/rollout-state.ts";
 import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
 import { readEvidence } from "../../src/store/rollout/evidence.ts";
 import { openBackAttempts } from "../../src/store/rollback/rollback-targets.ts";
-import {
-  assignWave,
-  countReady,
-  countWave,
-  readCandidates,
-  readMembers,
-  readUnassigned,
-} from "../../src/store/rollout/targets.ts";
+import { assignWave, countReady, countWave, readCandidates, readUnassigned } from "../../src/store/rollout/targets.ts";
+import { readMembers } from "../../src/store/rollout/wave-hosts.ts";
 import { withdrawUnsentOffers } from "../../src/store/offer/withdraw-offers.ts";
 import { readWaveFacts } from "../../src/store/views/rollout-facts.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
@@ -153,7 +147,7 @@ async function rollOut(n: number): Promise<void> {
   }
   for (const wayBack of ["no_way_back", "yes"]) expect(await countsWrittenBy(n, wayBack)).toBeLessThan(5);
   await readUnassigned(pool, fleet, n);
-  await readMembers(pool, { fleet, n, isEphemeral: false });
+  await readMembers(pool, { fleet, n, isEphemeral: false }, new Date());
   await assignWave(pool, fleet, n, 0, uids);
   const now = new Date();
   await offerAll(n, now);

@@ -34,6 +34,8 @@ describe.each([false, true])("with ephemeral: %s", (isEphemeral) => {
   async function scaleIn() {
     await start(66, isEphemeral);
     await world.terminate(world.hosts.slice(6));
+    // Until then, hosts that are not ephemeral are expected back.
+    if (!isEphemeral) await world.wait(5);
   }
 
   test("a wave is a share of the connected hosts", async () => {
@@ -253,6 +255,7 @@ test.each([BAKED, { waves: [{ ...CANARY, bake: "30m", approval: "required" }, ..
     await world.terminate(world.hosts);
     await pass(8);
     await world.control("approve");
+    await pass(6);
     expect(standing()).toEqual(["paused", ["no_evidence"], 0]);
     for (let joined = 0; joined < 3; joined += 1) await world.join();
     expect(standing()).toEqual(["baking", [], 1]);

@@ -28,7 +28,7 @@ export async function advanceAnalysis(
   now: Date,
 ): Promise<{ due: DueCheck[]; nextMs: number | null }> {
   const isIdle = decision.do === "wait" || decision.do === "offer";
-  if (wave === undefined || !isIdle || !mayMeasure(row)) return { due: [], nextMs: null };
+  if (wave === undefined || !isIdle || !mayMeasure(row) || wave.graceSince !== null) return { due: [], nextMs: null };
   if (wave.analysis === null) {
     const isReady = decision.do === "wait" && !hasWork(facts) && (facts.updatedHosts?.is ?? "pass") === "pass";
     if (!isReady || facts.gates.analysis?.is !== "wait") return { due: [], nextMs: null };

@@ -56,7 +56,7 @@ async function noteDepartures(pool: Pool, outageMs: number, now: Date): Promise<
       await lockFleet(tx, fleet);
       const hosts = await departures.recordDepartures(tx, absent, now);
       await changeOpenRollout(tx, fleet, hosts, now, async (row) => {
-        await countDepartures(tx, row, hosts);
+        await countDepartures(tx, row, hosts, now);
         await releaseDeparted(tx, row, now);
       });
       await notifyAgentChanges(tx, [{ scope: "status", hosts }]);

@@ -15,7 +15,7 @@ import { evaluateArtifacts, noteArtifacts } from "../../store/rollout/needed-art
 import { changeRollout, readView, setGates, setWave, type RolloutView } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { assignWave, cancelPending, countWave, type Cancellation } from "../../store/rollout/targets.ts";
-import { chooseHosts, findRefused } from "../../store/rollout/wave-hosts.ts";
+import { chooseHosts, delayStart, findRefused } from "../../store/rollout/wave-hosts.ts";
 import { createAgendas } from "./agendas.ts";
 import { findNeeded } from "./artifacts-note.ts";
 import { watchOrPark, type Observed, type ObserveInput } from "./parked-waves.ts";
@@ -104,7 +104,7 @@ async function startWave(
   if (await checkRegressions(tx, row, now)) return;
   const next = waves.find((one) => one.k > k);
   const refused = known ?? (await findRefused(tx, row));
-  const hosts = await chooseHosts(tx, row, wave, next === undefined, refused);
+  const { hosts, dependsOnExpected } = await chooseHosts(tx, row, wave, next === undefined, refused, now);
   const { phases } = await countWave(tx, { fleet, n, k, direction: "forward" });
   // After a retry a wave may have only hosts that it updated before. It still owes its bake.
   const updated = Object.values(phases).reduce((sum, count) => sum + count, 0) - (phases.cancelled ?? 0);
@@ -120,6 +120,7 @@ async function startWave(
     (size > 0 || (next === undefined && (await hasLostTarget(tx, row))))
   )
     return setWave(tx, fleet, n, k, "waiting_approval", now, size);
+  if (dependsOnExpected && (await delayStart(tx, row, wave, now))) return;
   if (next === undefined) await cancelPending(tx, fleet, n, refused, now);
   else if (size === 0) await setGates(tx, row, next.k, passGates(wave, next));
   await assignWave(tx, fleet, n, k, hosts);

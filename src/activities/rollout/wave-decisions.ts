@@ -1,18 +1,12 @@
 /** Reads what `decideWave` needs and carries out its decision. */
 import { plural } from "../../domain/plural.ts";
 import { describeHolds } from "../../domain/rollout/blockers.ts";
-import {
-  decideWave,
-  describeNoEvidence,
-  hasWork,
-  type WaveDecision,
-  type WaveFacts,
-} from "../../domain/rollout/decide-wave.ts";
-import { withoutHold, type Hold, type HoldEntry } from "../../domain/rollout/holds.ts";
+import { decideWave, hasWork, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
+import { withoutHold, type Hold, type HoldEntry, type Lack } from "../../domain/rollout/holds.ts";
 import { hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
-import { extendBake, readEvidence } from "../../store/rollout/evidence.ts";
+import { beginGrace, endGrace, extendBake, readEvidence } from "../../store/rollout/evidence.ts";
 import { notePaused } from "../../store/notify/notify-rollout.ts";
 import { readTurnover, refillWave } from "../../store/rollout/refill-wave.ts";
 import { changeRollout, setHolds, setWave } from "../../store/rollout/rollout-state.ts";
@@ -50,6 +44,7 @@ export async function readDecision(
         : {
             ...wave,
             bakeUntilMs: wave.bakeUntil?.getTime() ?? null,
+            graceSinceMs: wave.graceSince?.getTime() ?? null,
             needsEvidence: needsEvidence(row, wave) && turnover?.isCovered !== true,
           },
     isCatchUp,
@@ -90,8 +85,10 @@ export async function advanceWave(pool: Pool, name: RolloutName, k: number, now:
   return hasEnded;
 }
 
-async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts, wave }: Decided, now: Date) {
+async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts }: Decided, now: Date) {
   const { fleet, n } = row;
+  if (decision.do === "begin_grace") await beginGrace(tx, row, k, now);
+  if (["end_grace", "hold_no_evidence", "refill", "end"].includes(decision.do)) await endGrace(tx, row, k, now);
   if (decision.do === "hold_offline") await holdForOffline(tx, row, facts.offline, now);
   if (decision.do === "bake" || decision.do === "end")
     await setWave(tx, fleet, n, k, decision.do === "end" ? "ended" : "baking", now);
@@ -99,14 +96,23 @@ async function carryOut(tx: Db, row: RolloutRow, k: number, { decision, facts, w
   if (decision.do === "refill" && facts.turnover !== undefined) await refillWave(tx, row, k, facts.turnover);
   if (decision.do === "lift_gate") await lift(tx, row, k, decision.gate, now);
   if (decision.do === "hold_gate") await hold(tx, row, decision.gate, decision.reason, now);
-  if (decision.do === "hold_no_evidence")
-    await hold(tx, row, "no_evidence", describeNoEvidence(wave?.name ?? "", facts), now);
+  if (decision.do === "hold_no_evidence") await hold(tx, row, "no_evidence", decision.reason, now, decision.lacks);
 }
 
 /** A hold that is set already only gets the new reason. */
-export async function hold(tx: Db, row: RolloutRow, kind: Hold, reason: string, now: Date): Promise<void> {
+export async function hold(
+  tx: Db,
+  row: RolloutRow,
+  kind: Hold,
+  reason: string,
+  now: Date,
+  lacks?: Lack,
+): Promise<void> {
   const { fleet, n, holds } = row;
-  await setHolds(tx, row, { ...holds, [kind]: { at: holds[kind]?.at ?? now.toISOString(), by: "system", reason } });
+  await setHolds(tx, row, {
+    ...holds,
+    [kind]: { at: holds[kind]?.at ?? now.toISOString(), by: "system", reason, ...(lacks && { lacks }) },
+  });
   if (holds[kind] !== undefined) return;
   // A threshold has notified people already.
   if (holds.threshold === undefined)

@@ -22,7 +22,7 @@ import { readFromVersions, readOrigin } from "../../store/views/rollout-origin.t
 import { readEnds, readNoWayBack } from "../../store/views/rollout-groups.ts";
 import { countUntouched } from "../../store/views/untouched-hosts.ts";
 import type { RolloutDetail, RolloutSummary, WaveView } from "../../store/rollout/rollouts.ts";
-import { readMembers } from "../../store/rollout/targets.ts";
+import { readMembers } from "../../store/rollout/wave-hosts.ts";
 import { readMeasured, readRolloutFreeze } from "../../store/rollout/window-gate.ts";
 import { showUpdaterWait } from "./show-updater-wait.ts";
 import { WORKFLOW_IDS } from "../../temporal/messages.ts";
@@ -103,7 +103,7 @@ export async function showDetail(
     readOrigin(pool, it.commit),
     readRolloutFreeze(pool, it, now),
   ]);
-  const expected = await expectedSizes(pool, it, byWave);
+  const expected = await expectedSizes(pool, it, byWave, now);
   const [flows, { allowances, hosts }] = [await readWaveFlows(pool, it), await readDrops(pool, it)];
   const untouched = await countUntouched(pool, it);
   const facts = { ...effectFacts(it, byWave, expected), untouched, drops: { allowances, hosts: hosts.length } };
@@ -224,6 +224,7 @@ async function expectedSizes(
   pool: Pool,
   it: RolloutDetail,
   byWave: readonly WaveFacts[],
+  now: Date,
 ): Promise<Map<number, number>> {
   const sizes = new Map(it.waves.map((wave) => [wave.k, sumOf(wave)]));
   const open = it.waves.filter(({ state }) => state === "pending" || state === "waiting_approval");
@@ -238,7 +239,7 @@ async function expectedSizes(
   const taken = rules.some(
     ({ selects, last }) => selects || (!last && (it.isEphemeral || total(byWave, "offline") > 0)),
   )
-    ? previewWaves(rules, await readMembers(pool, it))
+    ? previewWaves(rules, await readMembers(pool, it, now))
     : previewCounts(rules, counts);
   // a wave that begins again after a retry has some of its targets already
   for (const [at, { k }] of open.entries()) sizes.set(k, (sizes.get(k) ?? 0) + (taken[at] ?? 0));

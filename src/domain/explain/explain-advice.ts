@@ -30,6 +30,8 @@ export const TO_DO: Record<FailureClass, string> = {
     "read the collector's log with `myrctl logs HOST --failed` or on the host, then commit a fix or revert the change",
   unresolved_reference:
     "provide the variable or a readable file on the host (for a pod, in its spec), then retry; or give the variable a default in Git",
+  already_unhealthy:
+    "read the collector's log with `myrctl logs HOST` or on the host, and repair the host; its failure does not count against the change",
   data_flow:
     "commit a fix or revert the change; if the drop is intended and exports neither fail nor stall, resume with a reason, or add it to dataFlow.expectedDrops in the policy and retry",
 };

@@ -10,8 +10,6 @@ export const forgetAfterMsOf = ({ spec: { hosts } }: Fleet): number | null =>
 const SILENT_FOR_MS = 30_000;
 /** Agents back off while the server is unreachable. */
 const RECONNECT_MS = 90_000;
-/** By then a host that went offline has either left or is in trouble. */
-export const LEAVES_WITHIN_MS = SILENT_FOR_MS + RECONNECT_MS;
 
 /** A host with no connected agent. A supervisor also says goodbye at each update, so only the updater's goodbye counts. */
 export type Absence = { sinceMs: number; hasUpdaterSaidGoodbye: boolean };

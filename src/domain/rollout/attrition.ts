@@ -15,6 +15,8 @@ export type Attrition = {
   scores: number[];
   /** Stays set until a user resumes. */
   isSignificant: boolean;
+  /** When the first updated host left. Absent once the departures no longer look like a scale-in. */
+  scaleInMs?: number;
   /** The names of the last updated hosts that left. */
   examples?: string[];
 };
@@ -22,11 +24,30 @@ export type Attrition = {
 /** How many times as often updated hosts might leave: after a harmful change, and after a fatal one. */
 const RATIOS = [3, 30];
 const LEAST_ODDS = 50;
+/** More than two departures can ever give: a scale-in is one event, and Kubernetes first removes the pods that became ready last. */
+const LEAST_ODDS_OF_SCALE_IN = 1_000;
 const NONE: Attrition = { left: { updated: 0, others: 0 }, streak: 0, scores: [], isSignificant: false };
 
+/** How the updated hosts among the leaving ones went. `lastOfferMs`: when the last of them got the change. */
+export type Manner = { isOrderly: boolean; lastOfferMs: number; nowMs: number };
+
+/** A change that kills hosts also kills those that get it afterwards. A scale-in does not, and shuts its hosts down in order. */
+function scaleInOf(before: Attrition, leaving: HostGroups, manner: Manner | undefined): number | undefined {
+  if (leaving.updated === 0) return before.scaleInMs;
+  if (manner?.isOrderly !== true) return undefined;
+  if (before.left.updated === 0) return manner.nowMs;
+  return before.scaleInMs !== undefined && manner.lastOfferMs < before.scaleInMs ? before.scaleInMs : undefined;
+}
+
 /** `present` includes the hosts that are `leaving`. */
-export function addDepartures(known: Attrition | null, leaving: HostGroups, present: HostGroups): Attrition {
+export function addDepartures(
+  known: Attrition | null,
+  leaving: HostGroups,
+  present: HostGroups,
+  manner?: Manner,
+): Attrition {
   const before = known ?? NONE;
+  const scaleInMs = scaleInOf(before, leaving, manner);
   const share = present.updated / Math.max(1, present.updated + present.others);
   const scores = RATIOS.map((ratio, i) => {
     const expected = (leaving.updated + leaving.others) * Math.log(ratio * share + 1 - share);
@@ -34,17 +55,18 @@ export function addDepartures(known: Attrition | null, leaving: HostGroups, pres
   });
   const left = { updated: before.left.updated + leaving.updated, others: before.left.others + leaving.others };
   // A fleet with much turnover has many chances for a coincidence, so it needs stronger evidence.
-  const limit = Math.log(LEAST_ODDS * (1 + left.others) ** 2);
+  const limit = Math.log((scaleInMs === undefined ? LEAST_ODDS : LEAST_ODDS_OF_SCALE_IN) * (1 + left.others) ** 2);
   return {
     left,
     streak: leaving.others > 0 ? 0 : before.streak + leaving.updated,
     scores,
+    ...(scaleInMs !== undefined && { scaleInMs }),
     isSignificant: before.isSignificant || scores.some((score) => score > limit),
   };
 }
 
-/** One departure proves nothing. */
-export const hasStreak = ({ streak }: Attrition): boolean => streak >= 2;
+/** One departure proves nothing, and neither does one scale-in. */
+export const hasStreak = ({ streak, scaleInMs }: Attrition): boolean => streak >= 2 && scaleInMs === undefined;
 
 /** `remaining`: updated hosts that are still there. A streak decides where there are too few other hosts for a comparison. */
 export function decideAttrition(it: Attrition, remaining: number): GateVerdict {
@@ -53,6 +75,7 @@ export function decideAttrition(it: Attrition, remaining: number): GateVerdict {
   const examples = (it.examples ?? []).map(printableName).join(", ");
   return {
     is: "hold",
+    lacks: "attrition",
     reason: `updated hosts leave more often than the others (${counts} have left); the last updated hosts to leave: ${examples}`,
   };
 }

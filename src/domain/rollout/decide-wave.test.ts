@@ -2,9 +2,18 @@ import { expect, test } from "vitest";
 import { decideWave, type WaveFacts } from "./decide-wave.ts";
 
 const HOUR = 3_600_000;
-const wave = { state: "running", bakeMs: 0, bakeUntilMs: null, needsEvidence: true } as const;
+const wave = {
+  name: "canary",
+  state: "running",
+  bakeMs: 0,
+  bakeUntilMs: null,
+  needsEvidence: true,
+  graceSinceMs: null,
+} as const;
 const baking = { ...wave, state: "baking", bakeMs: HOUR, bakeUntilMs: HOUR } as const;
 const entry = { at: "", by: "system", reason: "" };
+const inGrace = { ...baking, graceSinceMs: 0 };
+const lacking = { ...entry, lacks: "update" } as const;
 const offline = { phases: { pending: 1 }, offline: 1, healthy: 0 };
 const waiting = { analysis: { is: "wait", untilMs: 5 } } as const;
 const holding = { data_flow: { is: "hold", reason: "" } } as const;
@@ -30,7 +39,16 @@ test.each<[string, Partial<WaveFacts>, object]>([
   ["a bake follows", { wave: { ...wave, bakeMs: HOUR } }, { do: "bake" }],
   ["it bakes", { wave: baking }, { do: "wait", untilMs: HOUR }],
   ["the bake is over", { wave: baking, nowMs: HOUR }, { do: "end" }],
-  ["the canary dies during the bake", { wave: baking, healthy: 0 }, { do: "hold_no_evidence" }],
+  ["the canary dies during the bake", { wave: baking, healthy: 0 }, { do: "begin_grace" }],
+  ["it may still return", { wave: inGrace, healthy: 0 }, { do: "wait", untilMs: 300_000 }],
+  ["it has returned", { wave: inGrace }, { do: "end_grace" }],
+  ["it stays dead", { wave: inGrace, healthy: 0, nowMs: 300_000 }, { do: "hold_no_evidence", lacks: "health" }],
+  ["it has regressed", { wave: baking, healthy: 0, holds: { threshold: entry } }, { do: "hold_no_evidence" }],
+  [
+    "the hold has another cause by now",
+    { holds: { no_evidence: lacking }, updatedHosts: { is: "hold", lacks: "attrition", reason: "" } },
+    { do: "hold_no_evidence", lacks: "attrition" },
+  ],
   ["the canary is offline", offline, { do: "offer", untilMs: HOUR }],
   ["the canary stays offline", { ...offline, nowMs: HOUR }, { do: "hold_no_evidence" }],
   ["another host stays offline", { ...offline, healthy: 1, nowMs: HOUR }, { do: "end" }],
@@ -39,7 +57,7 @@ test.each<[string, Partial<WaveFacts>, object]>([
   ["the canary cannot be updated", { phases: { cancelled: 1 }, healthy: 0 }, { do: "hold_no_evidence" }],
   ["a person overrode it", { healthy: 0, wave: { ...wave, needsEvidence: false } }, { do: "end" }],
   ["the whole rollout has failed", { phases: { failed: 1 }, healthy: 0, isLost: true }, { do: "end" }],
-  ["it is still held", { ...offline, holds: { no_evidence: entry } }, { do: "wait", untilMs: null }],
+  ["it is still held", { ...offline, holds: { no_evidence: lacking } }, { do: "wait", untilMs: null }],
   ["the canary returns", { ...offline, offline: 0, holds: { no_evidence: entry } }, { do: "lift_no_evidence" }],
   ["the canary recovers", { holds: { no_evidence: entry } }, { do: "lift_no_evidence" }],
   ["catch-up waits for nobody", { ...offline, wave: null, isCatchUp: true }, { do: "end" }],

@@ -1,5 +1,6 @@
 /** What a wave that has begun does next: wait for its hosts, hold, bake or end. Times in ms since 1970. */
-import { WAVE_GATES, type Holds, type WaveGate } from "./holds.ts";
+import { WAVE_GATES, type Holds, type Lack, type WaveGate } from "./holds.ts";
+import { GRACE_MS } from "./host-watch.ts";
 import { hasInFlight, type Phase, type WaveState } from "./phases.ts";
 import type { FrozenPolicy } from "./policy.ts";
 
@@ -8,7 +9,7 @@ export type GateVerdict =
   /** The wave continues and bakes, but does not end. `untilMs`: ask the gate again then at the latest. */
   | { is: "wait"; untilMs: number | null }
   /** Pauses the rollout until the verdict changes or a person resumes. */
-  | { is: "hold"; reason: string };
+  | { is: "hold"; reason: string; lacks?: Lack };
 /** An absent gate passes. */
 export type GateVerdicts = Partial<Record<WaveGate, GateVerdict>>;
 
@@ -23,17 +24,22 @@ export function strictest(verdicts: readonly GateVerdict[]): GateVerdict {
 /** Host turnover in a wave of ephemeral hosts. */
 export type Turnover = {
   remaining: number;
-  /** An updated host has just stopped, and it is not known yet whether it has left. */
-  mayBeLeaving: boolean;
   replacements: readonly string[];
   /** All its hosts have left, but hosts of earlier waves run the change, and no other host waits for it. */
   isCovered: boolean;
 };
-const LEAVING_CHECK_MS = 5_000;
 
 export type WaveFacts = {
   /** Null: a catch-up, a rollback or a drain, which have no bake and need no evidence. */
-  wave: { state: WaveState; bakeMs: number; bakeUntilMs: number | null; needsEvidence: boolean } | null;
+  wave: {
+    name: string;
+    state: WaveState;
+    bakeMs: number;
+    bakeUntilMs: number | null;
+    needsEvidence: boolean;
+    /** Since when it waits for a healthy updated host without a hold. */
+    graceSinceMs: number | null;
+  } | null;
   isCatchUp: boolean;
   phases: Partial<Record<Phase, number>>;
   /** Pending targets whose host is not connected. */
@@ -54,7 +60,8 @@ export type WaveFacts = {
 export type WaveDecision =
   /** `untilMs`: decide again then at the latest. */
   | { do: "offer" | "wait"; untilMs: number | null }
-  | { do: "hold_offline" | "hold_no_evidence" | "lift_no_evidence" | "refill" | "bake" | "end" }
+  | { do: "hold_offline" | "begin_grace" | "end_grace" | "lift_no_evidence" | "refill" | "bake" | "end" }
+  | { do: "hold_no_evidence"; lacks: Lack; reason: string }
   | { do: "hold_gate"; gate: WaveGate; reason: string }
   | { do: "lift_gate"; gate: WaveGate };
 
@@ -92,36 +99,67 @@ function changeGateHold({ gates, holds }: WaveFacts): WaveDecision | undefined {
   return undefined;
 }
 
-/** Undefined: hosts that leave do not keep the wave from continuing. */
-function decideByTurnover({ turnover, updatedHosts, healthy, holds, nowMs }: WaveFacts): WaveDecision | undefined {
-  if (turnover === undefined || updatedHosts?.is === "hold") return undefined;
-  if (turnover.replacements.length > 0) return { do: "refill" };
-  const isOpen = healthy === 0 && turnover.mayBeLeaving && holds.no_evidence === undefined;
-  return isOpen ? { do: "wait", untilMs: nowMs + LEAVING_CHECK_MS } : undefined;
-}
+/** Undefined: the wave needs no replacements for hosts that have left. */
+const decideByTurnover = ({ turnover, updatedHosts }: WaveFacts): WaveDecision | undefined =>
+  turnover !== undefined && turnover.replacements.length > 0 && updatedHosts?.is !== "hold"
+    ? { do: "refill" }
+    : undefined;
+
+type Wave = NonNullable<WaveFacts["wave"]>;
 
 function decideByHosts(facts: WaveFacts): WaveDecision {
   const { wave, offline, healthy, nowMs } = facts;
-  const interruption = decideByUpdatedHosts(facts);
+  const interruption = wave === null ? undefined : decideByUpdatedHosts(facts, wave);
   if (interruption !== undefined) return interruption;
   if (hasWork(facts)) return { do: "offer", untilMs: null };
   const waiting = offline > 0 ? waitForOffline(facts) : undefined;
   if (waiting !== undefined) return waiting;
   if (wave === null || facts.isLost) return { do: "end" };
-  if (wave.needsEvidence && healthy === 0) return { do: "hold_no_evidence" };
+  if (wave.needsEvidence && healthy === 0) return holdAfterGrace(facts, wave);
   if (wave.bakeMs === 0 || (wave.bakeUntilMs !== null && nowMs >= wave.bakeUntilMs)) return { do: "end" };
   return wave.state === "baking" ? { do: "wait", untilMs: wave.bakeUntilMs } : { do: "bake" };
 }
 
-/** Undefined: they do not keep the wave from continuing. */
-function decideByUpdatedHosts(facts: WaveFacts): WaveDecision | undefined {
-  const { wave, healthy, holds, updatedHosts: verdict = { is: "pass" } } = facts;
-  if (wave === null) return undefined;
+/** Undefined: the updated hosts do not keep the wave from continuing. */
+function decideByUpdatedHosts(facts: WaveFacts, wave: Wave): WaveDecision | undefined {
+  const { healthy, holds, updatedHosts: verdict = { is: "pass" } } = facts;
   const isAlive = hasWork(facts) || healthy > 0 || !wave.needsEvidence;
-  if (holds.no_evidence !== undefined)
-    return isAlive && verdict.is !== "hold" ? { do: "lift_no_evidence" } : { do: "wait", untilMs: null };
+  if (holds.no_evidence !== undefined) {
+    if (isAlive && verdict.is !== "hold") return { do: "lift_no_evidence" };
+    const hold = holdFor(facts, wave);
+    return hold.lacks === holds.no_evidence.lacks ? { do: "wait", untilMs: null } : hold;
+  }
+  if (wave.graceSinceMs !== null && isAlive) return { do: "end_grace" };
   if (verdict.is === "pass" || facts.isLost) return undefined;
-  return verdict.is === "wait" && isAlive ? { do: "wait", untilMs: verdict.untilMs } : { do: "hold_no_evidence" };
+  if (verdict.is === "hold") return holdFor(facts, wave);
+  return isAlive ? { do: "wait", untilMs: verdict.untilMs } : holdAfterGrace(facts, wave);
+}
+
+/** An updated host may be rebooting, and a pod may be replaced. A wave whose hosts have failed has nothing to wait for. */
+function holdAfterGrace(facts: WaveFacts, wave: Wave): WaveDecision {
+  const hold = holdFor(facts, wave);
+  if (hold.lacks === "update" || facts.holds.threshold !== undefined) return hold;
+  if (wave.graceSinceMs === null) return { do: "begin_grace" };
+  const untilMs = wave.graceSinceMs + GRACE_MS;
+  return facts.nowMs < untilMs ? { do: "wait", untilMs } : hold;
+}
+
+function holdFor(facts: WaveFacts, { name }: Wave): Extract<WaveDecision, { do: "hold_no_evidence" }> {
+  const { phases, offline, updatedHosts, turnover } = facts;
+  const hold = (lacks: Lack, reason: string) => ({ do: "hold_no_evidence", lacks, reason }) as const;
+  if (updatedHosts?.is === "hold") return hold(updatedHosts.lacks ?? "health", updatedHosts.reason);
+  if (turnover?.remaining === 0)
+    return hold("hosts", `the hosts of wave ${name} have left, and no connected host can replace them yet`);
+  const counts: [number, string][] = [
+    [offline, "offline"],
+    [phases.succeeded ?? 0, "updated but now offline, unhealthy or changed again"],
+    [(phases.failed ?? 0) + (phases.rolled_back ?? 0), "failed"],
+    [phases.cancelled ?? 0, "could not be updated"],
+  ];
+  const parts = counts.flatMap(([count, what]) => (count > 0 ? `${count} ${what}` : [])).join(", ");
+  return (phases.succeeded ?? 0) > 0
+    ? hold("health", `wave ${name} has no updated host that is healthy and connected (${parts})`)
+    : hold("update", `wave ${name} has not updated any host (${parts})`);
 }
 
 /** Undefined: the wave continues without its offline hosts. */
@@ -132,21 +170,4 @@ function waitForOffline({ isCatchUp, policy, holds, startedMs, nowMs }: WaveFact
   const untilMs = startedMs + policy.afterMs;
   if (nowMs < untilMs) return { do: "offer", untilMs };
   return policy.action === "skip" ? undefined : { do: "hold_offline" };
-}
-
-export function describeNoEvidence(
-  name: string,
-  { phases, offline, updatedHosts, turnover }: Pick<WaveFacts, "phases" | "offline" | "updatedHosts" | "turnover">,
-): string {
-  if (updatedHosts?.is === "hold") return updatedHosts.reason;
-  if (turnover?.remaining === 0)
-    return `the hosts of wave ${name} have left, and no connected host can replace them yet`;
-  const counts: [number, string][] = [
-    [offline, "offline"],
-    [phases.succeeded ?? 0, "updated but now offline, unhealthy or changed again"],
-    [(phases.failed ?? 0) + (phases.rolled_back ?? 0), "failed"],
-    [phases.cancelled ?? 0, "could not be updated"],
-  ];
-  const parts = counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
-  return `wave ${name} has no updated host that is healthy and connected (${parts.join(", ")})`;
 }

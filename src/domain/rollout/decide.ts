@@ -31,6 +31,8 @@ export type DecideView = {
   approvalDeadlineMs: number | null;
   /** Outside all maintenance windows until then. */
   windowOpensMs: number | null;
+  /** The next wave waits for offline hosts, and counts them again then. Absent in histories up to 0.3.0. */
+  recountMs?: number | null;
 };
 export type Next =
   | { do: "end"; outcome: FinalState }
@@ -39,7 +41,7 @@ export type Next =
   | { do: "drain" }
   | { do: "open_wave"; k: number }
   | { do: "run_wave"; k: number }
-  | { do: "wait"; for: "hold" | "approval" | "window"; what: string; untilMs: number | null };
+  | { do: "wait"; for: "hold" | "approval" | "window" | "hosts"; what: string; untilMs: number | null };
 
 export type StepWave = Pick<DecideView["waves"][number], "k" | "name" | "approval" | "state">;
 export type StepFacts<W> = Pick<DecideView, "holds" | "ending" | "prepared" | "approvals"> & {
@@ -93,8 +95,11 @@ export function decide(view: DecideView): Next | { do: "ended"; outcome: FinalSt
       };
     case "window":
       return { do: "wait", for: "window", what: "the next maintenance window", untilMs: view.windowOpensMs };
-    case "run_wave":
     case "open_wave":
+      if (view.recountMs != null)
+        return { do: "wait", for: "hosts", what: `offline hosts of wave ${step.wave.name}`, untilMs: view.recountMs };
+      break;
+    case "run_wave":
       break;
   }
   return { do: step.at, k: step.wave.k };

@@ -7,7 +7,7 @@ import { stepOf } from "./decide.ts";
 import { mayFlowAgain } from "./flow/wave-flow.ts";
 import { isHeld, type Holds } from "./holds.ts";
 import type { ApprovalEntry } from "./check-control.ts";
-import { describeTroubles, type HostTroubles } from "./host-watch.ts";
+import { describeTroubles, GRACE_MS, type HostTroubles } from "./host-watch.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
@@ -28,6 +28,7 @@ export type StateFacts = {
     state: WaveState;
     askedMs: number | null;
     bakeUntilMs: number | null;
+    graceSinceMs?: number | null;
     analysis?: readonly StartedCheck[] | null;
   }[];
   approvalTimeoutMs: number | null;
@@ -60,6 +61,8 @@ export function deriveState(facts: StateFacts): Derived {
 
 function atWave(facts: StateFacts, { at, wave }: { at: string; wave: StateFacts["waves"][number] }): Derived {
   if (at === "approval") return waitingForApproval(facts, wave);
+  if (wave.graceSinceMs != null && at !== "window")
+    return inGrace(wave, wave.graceSinceMs + GRACE_MS, at === "run_wave");
   if (wave.state === "baking")
     return {
       state: "baking",
@@ -80,6 +83,20 @@ function atWave(facts: StateFacts, { at, wave }: { at: string; wave: StateFacts[
   if (facts.closedUntilMs === undefined) return running(facts, wave.name);
   const { why = "outside all maintenance windows", opening = "the maintenance window opens" } = facts.closedSays ?? {};
   return { state: "waiting_window", reason: why, next: { what: opening, atMs: facts.closedUntilMs } };
+}
+
+function inGrace({ name, state }: StateFacts["waves"][number], atMs: number, hasStarted: boolean): Derived {
+  return hasStarted
+    ? {
+        state: state === "baking" ? "baking" : "running",
+        reason: `wave ${name} is waiting for an updated host that is healthy and connected`,
+        next: { what: "the rollout continues when it has one; otherwise it pauses", atMs },
+      }
+    : {
+        state: "running",
+        reason: `wave ${name} is waiting for hosts that have just gone offline`,
+        next: { what: "the wave starts when they reconnect, or else without them", atMs },
+      };
 }
 
 /** A wave that has baked long enough stays open, or opens again, while a gate is undecided. */

@@ -15,6 +15,11 @@ export type Hold = (typeof HOLDS)[number];
 /** Holds that a wave's gate sets and lifts. `resume` overrides the gate for that wave. */
 export const WAVE_GATES = ["data_flow", "analysis"] as const satisfies Hold[];
 export type WaveGate = (typeof WAVE_GATES)[number];
+/**
+ * Why a rollout has the hold `no_evidence`: updated hosts stay offline, are not well, or leave too often; a wave has updated
+ * no host, or has none left.
+ */
+export type Lack = "connection" | "health" | "attrition" | "update" | "hosts";
 export type HoldEntry = {
   at: string;
   by: string;
@@ -23,6 +28,8 @@ export type HoldEntry = {
   cause?: "window" | "offline";
   /** Only of `threshold`: the reason starts with what happened to a host. */
   namesCause?: boolean;
+  /** Only of `no_evidence`. Releases up to 0.3.0 did not record it. */
+  lacks?: Lack;
   /** Only of `promotion`, which usually ends without an operator: what it waits for, and until when. */
   waitsFor?: "person" | "host" | "server" | "time";
   untilMs?: number;

@@ -9,8 +9,8 @@ export type HostWatch = { condition: Condition; sinceMs: number; spellsMs: reado
 
 /** A collector is unhealthy for a few seconds at each start. */
 export const UNHEALTHY_FOR_MS = 60_000;
-/** Long enough for a reboot. */
-export const OFFLINE_FOR_MS = 300_000;
+/** How long a rollout waits for hosts before it pauses or goes on without them. Long enough for a reboot. */
+export const GRACE_MS = 300_000;
 const SPELLS = { most: 2, withinMs: 3_600_000, apartMs: 20_000 };
 
 export function observeCondition(before: HostWatch | undefined, condition: Condition, nowMs: number): HostWatch {
@@ -51,7 +51,11 @@ export function decideHostGate(
   // Twice the others' share allows for chance. More than half of a wave is never explained that way.
   const usual = Math.floor(size * Math.min(0.5, 2 * othersOfflineShare));
   if (gone > tolerated + usual)
-    return { is: "hold", reason: `${plural(gone, "host")} of ${size} in wave ${wave} went offline after the update` };
+    return {
+      is: "hold",
+      lacks: "connection",
+      reason: `${plural(gone, "host")} of ${size} in wave ${wave} went offline after the update`,
+    };
   return unhealthy + Math.max(0, offline - usual) > tolerated
     ? { is: "wait", untilMs: nowMs + RECHECK_MS }
     : { is: "pass" };

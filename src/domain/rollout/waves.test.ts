@@ -1,7 +1,15 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { shareOf } from "../gitops/share.ts";
-import { pickWave, previewCounts, previewWaves, type Member, type WaveRule } from "./waves.ts";
+import {
+  continueWait,
+  dependsOnExpected,
+  pickWave,
+  previewCounts,
+  previewWaves,
+  type Member,
+  type WaveRule,
+} from "./waves.ts";
 
 const members = (count: number, change: (i: number) => Partial<Member> = () => ({})): Member[] =>
   Array.from({ length: count }, (_, i) => ({
@@ -71,6 +79,29 @@ describe("wave membership", () => {
   test("the order is the plan's, not the list's", () => {
     const now = members(4, (i) => ({ ord: 3 - i }));
     expect(pickWave({ k: 0, upTo: shareOf(2), selects: false, last: false }, now)).toEqual(["h3", "h2"]);
+  });
+});
+
+describe("hosts that have just gone offline", () => {
+  const rule = { k: 0, upTo: shareOf("50%"), selects: false, last: false };
+  const EXPECTED = { isOffline: true, isExpected: true };
+
+  test("one of many counts for the share, and a connected host takes its place without a wait", () => {
+    const now = members(21, (i) => (i === 0 ? EXPECTED : {}));
+    expect(pickWave(rule, now)).toEqual(now.slice(1, 12).map(({ host }) => host));
+    expect(dependsOnExpected(rule, now)).toBe(false);
+  });
+
+  test.each([
+    ["the only healthy host", (i: number) => (i === 0 ? EXPECTED : { isUnhealthy: true })],
+    ["the host with an unfinished change", (i: number) => (i === 0 ? { ...EXPECTED, wasChanged: true } : {})],
+  ])("a canary waits for %s", (_which, change) => {
+    expect(dependsOnExpected({ ...rule, upTo: shareOf(1) }, members(30, change))).toBe(true);
+  });
+
+  test("the wait ends although other hosts keep going offline, and an interrupted one starts again", () => {
+    expect(continueWait({ sinceMs: 0, recountMs: 300_000 }, 300_000)).toBeNull();
+    expect(continueWait({ sinceMs: 0, recountMs: 10_000 }, 300_000)).toMatchObject({ sinceMs: 300_000 });
   });
 });
 

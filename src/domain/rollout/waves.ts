@@ -1,8 +1,9 @@
 /**
- * Assigns targets to waves. A wave's share is cumulative and rounded up, and is computed when the wave starts,
- * from the targets that are connected or already assigned. Offline hosts and hosts that join later go to the last wave.
+ * Assigns targets to waves. A wave's share is cumulative and rounded up, and is computed when the wave starts.
+ * Hosts that have been offline for long, and hosts that join later, count for no share and go to the last wave.
  */
 import { takeUp, type Share } from "../gitops/share.ts";
+import { GRACE_MS } from "./host-watch.ts";
 
 export type WaveRule = { k: number; upTo: Share | null; selects: boolean; last: boolean };
 export type Member = {
@@ -13,6 +14,12 @@ export type Member = {
   matches: readonly number[];
   joined: boolean;
   isOffline?: boolean;
+  /** It went offline within the grace period, so it will probably return. */
+  isExpected?: boolean;
+  /** Its collector is down or unhealthy, and no unfinished change can be the cause. */
+  isUnhealthy?: boolean;
+  /** It has an unfinished earlier change, so it goes first. */
+  wasChanged?: boolean;
   /** `free`: no wave has taken it yet; `out`: cancelled, moved, deleted or left, so it counts for nothing. */
   state: "free" | "taken" | "out";
 };
@@ -24,18 +31,58 @@ export const pickWave = (rule: WaveRule, members: readonly Member[]): string[] =
 const inOrderOf = (members: readonly Member[]): Member[] =>
   members.filter((member) => member.state !== "out").toSorted((a, b) => a.ord - b.ord);
 
+const isGone = ({ isOffline, isExpected }: Member): boolean => isOffline === true && isExpected !== true;
+
+/** Hosts that can show soonest whether the change is good have the lowest rank. */
+function rankOf(member: Member): number {
+  if (isGone(member)) return 3;
+  if (member.isUnhealthy === true) return 2;
+  return member.isOffline === true && member.wasChanged !== true ? 1 : 0;
+}
+
 /** `inPlay` must be in the plan's order. */
 function pickFrom({ k, upTo, selects, last }: WaveRule, inPlay: readonly Member[]): Member[] {
   if (last) return inPlay.filter(({ state }) => state === "free");
   const selected = inPlay.filter((member) => !member.joined && (!selects || member.matches.includes(k)));
-  // A wave without any connected host takes offline ones, so that it waits instead of being skipped.
-  const skipsOffline = upTo !== null && selected.some(({ isOffline }) => isOffline !== true);
-  const pool = skipsOffline
-    ? selected.filter(({ state, isOffline }) => state === "taken" || isOffline !== true)
-    : selected;
-  const free = pool.filter(({ state }) => state === "free");
+  // A wave whose hosts are all gone takes some of them, so that it waits instead of being skipped.
+  const skipsGone = upTo !== null && !selected.every(isGone);
+  const pool = skipsGone ? selected.filter((member) => member.state === "taken" || !isGone(member)) : selected;
+  const free = pool.filter(({ state }) => state === "free").toSorted((a, b) => rankOf(a) - rankOf(b));
   const upToCount = upTo === null ? pool.length : takeUp(upTo, pool.length);
   return free.slice(0, Math.max(0, upToCount - (pool.length - free.length)));
+}
+
+/** A large fleet always has a few hosts that are rebooting. */
+const USUAL_SHARE_OFFLINE = 0.1;
+
+/**
+ * Whether the wave would be another one if the hosts that have just gone offline never returned. Starting it then would make it
+ * too small after a restart of the server, or too large after a scale-in.
+ */
+export function dependsOnExpected(rule: WaveRule, members: readonly Member[]): boolean {
+  const inPlay = inOrderOf(members);
+  const expected = inPlay.filter(({ state, isExpected }) => state === "free" && isExpected === true).length;
+  if (expected === 0) return false;
+  const picked = pickFrom(rule, inPlay);
+  const without = pickWave(
+    rule,
+    inPlay.map((member) => ({ ...member, isExpected: false })),
+  );
+  if (picked.length === without.length && picked.every(({ host }, at) => host === without[at])) return false;
+  const counted = inPlay.filter((member) => !isGone(member)).length;
+  return picked.some(({ isOffline }) => isOffline === true) || expected > counted * USUAL_SHARE_OFFLINE;
+}
+
+/** A wave's wait for expected hosts, and when they are counted again. */
+export type StartWait = { sinceMs: number; recountMs: number };
+const RECOUNT_MS = 10_000;
+/** A count this late means that a pause or an outage has interrupted the wait. */
+const INTERRUPTED_MS = 60_000;
+
+/** Null: the wave has waited long enough. */
+export function continueWait(before: StartWait | null, nowMs: number): StartWait | null {
+  const sinceMs = before === null || nowMs - before.recountMs > INTERRUPTED_MS ? nowMs : before.sinceMs;
+  return nowMs - sinceMs >= GRACE_MS ? null : { sinceMs, recountMs: nowMs + RECOUNT_MS };
 }
 
 /** Connected hosts that replace those that have left a wave. It needs one host even if earlier waves cover its share. */

@@ -19,6 +19,10 @@ export const hasSaidGoodbye = (
 ): string => `(select e.detail = '${GOODBYE}' from agents up join agent_connections e using (uid)
   where up.collector_uid = ${host} and up.link = 'linked' order by e.at desc limit 1) is true`;
 
+/** SQL: the collector with this UID announced its disconnect. */
+export const hasCollectorSaidGoodbye = (host: string): string =>
+  `(select e.detail = '${GOODBYE}' from agent_connections e where e.uid = ${host} order by e.at desc limit 1) is true`;
+
 /** Undefined: the host has not left. */
 export async function readDeparture(db: Db, host: string): Promise<{ at: Date; forgetAt: Date | null } | undefined> {
   const { rows } = await db.query<{ at: Date; forgetAt: Date | null }>(

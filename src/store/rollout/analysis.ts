@@ -68,6 +68,7 @@ export async function readLateMeasurements(
        from rollouts r cross join lateral (select * from waves where (fleet, n) = (r.fleet, r.n) and state = 'ended' offset 0) w
          cross join jsonb_to_recordset(w.analysis) as c(name text, "dueMs" float8)
       where r.finished_at is null and r.n > 0 and r.ending is null and not r.holds ?| '{no_evidence,data_flow}' and c."dueMs" <= $1
+        and not exists (select from waves g where (g.fleet, g.n) = (r.fleet, r.n) and g.grace_since is not null and g.recount_at is null)
       order by c."dueMs" limit $2`,
     [now.getTime(), limit],
   );

@@ -1,6 +1,6 @@
 /** What a rollout does about ephemeral hosts that have left or returned. Call the writers with its row locked. */
-import { addDepartures, type HostGroups } from "../../domain/rollout/attrition.ts";
-import { hasDeparted, hasSaidGoodbye, isPresent } from "../agent/departures.ts";
+import { addDepartures, type HostGroups, type Manner } from "../../domain/rollout/attrition.ts";
+import { hasDeparted, hasCollectorSaidGoodbye, hasSaidGoodbye, isPresent } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { closeOffersOf } from "../plan/stray-targets.ts";
@@ -30,6 +30,7 @@ export async function countDepartures(
   tx: Db,
   { fleet, n, attrition }: RolloutRow,
   hosts: readonly string[],
+  now: Date,
 ): Promise<void> {
   const { rows } = await tx.query<{ isUpdated: boolean; present: number; leaving: number; names: string[] | null }>(
     `select ${IS_UPDATED} and not (w.host = any($3::uuid[]) and ${WAS_UNTOUCHED}) as "isUpdated", count(*)::int as present, count(*) filter (where w.host = any($3::uuid[]))::int as leaving,
@@ -44,8 +45,24 @@ export async function countDepartures(
   const examples = [...(attrition?.examples ?? []), ...(rows.find(({ isUpdated }) => isUpdated)?.names ?? [])].slice(
     -3,
   );
-  const after = { ...addDepartures(attrition, groupsOf("leaving"), groupsOf("present")), examples };
+  const manner = await readManner(tx, { fleet, n }, hosts, now);
+  const after = { ...addDepartures(attrition, groupsOf("leaving"), groupsOf("present"), manner), examples };
   await tx.query("update rollouts set attrition = $3 where fleet = $1 and n = $2", [fleet, n, jsonb(after)]);
+}
+
+/** A supervisor also says goodbye during an update, so its own goodbye counts only after a success. */
+async function readManner(db: Db, { fleet, n }: RolloutName, hosts: readonly string[], now: Date): Promise<Manner> {
+  const { rows } = await db.query<{ isOrderly: boolean | null; lastOffer: Date | null }>(
+    `select bool_and(${hasSaidGoodbye("w.host")} or w.phase = 'succeeded' and ${hasCollectorSaidGoodbye("w.host")}) as "isOrderly",
+        max(w.offered_at) as "lastOffer"
+       from attempts w where w.fleet = $1 and w.n = $2 and w.host = any($3::uuid[]) and not w.is_replaced and ${IS_UPDATED} and not ${WAS_UNTOUCHED}`,
+    [fleet, n, hosts],
+  );
+  return {
+    isOrderly: rows[0]?.isOrderly === true,
+    lastOfferMs: rows[0]?.lastOffer?.getTime() ?? 0,
+    nowMs: now.getTime(),
+  };
 }
 
 /** Updated hosts that have not left, counted up to `limit`. */

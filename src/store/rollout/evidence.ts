@@ -1,4 +1,6 @@
 /** How the hosts that a rollout has updated are doing now. */
+import { WHOLE_COLLECTOR } from "../../domain/rollout/attempt/already-unhealthy.ts";
+import { isHealthyAgent } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
 import type { RolloutName } from "./rollouts.ts";
 
@@ -6,6 +8,10 @@ import type { RolloutName } from "./rollouts.ts";
 const UPDATED = `a.direction = 'forward' and a.phase = 'succeeded'
   and (t.fleet, t.n, t.host, t.attempt) = (a.fleet, a.n, a.host, a.attempt) and c.uid = a.host`;
 export const IS_HEALTHY = "(c.healthy and c.unhealthy_components <@ t.unhealthy_before)";
+/** Collector `c` of target `t` is down or unhealthy. One that waits for its first configuration is expected to be. */
+export const IS_DOWN = `(not ${isHealthyAgent("c")} and (c.remote_config_hash is not null or t.to_config_hash is null))`;
+/** What an offer records as the target's `unhealthy_before`. */
+export const UNHEALTHY_PARTS = `c.unhealthy_components || case when ${IS_DOWN} then array['${WHOLE_COLLECTOR}'] end`;
 
 /** Attempts `a` whose collector `c` meets `condition`, with their targets `t`. Why `offset 0`: store/statistics. */
 const attemptsWhere = (condition: string): string =>
@@ -48,5 +54,22 @@ export async function extendBake(tx: Db, { fleet, n }: RolloutName, k: number, h
   await tx.query(
     "update waves set bake_until = bake_until + $5 * interval '1 ms' where fleet = $1 and n = $2 and k = $3 and bake_until > $4",
     [fleet, n, k, heldAt, Math.max(0, now.getTime() - heldAt.getTime())],
+  );
+}
+
+/** Wave `k` waits for a healthy updated host, and does not pause yet. */
+export async function beginGrace(tx: Db, { fleet, n }: RolloutName, k: number, now: Date): Promise<void> {
+  await tx.query("update waves set grace_since = $4 where fleet = $1 and n = $2 and k = $3", [fleet, n, k, now]);
+}
+
+/** SQL for a wave in a grace period: its `bake_until` at the time `now`. A grace period does not count as bake time. */
+export const bakeAfterGrace = (now: string): string =>
+  `case when bake_until > grace_since then bake_until + (${now}::timestamptz - grace_since) else bake_until end`;
+
+export async function endGrace(tx: Db, { fleet, n }: RolloutName, k: number, now: Date): Promise<void> {
+  await tx.query(
+    `update waves set grace_since = null, bake_until = ${bakeAfterGrace("$4")}
+      where fleet = $1 and n = $2 and k = $3 and grace_since is not null`,
+    [fleet, n, k, now],
   );
 }

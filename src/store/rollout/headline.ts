@@ -12,7 +12,7 @@ export async function readHeadline(db: Db, { fleet, n, ending, waveCount }: Roll
         coalesce($3 > 1 and a.wave = 0, false) as "isCanary",
         (select status->>'harm' from flow_checks where (fleet, n, host) = ($1, $2, a.host) and state = 'regressed') as harm
        from (select * from attempts where fleet = $1 and n = $2 and direction = 'forward' and not is_replaced
-               and (phase in ('failed', 'rolled_back') or regressed_at is not null)
+               and (phase in ('failed', 'rolled_back') or regressed_at is not null) and failure_class is distinct from 'already_unhealthy'
              order by coalesce(regressed_at, finished_at) desc, host limit 1) a ${ITS_TARGET}`,
     [fleet, n, waveCount],
   );

@@ -2,7 +2,7 @@
 import {
   hasRegressed,
   observeCondition,
-  OFFLINE_FOR_MS,
+  GRACE_MS,
   UNHEALTHY_FOR_MS,
   type Condition,
   type HostTroubles,
@@ -13,7 +13,7 @@ import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_ATTEMPT, WAVE_SIZE } from "./counts.ts";
-import { IS_HEALTHY } from "./evidence.ts";
+import { bakeAfterGrace, IS_HEALTHY } from "./evidence.ts";
 import type { RolloutName } from "./rollouts.ts";
 
 /** Of target `t`. A host that has moved, has left, is deleted, or that another attempt restarts says nothing about this rollout. */
@@ -111,7 +111,7 @@ export async function readUnwellHosts(db: Db, { fleet, n }: RolloutName, now: Da
                  count(*) filter (where condition = 'offline' and since <= $3)::int as gone
                from host_watches where fleet = $1 and n = $2 and condition <> 'healthy' and not is_accepted group by 1) x
          join waves v on (v.fleet, v.n, v.k) = ($1, $2, x.wave) order by v.k`,
-    [fleet, n, new Date(now.getTime() - OFFLINE_FOR_MS)],
+    [fleet, n, new Date(now.getTime() - GRACE_MS)],
   );
   return rows;
 }
@@ -141,6 +141,11 @@ export async function restartAbsences(db: Db, now: Date): Promise<void> {
   await db.query(
     `update host_watches set since = $1 where (fleet, n, host) in (select fleet, n, host from host_watches h join rollouts r using (fleet, n)
        where r.finished_at is null and not r.holds ? 'no_evidence' and h.condition = 'offline' for update of h skip locked)`,
+    [now],
+  );
+  await db.query(
+    `update waves set grace_since = $1, bake_until = ${bakeAfterGrace("$1")} where (fleet, n, k) in (select fleet, n, k from waves
+       where grace_since is not null and state in ('running', 'baking') for update skip locked)`,
     [now],
   );
 }

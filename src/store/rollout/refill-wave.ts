@@ -1,5 +1,4 @@
 /** Replaces the ephemeral hosts that have left a wave, so that it still has hosts to show whether the change is good. */
-import { LEAVES_WITHIN_MS } from "../../domain/fleet/ephemeral.ts";
 import type { Turnover } from "../../domain/rollout/decide-wave.ts";
 import { pickReplacements } from "../../domain/rollout/waves.ts";
 import { hasDeparted } from "../agent/departures.ts";
@@ -8,26 +7,25 @@ import { ITS_TARGET } from "./counts.ts";
 import { countRemaining } from "./departed-targets.ts";
 import { KEEPS_CHANGE } from "./evidence.ts";
 import type { RolloutRow, WaveRow } from "./rollouts.ts";
-import { assignWave, readMembers } from "./targets.ts";
-import { findRefused, withoutRefused } from "./wave-hosts.ts";
+import { assignWave } from "./targets.ts";
+import { findRefused, readMembers, withoutRefused } from "./wave-hosts.ts";
 
 /** Only after half of the wave has left: with steady turnover, replacing each host would never end. */
 export async function readTurnover(db: Db, row: RolloutRow, wave: WaveRow, now: Date): Promise<Turnover> {
-  const { rows } = await db.query<{ remaining: number; mayBeLeaving: boolean }>(
-    `select count(*) filter (where c.uid is not null and (a.phase <> 'succeeded' or ${KEEPS_CHANGE} and (t.to_config_hash is null or c.remote_config_hash is not null)))::int as remaining,
-        bool_or(a.phase = 'succeeded' and a.regressed_at is null and not (c.connected and c.healthy) and c.changed_at > $4) is true as "mayBeLeaving"
+  const { rows } = await db.query<{ remaining: number }>(
+    `select count(*) filter (where c.uid is not null and (a.phase <> 'succeeded' or ${KEEPS_CHANGE} and (t.to_config_hash is null or c.remote_config_hash is not null)))::int as remaining
        from attempts a ${ITS_TARGET}
          left join lateral (select * from agents where uid = a.host and not ${hasDeparted("uid")} offset 0) c on true
       where a.fleet = $1 and a.n = $2 and a.wave = $3 and coalesce(a.code, '') <> 'superseded'`,
-    [row.fleet, row.n, wave.k, new Date(now.getTime() - LEAVES_WITHIN_MS)],
+    [row.fleet, row.n, wave.k],
   );
-  const { remaining = 0, mayBeLeaving = false } = rows[0] ?? {};
-  if (remaining * 2 > (wave.size ?? 0)) return { remaining, mayBeLeaving, replacements: [], isCovered: false };
-  const members = withoutRefused(await readMembers(db, row), await findRefused(db, row));
+  const { remaining = 0 } = rows[0] ?? {};
+  if (remaining * 2 > (wave.size ?? 0)) return { remaining, replacements: [], isCovered: false };
+  const members = withoutRefused(await readMembers(db, row, now), await findRefused(db, row));
   const rule = { ...wave, last: wave.k === row.policy.waves.length - 1 };
   const isCovered =
     remaining === 0 && !members.some(({ state }) => state === "free") && (await countRemaining(db, row, 1)) > 0;
-  return { remaining, mayBeLeaving, replacements: pickReplacements(rule, members, remaining), isCovered };
+  return { remaining, replacements: pickReplacements(rule, members, remaining), isCovered };
 }
 
 /** The bake starts again, in case the change was what ended the hosts. Only once, because hosts may live shorter than a bake. */

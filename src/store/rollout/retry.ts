@@ -18,7 +18,7 @@ export async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> 
     [fleet, n, now],
   );
   await tx.query(
-    "update waves set asked_at = null, bake_until = null, evidence_waived = false, waived_gates = '{}' where fleet = $1 and n = $2",
+    "update waves set asked_at = null, bake_until = null, grace_since = null, recount_at = null, evidence_waived = false, waived_gates = '{}' where fleet = $1 and n = $2",
     [fleet, n],
   );
   await checkPromotionAgain(tx, row, now);

@@ -95,6 +95,7 @@ export async function readView(db: Db, fleet: string, n: number, now: Date): Pro
     approvalDeadlineMs:
       asked === null || policy.approvalTimeoutMs === null ? null : asked.getTime() + policy.approvalTimeoutMs,
     windowOpensMs: opensMsOf(await readWindowGate(db, found, now)),
+    recountMs: waves.find(({ recountAt }) => recountAt !== null && recountAt > now)?.recountAt?.getTime() ?? null,
     control: found.control,
     ...(found.kind === "catch_up" && isHeld(found.holds) && { hasUnblocked: await hasUnblocked(db, found) }),
   };
@@ -179,13 +180,14 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
   await announce(tx, fleet, n, derived.state, derived.state === row.state ? changed : "anything");
 }
 
-const toFacts = ({ k, name, approval, state, askedAt, bakeUntil, analysis }: WaveRow) => ({
+const toFacts = ({ k, name, approval, state, askedAt, bakeUntil, graceSince, analysis }: WaveRow) => ({
   k,
   name,
   approval,
   state,
   askedMs: askedAt?.getTime() ?? null,
   bakeUntilMs: bakeUntil?.getTime() ?? null,
+  graceSinceMs: graceSince?.getTime() ?? null,
   analysis,
 });
 
@@ -239,7 +241,7 @@ export async function setWave(
   size?: number,
 ): Promise<void> {
   await tx.query(
-    `update waves set state = $4, size = coalesce($6, size),
+    `update waves set state = $4, size = coalesce($6, size), grace_since = null, recount_at = null,
         asked_at = case when $4 = 'waiting_approval' then coalesce(asked_at, $5) else asked_at end,
         started_at = case when $4 = 'running' then coalesce(started_at, $5) else started_at end,
         bake_until = case when $4 = 'baking' then coalesce(bake_until, $5::timestamptz + bake_ms * interval '1 ms') else bake_until end,
@@ -249,8 +251,9 @@ export async function setWave(
   );
 }
 
-/** A host that fails on a known good state, or refuses a downgrade, is no reason to stop the others. */
+/** A host that fails on a known good state, was unhealthy before, or refuses a downgrade, is no reason to stop the others. */
 export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config', 'first_install', 'rollback')
+  and failure_class is distinct from 'already_unhealthy'
   and (intent, failure_class) is distinct from ('first_trial', 'unresolved_reference')
   and (direction, failure_class) is distinct from ('back', 'policy_refused')`;
 

@@ -104,6 +104,10 @@ export type WaveRow = {
   analysis: StartedCheck[] | null;
   /** When the wave began to wait for offline hosts. */
   waitsFrom: Date | null;
+  /** When its grace period began. Before it starts, it waits for offline hosts; afterwards, for a healthy updated host. */
+  graceSince: Date | null;
+  /** In a grace period before it starts: when its hosts are counted again. */
+  recountAt: Date | null;
   /** An approval is waited for since. */
   askedAt: Date | null;
   bakeUntil: Date | null;
@@ -202,7 +206,7 @@ export async function readWaves(db: Db, fleet: string, n: number): Promise<WaveR
   const { rows } = await db.query<Omit<WaveRow, "bakeMs"> & { bakeMs: bigint }>(
     `select k, name, approval, bake_ms as "bakeMs", state, size, up_to as "upTo", selects, evidence_waived as "isEvidenceWaived",
         waived_gates as "waivedGates", analysis, coalesce(resumed_at, started_at) as "waitsFrom",
-        asked_at as "askedAt", bake_until as "bakeUntil", started_at as "startedAt", finished_at as "finishedAt"
+        grace_since as "graceSince", recount_at as "recountAt", asked_at as "askedAt", bake_until as "bakeUntil", started_at as "startedAt", finished_at as "finishedAt"
        from waves where fleet = $1 and n = $2 order by k`,
     [fleet, n],
   );

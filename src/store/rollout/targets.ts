@@ -6,14 +6,12 @@ import type { OfferHost } from "../../domain/rollout/attempt/check-offer.ts";
 import type { Intent } from "../../domain/rollout/blockers.ts";
 import { NEW_HOST_INTENTS } from "../../domain/rollout/offer-queues.ts";
 import { hasInFlight, type Phase } from "../../domain/rollout/phases.ts";
-import type { Member } from "../../domain/rollout/waves.ts";
 import type { GoodVersion, StepBack } from "../../domain/rollout/way-back.ts";
-import { isPresent } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { countByPhase, IN_FLIGHT_PHASES, ITS_ATTEMPT, ITS_TARGET, OFFLINE_BY_WAVE, type WaveScope } from "./counts.ts";
+import { UNHEALTHY_PARTS } from "./evidence.ts";
 import { allowsDowngradeOf, stepDownOf } from "./host-history.ts";
-import type { RolloutName } from "./rollouts.ts";
 
 export type Candidate = OfferHost & {
   host: string;
@@ -55,7 +53,7 @@ const candidatesOf = (from: string): string => `
     c.service_name as "serviceName", c.os, c.arch, c.capabilities, c.version, c.connected,
     missing_components(case when a.direction = 'back' then t.from_config_hash else t.to_config_hash end, c.credential,
       c.components_hash) as missing, encode(c.remote_config_hash, 'hex') as config, c.remote_config_status as "configStatus",
-    c.unhealthy_components as unhealthy, coalesce(w.fleet = t.fleet, false) as "isMember", a.not_before,
+    ${UNHEALTHY_PARTS} as unhealthy, coalesce(w.fleet = t.fleet, false) as "isMember", a.not_before,
     case when u.uid is null then null else jsonb_build_object('capabilities', u.capabilities::text, 'link', u.link,
       'linkReason', u.link_reason) end as updater, coalesce(u.connected, false) as "updaterConnected",
     u.attributes->>'${BRAND.attributes.features}' as "updaterFeatures",
@@ -193,21 +191,6 @@ export async function readUnassigned(db: Db, fleet: string, n: number): Promise<
     ...row,
     updater: updater === null ? null : { ...updater, capabilities: BigInt(updater.capabilities) },
   }));
-}
-
-/** The targets as waves see them. Every ephemeral host has joined at some time, so there that makes no difference. */
-export async function readMembers(
-  db: Db,
-  { fleet, n, isEphemeral }: RolloutName & { isEphemeral: boolean },
-): Promise<Member[]> {
-  const { rows } = await db.query<Member>(
-    `select t.host, t.ord, t.matches, t.joined and not $3 as joined,
-        t.host in (select uid from agents where not connected and kind <> 'updater') as "isOffline",
-        case when a.phase = 'cancelled' or $3 and not ${isPresent("t.host")} then 'out' when t.wave is null then 'free' else 'taken' end as state
-       from targets t join attempts a using (fleet, n, host, attempt) where t.fleet = $1 and t.n = $2 order by t.ord`,
-    [fleet, n, isEphemeral],
-  );
-  return rows;
 }
 
 /** Puts these hosts into wave `k`, or into none. */

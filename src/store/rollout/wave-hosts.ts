@@ -2,11 +2,39 @@
 import { carrierOf } from "../../domain/executor/executors.ts";
 import { goalOf } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { refuseOffer } from "../../domain/rollout/attempt/check-offer.ts";
-import { pickWave, type Member } from "../../domain/rollout/waves.ts";
+import { GRACE_MS } from "../../domain/rollout/host-watch.ts";
+import { continueWait, dependsOnExpected, pickWave, type Member } from "../../domain/rollout/waves.ts";
+import { isPresent } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { readExecutor } from "../offer/executor-jobs.ts";
-import type { RolloutRow, WaveRow } from "./rollouts.ts";
-import { readMembers, readUnassigned, type Cancellation } from "./targets.ts";
+import { IS_DOWN } from "./evidence.ts";
+import type { RolloutName, RolloutRow, WaveRow } from "./rollouts.ts";
+import { readUnassigned, type Cancellation } from "./targets.ts";
+
+/** When collector `c` was last seen. For one that was connected before an outage of the server, that is the outage's end. */
+const LAST_SEEN = `greatest(c.last_seen_at, (select started_at from restore_check
+  where exists (select from restore_baselines b where b.uid = c.uid and not b.is_compared)))`;
+/** The unfinished change that target `t` has may be what made it unhealthy. */
+const MAY_BE_HARMED = `(t.was_changed and not exists (select from attempts b
+  where (b.fleet, b.n, b.host) = (t.fleet, t.n - 1, t.host) and b.failure_class = 'already_unhealthy'))`;
+
+/** The targets as waves see them. Every ephemeral host has joined at some time, so there that makes no difference. */
+export async function readMembers(
+  db: Db,
+  { fleet, n, isEphemeral }: RolloutName & { isEphemeral: boolean },
+  now: Date,
+): Promise<Member[]> {
+  const { rows } = await db.query<Member>(
+    `select t.host, t.ord, t.matches, t.joined and not $3 as joined, t.was_changed as "wasChanged", c.connected is false as "isOffline",
+        (not c.connected and ${LAST_SEEN} > $4) is true as "isExpected",
+        (c.connected and ${IS_DOWN} and not ${MAY_BE_HARMED}) is true as "isUnhealthy",
+        case when a.phase = 'cancelled' or $3 and not ${isPresent("t.host")} then 'out' when t.wave is null then 'free' else 'taken' end as state
+       from targets t join attempts a using (fleet, n, host, attempt) left join agents c on c.uid = t.host
+      where t.fleet = $1 and t.n = $2 order by t.ord`,
+    [fleet, n, isEphemeral, new Date(now.getTime() - GRACE_MS)],
+  );
+  return rows;
+}
 
 /** Targets without a wave that cannot be offered, each with its cause. */
 export async function findRefused(db: Db, { fleet, n, distribution }: RolloutRow): Promise<Cancellation[]> {
@@ -32,11 +60,29 @@ export async function chooseHosts(
   { k, upTo, selects }: WaveRow,
   last: boolean,
   refused: readonly Cancellation[],
-): Promise<string[]> {
-  const all = await readMembers(db, row);
+  now: Date,
+): Promise<{ hosts: string[]; dependsOnExpected: boolean }> {
+  const all = await readMembers(db, row, now);
   const members = withoutRefused(all, refused);
   const isUnusable = selects && !last && !members.some(({ state, matches }) => state !== "out" && matches.includes(k));
-  return pickWave({ k, upTo, selects, last }, isUnusable ? all : members);
+  const [rule, usable] = [{ k, upTo, selects, last }, isUnusable ? all : members];
+  return { hosts: pickWave(rule, usable), dependsOnExpected: dependsOnExpected(rule, usable) };
+}
+
+/** Delays the wave's start for hosts that have just gone offline. Returns false once it has waited long enough. */
+export async function delayStart(tx: Db, { fleet, n }: RolloutName, wave: WaveRow, now: Date): Promise<boolean> {
+  const { k, graceSince, recountAt } = wave;
+  const before = graceSince && recountAt && { sinceMs: graceSince.getTime(), recountMs: recountAt.getTime() };
+  const wait = continueWait(before, now.getTime());
+  if (wait === null) return false;
+  await tx.query("update waves set grace_since = $4, recount_at = $5 where fleet = $1 and n = $2 and k = $3", [
+    fleet,
+    n,
+    k,
+    new Date(wait.sinceMs),
+    new Date(wait.recountMs),
+  ]);
+  return true;
 }
 
 export function withoutRefused(members: readonly Member[], refused: readonly Cancellation[]): Member[] {

@@ -11,13 +11,13 @@ type Row = NextWave["hosts"][number] & Pick<NextWave, "count" | "offline">;
 
 const NONE: NextWave = { wave: null, count: 0, offline: 0, skipped: 0, hosts: [] };
 
-export async function readNextWave(db: Db, rollout: RolloutRow): Promise<NextWave> {
+export async function readNextWave(db: Db, rollout: RolloutRow, now: Date): Promise<NextWave> {
   if (isFinalState(rollout.state) || rollout.ending !== null) return NONE;
   const waves = await readWaves(db, rollout.fleet, rollout.n);
   const wave = waves.find(({ state }) => state === "pending" || state === "waiting_approval");
   if (wave === undefined) return NONE;
   const refused = await findRefused(db, rollout);
-  const chosen = await chooseHosts(db, rollout, wave, wave === waves.at(-1), refused);
+  const { hosts: chosen } = await chooseHosts(db, rollout, wave, wave === waves.at(-1), refused, now);
   // After a retry, the wave already has pending targets of its own.
   const { rows } = await db.query<Row>(
     `with next as (

@@ -63,7 +63,7 @@ const nextWaveRoute = (app: App, pool: Pool): unknown =>
       params: rolloutParams,
       response: { ...problems, 200: rest.nextWave },
     },
-    handler: async (request) => readNextWave(pool, await must(pool, request.params)),
+    handler: async (request) => readNextWave(pool, await must(pool, request.params), now()),
   });
 
 const rowsRoute = (app: App, pool: Pool): unknown =>

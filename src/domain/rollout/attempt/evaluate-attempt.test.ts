@@ -798,3 +798,36 @@ describe("an offer whose host lacks a reference", () => {
     expect(evaluateAttempt(at)).toMatchObject({ ...cause, open: { direction: "take_back", version: "0.161.0" } });
   });
 });
+
+describe("a collector that was down before its offer", () => {
+  const target = { ...CONFIG, unhealthyBefore: ["*"] };
+  const down = { healthy: false, healthySinceMs: null, configStatus: CONFIG_STATUS.failed };
+  const reverting = { phase: "rolling_back", part: "config" } as const;
+  const offer = { direction: "take_back", packagesHash: null, sent: true } as const;
+
+  test("is reverted when it stays down, and the revert succeeds although it is still down", () => {
+    const failed = evaluateAttempt(
+      evidence({ target, attempt: { part: "config" }, collector: { ...down, configHash: "bb" } }),
+    );
+    expect(failed).toMatchObject({ phase: "rolling_back", failureClass: "already_unhealthy", open: { config: "aa" } });
+    const at = evidence({
+      target,
+      offer,
+      attempt: { ...reverting, failureClass: "already_unhealthy" },
+      collector: down,
+    });
+    expect(evaluateAttempt(at)).toEqual({ phase: "rolled_back", close: "reverted" });
+  });
+
+  test("does not count as a failed rollback when its updater finds it down with both versions", () => {
+    const reported = { status: "failed", healthy: false, error: "health: the collector did not start" } as const;
+    const at = evidence({ target: { ...PACKAGE, unhealthyBefore: ["*"] }, reported, collector: down });
+    expect(evaluateAttempt(at)).toMatchObject({ phase: "failed", failureClass: "already_unhealthy" });
+  });
+
+  test("still fails for a cause that has nothing to do with its health", () => {
+    const reported = { status: "failed", error: "verification: bad signature" } as const;
+    const at = evidence({ target: { ...PACKAGE, unhealthyBefore: ["*"] }, reported, collector: down });
+    expect(evaluateAttempt(at)).toMatchObject({ failureClass: "verification" });
+  });
+});

@@ -23,6 +23,7 @@ import {
   type Evidence,
   type Transition,
 } from "./attempt-facts.ts";
+import { evaluateAlreadyUnhealthy, wasUnhealthy } from "./already-unhealthy.ts";
 import { hasConfig } from "./applied-config.ts";
 import { handoverDeadlineMs, evaluateHandover, whyHandoverLate } from "./evaluate-handover.ts";
 import { healthOf, evaluateHealthWait, newlyUnhealthy } from "./evaluate-health-wait.ts";
@@ -30,7 +31,10 @@ import { BEFORE_STOP, type Part } from "../phases.ts";
 import { failOrRevert, evaluateRevert } from "./revert.ts";
 
 /** The next state of an attempt that is in flight, or undefined when nothing changes. */
-export function evaluateAttempt(at: Evidence): Transition | undefined {
+export const evaluateAttempt = (at: Evidence): Transition | undefined =>
+  wasUnhealthy(at.target) ? evaluateAlreadyUnhealthy(at, evaluateReports) : evaluateReports(at);
+
+function evaluateReports(at: Evidence): Transition | undefined {
   if (at.offer?.direction === "take_back") return evaluateRevert(at);
   if (at.offer?.unresolved != null && !at.offer.sent) return refuseUnresolved(at, at.offer.unresolved);
   const seen =

@@ -1,6 +1,7 @@
 /** When an attempt must be evaluated again if its host reports nothing. Every clock of `evaluateAttempt` is listed here. */
 import { UNANSWERED_MS } from "../../agents/config-state.ts";
 import { isInFlight } from "../phases.ts";
+import { repairDeadlineMs } from "./already-unhealthy.ts";
 import type { AttemptFacts, Evidence, Transition } from "./attempt-facts.ts";
 import { evaluateAttempt } from "./evaluate-attempt.ts";
 import { handoverDeadlineMs } from "./evaluate-handover.ts";
@@ -15,10 +16,12 @@ export function nextEvaluationMs(at: Evidence, written?: Transition): number | n
   return evaluateAttempt(after) === undefined ? nextClockMs(after) : at.nowMs;
 }
 
-function nextClockMs({ attempt, offer, timing, nowMs }: Evidence): number {
+function nextClockMs(at: Evidence): number {
+  const { attempt, offer, timing, nowMs } = at;
   const handover = offer?.handover ?? null;
   const moments = [
     attempt.deadlineMs,
+    repairDeadlineMs(at),
     handover === null ? null : handoverDeadlineMs(handover, timing),
     timing.targetMaxTimeMs === null ? null : attempt.offeredMs + timing.targetMaxTimeMs,
     attempt.healthFromMs === null ? null : attempt.healthFromMs + timing.healthWaitMs,
