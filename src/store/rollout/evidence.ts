@@ -41,7 +41,31 @@ export async function readEvidence(
         and not ($4 and not exists (select from attempts where fleet = $1 and n = $2 and coalesce(code, '') not in ('left', 'deleted', 'superseded'))) as "isLost"`,
     [fleet, n, k, isEphemeral],
   );
-  return rows[0] ?? { healthy: 0, isLost: false };
+  const own = rows[0] ?? { healthy: 0, isLost: false };
+  const isCovered = own.healthy === 0 && k > 0 && (await hasOnlyUnhealthyHosts(db, { fleet, n }, k));
+  return isCovered ? readEvidence(db, { fleet, n, isEphemeral }, await waveBefore(db, { fleet, n }, k)) : own;
+}
+
+/**
+ * Hosts that were unhealthy before come last, so a wave without a selector has only those when no healthy host was left for it.
+ * Nothing can be learned from it, and the evidence of the wave before it stands.
+ */
+async function hasOnlyUnhealthyHosts(db: Db, { fleet, n }: RolloutName, k: number): Promise<boolean> {
+  const { rows } = await db.query<{ only: boolean | null }>(
+    `select bool_and(failure_class is not distinct from 'already_unhealthy')
+        and not (select selects from waves where fleet = $1 and n = $2 and k = $3) as only
+       from attempts where fleet = $1 and n = $2 and wave = $3 and not is_replaced and phase not in ('pending', 'cancelled')`,
+    [fleet, n, k],
+  );
+  return rows[0]?.only === true;
+}
+
+async function waveBefore(db: Db, { fleet, n }: RolloutName, k: number): Promise<number> {
+  const { rows } = await db.query<{ k: number | null }>(
+    "select max(k) as k from waves where fleet = $1 and n = $2 and k < $3 and state <> 'skipped'",
+    [fleet, n, k],
+  );
+  return rows[0]?.k ?? 0;
 }
 
 /** A person has accepted that wave `k` has no healthy host. */

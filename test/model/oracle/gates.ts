@@ -19,6 +19,8 @@ type Progress = {
   /** When the first host of each wave had the change. */
   appliedMs: Map<number, number>;
   members: Map<number, Set<string>>;
+  /** Hosts that were unhealthy when they got their latest offer. */
+  unhealthy: Set<string>;
 };
 
 const APPROVERS = { none: 0, required: 1, two_person: 2 };
@@ -60,6 +62,7 @@ export class Gates {
     const k = waveOf(rollout, host);
     const where = `${host.name} in wave ${k + 1} of ${nameOf(rollout.shown)}`;
     receivers.add(host);
+    this.#of(rollout).unhealthy[host.isHealthy ? "delete" : "add"](host.name);
     const { upTo = "100%" } = waves[k] ?? {};
     const count = this.#hostsOf(rollout).filter((one) => receivers.has(one) && waveOf(rollout, one) <= k).length;
     if (typeof upTo === "number" && count > upTo) throw new Violation(6, "a wave took too many hosts", where);
@@ -154,7 +157,11 @@ export class Gates {
     const runsIt = (host: Host): boolean =>
       isSameState(host.config === null || isVersionOnly(host) ? { ...host, config: desired.config } : host, desired);
     const members = this.#world.hosts.filter(({ name }) => this.#membersOf(rollout, k).has(name));
-    return members.some((host) => host.isConnected && host.isHealthy && runsIt(host));
+    if (members.some((host) => host.isConnected && host.isHealthy && runsIt(host))) return true;
+    // A later wave that reached only hosts that were unhealthy before relies on an earlier one.
+    const { receivers, unhealthy, proven } = this.#of(rollout);
+    const tried = members.filter((host) => receivers.has(host));
+    return tried.length > 0 && tried.every(({ name }) => unhealthy.has(name)) && [...proven].some((j) => j < k);
   }
 
   #hostsOf({ fleet }: Rollout): Host[] {
@@ -173,6 +180,7 @@ export class Gates {
       proven: new Set(),
       appliedMs: new Map(),
       members: new Map(),
+      unhealthy: new Set(),
     };
     this.#progress.set(rollout, progress);
     return progress;

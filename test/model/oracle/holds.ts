@@ -61,7 +61,9 @@ export class Holds {
 
   #noteRefusal({ host, offer }: Receipt): void {
     const rollout = this.#context.history.find(offer);
-    if (rollout !== undefined && offer.direction === "forward") this.#failures.push({ host, rollout, is: "failure" });
+    // Guarantee 5: a refusal leaves a host's health as it was, and one that was unhealthy before stops nothing.
+    if (rollout !== undefined && offer.direction === "forward" && host.isHealthy)
+      this.#failures.push({ host, rollout, is: "failure" });
   }
 
   #noteRegression(host: Host): void {

@@ -29,7 +29,7 @@ type App = Parameters<FastifyPluginAsyncZod>[0];
 type Asked = z.output<typeof rolloutParams>;
 
 export const rolloutPageRoutes =
-  ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
+  ({ pool, now }: { pool: Pool; now: () => Date }): FastifyPluginAsyncZod =>
   async (app) => {
     rowsRoute(app, pool);
     app.route({
@@ -48,11 +48,11 @@ export const rolloutPageRoutes =
         return { count: sumOf(rows), groups: groups.map(showGroup), rest: left };
       },
     });
-    nextWaveRoute(app, pool);
+    nextWaveRoute(app, pool, now);
     logRoute(app, pool);
   };
 
-const nextWaveRoute = (app: App, pool: Pool): unknown =>
+const nextWaveRoute = (app: App, pool: Pool, now: () => Date): unknown =>
   app.route({
     method: "GET",
     url: "/rollouts/:fleet/:n/next-wave",
