@@ -7,6 +7,7 @@ import { platformOf, type ArtifactRef } from "../domain/artifact/asset.ts";
 import { failure } from "../domain/errors.ts";
 import { RESTORE_PRINCIPAL } from "../domain/rollout/blockers.ts";
 import type { HoldEntry, Holds } from "../domain/rollout/holds.ts";
+import { changeAttempts } from "./attempts/write-attempts.ts";
 import { appendAudit } from "./auth/audit.ts";
 import { transaction, type Db, type Pool } from "./database.ts";
 import { jsonb } from "./jsonb.ts";
@@ -160,12 +161,14 @@ async function forgetInFlight(tx: Db, fleet: string | null, now: Date): Promise<
     `update executor_jobs j set state = 'ended', ended_at = $2 where ${inFleet("j")} and ended_at is null`,
     [fleet, now],
   );
-  await tx.query(
-    `update attempts a set phase = 'cancelled', code = 'aborted', since = $2, finished_at = $2 from rollouts r
-      where (r.fleet, r.n) = (a.fleet, a.n) and r.finished_at is not null and a.finished_at is null and a.phase <> 'pending'
-        and ${inFleet("a")}`,
-    [fleet, now],
+  const { rows } = await tx.query<{ fleet: string; n: number; hasEnded: boolean }>(
+    `select fleet, n, finished_at is not null as "hasEnded" from rollouts r
+      where ${inFleet("r")} and (fleet, n) in (select fleet, n from attempts where finished_at is null and phase <> 'pending')`,
+    [fleet],
   );
+  for (const row of rows)
+    if (row.hasEnded)
+      await changeAttempts(tx, row, "open", { is: "cancelled", code: "aborted", only: "in_flight" }, now);
   // Otherwise the attempt's next offer would count as its second part, which a pause does not withdraw.
   await tx.query(
     `update offers o set sent_at = null from attempts a
@@ -173,13 +176,7 @@ async function forgetInFlight(tx: Db, fleet: string | null, now: Date): Promise<
         and ${inFleet("a")}`,
     [fleet],
   );
-  await tx.query(
-    `update attempts a set phase = 'pending', part = null, since = $2, progress_at = $2, offered_at = null, deadline_at = null,
-        host_attempt_nanos = null, steps = '[]', percent = 0, health_from = null, silent_from = null, failure_class = null,
-        error = ''
-      where ${inFleet("a")} and finished_at is null and phase <> 'pending'`,
-    [fleet, now],
-  );
+  for (const row of rows) await changeAttempts(tx, row, "open", { is: "restored" }, now);
 }
 
 /**

@@ -190,7 +190,7 @@ async function write(
   const changed: string[] = [];
   await transaction(pool, (tx) =>
     changeRollout(tx, name, now, async (row) => {
-      changed.push(...(await writeChecks(tx, row, results)));
+      changed.push(...(await writeChecks(tx, row, results, now)));
       await writeControlFigures(tx, row, figures);
       const regressed = results.filter(({ check, nextMs }) => check.state === "regressed" && nextMs !== null);
       if (row.ending === null)

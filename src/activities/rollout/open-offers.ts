@@ -235,7 +235,7 @@ const toBegin = ({ candidate, part, stepBack }: Sorted["begin"][number], directi
   host: candidate.host,
   attempt: candidate.attempt,
   part,
-  phase: part === null ? "health_wait" : "offered",
+  seenAttempt: candidate.seenAttempt,
   unhealthy: candidate.unhealthy,
   version: candidate.version,
   stepBack,

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { HOST, MIN, NOW, situationOf, type Parts } from "../../../test/support/rows/situation.ts";
 import { FAILURE_CLASSES } from "../brand.ts";
-import type { CancelCode } from "../../store/rollout/targets.ts";
+import type { CancelCode } from "../rollout/attempt/transition.ts";
 import { TARGET_CODES, type TargetCode } from "./explain-advice.ts";
 import type { Explained, Situation } from "./explain-situation.ts";
 import { explainTarget } from "./explain-target.ts";

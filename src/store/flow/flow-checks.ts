@@ -1,11 +1,13 @@
 /** The data flow check of each target, and what it does to the target's attempt. Writers hold the rollout's row. */
 import { CONFIG_STATUS, type AttemptFlow } from "../../domain/rollout/attempt/attempt-facts.ts";
+import type { AttemptFields } from "../../domain/rollout/attempt/transition.ts";
 import type { Baseline } from "../../domain/rollout/flow/baseline.ts";
 import type { HostPast } from "../../domain/rollout/flow/choose-baseline.ts";
 import type { Figures } from "../../domain/rollout/flow/figures.ts";
 import type { FlowChange } from "../../domain/rollout/flow/flow-change.ts";
 import { isUndecided, type FlowCheck, type FlowState } from "../../domain/rollout/flow/flow-check.ts";
 import type { Direction, Phase } from "../../domain/rollout/phases.ts";
+import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import type { RolloutName } from "../rollout/rollouts.ts";
@@ -24,28 +26,44 @@ export async function insertChecks(
   checks: readonly NewCheck[],
   now: Date,
 ): Promise<void> {
+  const flows = new Map(checks.map(({ host, check }) => [host, flowOf(check)]));
+  await setFlows(tx, { fleet, n }, flows, now);
   const records = checks.map(({ host, check, baseline }) => ({
     host,
     baseline,
     status: check,
     before: toArray(baseline?.figures ?? null),
-    flow: flowOf(check),
   }));
   await tx.query(
-    `with marked as (
-       update attempts a set flow = x.flow
-         from jsonb_to_recordset($3) as x(host uuid, baseline jsonb, status jsonb, before float8[], flow jsonb)
-        where (a.fleet, a.n, a.host) = ($1, $2, x.host) and a.finished_at is null returning a.wave, x.*)
-     insert into flow_checks (fleet, n, host, wave, offered_at, baseline, state, status, due_at, before)
+    `insert into flow_checks (fleet, n, host, wave, offered_at, baseline, state, status, due_at, before)
      select $1, $2, host, wave, $4::timestamptz, baseline, status->>'state', status, case when baseline is not null then $4 end, before
-       from marked where wave is not null
+       from (select x.*, (select wave from targets where (fleet, n, host) = ($1, $2, x.host)) as wave
+               from jsonb_to_recordset($3) as x(host uuid, baseline jsonb, status jsonb, before float8[])) x
+      where wave is not null
      on conflict (fleet, n, host) do update set (wave, offered_at, baseline, state, status, due_at, before, after, after_at, change) =
        (excluded.wave, excluded.offered_at, excluded.baseline, excluded.state, excluded.status, excluded.due_at, excluded.before, null, null, null)`,
     [fleet, n, jsonb(records), now],
   );
 }
 
-const flowOf = ({ state, says }: FlowCheck): AttemptFlow | null =>
+/** Returns the hosts whose attempt has changed. */
+async function setFlows(
+  tx: Db,
+  name: RolloutName,
+  flows: ReadonlyMap<string, AttemptFlow | null>,
+  now: Date,
+): Promise<string[]> {
+  const changed = await changeAttempts(
+    tx,
+    name,
+    [...flows.keys()],
+    ({ host }) => ({ is: "flow_checked", flow: flows.get(host) ?? null }),
+    now,
+  );
+  return changed.map(({ host }) => host);
+}
+
+const flowOf = ({ state, says }: Pick<FlowCheck, "state" | "says">): AttemptFlow | null =>
   state === "regressed"
     ? { is: "regressed", error: `data_flow: ${says}` }
     : isUndecided(state)
@@ -124,6 +142,7 @@ export async function writeChecks(
   tx: Db,
   { fleet, n }: RolloutName,
   results: readonly CheckResult[],
+  now: Date,
 ): Promise<string[]> {
   const records = results.map(({ from, check, change, after, afterMs, nextMs }) => ({
     change: from.change === null ? change : null,
@@ -133,25 +152,26 @@ export async function writeChecks(
     due: nextMs === null ? null : new Date(nextMs).toISOString(),
     status: check,
     after: toArray(after),
-    flow: flowOf(check),
   }));
   const { rows } = await tx.query<{ host: string }>(
     `with written as (
        update flow_checks f set state = x.status->>'state', status = x.status, due_at = x.due, after = coalesce(x.after, f.after),
            after_at = coalesce(to_timestamp(x.after_ms / 1000), f.after_at), change = coalesce(f.change, x.change)
          from jsonb_to_recordset($3) as x(host uuid, was_due timestamptz, due timestamptz, status jsonb, after float8[], after_ms float8,
-           change jsonb, flow jsonb)
-        where (f.fleet, f.n, f.host) = ($1, $2, x.host) and f.due_at = x.was_due returning f.host, f.state, x.flow),
+           change jsonb)
+        where (f.fleet, f.n, f.host) = ($1, $2, x.host) and f.due_at = x.was_due returning f.host, f.state),
      returned as (
        update targets t set from_config_hash = t.back_config_hash from written w
         where (t.fleet, t.n, t.host) = ($1, $2, w.host) and w.state = 'regressed' and t.back_version is null
           and t.back_config_hash <> t.to_config_hash and t.back_config_hash <> t.from_config_hash)
-     update attempts a set flow = w.flow from written w
-      where (a.fleet, a.n, a.host) = ($1, $2, w.host) and a.finished_at is null and a.direction = 'forward'
-        and a.phase <> 'pending' and a.flow is distinct from w.flow returning a.host`,
+     select host from written`,
     [fleet, n, jsonb(records)],
   );
-  return rows.map(({ host }) => host);
+  const written = new Set(rows.map(({ host }) => host));
+  const flows = results.flatMap(({ from: { host }, check }) =>
+    written.has(host) ? [[host, flowOf(check)] as const] : [],
+  );
+  return setFlows(tx, { fleet, n }, new Map(flows), now);
 }
 
 /** For a retry: hosts that kept the change get no new attempt, so the checks that the rollout's end cut short run again. */
@@ -180,21 +200,24 @@ export async function reopenRegressed(
   now: Date,
 ): Promise<string[]> {
   if (hosts.length === 0) return [];
-  const { rows } = await tx.query<{ host: string }>(
-    `with again as (
-       update targets t set attempt = t.attempt + 1 from flow_checks f, attempts a
+  type Row = AttemptKey &
+    Pick<AttemptFields, "wave" | "part" | "paired" | "fallbackConfig" | "offeredMs"> & { says: string };
+  const { rows } = await tx.query<Row>(
+    `update targets t set attempt = t.attempt + 1 from flow_checks f, attempts a
         where t.fleet = $1 and t.n = $2 and t.host = any($3::uuid[]) and (f.fleet, f.n, f.host) = (t.fleet, t.n, t.host)
           and (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
           and f.state = 'regressed' and a.direction = 'forward' and a.phase = 'succeeded'
           and exists (select from waves w where (w.fleet, w.n, w.k) = (f.fleet, f.n, f.wave) and w.state in ('running', 'baking', 'ended'))
           and not exists (select from offers o where o.host = t.host and o.closed_at is null offset 0)
           and not exists (select from attempts o where o.host = t.host and o.finished_at is null and o.phase <> 'pending' offset 0)
-        returning t.host, t.attempt, a.wave, a.part, a.paired, a.fallback_config_hash, a.offered_at, f.status->>'says' as says)
-     insert into attempts (fleet, n, host, attempt, direction, wave, phase, part, paired, fallback_config_hash, offered_at,
-       since, progress_at, flow)
-     select $1, $2, host, attempt, 'forward', wave, 'health_wait', part, paired, fallback_config_hash, offered_at, $4, $4,
-       jsonb_build_object('is', 'regressed', 'error', 'data_flow: ' || says) from again returning host`,
-    [fleet, n, hosts, now],
+        returning t.fleet, t.n, t.host, t.attempt, a.wave, a.part, a.paired, encode(a.fallback_config_hash, 'hex') as "fallbackConfig",
+        (extract(epoch from a.offered_at) * 1000)::float8 as "offeredMs", f.status->>'says' as says`,
+    [fleet, n, hosts],
+  );
+  await addAttempts(
+    tx,
+    rows.map(({ says, ...row }) => ({ ...row, phase: "health_wait", flow: flowOf({ state: "regressed", says }) })),
+    now,
   );
   return rows.map(({ host }) => host);
 }

@@ -1,4 +1,5 @@
 /** A fleet's catch-up never ends, so its old rows are deleted one by one. Each function deletes at most `limit`. */
+import { deleteAttempts, deleteAttemptsOf, type AttemptKey } from "../attempts/write-attempts.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { lockRollout } from "../plan/stray-targets.ts";
 
@@ -16,13 +17,13 @@ const REPLACED = `select a.fleet, a.host, a.attempt from rollouts r join targets
       and (a.host_attempt_nanos is null or b.host_attempt_nanos is not null) offset 0)`;
 
 export async function pruneCatchUpAttempts(db: Db, before: Date, limit: number): Promise<number> {
-  const { rowCount } = await db.query(
+  const { rows } = await db.query<AttemptKey>(
     `with old as materialized (${REPLACED} limit $2),
        offered as (delete from offers o using old x where (o.fleet, o.n, o.host, o.attempt) = (x.fleet, 0, x.host, x.attempt))
-     delete from attempts a using old x where (a.fleet, a.n, a.host, a.attempt) = (x.fleet, 0, x.host, x.attempt)`,
+     select fleet, 0 as n, host, attempt from old`,
     [before, limit],
   );
-  return rowCount ?? 0;
+  return deleteAttempts(db, rows);
 }
 
 const OF_DELETED_HOSTS = `select t.fleet, t.host from rollouts r join targets t using (fleet, n)
@@ -65,8 +66,9 @@ export async function pruneForgottenTargets(pool: Pool, hosts: readonly string[]
 }
 
 async function deleteTargets(tx: Db, fleet: string, hosts: readonly string[]): Promise<void> {
-  for (const table of ["offers", "attempts", "targets"])
-    await tx.query(`delete from ${table} where fleet = $1 and n = 0 and host = any($2::uuid[])`, [fleet, hosts]);
+  await tx.query("delete from offers where fleet = $1 and n = 0 and host = any($2::uuid[])", [fleet, hosts]);
+  await deleteAttemptsOf(tx, { fleet, n: 0 }, hosts);
+  await tx.query("delete from targets where fleet = $1 and n = 0 and host = any($2::uuid[])", [fleet, hosts]);
 }
 
 /** Offers without an attempt: withdrawals and first installs. `explain` reads the first install of an existing updater. */

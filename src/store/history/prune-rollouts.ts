@@ -2,6 +2,7 @@
  * Deletes finished rollouts that nothing reads anymore. A rollout is deleted whole or not at all, so its counts stay true.
  * A query that reads old rollouts needs a rule here.
  */
+import { deleteAttemptsOf } from "../attempts/write-attempts.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import type { RolloutName } from "../rollout/rollouts.ts";
 
@@ -88,7 +89,9 @@ async function pruneRollout(tx: Db, { fleet, n }: RolloutName, before: Date): Pr
   if (rowCount === 0) return false;
   const { rows } = await tx.query<{ isNeeded: boolean }>(IS_NEEDED, [fleet, n]);
   if (rows[0]?.isNeeded !== false) return false;
-  for (const table of ["offers", "attempts", "targets", "waves", "rollout_log", "rollouts"])
+  await tx.query("delete from offers where fleet = $1 and n = $2", [fleet, n]);
+  await deleteAttemptsOf(tx, { fleet, n });
+  for (const table of ["targets", "waves", "rollout_log", "rollouts"])
     await tx.query(`delete from ${table} where fleet = $1 and n = $2`, [fleet, n]);
   return true;
 }

@@ -20,7 +20,8 @@ import {
 import { frozenAt } from "../../domain/rollout/freeze.ts";
 import type { RolloutState } from "../../domain/rollout/phases.ts";
 import { readFleetFacts, type FleetRows } from "../agent/first-installs.ts";
-import type { Db } from "../database.ts";
+import { changeAttempts } from "../attempts/write-attempts.ts";
+import { notify, type Db } from "../database.ts";
 import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
 import { withinLimit } from "../auth/fleet-limit.ts";
 
@@ -197,18 +198,17 @@ export async function markAllSent(tx: Db, sendings: readonly Sending[], now: Dat
  */
 export async function takeBackLost(tx: Db, offers: readonly string[], now: Date): Promise<void> {
   if (offers.length === 0) return;
-  await tx.query(
+  const { rows } = await tx.query<{ fleet: string; n: number; hosts: string[] }>(
     `with closed as (
-       update offers o set closed_at = $2, close_reason = 'held before it arrived'
-        where o.id = any($1::uuid[]) and o.closed_at is null
-        returning o.fleet, o.n, o.host, o.attempt),
-     waiting as (
-       update attempts a set phase = 'pending', part = null, since = $2, offered_at = null, deadline_at = null
-         from closed x where a.fleet = x.fleet and a.n = x.n and a.host = x.host and a.attempt = x.attempt
-          and a.phase = 'offered' returning a.fleet, a.n)
-     select pg_notify($3, fleet || '/' || n) from (select distinct fleet, n from waiting) x`,
-    [offers, now, CHANNELS.rollouts],
+       update offers set closed_at = $2, close_reason = 'held before it arrived'
+        where id = any($1::uuid[]) and closed_at is null returning fleet, n, host, attempt)
+     select fleet, n, array_agg(host) as hosts from closed where attempt is not null group by 1, 2 order by 1, 2`,
+    [offers, now],
   );
+  for (const { hosts, ...name } of rows) {
+    await changeAttempts(tx, name, hosts, { is: "offer_withdrawn" }, now);
+    await notify(tx, CHANNELS.rollouts, `${name.fleet}/${name.n}`);
+  }
 }
 
 /** `lockOpenOffers` for one recipient. */

@@ -4,6 +4,7 @@ import { matchHostAttempt } from "../../domain/rollout/attempt/evaluate-attempt.
 import { isWithdrawable } from "../../domain/rollout/attempt/evaluate-handover.ts";
 import { blocking, intentOf, type Blocker, type BlockerKind, type Intent } from "../../domain/rollout/blockers.ts";
 import { BEFORE_STOP, type Direction, type Part } from "../../domain/rollout/phases.ts";
+import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { applyMoves, hostsInFlight, readInFlight, type Move } from "../rollout/attempts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
@@ -30,13 +31,17 @@ export async function withdrawUnsentOffers(
   );
   for (const [kind, offers] of Map.groupBy(rows, (offer) => blocking(blockers, intentOf(row, offer))[0]?.kind)) {
     if (kind === undefined) continue;
-    await tx.query(
-      `with closed as (
-         update offers set closed_at = $3, close_reason = $4::text || ' before it was sent'
-          where id = any($5::uuid[]) and sent_at is null and closed_at is null returning host, attempt)
-       update attempts a set phase = 'pending', part = null, since = $3, offered_at = null, deadline_at = null from closed
-        where a.fleet = $1 and a.n = $2 and a.host = closed.host and a.attempt = closed.attempt and a.phase = 'offered'`,
-      [row.fleet, row.n, now, CLOSE_REASONS[kind] ?? "held", offers.map(({ id }) => id)],
+    const closed = await tx.query<{ host: string }>(
+      `update offers set closed_at = $1, close_reason = $2::text || ' before it was sent'
+        where id = any($3::uuid[]) and sent_at is null and closed_at is null returning host`,
+      [now, CLOSE_REASONS[kind] ?? "held", offers.map(({ id }) => id)],
+    );
+    await changeAttempts(
+      tx,
+      row,
+      closed.rows.map(({ host }) => host),
+      { is: "offer_withdrawn" },
+      now,
     );
   }
 }

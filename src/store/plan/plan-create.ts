@@ -1,5 +1,6 @@
 /** New rollouts of many fleets, each with its waves, targets and those left out: one statement for each kind of row. */
 import { CHANNELS } from "../../domain/channels.ts";
+import type { AttemptFields } from "../../domain/rollout/attempt/transition.ts";
 import { isResumable } from "../../domain/rollout/blockers.ts";
 import { deriveState, type Derived } from "../../domain/rollout/derive-state.ts";
 import type { Holds } from "../../domain/rollout/holds.ts";
@@ -7,6 +8,7 @@ import type { LeftOut, PlanTarget } from "../../domain/rollout/plan/plan.ts";
 import type { FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import { windowsAt } from "../../domain/rollout/window/windows.ts";
+import { addAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { AuditEntry } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { appendEvents } from "../events.ts";
@@ -153,9 +155,8 @@ export async function insertTargets(
   at: { joined: boolean; wave: number | null; now: Date },
 ): Promise<void> {
   if (targets.length === 0) return;
-  await tx.query(
-    `with t as (
-       insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
+  const { rows } = await tx.query<AttemptKey & Pick<AttemptFields, "wave" | "notBeforeMs">>(
+    `insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
          way_back, unhealthy_before, matches, joined, back_version, back_config_hash, was_changed, bake_until, is_newcomer)
        select t.fleet, t.n, t.host, t."hostName", t.ord, $3, t."fromVersion", decode(t."fromConfig", 'hex'), t."toVersion",
          decode(t."toConfig", 'hex'), t."wayBack", t."unhealthyBefore", t.matches, $2, t."backVersion",
@@ -164,11 +165,10 @@ export async function insertTargets(
          from jsonb_to_recordset($1) as t(fleet text, n int, host uuid, "hostName" text, ord int, "fromVersion" text,
            "fromConfig" text, "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], matches int[],
            "backVersion" text, "backConfig" text, "wasChanged" boolean, "bakeUntil" timestamptz, "isNewcomer" boolean)
-       on conflict do nothing returning fleet, n, host, attempt, bake_until)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before)
-     select fleet, n, host, attempt, 'forward', $3, $4, $4, bake_until from t`,
-    [jsonb(targets), at.joined, at.wave, at.now],
+       on conflict do nothing returning fleet, n, host, attempt, wave, (extract(epoch from bake_until) * 1000)::float8 as "notBeforeMs"`,
+    [jsonb(targets), at.joined, at.wave],
   );
+  await addAttempts(tx, rows, at.now);
   await tellStatistics(tx, targets.length);
 }
 
@@ -178,7 +178,7 @@ async function insertLeftOut(tx: Db, rollouts: readonly NewRollout[], now: Date)
     leftOut.map((one, i) => ({ ...one, fleet, n, version, ord: targets.length + i })),
   );
   if (rows.length === 0) return;
-  await tx.query(
+  const added = await tx.query<AttemptKey & { code: string; error: string }>(
     `with x as (select * from jsonb_to_recordset($1) as x(fleet text, n int, host uuid, "hostName" text, code text,
          message text, version text, ord int)),
      t as (
@@ -186,10 +186,13 @@ async function insertLeftOut(tx: Db, rollouts: readonly NewRollout[], now: Date)
        select x.fleet, x.n, x.host, x."hostName", x.ord, nullif(c.version, ''), c.remote_config_hash,
            case when x.code = 'downgrade_not_allowed' then x.version end
          from x join agents c on c.uid = x.host on conflict do nothing returning fleet, n, host, attempt)
-     insert into attempts (fleet, n, host, attempt, direction, phase, code, error, since, progress_at, finished_at)
-     select t.fleet, t.n, t.host, t.attempt, 'forward', 'cancelled', x.code, x.message, $2, $2, $2
-       from t join x using (fleet, n, host)`,
-    [jsonb(rows), now],
+     select fleet, n, host, t.attempt, x.code, x.message as error from t join x using (fleet, n, host)`,
+    [jsonb(rows)],
+  );
+  await addAttempts(
+    tx,
+    added.rows.map((row) => ({ ...row, phase: "cancelled" })),
+    now,
   );
 }
 

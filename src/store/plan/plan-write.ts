@@ -1,6 +1,7 @@
 /** What a plan writes besides new rollouts: joining hosts, catch-up targets, superseded rollouts and its decision. */
 import type { Holds } from "../../domain/rollout/holds.ts";
 import type { PlanTarget } from "../../domain/rollout/plan/plan.ts";
+import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { AuditEntry } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
@@ -61,11 +62,12 @@ async function isBusyWithJoiners(db: Db, fleet: string, n: number): Promise<bool
 export async function dropWaiting(tx: Db, fleet: string, hosts: readonly string[], now: Date): Promise<void> {
   if (hosts.length === 0) return;
   await changeRollout(tx, { fleet, n: 0 }, now, () =>
-    tx.query(
-      `update attempts a set phase = 'cancelled', code = 'superseded', error = '', since = $3, finished_at = $3
-       from targets t where a.fleet = $1 and a.n = 0 and a.host = any($2::uuid[]) and a.phase = 'pending'
-        and a.finished_at is null and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
-      [fleet, hosts, now],
+    changeAttempts(
+      tx,
+      { fleet, n: 0 },
+      hosts,
+      { is: "cancelled", code: "superseded", error: "", only: "pending" },
+      now,
     ),
   );
 }
@@ -113,12 +115,11 @@ export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<v
        size = excluded.size`,
     [it.fleet, now, it.targets.length],
   );
-  await tx.query(
+  const { rows } = await tx.query<AttemptKey & { wave: number }>(
     `with wanted as (
        select * from jsonb_to_recordset($2) as t(host uuid, "hostName" text, ord int, "fromVersion" text, "fromConfig" text,
            "toVersion" text, "toConfig" text, "wayBack" text, "unhealthyBefore" text[], intent text)
-        where not exists (select from attempts a where a.fleet = $1 and a.n = 0 and a.host = t.host and a.finished_at is null)),
-     t as (
+        where not exists (select from attempts a where a.fleet = $1 and a.n = 0 and a.host = t.host and a.finished_at is null))
        insert into targets (fleet, n, host, host_name, ord, wave, from_version, from_config_hash, to_version, to_config_hash,
          way_back, unhealthy_before, first_config)
        select $1, 0, w.host, w."hostName", w.ord + (select coalesce(max(ord) + 1, 0) from targets where fleet = $1 and n = 0), 0, w."fromVersion", decode(w."fromConfig", 'hex'), w."toVersion",
@@ -127,10 +128,14 @@ export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<v
          ord = excluded.ord, from_version = excluded.from_version, from_config_hash = excluded.from_config_hash,
          to_version = excluded.to_version, to_config_hash = excluded.to_config_hash, way_back = excluded.way_back,
          unhealthy_before = excluded.unhealthy_before, first_config = excluded.first_config
-       returning host, attempt)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, intent)
-     select $1, 0, host, attempt, 'forward', 0, $3, $3, w.intent from t join wanted w using (host)`,
-    [it.fleet, jsonb(it.targets.map((target, ord) => ({ ...target, ord }))), now],
+       returning fleet, n, host, attempt, wave`,
+    [it.fleet, jsonb(it.targets.map((target, ord) => ({ ...target, ord })))],
+  );
+  const intents = new Map(it.targets.map(({ host, intent }) => [host, intent]));
+  await addAttempts(
+    tx,
+    rows.map((row) => ({ ...row, intent: intents.get(row.host) ?? null })),
+    now,
   );
   await tellStatistics(tx, it.targets.length);
   await changeRollout(tx, { fleet: it.fleet, n: 0 }, now);

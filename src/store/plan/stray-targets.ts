@@ -3,11 +3,12 @@
  * `cancelled` with that reason, free their slot, and do not count as failures.
  */
 import { CHANNELS } from "../../domain/channels.ts";
+import type { AttemptEvent, CancelCode } from "../../domain/rollout/attempt/transition.ts";
 import type { Direction, Phase } from "../../domain/rollout/phases.ts";
+import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { announce } from "../rollout/announce.ts";
 import { lockFleet, readRollout, type RolloutRow } from "../rollout/rollouts.ts";
-import type { CancelCode } from "../rollout/targets.ts";
 
 export type OpenAttempt = {
   fleet: string;
@@ -45,15 +46,15 @@ export async function lockRollout(tx: Db, fleet: string, n: number): Promise<Rol
  */
 export async function cancelLeaving(tx: Db, row: RolloutRow, leaving: readonly Leaving[], now: Date): Promise<number> {
   const { fleet, n } = row;
-  const { rows } = await tx.query<{ host: string }>(
-    `update attempts a set phase = 'cancelled', code = x.code, error = x.message, since = $3, finished_at = $3
-       from unnest($4::uuid[], $5::text[], $6::text[]) as x(host, code, message)
-      where a.fleet = $1 and a.n = $2 and a.host = x.host and a.finished_at is null
-        and (x.code <> 'moved' or a.phase = 'pending')
-        and (x.code <> 'deleted' or not exists (select from agents c where c.uid = a.host))
-      returning a.host`,
-    [fleet, n, now, ...columns(leaving)],
-  );
+  // An agent may have registered again since the plan found it deleted.
+  const returned = await tx.query<{ uid: string }>("select uid from agents where uid = any($1::uuid[])", [
+    leaving.flatMap(({ host, code }) => (code === "deleted" ? host : [])),
+  ]);
+  const events = new Map<string, AttemptEvent>();
+  for (const { host, code, message } of leaving)
+    events.set(host, { is: "cancelled", code, error: message, ...(code === "moved" && { only: "pending" }) });
+  for (const { uid } of returned.rows) events.delete(uid);
+  const rows = await changeAttempts(tx, row, [...events.keys()], ({ host }) => events.get(host), now);
   await closeOffersOf(
     tx,
     fleet,
@@ -64,12 +65,6 @@ export async function cancelLeaving(tx: Db, row: RolloutRow, leaving: readonly L
   if (rows.length > 0) await show(tx, row);
   return rows.length;
 }
-
-const columns = (leaving: readonly Leaving[]): [string[], string[], string[]] => [
-  leaving.map(({ host }) => host),
-  leaving.map(({ code }) => code),
-  leaving.map(({ message }) => message),
-];
 
 export async function closeOffersOf(
   tx: Db,
@@ -95,14 +90,11 @@ const show = (tx: Db, { fleet, n, state }: RolloutRow): Promise<void> => announc
  * limit or failure threshold.
  */
 export async function markMoved(tx: Db, row: RolloutRow, leaving: readonly Leaving[], now: Date): Promise<void> {
-  const { rowCount } = await tx.query(
-    `update attempts a set code = x.code, error = case when a.error = '' then x.message else a.error end
-       from unnest($3::uuid[], $4::text[], $5::text[]) as x(host, code, message)
-      where a.fleet = $1 and a.n = $2 and a.host = x.host and a.code is distinct from x.code
-        and (a.finished_at is null or a.failure_class = 'withdrawn' and a.finished_at = $6)`,
-    [row.fleet, row.n, ...columns(leaving), now],
+  const events = new Map(
+    leaving.map(({ host, message }): [string, AttemptEvent] => [host, { is: "host_moved", message }]),
   );
-  if ((rowCount ?? 0) > 0) await show(tx, row);
+  const moved = await changeAttempts(tx, row, [...events.keys()], ({ host }) => events.get(host), now);
+  if (moved.length > 0) await show(tx, row);
 }
 
 /**
@@ -110,7 +102,7 @@ export async function markMoved(tx: Db, row: RolloutRow, leaving: readonly Leavi
  * and controls lock fleet, rollout, agent in this order. Attempts in flight are ended too.
  */
 export async function endTargetsOf(tx: Db, hosts: readonly string[], message: string, now: Date): Promise<void> {
-  await cancelAsDeleted(tx, hosts, "true", message, now);
+  await cancelAsDeleted(tx, hosts, { error: message }, now);
   // A deleted updater cannot answer a withdrawal, and an open offer blocks every other offer to its host.
   await tx.query(
     `update offers set closed_at = $2, close_reason = $3
@@ -121,28 +113,24 @@ export async function endTargetsOf(tx: Db, hosts: readonly string[], message: st
 
 /** Frees the slot of a host that stays known. Its pending targets are left as they are. */
 export const endAttemptInFlight = (tx: Db, host: string, message: string, now: Date): Promise<void> =>
-  cancelAsDeleted(tx, [host], "phase <> 'pending'", message, now);
+  cancelAsDeleted(tx, [host], { error: message, only: "in_flight" }, now);
 
 async function cancelAsDeleted(
   tx: Db,
   hosts: readonly string[],
-  which: "true" | "phase <> 'pending'",
-  message: string,
+  how: { error: string; only?: "in_flight" },
   now: Date,
 ): Promise<void> {
   const { rows } = await tx.query<{ fleet: string; n: number }>(
-    `select distinct fleet, n from attempts where host = any($1::uuid[]) and finished_at is null and ${which} order by fleet, n`,
-    [hosts],
+    `select distinct fleet, n from attempts where host = any($1::uuid[]) and finished_at is null and (phase <> 'pending' or $2)
+      order by fleet, n`,
+    [hosts, how.only === undefined],
   );
   for (const { fleet, n } of rows) {
     const row = await lockRollout(tx, fleet, n);
     if (row === undefined) continue;
-    const { rowCount } = await tx.query(
-      `update attempts set phase = 'cancelled', code = 'deleted', error = $4, since = $5, finished_at = $5
-        where fleet = $1 and n = $2 and host = any($3::uuid[]) and finished_at is null and ${which}`,
-      [fleet, n, hosts, message, now],
-    );
+    const ended = await changeAttempts(tx, row, hosts, { is: "cancelled", code: "deleted", ...how }, now);
     await closeOffersOf(tx, fleet, n, hosts, now);
-    if ((rowCount ?? 0) > 0) await show(tx, row);
+    if (ended.length > 0) await show(tx, row);
   }
 }

@@ -15,12 +15,12 @@ import type {
   Transition,
   UpdaterFacts,
 } from "../../domain/rollout/attempt/attempt-facts.ts";
-import { factsAfter } from "../../domain/rollout/attempt/next-evaluation.ts";
-import { isFinalPhase, type Direction, type InFlightPhase, type Part } from "../../domain/rollout/phases.ts";
+import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
+import type { Direction, InFlightPhase, Part } from "../../domain/rollout/phases.ts";
 import type { StepReport, UpdateAttempt } from "../../domain/update/health-report.ts";
+import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { HANDOVER, HANDOVER_JOIN, withdrawFromJobs } from "../offer/executor-jobs.ts";
-import { jsonb } from "../jsonb.ts";
 import { closeOffers, openOffers, openWithdrawals, type NewOffer } from "../offer/offers.ts";
 import { IN_FLIGHT_PHASES, ITS_ATTEMPT } from "./counts.ts";
 import { finishStepsBack, rebaseTargets } from "./host-history.ts";
@@ -199,27 +199,15 @@ export type Move = { from: InFlight; to: Transition };
  * moves that took effect: the others were computed from rows that have since changed.
  */
 export async function applyMoves(tx: Db, fleet: string, n: number, moves: readonly Move[], now: Date): Promise<Move[]> {
-  const { rows } = await tx.query<{ host: string; attempt: number }>(
-    `update attempts a set phase = m.phase, part = m.part, since = case when a.phase = m.phase then a.since else $4 end,
-        progress_at = case when m.progress then $4 else a.progress_at end, deadline_at = m.deadline_at,
-        host_attempt_nanos = m.host_attempt_nanos, percent = m.percent, steps = m.steps, health_from = m.health_from,
-        silent_from = m.silent_from, exited_pids = coalesce(m.exited_pids, a.exited_pids),
-        not_before = coalesce(m.not_before, a.not_before),
-        failure_class = m.failure_class, error = m.error,
-        offered_at = case when m.phase = 'pending' then null else a.offered_at end,
-        finished_at = case when m.final then $4 end
-       from jsonb_to_recordset($3) as m(host uuid, attempt int, was text, was_health_from timestamptz,
-         was_silent_from timestamptz, phase text, part text, progress boolean, deadline_at timestamptz,
-         host_attempt_nanos bigint, percent real, steps jsonb, health_from timestamptz, silent_from timestamptz,
-         exited_pids text[], not_before timestamptz, failure_class text, error text, final boolean)
-      where a.fleet = $1 and a.n = $2 and a.host = any($5::uuid[]) and a.host = m.host and a.attempt = m.attempt
-        and a.phase = m.was and a.health_from is not distinct from m.was_health_from
-        and a.silent_from is not distinct from m.was_silent_from
-      returning a.host, a.attempt`,
-    [fleet, n, jsonb(moves.map((move) => toRecord(move, now))), now, moves.map(({ from }) => from.host)],
+  const byHost = new Map(moves.map((move) => [move.from.host, move]));
+  const eventOf = ({ host, attempt }: CurrentAttempt): AttemptEvent | undefined => {
+    const move = byHost.get(host);
+    return move?.from.attempt === attempt ? { is: "evaluated", from: move.from.facts, to: move.to } : undefined;
+  };
+  const done = new Set(
+    (await changeAttempts(tx, { fleet, n }, [...byHost.keys()], eventOf, now)).map(({ host }) => host),
   );
-  const done = new Set(rows.map((row) => `${row.host}/${row.attempt}`));
-  const applied = moves.filter(({ from }) => done.has(`${from.host}/${from.attempt}`));
+  const applied = moves.filter(({ from }) => done.has(from.host));
   await moveOffers(tx, fleet, n, applied, now);
   const returned = applied.flatMap(({ from, to }) => (from.isReturn && to.phase === "succeeded" ? from : []));
   await finishStepsBack(
@@ -237,33 +225,6 @@ export async function applyMoves(tx: Db, fleet: string, n: number, moves: readon
   return applied;
 }
 
-const iso = (at: number | null): string | null => (at === null ? null : new Date(at).toISOString());
-
-function toRecord({ from: { host, attempt, facts }, to }: Move, now: Date): Record<string, unknown> {
-  const after = factsAfter(facts, to, now.getTime());
-  return {
-    host,
-    attempt,
-    was: facts.phase,
-    was_health_from: iso(facts.healthFromMs),
-    was_silent_from: iso(facts.silentFromMs),
-    phase: to.phase,
-    part: after.part,
-    progress: to.progress ?? false,
-    deadline_at: iso(after.deadlineMs),
-    host_attempt_nanos: after.hostAttemptNanos?.toString() ?? null,
-    percent: after.percent,
-    steps: after.steps,
-    health_from: iso(after.healthFromMs),
-    silent_from: iso(after.silentFromMs),
-    exited_pids: to.exitedPids ?? null,
-    not_before: iso(to.notBeforeMs ?? null),
-    failure_class: after.failureClass,
-    error: after.error,
-    final: isFinalPhase(to.phase),
-  };
-}
-
 async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move[], now: Date): Promise<void> {
   const closing = moves.filter(({ to }) => to.close !== undefined);
   if (closing.length === 0) return;
@@ -277,7 +238,13 @@ async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move
     to.open === undefined ? [] : [{ host: from.host, attempt: from.attempt, ...openingFields(to.open) }],
   );
   const impossible = await openOffers(tx, at, opening);
-  await failImpossible(tx, at, impossible);
+  await changeAttempts(
+    tx,
+    at,
+    impossible.map(({ host }) => host),
+    { is: "no_way_back" },
+    now,
+  );
   const withdrawn = moves.filter(({ to }) => to.withdraw === true).map(({ from }) => from);
   const isHanded = ({ offer }: InFlight): boolean => (offer?.handover ?? null) !== null;
   await withdrawFromJobs(tx, at, withdrawn.filter(isHanded));
@@ -290,19 +257,3 @@ async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move
 }
 
 const openingFields = ({ kind, direction, version, config }: Opening) => ({ kind, direction, version, config });
-
-/** Fails attempts whose rollback needs a missing artifact or updater, and records that cause. */
-async function failImpossible(
-  tx: Db,
-  { fleet, n, now }: { fleet: string; n: number; now: Date },
-  hosts: readonly NewOffer[],
-): Promise<void> {
-  if (hosts.length === 0) return;
-  await tx.query(
-    `update attempts a set phase = 'failed', finished_at = $5, code = 'no_way_back',
-        error = a.error || case when a.error = '' then '' else '; ' end || 'the server cannot roll this host back'
-       from unnest($3::uuid[], $4::int[]) as x(host, attempt)
-      where a.fleet = $1 and a.n = $2 and a.host = x.host and a.attempt = x.attempt and a.finished_at is null`,
-    [fleet, n, hosts.map((one) => one.host), hosts.map((one) => one.attempt), now],
-  );
-}

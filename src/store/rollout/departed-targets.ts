@@ -1,6 +1,7 @@
 /** What a rollout does about ephemeral hosts that have left or returned. Call the writers with its row locked. */
 import { addDepartures, type HostGroups, type Manner } from "../../domain/rollout/attrition.ts";
 import { hasDeparted, hasCollectorSaidGoodbye, hasSaidGoodbye, isPresent } from "../agent/departures.ts";
+import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { closeOffersOf } from "../plan/stray-targets.ts";
@@ -117,21 +118,28 @@ export async function readRolloutsWithDeparted(db: Db, now: Date): Promise<Rollo
 export async function releaseDeparted(tx: Db, { fleet, n, ending, finishedAt }: RolloutRow, now: Date): Promise<void> {
   const isOpen =
     "a.fleet = $1 and a.n = $2 and a.host = any(array(select host from departures)) and a.finished_at is null";
-  const { rows } = await tx.query<{ host: string }>(
-    `update attempts a set phase = 'cancelled', code = 'left', error = 'the host left', since = $3, finished_at = $3
-      where ${isOpen} and ${ENDS} returning host`,
-    [fleet, n, now],
+  const { rows } = await tx.query<{ host: string; ends: boolean }>(
+    `select host, ${ENDS} as ends from attempts a where ${isOpen}`,
+    [fleet, n],
   );
-  const ended = rows.map(({ host }) => host);
+  const ended = rows.flatMap(({ host, ends }) => (ends ? host : []));
+  await changeAttempts(tx, { fleet, n }, ended, { is: "cancelled", code: "left", error: "the host left" }, now);
   await closeOffersOf(tx, fleet, n, ended, now);
-  await tx.query(`update attempts a set deadline_at = $3 where ${isOpen} and phase = 'rolling_back'`, [fleet, n, now]);
-  if (n > 0 && ending === null && finishedAt === null && ended.length > 0)
-    await tx.query(
-      `with again as (update targets t set attempt = attempt + 1, wave = null, was_changed = true
-         where fleet = $1 and n = $2 and host = any($3::uuid[]) returning host, attempt)
-       insert into attempts (fleet, n, host, attempt, direction, since, progress_at) select $1, $2, host, attempt, 'forward', $4, $4 from again`,
-      [fleet, n, ended, now],
+  await changeAttempts(
+    tx,
+    { fleet, n },
+    rows.map(({ host }) => host),
+    { is: "host_left" },
+    now,
+  );
+  if (n > 0 && ending === null && finishedAt === null && ended.length > 0) {
+    const again = await tx.query<AttemptKey>(
+      `update targets set attempt = attempt + 1, wave = null, was_changed = true
+        where fleet = $1 and n = $2 and host = any($3::uuid[]) returning fleet, n, host, attempt`,
+      [fleet, n, ended],
     );
+    await addAttempts(tx, again.rows, now);
+  }
   const waiting = await tx.query<{ host: string }>(`select host from attempts a where ${isOpen} and ${BLOCKS_WAVE}`, [
     fleet,
     n,

@@ -2,6 +2,7 @@
 import { BRAND } from "../../domain/brand.ts";
 import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
 import type { Downgrades } from "../../domain/rollout/way-back.ts";
+import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import type { FleetRow, RolloutName } from "./rollouts.ts";
 
@@ -137,16 +138,12 @@ export async function finishStepsBack(
   now: Date,
 ): Promise<void> {
   if (hosts.length === 0) return;
-  await tx.query(
-    "update attempts set direction = 'back' where fleet = $1 and n = $2 and host = any($3::uuid[]) and not is_replaced",
+  await changeAttempts(tx, { fleet, n }, hosts, { is: "stepped_back" }, now);
+  const { rows } = await tx.query<AttemptKey & { wave: number | null }>(
+    `update targets t set attempt = attempt + 1 from rollouts r
+      where (r.fleet, r.n) = ($1, $2) and r.ending is null and t.fleet = $1 and t.n = $2 and host = any($3::uuid[])
+      returning t.fleet, t.n, host, attempt, t.wave`,
     [fleet, n, hosts],
   );
-  await tx.query(
-    `with next as (
-       update targets t set attempt = attempt + 1 from rollouts r
-        where (r.fleet, r.n) = ($1, $2) and r.ending is null and t.fleet = $1 and t.n = $2 and host = any($3::uuid[]) returning host, attempt, t.wave)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at)
-     select $1, $2, host, attempt, 'forward', wave, $4, $4 from next`,
-    [fleet, n, hosts, now],
-  );
+  await addAttempts(tx, rows, now);
 }

@@ -10,6 +10,7 @@ import {
   type UnwellHosts,
 } from "../../domain/rollout/host-watch.ts";
 import { hasDeparted } from "../agent/departures.ts";
+import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_ATTEMPT, WAVE_SIZE } from "./counts.ts";
@@ -85,15 +86,15 @@ export async function updateWatches(
   if (watches.length > 0)
     await tx.query(
       `with x as (select * from jsonb_to_recordset($3)
-           as x(host uuid, attempt int, wave int, condition text, "sinceMs" float8, "spellsMs" float8[], "isRegressed" boolean)),
-         marked as (update attempts set regressed_at = $4, failure_class = 'regressed'
-           where fleet = $1 and n = $2 and host = any(array(select host from x where "isRegressed")) and not is_replaced and phase = 'succeeded')
+           as x(host uuid, attempt int, wave int, condition text, "sinceMs" float8, "spellsMs" float8[], "isRegressed" boolean))
        insert into host_watches (fleet, n, host, attempt, wave, condition, since, spells_ms)
        select $1, $2, host, attempt, wave, case when "isRegressed" then 'healthy' else condition end, to_timestamp("sinceMs" / 1000), "spellsMs" from x
        on conflict (fleet, n, host) do update set (attempt, wave, condition, since, spells_ms, is_accepted) =
          (excluded.attempt, excluded.wave, excluded.condition, excluded.since, excluded.spells_ms, false)`,
-      [fleet, n, jsonb(watches), now],
+      [fleet, n, jsonb(watches)],
     );
+  const regressed = watches.flatMap(({ host, isRegressed }) => (isRegressed ? host : []));
+  await changeAttempts(tx, { fleet, n }, regressed, { is: "regressed" }, now);
   return new Set(watches.flatMap(({ isRegressed, wave }) => (isRegressed ? [wave] : [])));
 }
 

@@ -1,11 +1,14 @@
 /** What `retry` writes: it reopens a finished rollout, and gives hosts that did not succeed a new attempt. */
+import type { AttemptFields } from "../../domain/rollout/attempt/transition.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
+import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { restartChecks } from "../flow/flow-checks.ts";
 import { checkPromotionAgain } from "../promotion/promotions.ts";
 import { restoreBaseline } from "../rollback/begin-rollback.ts";
 import { readRollbackScope } from "../rollback/rollback-scope.ts";
 import { IS_CHANGED, MAY_RETRY, readWaves, type RolloutRow } from "./rollouts.ts";
+import { assignWave } from "./targets.ts";
 
 /** A finished rollout runs again, as the next run of the same workflow ID. Approvals from before a stop no longer count. */
 export async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> {
@@ -32,18 +35,16 @@ export async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> 
 export async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: readonly string[]): Promise<void> {
   const ended = isFinalState(row.state);
   const wave = ended ? null : await currentWave(tx, row);
-  await tx.query(
-    `with again as (
-       update targets t set attempt = t.attempt + 1, wave = coalesce($4, t.wave), was_changed = t.n > 0 and ${IS_CHANGED}
+  const { rows } = await tx.query<AttemptKey & Pick<AttemptFields, "wave" | "notBeforeMs" | "intent">>(
+    `update targets t set attempt = t.attempt + 1, wave = coalesce($3, t.wave), was_changed = t.n > 0 and ${IS_CHANGED}
          from attempts a
         where t.fleet = $1 and t.n = $2 and a.fleet = t.fleet and a.n = t.n and a.host = t.host and a.attempt = t.attempt
           and a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}
-          and ($5::uuid[] is null or t.host = any($5))
-        returning t.host, t.attempt, t.wave, a.not_before, a.intent)
-     insert into attempts (fleet, n, host, attempt, direction, wave, since, progress_at, not_before, intent)
-     select $1, $2, host, attempt, 'forward', wave, $3, $3, not_before, intent from again`,
-    [row.fleet, row.n, now, wave, only ?? null],
+          and ($4::uuid[] is null or t.host = any($4))
+        returning t.fleet, t.n, t.host, t.attempt, t.wave, (extract(epoch from a.not_before) * 1000)::float8 as "notBeforeMs", a.intent`,
+    [row.fleet, row.n, wave, only ?? null],
   );
+  await addAttempts(tx, rows, now);
   // If a threshold holds the rollout after its last wave, that wave runs again.
   if (!ended)
     return void (await tx.query(
@@ -63,24 +64,36 @@ export async function retryTargets(tx: Db, row: RolloutRow, now: Date, only?: re
 
 /** If a wave's host has left the fleet, the waves choose again. Otherwise the retry could start without a canary. */
 async function refillWaves(tx: Db, { fleet, n }: RolloutRow): Promise<void> {
-  await tx.query(
-    `with gone as (select host from targets where fleet = $1 and n = $2 and wave is not null except select host from wanted where fleet = $1),
-       freed as (update attempts set wave = null where fleet = $1 and n = $2 and phase = 'pending' and finished_at is null
-         and exists (select from gone) returning host),
-       reopened as (update waves set state = 'pending', finished_at = null where fleet = $1 and n = $2 and exists (select from freed))
-     update targets set wave = null where fleet = $1 and n = $2 and host = any(array(select host from freed))`,
+  const { rows } = await tx.query<{ host: string }>(
+    `select host from attempts where fleet = $1 and n = $2 and phase = 'pending' and finished_at is null
+        and exists (select host from targets where fleet = $1 and n = $2 and wave is not null except select host from wanted where fleet = $1)`,
     [fleet, n],
   );
+  if (rows.length === 0) return;
+  await assignWave(
+    tx,
+    fleet,
+    n,
+    null,
+    rows.map(({ host }) => host),
+  );
+  await tx.query("update waves set state = 'pending', finished_at = null where fleet = $1 and n = $2", [fleet, n]);
 }
 
 /** While Git's state is not the good one, only the planner knows a retried host's goal. It plans cancelled hosts again. */
 export async function replanRetries(tx: Db, { fleet }: RolloutRow, now: Date): Promise<void> {
-  await tx.query(
-    `update attempts set phase = 'cancelled', code = 'superseded', finished_at = $2
-      where fleet = $1 and n = 0 and phase = 'pending' and since = $2
+  const { rows } = await tx.query<{ host: string }>(
+    `select host from attempts where fleet = $1 and n = 0 and phase = 'pending' and since = $2
         and (exists (select from fleets where name = $1 and (held is not null or change_key <> planned_key))
           or exists (select from rollouts where fleet = $1 and n > 0 and finished_at is null))`,
     [fleet, now],
+  );
+  await changeAttempts(
+    tx,
+    { fleet, n: 0 },
+    rows.map(({ host }) => host),
+    { is: "cancelled", code: "superseded" },
+    now,
   );
 }
 

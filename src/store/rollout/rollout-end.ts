@@ -1,6 +1,8 @@
 /** The end of a rollout: pending targets are closed, the change is blocked or becomes the last known good, and the reason is announced. */
 import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
+import type { CancelCode } from "../../domain/rollout/attempt/transition.ts";
+import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_TARGET } from "./counts.ts";
 import { readHeadline } from "./headline.ts";
@@ -15,7 +17,7 @@ import { noteHeld, noteRolloutEnd } from "../notify/notify-rollout.ts";
 import { getRollout, lockFleet, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 
 /** Waiting targets of an ending that is for good; after a success or failure those left offline go to catch-up as they are. */
-const CANCELS: Partial<Record<FinalState, string>> = {
+const CANCELS: Partial<Record<FinalState, CancelCode>> = {
   aborted: "aborted",
   superseded: "superseded",
   rolled_back: "rolled_back",
@@ -79,14 +81,10 @@ function isOvertaken({ ending, holds }: RolloutRow, outcome: FinalState): boolea
   return outcome === "succeeded" && holdsTheEnd(holds);
 }
 
-async function cancelWaiting(tx: Db, { fleet, n }: RolloutRow, code: string, now: Date): Promise<void> {
-  await tx.query(
-    `update attempts a set phase = 'cancelled', code = $3, finished_at = $4, since = $4,
-         error = case when a.direction = 'back' then 'the rollback ended before it returned this host' when $3 = 'superseded' then a.error else '' end
-       from targets t where a.fleet = $1 and a.n = $2 and a.phase = 'pending' and a.finished_at is null
-        and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
-    [fleet, n, code, now],
-  );
+async function cancelWaiting(tx: Db, row: RolloutRow, code: CancelCode, now: Date): Promise<void> {
+  const errorOf = ({ direction, error }: CurrentAttempt): string =>
+    direction === "back" ? "the rollback ended before it returned this host" : code === "superseded" ? error : "";
+  await changeAttempts(tx, row, "open", (it) => ({ is: "cancelled", code, error: errorOf(it), only: "pending" }), now);
 }
 
 export const whyBlocked = (n: number, outcome: FinalState, reason: string): string =>

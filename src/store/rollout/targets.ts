@@ -3,10 +3,12 @@ import { BRAND } from "../../domain/brand.ts";
 import type { ErrorCode } from "../../domain/errors.ts";
 import type { TargetChange } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { OfferHost } from "../../domain/rollout/attempt/check-offer.ts";
+import type { AttemptEvent, CancelCode } from "../../domain/rollout/attempt/transition.ts";
 import type { Intent } from "../../domain/rollout/blockers.ts";
 import { NEW_HOST_INTENTS } from "../../domain/rollout/offer-queues.ts";
 import { hasInFlight, type Phase } from "../../domain/rollout/phases.ts";
 import type { GoodVersion, StepBack } from "../../domain/rollout/way-back.ts";
+import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { countByPhase, IN_FLIGHT_PHASES, ITS_ATTEMPT, ITS_TARGET, OFFLINE_BY_WAVE, type WaveScope } from "./counts.ts";
@@ -28,6 +30,8 @@ export type Candidate = OfferHost & {
   lastApplied: string | null;
   unhealthy: string[];
   updaterConnected: boolean;
+  /** The start time of the last attempt that its updater has reported. */
+  seenAttempt: string | null;
   /** It is in this fleet still. */
   isMember: boolean;
   intent: Intent | null;
@@ -57,6 +61,7 @@ const candidatesOf = (from: string): string => `
     case when u.uid is null then null else jsonb_build_object('capabilities', u.capabilities::text, 'link', u.link,
       'linkReason', u.link_reason) end as updater, coalesce(u.connected, false) as "updaterConnected",
     u.attributes->>'${BRAND.attributes.features}' as "updaterFeatures",
+      case when u.link = 'linked' then u.update_attempt->>'startNanos' end as "seenAttempt",
     (select encode(hash, 'hex') from configs where hash = c.applied_config_hash) as "lastApplied",
     case when a.direction = 'back' then t.from_version else t.to_version end as goal_version,
     jsonb_build_object('fromVersion', t.from_version, 'toVersion', t.to_version,
@@ -64,7 +69,7 @@ const candidatesOf = (from: string): string => `
       'unhealthyBefore', t.unhealthy_before) as target
   from ${from} cross join lateral (select * from agents where uid = t.host offset 0) c
     left join lateral (select fleet from wanted where host = t.host offset 0) w on true
-    left join lateral (select uid, capabilities, link, link_reason, connected, attributes from agents
+    left join lateral (select uid, capabilities, link, link_reason, connected, attributes, update_attempt from agents
       where collector_uid = t.host and kind = 'updater'
       order by (link = 'linked') desc, connected desc, last_seen_at desc limit 1) u on true`;
 
@@ -156,7 +161,7 @@ const CHOSEN = `chosen cross join lateral (select * from targets
 /** Named, because a statement with `*` is not prepared. */
 const CANDIDATE = `x.host, x.attempt, x.wave, x."wayBack", x.intent, x.good, x."hostName", x."serviceName", x.os, x.arch,
   x.capabilities, x.version, x.connected, x.missing, x.config, x."configStatus", x.unhealthy, x."isMember", x.updater,
-  x."updaterConnected", x."updaterFeatures", x."lastApplied", x.target`;
+  x."updaterConnected", x."updaterFeatures", x."seenAttempt", x."lastApplied", x.target`;
 
 type RawCandidate = Omit<Candidate, "updater" | "artifactState"> & {
   updater: { capabilities: string; link: "none" | "linked" | "mismatch"; linkReason: string } | null;
@@ -202,25 +207,16 @@ export async function assignWave(
   hosts: readonly string[],
 ): Promise<void> {
   if (hosts.length === 0) return;
-  await tx.query(
-    `with moved as (update targets set wave = $3 where fleet = $1 and n = $2 and host = any($4::uuid[]) returning host, attempt)
-     update attempts a set wave = $3 from moved m where a.fleet = $1 and a.n = $2 and a.host = m.host and a.attempt = m.attempt`,
-    [fleet, n, k, hosts],
-  );
+  await tx.query("update targets set wave = $3 where fleet = $1 and n = $2 and host = any($4::uuid[])", [
+    fleet,
+    n,
+    k,
+    hosts,
+  ]);
+  await changeAttempts(tx, { fleet, n }, hosts, { is: "assigned", wave: k }, new Date());
 }
 
 export type Cancellation = { host: string; code: ErrorCode | CancelCode; message: string };
-/** Why a target ends without having been tried; none of them is a failure. */
-export type CancelCode =
-  | "moved"
-  | "deleted"
-  | "left"
-  | "aborted"
-  | "superseded"
-  | "rolled_back"
-  | "withdrawn"
-  | "offline"
-  | "host_changed";
 
 /** Ends attempts that wait. Returns how many did. */
 export async function cancelPending(
@@ -230,34 +226,18 @@ export async function cancelPending(
   cancellations: readonly Cancellation[],
   now: Date,
 ): Promise<number> {
-  if (cancellations.length === 0) return 0;
-  const { rowCount } = await tx.query(
-    `update attempts a set phase = 'cancelled', code = x.code, error = x.message, finished_at = $3, since = $3,
-        failure_class = case when x.code = 'incompatible' then x.code else a.failure_class end
-       from unnest($4::uuid[], $5::text[], $6::text[]) as x(host, code, message), targets t
-      where a.fleet = $1 and a.n = $2 and a.host = x.host and a.phase = 'pending' and a.finished_at is null
-        and t.fleet = a.fleet and t.n = a.n and t.host = a.host and t.attempt = a.attempt`,
-    [
-      fleet,
-      n,
-      now,
-      cancellations.map((one) => one.host),
-      cancellations.map((one) => one.code),
-      cancellations.map((one) => one.message),
-    ],
+  const events = new Map(
+    cancellations.map(({ host, code, message }): [string, AttemptEvent] => [
+      host,
+      { is: "cancelled", code, error: message, only: "pending" },
+    ]),
   );
-  return rowCount ?? 0;
+  return (await changeAttempts(tx, { fleet, n }, [...events.keys()], ({ host }) => events.get(host), now)).length;
 }
 
 /** Postpones targets whose prerequisites are not ready yet. */
 export async function postpone(tx: Db, fleet: string, n: number, hosts: readonly string[], until: Date): Promise<void> {
-  if (hosts.length === 0) return;
-  await tx.query(
-    `update attempts a set not_before = $4 from targets t
-      where t.fleet = $1 and t.n = $2 and t.host = any($3::uuid[]) and a.fleet = t.fleet and a.n = t.n and a.host = t.host
-        and a.attempt = t.attempt and a.phase = 'pending'`,
-    [fleet, n, hosts, until],
-  );
+  await changeAttempts(tx, { fleet, n }, hosts, { is: "postponed", untilMs: until.getTime() }, until);
 }
 
 /** Of first configurations whose version cannot be offered now: `alone` lose the version, `waiting` need it and wait for it. */
@@ -266,26 +246,26 @@ export async function splitFirstConfigs(
   fleet: string,
   { alone, waiting }: Record<"alone" | "waiting", readonly string[]>,
 ): Promise<void> {
-  if (alone.length + waiting.length === 0) return;
-  await tx.query(
-    `with alone as (update targets set to_version = null where fleet = $1 and n = 0 and host = any($2::uuid[]))
-     update attempts set intent = case when intent = 'first_config' then 'first_install' end
-      where fleet = $1 and n = 0 and host = any($3::uuid[]) and finished_at is null`,
-    [fleet, alone, waiting],
-  );
+  if (alone.length > 0)
+    await tx.query("update targets set to_version = null where fleet = $1 and n = 0 and host = any($2::uuid[])", [
+      fleet,
+      alone,
+    ]);
+  await changeAttempts(tx, { fleet, n: 0 }, waiting, { is: "needs_version" }, new Date());
 }
 
 export type Begin = {
   host: string;
   attempt: number;
   part: "package" | "config" | null;
-  phase: "offered" | "health_wait";
+
   unhealthy: string[];
   paired?: boolean;
   /** Hexadecimal: what a failure reverts to when the target has no `fromConfig`. */
   fallback?: string | null;
   version?: string;
   stepBack?: StepBack | undefined;
+  seenAttempt: string | null;
 };
 
 /** Marks attempts as offered, and records already unhealthy components as the baseline for the health wait. */
@@ -298,22 +278,29 @@ export async function beginAttempts(
   deadline: { offered: Date; healthWait: Date },
 ): Promise<void> {
   if (begins.length === 0) return;
-  // As a column, `was` does not make the database expect a single attempt (store/statistics).
+  const byHost = new Map(begins.map((begin) => [begin.host, begin]));
+  const eventOf = ({ host, attempt }: CurrentAttempt): AttemptEvent | undefined => {
+    const it = byHost.get(host);
+    if (it?.attempt !== attempt) return undefined;
+    const { part, paired = false, fallback = null, version = "", stepBack = null, seenAttempt } = it;
+    const deadlineMs = (part === null ? deadline.healthWait : deadline.offered).getTime();
+    return {
+      is: "offered",
+      part,
+      paired,
+      fallbackConfig: fallback,
+      ranVersion: version || null,
+      stepBack,
+      seenAttempt,
+      deadlineMs,
+    };
+  };
+  const begun = await changeAttempts(tx, { fleet, n }, [...byHost.keys()], eventOf, now);
+  const forward = begun.flatMap(({ host, direction }) => (direction === "forward" ? host : []));
   await tx.query(
-    `with b as (select *, 'pending' as was from jsonb_to_recordset($3)
-       as b(host uuid, attempt int, part text, phase text, unhealthy text[], paired boolean, fallback text, version text, "stepBack" jsonb)),
-     seen as (update targets t set unhealthy_before = b.unhealthy from b
-        where t.fleet = $1 and t.n = $2 and t.host = any($7::uuid[]) and t.host = b.host and t.unhealthy_before <> b.unhealthy
-          and exists (select from attempts a where a.fleet = t.fleet and a.n = t.n and a.host = t.host
-            and a.attempt = b.attempt and a.direction = 'forward' offset 0))
-     update attempts a set phase = b.phase, part = coalesce(b.part, 'package'), since = $4, progress_at = $4, offered_at = $4,
-        paired = coalesce(b.paired, false), fallback_config_hash = decode(b.fallback, 'hex'),
-       ran_version = nullif(b.version, ''), step_back = b."stepBack",
-        seen_attempt = (select u.update_attempt->>'startNanos' from agents u where u.collector_uid = a.host and u.link = 'linked'
-          order by u.connected desc, u.last_seen_at desc limit 1),
-        deadline_at = case when b.phase = 'offered' then $5::timestamptz else $6 end, not_before = null
-       from b where a.fleet = $1 and a.n = $2 and a.host = any($7) and a.host = b.host and a.attempt = b.attempt and a.phase = b.was`,
-    [fleet, n, jsonb(begins), now, deadline.offered, deadline.healthWait, begins.map(({ host }) => host)],
+    `update targets t set unhealthy_before = array(select jsonb_array_elements_text($4::jsonb -> t.host::text))
+      where fleet = $1 and n = $2 and host = any($3::uuid[]) and to_jsonb(unhealthy_before) <> $4::jsonb -> t.host::text`,
+    [fleet, n, forward, jsonb(Object.fromEntries(begins.map(({ host, unhealthy }) => [host, unhealthy])))],
   );
 }
 

@@ -1,0 +1,34 @@
+/** One module writes attempts, and one opens offers (docs/adr/0024). Each rule is first shown to fail on an example. */
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, test } from "vitest";
+
+const ROOT = dirname(import.meta.dirname);
+const SOURCES = globSync("src/**/*.ts", { cwd: ROOT, exclude: ["**/*.test.ts", "src/client/generated/**"] }).map(
+  (file) => ({ file, text: readFileSync(join(ROOT, file), "utf8") }),
+);
+
+const RULES = [
+  {
+    rule: "writes attempts",
+    // A table's name can also reach a statement from a list.
+    pattern:
+      /\b(update|insert\s+into|delete\s+from|merge\s+into|truncate)\s+(only\s+)?"?attempts\b|\bof \[[^\]]*"attempts"/i,
+    examples: [
+      "UPDATE attempts a set",
+      "with x as (insert into\n  attempts (n)",
+      'for (const table of ["offers", "attempts"])',
+    ],
+    files: [
+      "src/store/attempts/write-attempts.ts",
+      "src/store/rollback/begin-rollback.ts",
+      "src/store/rollback/rollback-targets.ts",
+    ],
+  },
+];
+
+test.each(RULES)("no other module $rule", ({ pattern, examples, files }) => {
+  expect(examples.filter((text) => !pattern.test(text))).toEqual([]);
+  const found = SOURCES.flatMap(({ file, text }) => (pattern.test(text) ? file : []));
+  expect(found.toSorted()).toEqual(files);
+});
