@@ -85,6 +85,10 @@ export const ROLLOUTS = {
     cause: "The host runs a newer version than the desired one.",
     advice: "Raise the version, or set `allowDowngrade` if it is intended.",
   },
+  version_not_semver: {
+    cause: "The collector's `service.version` is text such as `dev`, which cannot be compared with a release.",
+    advice: "Install a release on the host, or set `allowDowngrade` to replace any version.",
+  },
   no_way_back: {
     cause: "The host's previous release is missing or revoked.",
     advice: "Upload that release and roll back again, or roll forward.",

@@ -317,6 +317,13 @@ export const ERRORS = {
     tell: "operator",
     says: (d: { from: string; to: string }) => `the fleet does not allow a downgrade from ${d.from} to ${d.to}`,
   },
+  version_not_semver: {
+    status: 409,
+    handling: "wait",
+    tell: "operator",
+    says: (d: { from: string; to: string }) =>
+      `the reported version ${d.from} is not a semantic version, so ${d.to} could be a downgrade`,
+  },
   no_way_back: {
     status: 409,
     handling: "halt",

@@ -2,7 +2,7 @@
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
 import { followsOf, isRedefined } from "../../domain/promotion/follows.ts";
 import { ownGoodOf } from "../../domain/rollout/plan/host-goal.ts";
-import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
+import { needsAllowDowngrade, type Origin } from "../../domain/rollout/plan/plan-target.ts";
 import type { ActiveRollout, PlanHost, PlanInput } from "../../domain/rollout/plan/plan.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import type { Downgrades } from "../../domain/rollout/way-back.ts";
@@ -239,7 +239,7 @@ function toPlanInput(
       const { wanted, last } = historyOf(uid);
       // No retry reaches a host that has left the fleet of its failure, so its new fleet tries once.
       const past = last?.fleet === fleet.name ? historyOf(uid) : { ...historyOf(uid), last: null, failed: null };
-      const mayDowngradeNow = wanted?.left?.code === "downgrade_not_allowed" && wants?.allowDowngrade === true;
+      const mayDowngradeNow = needsAllowDowngrade(wanted?.left?.code) && wants?.allowDowngrade === true;
       return toPlanHost(host, past, {
         stepDown: facts.downgrades.get(uid)?.stepDown ?? null,
         allowsDowngrade: facts.downgrades.get(uid)?.allowsDowngrade ?? null,

@@ -5,8 +5,17 @@
 export type Platform = { os: string; arch: string };
 export type ArtifactRef = { distribution: string; version: string; os: string; arch: string };
 
-const SYSTEMS = new Set(["linux", "darwin", "windows", "freebsd", "aix"]);
-const ARCHES = new Set(["amd64", "arm64", "386", "armv7", "ppc64le", "s390x", "riscv64", "ppc64"]);
+export const SYSTEMS: ReadonlySet<string> = new Set(["linux", "darwin", "windows", "freebsd", "aix"]);
+export const ARCHES: ReadonlySet<string> = new Set([
+  "amd64",
+  "arm64",
+  "386",
+  "armv7",
+  "ppc64le",
+  "s390x",
+  "riscv64",
+  "ppc64",
+]);
 /** Maps Node.js and OpenTelemetry architecture names to Go's. */
 const ARCH_ALIASES: Readonly<Record<string, string>> = {
   x64: "amd64",

@@ -85,6 +85,7 @@ export const TARGET_CODES = [
   "artifact_incomplete",
   "no_way_back",
   "downgrade_not_allowed",
+  "version_not_semver",
   "render_failed",
 ] as const satisfies readonly (
   | ErrorCode
@@ -254,6 +255,12 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     next: AFTER_FIX,
     waitsFor: "person",
     todo: "if the downgrade is intended, set `allowDowngrade` in the fleet's version in Git",
+  },
+  version_not_semver: {
+    says: "the reported version is not a semantic version, so the update could be a downgrade",
+    next: AFTER_FIX,
+    waitsFor: "person",
+    todo: "install a release on the host, or set `allowDowngrade` in the fleet's version in Git",
   },
   render_failed: {
     says: "the configuration does not render for this host",

@@ -216,7 +216,10 @@ export const agentAttempts = z.object({
     .describe("Open attempts first, then newest first. At most 200."),
 });
 
+/** The cursor holds a host name of up to 255 characters, each up to six bytes in JSON, as base64. */
+const MAX_CURSOR_CHARS = 2_200;
 export const agentQuery = pageQuery.extend({
+  cursor: z.string().max(MAX_CURSOR_CHARS).optional(),
   kind: z.enum(["collector", "updater", "unknown"]).optional(),
   fleet: z.string().max(63).optional(),
   unassigned: flag.optional(),

@@ -14,7 +14,8 @@ export const page = <T extends z.ZodType>(item: T) =>
     next: z.string().nullable().describe("Cursor of the next page. Null on the last page."),
   });
 export const reason = z.string().trim().max(500);
-export const uid = z.uuid();
+/** Any 16 bytes: OpAMP recommends UUIDv7 for an agent's UID, but does not require its version bits. */
+export const uid = z.guid();
 export const dnsName = z.string().regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);
 /** Values of one query parameter with commas between them; a repeated parameter is refused. */
 export const listOf = <T>(item: z.ZodType<T, string>, max: number) =>
@@ -23,7 +24,7 @@ export const listOf = <T>(item: z.ZodType<T, string>, max: number) =>
     .max(max * 64)
     .transform((text) => text.split(","))
     .pipe(z.array(item).min(1).max(max));
-export const uuidList = listOf(z.uuid(), 200);
+export const uuidList = listOf(uid, 200);
 /** Cursor of a list in the order of a plan. */
 export const ordCursor = z.string().regex(/^\d{1,9}$/);
 /** Cursor that only its list can read. */

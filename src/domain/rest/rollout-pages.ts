@@ -4,14 +4,14 @@ import { FAILURE_CLASSES, STEPS } from "../brand.ts";
 import { LOG_KINDS } from "../explain/describe-log.ts";
 import { MAX_GROUPS } from "../explain/group-failures.ts";
 import { PHASES } from "../rollout/phases.ts";
-import { flag, listOf, opaqueCursor, ordCursor, time } from "./common.ts";
+import { flag, listOf, opaqueCursor, ordCursor, time, uid } from "./common.ts";
 
 const facet = <T extends z.ZodType>(value: T) => z.array(z.object({ value, count: z.int() }));
 const index = z.int().nullable();
 
 /** One target. A tuple, and words by their number: ten thousand of them are below one megabyte. */
 const row = z
-  .tuple([z.uuid(), z.string(), z.int().nullable(), z.int(), z.int(), index, index, z.int()])
+  .tuple([uid, z.string(), z.int().nullable(), z.int(), z.int(), index, index, z.int()])
   .describe(
     "`[id, host name, wave, phase, since, class, step, marks]`. Phase, class and step are indexes into " +
       "`phases`, `classes` and `steps`. Since is Unix time in milliseconds. Marks: 1 offline, 2 counts as a " +
@@ -76,7 +76,7 @@ const failureGroup = z.object({
   waves: z.array(z.int()),
   first: time,
   last: time,
-  sample: z.array(z.object({ id: z.uuid(), host: z.string() })).describe("The first 20 hosts."),
+  sample: z.array(z.object({ id: uid, host: z.string() })).describe("The first 20 hosts."),
   todo: z.string().nullable().describe("Suggested action for an operator."),
 });
 export const failures = z.object({
@@ -95,7 +95,7 @@ export const nextWave = z.object({
   offline: z.int().describe("How many of them are offline."),
   skipped: z.int().describe("Remaining targets of the rollout that cannot be offered the change."),
   hosts: z
-    .array(z.object({ id: z.uuid(), host: z.string(), connected: z.boolean() }))
+    .array(z.object({ id: uid, host: z.string(), connected: z.boolean() }))
     .describe(`The first ${NEXT_HOSTS_LISTED} hosts, in plan order.`),
 });
 

@@ -17,6 +17,7 @@ import {
   reason,
   time,
   timeOrNull,
+  uid,
   uuidList,
 } from "./common.ts";
 import { freeze } from "./freeze.ts";
@@ -252,7 +253,7 @@ export const rolloutQuery = pageQuery.extend({
 export const targetQuery = pageQuery.extend({
   phase: phase.optional(),
   wave: z.coerce.number().int().min(0).max(1_000).optional(),
-  host: z.uuid().optional(),
+  host: uid.optional(),
   hosts: uuidList.optional().describe("Comma-separated collector UIDs. At most 200."),
   cursor: ordCursor.optional(),
   limit: z.coerce.number().int().min(1).max(1_000).default(200),

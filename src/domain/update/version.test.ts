@@ -34,6 +34,9 @@ describe("version texts", () => {
     ["0.15.2", "0.9.0"],
     ["0.162.0", "0.162.0-rc.1"],
     ["0.152.0", "0.15.2"],
+    ["0.0.1", "dev"],
+    ["0.0.1", "99999999999999999999.0.0"],
+    ["dev", ""],
   ])("%s is newer than %s", (newer, older) => {
     expect(compareVersions(newer, older)).toBeGreaterThan(0);
     expect(compareVersions(older, newer)).toBeLessThan(0);

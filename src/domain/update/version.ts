@@ -20,5 +20,16 @@ export const withoutV = (text: string): string => text.replace(/^v(?=\d)/, "");
 /** Adds the `v` prefix. An empty version stays empty. */
 export const withV = (version: string): string => (version === "" ? "" : `v${version}`);
 
-/** Negative when `a` is older. Both must be normalised. A release is newer than its candidate; 0.15.2 is newer than 0.9.0. */
-export const compareVersions = (a: string, b: string): number => semver.compare(a, b);
+/** False for what a custom build may report, such as `dev`, and for no version at all. */
+export const isSemver = (text: string): boolean => normalizeVersion(text) !== undefined;
+
+/**
+ * Negative when `a` is older. A release is newer than its candidate; 0.15.2 is newer than 0.9.0. Agents report any text, so
+ * this never throws: other text sorts before every version. A check that must rule out a downgrade also asks `isSemver`.
+ */
+export function compareVersions(a: string, b: string): number {
+  const [first, second] = [semver.parse(a), semver.parse(b)];
+  if (first !== null && second !== null) return first.compare(second);
+  if (first !== null || second !== null) return first === null ? -1 : 1;
+  return a < b ? -1 : a > b ? 1 : 0;
+}

@@ -184,7 +184,7 @@ async function insertLeftOut(tx: Db, rollouts: readonly NewRollout[], now: Date)
      t as (
        insert into targets (fleet, n, host, host_name, ord, from_version, from_config_hash, to_version)
        select x.fleet, x.n, x.host, x."hostName", x.ord, nullif(c.version, ''), c.remote_config_hash,
-           case when x.code = 'downgrade_not_allowed' then x.version end
+           case when x.code in ('downgrade_not_allowed', 'version_not_semver') then x.version end
          from x join agents c on c.uid = x.host on conflict do nothing returning fleet, n, host, attempt)
      select fleet, n, host, t.attempt, x.code, x.message as error from t join x using (fleet, n, host)`,
     [jsonb(rows)],

@@ -1,5 +1,5 @@
 /** The state of the artifacts that a rollout's open targets need, and the note about them in its row. */
-import type { Platform } from "../../domain/artifact/asset.ts";
+import { platformOf, type Platform } from "../../domain/artifact/asset.ts";
 import {
   describeStands,
   type ArtifactsNote,
@@ -30,7 +30,9 @@ export async function readNeeded(db: Db, { fleet, n, distribution }: RolloutRow)
 }
 
 async function readStands(db: Db, needed: readonly Needed[]): Promise<ArtifactAvailability[]> {
-  const missing = needed.filter(({ isRunning, version }) => !isRunning && version !== null);
+  const missing = needed.filter(
+    ({ isRunning, version, os, arch }) => !isRunning && version !== null && platformOf(os, arch) !== undefined,
+  );
   if (missing.length === 0) return [];
   const { rows } = await db.query<ArtifactAvailability>(
     `with needed as (select * from jsonb_to_recordset($1) as x(distribution text, version text, os text, arch text)),

@@ -1,5 +1,5 @@
 /** Which artifacts of rollouts have failed to be fetched, or have not been requested yet. */
-import type { ArtifactRef } from "../../domain/artifact/asset.ts";
+import { ARCHES, SYSTEMS, type ArtifactRef } from "../../domain/artifact/asset.ts";
 import type { Db } from "../database.ts";
 
 /** Whether a fetch of this release has failed since then. */
@@ -15,7 +15,10 @@ export async function hasFailedSince(
   return (rowCount ?? 0) > 0;
 }
 
-/** Artifacts that waiting targets of open, prepared rollouts need and that were never asked for. */
+/**
+ * Artifacts that waiting targets of open, prepared rollouts need and that were never asked for. No archive
+ * exists for an unknown platform, and its name could be too long for a workflow ID.
+ */
 export async function missingArtifacts(db: Db, fleets?: readonly string[]): Promise<ArtifactRef[]> {
   const { rows } = await db.query<ArtifactRef>(
     `select distinct r.distribution, t.to_version as version, c.os, c.arch
@@ -24,10 +27,11 @@ export async function missingArtifacts(db: Db, fleets?: readonly string[]): Prom
       where r.finished_at is null and r.prepared_at is not null and r.ending is null and a.phase = 'pending'
         and a.direction = 'forward' and t.to_version is not null and c.service_name = r.distribution
         and c.version <> t.to_version and ($1::text[] is null or r.fleet = any($1))
+        and c.os = any($2::text[]) and c.arch = any($3::text[])
         and not exists (select from artifacts f where f.distribution = r.distribution and f.version = t.to_version
           and f.os = c.os and f.arch = c.arch and f.state <> 'removed')
       limit 50`,
-    [fleets ?? null],
+    [fleets ?? null, [...SYSTEMS], [...ARCHES]],
   );
   return rows;
 }

@@ -306,7 +306,7 @@ function summary(row: RolloutRow, all: Counts): RolloutSummary {
  * all past hosts, so its targets must also match the desired state, or the last known good one while a change is
  * blocked. `a`: the attempt, `t`: its target.
  */
-export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'deleted', 'downgrade_not_allowed', 'render_failed')
+export const MAY_RETRY = `coalesce(a.code, '') not in ('moved', 'superseded', 'deleted', 'downgrade_not_allowed', 'version_not_semver', 'render_failed')
   and exists (select from agents h where h.uid = a.host)
   and (t.n > 0 or exists (select from wanted w join fleets f on f.name = w.fleet where w.host = t.host and w.fleet = t.fleet
     and (t.to_version is null or t.to_version = w.version or (f.held is not null and t.to_version = f.baseline->>'version'))

@@ -20,7 +20,7 @@ export async function readVersionChanges(
              (sum(count(*)) over ())::int as total
            from targets where fleet = $1 and n = $2 and to_version is not null and to_version is distinct from from_version
             and host not in (select host from attempts where fleet = $1 and n = $2 and phase = 'cancelled'
-              and code = 'downgrade_not_allowed' and not is_replaced)
+              and code in ('downgrade_not_allowed', 'version_not_semver') and not is_replaced)
           group by 1, 2 order by 3 desc, 1, 2 limit $4) v
       order by hosts desc, "from", "to"`,
     [fleet, n, distribution, limit],

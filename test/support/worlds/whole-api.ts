@@ -3,21 +3,23 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client, Connection } from "@temporalio/client";
+import { LIMITS } from "../../../src/api/auth/auth.ts";
 import { createLogger } from "../../../src/api/http/logger.ts";
 import { createPlugins } from "../../../src/server/plugins.ts";
 import { parseServerConfig } from "../../../src/domain/config/server-config.ts";
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import { createListener } from "../../../src/store/listen.ts";
 import { createTestApi, TEST_URL, type TestApi } from "./api.ts";
-import { createTestDatabase } from "../database.ts";
+import { createTestDatabase, type TestDatabase } from "../database.ts";
 import { ownServices } from "../own-services.ts";
 
 const KEYS = [new TextEncoder().encode("key of this test")];
 export const WEBHOOK_SECRET = "secret of the webhook in this test";
 
-export async function createWholeApi(): Promise<TestApi> {
+/** `existing`: a database that the caller keeps open. The API's clock then runs. */
+export async function createWholeApi(existing?: TestDatabase): Promise<TestApi> {
   const folder = await mkdtemp(join(tmpdir(), "myriarch-whole-"));
-  const database = await createTestDatabase();
+  const database = existing ?? (await createTestDatabase());
   const listener = await createListener({
     url: database.url,
     channels: Object.values(CHANNELS),
@@ -47,6 +49,7 @@ export async function createWholeApi(): Promise<TestApi> {
     guarded: () => plugins.guarded,
     ownCredential: plugins.ownCredential,
     notifications: settings.notifications,
+    ...(existing !== undefined && { now: () => new Date(), limits: { ...LIMITS, readsPerMinute: 1e6 } }),
   });
   return {
     ...api,
@@ -54,7 +57,7 @@ export async function createWholeApi(): Promise<TestApi> {
       await api.close();
       await listener.close();
       await connection.close();
-      await database.drop();
+      if (existing === undefined) await database.drop();
       await rm(folder, { recursive: true, force: true });
     },
   };

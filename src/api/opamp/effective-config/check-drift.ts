@@ -50,14 +50,14 @@ export function createDriftChecker({ pool, seal, onError }: Deps): DriftChecker 
     return hasMore;
   };
   const work = async (): Promise<void> => {
-    let evaluate = createEvaluator(seal);
+    let evaluate = createEvaluator(seal, onError);
     while (!ending.signal.aborted) {
       const startMs = performance.now();
       const hasMore = await step(evaluate).catch((error: unknown) => {
         onError(error);
         return false;
       });
-      if (!hasMore) evaluate = createEvaluator(seal);
+      if (!hasMore) evaluate = createEvaluator(seal, onError);
       const restMs = hasMore ? REST * (performance.now() - startMs) : LOOK_MS;
       await pause(restMs, undefined, { signal: ending.signal, ref: false }).catch(() => undefined);
     }
@@ -94,9 +94,9 @@ async function checkSome(
 type Evaluate = (one: DriftCase) => DriftVerdict;
 
 /** Parses what agents have in common once. If there is nothing to compare, or it cannot be read, there is no verdict. */
-function createEvaluator(seal: ConfigCipher): Evaluate {
+function createEvaluator(seal: ConfigCipher, onError: Deps["onError"]): Evaluate {
   const [readRunning, readSent] = [createSectionReader(readMap), createSectionReader(parseSent)];
-  return ({ uid, effective, of, body, isAcknowledged }) => {
+  const compare: Evaluate = ({ uid, effective, of, body, isAcknowledged }) => {
     const none = { uid, of: null, paths: null };
     if (effective === null || of === null || body === null) return none;
     const running = readEffective(seal, effective, readRunning);
@@ -104,6 +104,15 @@ function createEvaluator(seal: ConfigCipher): Evaluate {
     if (running?.merged === undefined || sent === undefined) return none;
     const paths = driftOf(compareConfig(sent, running.merged), isAcknowledged);
     return paths === null ? none : { uid, of, paths: paths.slice(0, MAX_PATHS).map((path) => path.slice(0, 500)) };
+  };
+  return (one) => {
+    try {
+      return compare(one);
+    } catch (error) {
+      // Without a verdict the agent would stay due, and fail every later batch.
+      onError(new Error(`failed to compare the effective configuration of agent ${one.uid}`, { cause: error }));
+      return { uid: one.uid, of: null, paths: null };
+    }
   };
 }
 

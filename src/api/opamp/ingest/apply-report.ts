@@ -268,6 +268,10 @@ function packageStatusOf(statuses: PackageStatuses): PackageStatusView | null {
     version: versionOf(one?.agentHasVersion),
     offeredVersion: versionOf(one?.serverOfferedVersion),
     error: failed ? (one?.errorMessage || statuses.errorMessage).slice(0, CONTRACT_DEFAULTS.maxErrorChars) : "",
-    percent: one?.downloadDetails === undefined ? null : one.downloadDetails.downloadPercent,
+    percent: percentOf(one?.downloadDetails?.downloadPercent),
   };
 }
+
+/** Attempts store it as a `real`, which refuses huge and tiny doubles, and keeps six digits. */
+const percentOf = (reported = Number.NaN): number | null =>
+  Number.isNaN(reported) ? null : Math.round(Math.min(100, Math.max(0, reported)) * 1_000) / 1_000;

@@ -146,7 +146,7 @@ class Batches implements WriteBuffer {
     if (batch.size === 0 && events.length === 0) return;
     await this.deps.beforeWrite();
     try {
-      await this.writeBatch(batch, events).catch((error: unknown) => this.writeSingly(batch, error));
+      await this.writeBatch(batch, events).catch((error: unknown) => this.writeSingly(batch, events, error));
     } catch (error) {
       for (const [agent, pending] of batch) this.add(agent, merged(pending, this.dirty.get(agent) ?? pending));
       this.connections.giveBack(events);
@@ -173,16 +173,15 @@ class Batches implements WriteBuffer {
     if (links.length > 0) onLinks(links);
   }
 
-  /** One agent's report that the database does not take must not keep the others' from being written. */
-  private async writeSingly(batch: Batch, error: unknown): Promise<void> {
+  /** If the database refuses one agent's report, the other reports and the connection events are still written. */
+  private async writeSingly(batch: Batch, events: readonly ConnectionEvent[], error: unknown): Promise<void> {
     if (!isRefusedData(error)) throw error;
-    for (const [agent, pending] of batch)
-      try {
-        await this.writeBatch(new Map([[agent, pending]]), []);
-      } catch (single) {
-        if (!isRefusedData(single)) throw single;
-        this.deps.onError(single);
-      }
+    const skipRefused = (single: unknown): void => {
+      if (!isRefusedData(single)) throw single;
+      this.deps.onError(single);
+    };
+    for (const entry of batch) await this.writeBatch(new Map([entry]), []).catch(skipRefused);
+    await this.writeBatch(new Map(), events).catch(skipRefused);
   }
 
   private async writeBeats(): Promise<void> {

@@ -12,7 +12,7 @@ import { desiredVersion } from "../../../domain/fleet/desired-version.ts";
 import { renderConfig } from "../../../domain/fleet/render.ts";
 import { maskedText } from "../../../domain/gitops/excerpt.ts";
 import { findObject, type Snapshot } from "../../../domain/gitops/snapshot.ts";
-import { dnsName } from "../../../domain/rest/common.ts";
+import { dnsName, uid } from "../../../domain/rest/common.ts";
 import * as rest from "../../../domain/rest/fleet.ts";
 import { problems } from "../../../domain/rest/problem.ts";
 import { readChoices } from "../../../store/fleet/choices.ts";
@@ -65,7 +65,7 @@ async function preview(pool: Pool, name: string, { agent, against }: Query, visi
 }
 
 async function choose(pool: Pool, agent: string, visible: FleetLimit): Promise<Chosen> {
-  const named = z.uuid().safeParse(agent).success ? { uid: agent } : { hostName: agent };
+  const named = uid.safeParse(agent).success ? { uid: agent } : { hostName: agent };
   const [found, other] = await findCollectors(pool, named, visible);
   if (found === undefined) throw failure("not_found", { what: `collector ${agent}` });
   if (other !== undefined)

@@ -5,6 +5,7 @@ import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
 import type { SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
 import { problems } from "../../../domain/rest/problem.ts";
+import { uid } from "../../../domain/rest/common.ts";
 import * as rest from "../../../domain/rest/rollout.ts";
 import type { SignIn } from "../../../domain/rollout/check-control.ts";
 import type { Pool } from "../../../store/database.ts";
@@ -119,7 +120,7 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     handler: async (request) => {
       const { fleet, n, host } = request.params;
       const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
-      const which = z.uuid().safeParse(host).success ? { host } : { hostName: host };
+      const which = uid.safeParse(host).success ? { host } : { hostName: host };
       const [found, other] = await listTargets(deps.pool, fleet, n, { ...which, limit: 2 });
       if (found === undefined) throw failure("not_found", { what: `target ${host} of rollout ${fleet}/${n}` });
       if (other !== undefined)

@@ -159,6 +159,9 @@ function stepTransition(at: Evidence, step: Step, taken: Taken): Transition | un
   return { phase: step, progress: true, ...(grew ? { percent } : {}), ...taken };
 }
 
+/** A host that asks for a longer wait has failed. */
+const MAX_BACKOFF_MS = 30 * 86_400_000;
+
 /** No attempt of the host fits: it may have the version already, or wait out its backoff. */
 function evaluateWithoutHostAttempt(at: Evidence): Transition | undefined {
   const { attempt, offer, updater, collector, target } = at;
@@ -169,7 +172,8 @@ function evaluateWithoutHostAttempt(at: Evidence): Transition | undefined {
   if (status.status === "installed" && collector?.version === wanted) return partDone(at, "package");
   if (status.status !== "install_failed") return undefined;
   const notBeforeMs = notBefore(status.error);
-  if (notBeforeMs === undefined) return failedWithoutAttempt(at, status.error);
+  if (notBeforeMs === undefined || notBeforeMs > at.nowMs + MAX_BACKOFF_MS)
+    return failedWithoutAttempt(at, status.error);
   if (notBeforeMs <= at.nowMs) return undefined;
   return {
     phase: "pending",

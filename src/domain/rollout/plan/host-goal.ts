@@ -1,5 +1,5 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
-import { compareVersions } from "../../update/version.ts";
+import { compareVersions, isSemver } from "../../update/version.ts";
 import { closesWayBack, describeObstacle, wayBackTo, type Downgrades } from "../way-back.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 
@@ -159,7 +159,7 @@ export function rollbackTargetOf({ baseline, hasBaselineRun }: KnownGood, host: 
 function backVersionOf(good: string | null, { is, origin = null, stepDown }: PlanHost): string | null {
   const runsChange = origin?.wasChanged === true && origin.brought.includes(is.version);
   const own = runsChange ? (origin.version === stepDown ? stepDown : null) : is.version;
-  return good !== null && own !== null && own !== "" && compareVersions(own, good) < 0 ? own : good;
+  return good !== null && own !== null && isSemver(own) && compareVersions(own, good) < 0 ? own : good;
 }
 
 export function withRollbackTarget(baseline: KnownGood, host: PlanHost, target: PlanTarget): PlanTarget {

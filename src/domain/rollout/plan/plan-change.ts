@@ -15,6 +15,7 @@ import {
   isDowngradeAllowed,
   leave,
   leaveAsDowngrade,
+  needsAllowDowngrade,
   targetOf,
   type LeftOut,
   type PlanHost,
@@ -126,7 +127,7 @@ function changeTargetOf(
   // Catch-up sends a host's first configuration. A rollout only changes an existing one.
   const want = host.is.hasConfig ? host.want : { ...host.want, config: null };
   const target = targetOf(host, want);
-  if (whyLeftOut(allowDowngrade, host)?.code === "downgrade_not_allowed") return undefined;
+  if (needsAllowDowngrade(whyLeftOut(allowDowngrade, host)?.code)) return undefined;
   if (target !== undefined) return withRollbackTarget(baseline, host, target);
   // After a restore, a host may run what no known rollout brought.
   const isBrought = host.origin?.brought.some((part) => part === host.is.version || part === host.is.config) === true;

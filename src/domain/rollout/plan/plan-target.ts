@@ -1,6 +1,6 @@
 /** Plans one host: what must change to reach a state, or why the host is skipped. */
 import { failure } from "../../errors.ts";
-import { compareVersions } from "../../update/version.ts";
+import { compareVersions, isSemver } from "../../update/version.ts";
 import type { Intent } from "../blockers.ts";
 import type { Freeze } from "../freeze.ts";
 import type { Downgrades } from "../way-back.ts";
@@ -107,6 +107,7 @@ export type PlanTarget = {
 /** Why a host that differs from the desired state is skipped. */
 export type LeaveCode =
   | "downgrade_not_allowed"
+  | "version_not_semver"
   | "render_failed"
   | "incompatible"
   | "superseded"
@@ -149,7 +150,7 @@ export function isDowngradeAllowed(
   // After its step back, a version above the good one is an upgrade.
   if (toVersion === good || (good !== null && good === host.stepDown && compareVersions(toVersion, good) > 0))
     return true;
-  return compareVersions(toVersion, host.is.version) >= 0 || toVersion === host.stepDown;
+  return (isSemver(host.is.version) && compareVersions(toVersion, host.is.version) >= 0) || toVersion === host.stepDown;
 }
 
 const isSameGoal = (tried: TriedChange, target: PlanTarget): boolean =>
@@ -185,12 +186,13 @@ export const leave = ({ uid, hostName }: PlanHost, code: LeaveCode, message: str
   code,
   message,
 });
-export const leaveAsDowngrade = (host: PlanHost, target: PlanTarget): LeftOut =>
-  leave(
-    host,
-    "downgrade_not_allowed",
-    failure("downgrade_not_allowed", { from: host.is.version, to: target.toVersion ?? "" }).message,
-  );
+export function leaveAsDowngrade(host: PlanHost, target: PlanTarget): LeftOut {
+  const code = isSemver(host.is.version) ? "downgrade_not_allowed" : "version_not_semver";
+  return leave(host, code, failure(code, { from: host.is.version, to: target.toVersion ?? "" }).message);
+}
+/** The host is skipped until its fleet sets `allowDowngrade`. */
+export const needsAllowDowngrade = (code: string | undefined): boolean =>
+  code === "downgrade_not_allowed" || code === "version_not_semver";
 
 /** In the frozen order; the name of each is computed once. */
 export function inOrder<T extends { host: string }>(targets: readonly T[], order: (uid: string) => string): T[] {
