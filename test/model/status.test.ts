@@ -1,0 +1,85 @@
+/** The API, myrctl, notifications and Temporal's details count hosts alike, and advise only controls that are accepted. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { showDetail } from "../../src/api/views/show-rollout.ts";
+import { ROLLOUT_COLUMNS } from "../../src/cli/commands/rollouts.ts";
+import { countsText } from "../../src/cli/output/rollout-text.ts";
+import { describeNext } from "../../src/domain/explain/describe-next.ts";
+import { describeNotification } from "../../src/domain/notify/describe.ts";
+import { readView } from "../../src/store/rollout/rollout-state.ts";
+import { getRollout } from "../../src/store/rollout/rollouts.ts";
+import { startDatabase, type Database } from "./support/database.ts";
+import { APPROVED, BAKED, CANARY, must, REST, runs } from "./support/examples.ts";
+import { World } from "./support/world.ts";
+
+let database: Database;
+let world: World;
+beforeAll(async () => void (database = await startDatabase()));
+afterAll(() => database.stop());
+
+const CHANGE = { batch: 102 };
+const updated = () => world.hosts.filter((host) => host.isConnected && runs(host, CHANGE));
+
+async function start(isEphemeral = false): Promise<void> {
+  world = await World.create(database, { hosts: 3 });
+  await world.commit({ isEphemeral });
+}
+
+async function shown() {
+  const { pool } = database;
+  const now = world.clock.tick();
+  const asked = { pool, now, temporalLinks: { namespace: "" }, principal: "ada" };
+  const signIn = { isOidc: false, isOidcRequired: false };
+  const api = await showDetail(must(await getRollout(pool, "edge", 1)), { ...asked, signIn });
+  const { rows } = await pool.query<{ kind: string; data: Record<string, unknown> }>(
+    "select kind, data from notifications where data->>'n' = '1'",
+  );
+  return {
+    api,
+    column: (name: string): unknown => must(ROLLOUT_COLUMNS.find(([title]) => title === name))[1](api),
+    temporal: describeNext(must(await readView(pool, "edge", 1, now))),
+    notified: rows.map(({ kind, data }) => describeNotification(kind, data).todo),
+  };
+}
+
+test("a reverted canary is advised no rollback, which would be refused", async () => {
+  await start();
+  for (const host of world.hosts) await world.setBehavior(host, "fails");
+  await world.commit({ ...CHANGE, policy: BAKED });
+  const { api, temporal, notified } = await shown();
+  expect([api.state, notified.length]).toEqual(["paused", 1]);
+  expect([api.next?.what, temporal, ...notified].filter((text) => /\brolls? (it )?back/.test(text ?? ""))).toEqual([]);
+  expect(api.advice).toEqual({ controls: ["resume", "abort"], primary: "abort" });
+  expect(await world.control("rollback")).toMatchObject({ outcome: "refused" });
+});
+
+test("a host that became unhealthy after its update is counted as failed, not as succeeded", async () => {
+  await start();
+  await world.commit({ ...CHANGE, policy: APPROVED });
+  await world.setHealthy(must(updated()[0]), false);
+  const { api, column, temporal } = await shown();
+  expect([column("SUCCEEDED"), column("FAILED")]).toEqual([0, 1]);
+  expect([api.hosts, api.waves[0]?.hosts]).toMatchObject(Array(2).fill({ succeeded: 0, failed: 1, regressed: 1 }));
+  expect(temporal).toContain(countsText(api));
+  expect(api.advice.controls).toContain("rollback");
+});
+
+test("after a rollback, Temporal's details count restored hosts as myrctl does", async () => {
+  await start();
+  await world.commit(CHANGE);
+  await world.control("rollback");
+  const { api, column, temporal } = await shown();
+  expect(temporal).toContain("3 restored");
+  expect([countsText(api), column("SUCCEEDED")]).toEqual(["3 (3 restored)", 0]);
+  expect(api.reason).toContain("3 restored");
+});
+
+test("a hold for hosts that have left does not wait for healthy ones to become healthy", async () => {
+  await start(true);
+  await world.commit({ ...CHANGE, policy: { waves: [CANARY, REST], healthWait: "2m" } });
+  await world.terminate(updated());
+  await world.terminate(updated());
+  const { api } = await shown();
+  expect(Object.keys(api.holds)).toEqual(["no_evidence"]);
+  const resume = api.controls.find(({ name }) => name === "resume");
+  expect([api.reason, api.next?.what, resume?.effect].join(" ")).not.toMatch(/healthy|offline/);
+});
