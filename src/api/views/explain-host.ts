@@ -3,6 +3,7 @@ import type { z } from "zod";
 import { carrierOf } from "../../domain/executor/executors.ts";
 import { explainFirstInstall } from "../../domain/first-install/explain.ts";
 import type { explanation } from "../../domain/rest/agent.ts";
+import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { explainHost, type HostExplained, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";
 import { explainDeparture, explainRefusal, withStall } from "../../domain/explain/explain-outage.ts";
 import { trailOf } from "../../domain/explain/explain-trail.ts";
@@ -58,7 +59,7 @@ export async function explainWhole(
   const chosenBy = chosen?.version === agent.wantedVersion ? (chosen?.by ?? null) : null;
   const facts = hostFacts(agent, target, fleet?.held ?? null, now);
   const carrier = agent.fleet === null ? "updater" : carrierOf(await readExecutor(pool, agent.fleet, 0)).kind;
-  const unfinished = fleet === undefined ? null : await readUnfinished(pool, fleet);
+  const mayRetry = fleet !== undefined && (await acceptsRetry(pool, fleet, agent.leftCode, current));
   const hasImageVersion = await readHasImageVersion(pool, agent.uid);
   const install = firstInstallOf(agent);
   const departure = agent.connected || agent.refusal !== null ? undefined : await readDeparture(pool, agent.uid);
@@ -73,7 +74,7 @@ export async function explainWhole(
               chosenBy,
               carrier,
               hasImageVersion,
-              unfinished,
+              mayRetry,
               owed: await readOwed(pool, agent),
             }),
       );
@@ -111,11 +112,17 @@ async function readOwed(
   };
 }
 
-async function readUnfinished(pool: Pool, { name, nextN }: FleetRow): Promise<string | null> {
-  const newest = nextN > 1 ? await readRollout(pool, name, nextN - 1) : undefined;
-  if (newest === undefined || newest.ending === null) return null;
-  const isOver = isFinalState(newest.state) && (await readControlView(pool, newest)).returning === 0;
-  return isOver ? null : `${name}/${newest.n}`;
+/** Asks the rollout that keeps the host back: that of its last attempt, the catch-up, or the one that blocks its fleet. */
+async function acceptsRetry(
+  pool: Pool,
+  { name, held }: FleetRow,
+  leftCode: string | null,
+  last: HostAttempt | undefined,
+): Promise<boolean> {
+  const blocking = { fleet: name, n: leftCode === "catch_up_aborted" ? 0 : (held?.n ?? null) };
+  const { fleet, n } = leftCode === "tried_before" && last !== undefined ? last : blocking;
+  const row = n === null ? undefined : await readRollout(pool, fleet, n);
+  return row !== undefined && mayOf(await readControlView(pool, row))("retry");
 }
 
 function hostFacts(agent: AgentDetailView, target: HostTarget | null, held: HostFacts["held"], now: Date): HostFacts {

@@ -6,6 +6,9 @@ import { allowDown, type Share } from "../../domain/gitops/share.ts";
 import { promotionWait, type Promotion } from "../../domain/promotion/promotion.ts";
 import { controlButtons } from "../../domain/rollout/control-view.ts";
 import { affectedHosts, type EffectFacts } from "../../domain/explain/describe-effect.ts";
+import { advise, mayOf, type Signs } from "../../domain/explain/advise-controls.ts";
+import { countHosts, deriveStatus } from "../../domain/explain/rollout-status.ts";
+import type { WaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
 import { groupCauses } from "../../domain/explain/explain-groups.ts";
 import type { SignIn } from "../../domain/rollout/check-control.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
@@ -46,6 +49,7 @@ export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
     version: it.version,
     rev: it.rev,
     state: it.state,
+    ...deriveStatus(it),
     since: it.stateAt.toISOString(),
     reason: it.reason,
     by: broughtBy(it),
@@ -65,6 +69,7 @@ export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
     total: it.total,
     counts: it.counts,
     back: it.back,
+    regressed: it.regressed,
     notRolledBack: it.notRolledBack,
     createdAt: it.createdAt.toISOString(),
     startedAt: it.startedAt?.toISOString() ?? null,
@@ -139,11 +144,19 @@ export async function showDetail(
       };
     }),
     controls: CONTROL_NAMES.flatMap((name) => buttons.filter((button) => button.name === name)),
-    groups: groupCauses(ends),
+    advice: advise(it.control, signsOf(it, [...flows.values()])),
+    groups: groupCauses(ends, mayOf(it.control)),
     ...(await showUnresolved(pool, it)),
     noWayBack,
   };
 }
+
+const signsOf = (it: RolloutDetail, flows: readonly WaveFlow[]): Signs => ({
+  failures: countHosts(it).failed,
+  hasFailedCheck: it.waves.some(({ analysis }) => analysis?.some(({ state }) => state === "failed") === true),
+  isBackendDown: flows.some(({ counts }) => (counts.backend ?? 0) > 0),
+  lacksLeader: it.promotion?.status === "no_evidence",
+});
 
 const showPromotion = ({ leader, status, reason, untilMs, override }: Promotion): Detail["promotion"] => ({
   leader,
@@ -179,7 +192,10 @@ function showWave(
     bakeUntil: wave.bakeUntil?.toISOString() ?? null,
     startedAt: wave.startedAt?.toISOString() ?? null,
     finishedAt: wave.finishedAt?.toISOString() ?? null,
+    hosts: countHosts(wave),
     counts: wave.counts,
+    back: wave.back,
+    regressed: wave.regressed,
     ...facts,
     allowed: allowedOf(policy.threshold.wave, size),
   };
@@ -188,13 +204,11 @@ function showWave(
 const allowedOf = (share: Share | null, size: number): number | null =>
   share === null ? null : allowDown(share, size);
 
-type Numbers = Pick<WaveFacts, "offline" | "failures" | "counted" | "regressed" | "back">;
+type Numbers = Pick<WaveFacts, "offline" | "failures" | "counted">;
 const sumFacts = (all: readonly WaveFacts[]): Numbers => ({
   offline: total(all, "offline"),
   failures: total(all, "failures"),
   counted: total(all, "counted"),
-  regressed: total(all, "regressed"),
-  back: total(all, "back"),
 });
 const total = (all: readonly WaveFacts[], key: keyof Numbers | keyof MemberCounts | "noWayBack"): number =>
   all.reduce((sum, one) => sum + one[key], 0);
@@ -215,7 +229,7 @@ function effectFacts(
     retryFrom: latest(byWave, "retryFrom")?.toISOString() ?? null,
     updated: it.control.updated,
     noWayBack: total(byWave, "noWayBack"),
-    back: total(byWave, "back"),
+    back: it.back,
   };
 }
 

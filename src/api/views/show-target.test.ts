@@ -19,6 +19,8 @@ const ROLLOUT: ExplainRollout = {
   wave: 0,
   waves: [{ k: 0, name: "rest", state: "running" }],
   healthWaitMs: 300_000,
+  may: () => true,
+  advised: [],
 };
 const attempt = (phase: Phase, over: Partial<AttemptView> = {}): AttemptView => ({
   attempt: 1,

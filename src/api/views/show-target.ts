@@ -6,7 +6,7 @@ import { withRefusal } from "../../domain/explain/explain-refused-target.ts";
 import type { Explained, ExplainRollout } from "../../domain/explain/explain-situation.ts";
 import { explainTarget } from "../../domain/explain/explain-target.ts";
 import type { Db } from "../../store/database.ts";
-import { checkControl } from "../../domain/rollout/check-control.ts";
+import { adviseControls, mayOf } from "../../domain/explain/advise-controls.ts";
 import type { AttemptView, RolloutDetail, TargetView } from "../../store/rollout/rollouts.ts";
 import type { TargetOffer } from "../../store/views/target-offers.ts";
 import { readRolloutFreeze } from "../../store/rollout/window-gate.ts";
@@ -24,7 +24,8 @@ export const explainedRollout = (it: RolloutDetail): ExplainRollout => ({
   wave: it.wave,
   waves: it.waves,
   healthWaitMs: it.policy.healthWaitMs,
-  canRollBack: checkControl(it.control, { control: "rollback", principal: "", via: "api" }).do === "apply",
+  may: mayOf(it.control),
+  advised: adviseControls(it.control),
   artifacts: it.artifacts,
 });
 

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { answered, ApiProblem, everyPage, given, type Api, type Schemas } from "../../client/client.ts";
+import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { PHASES, type Phase } from "../../domain/rollout/phases.ts";
 import { limitOf, type Context } from "../command.ts";
 import { addControls } from "./controls.ts";
@@ -68,8 +69,8 @@ export const ROLLOUT_COLUMNS: Column<Schemas["RolloutSummary"]>[] = [
   ["VERSION", (it) => it.version ?? "configuration"],
   ["COMMIT", (it) => it.commit.slice(0, 7)],
   ["STATE", (it) => it.state],
-  ["SUCCEEDED", (it) => it.counts.succeeded],
-  ["FAILED", (it) => it.counts.failed + it.counts.rolled_back],
+  ["SUCCEEDED", (it) => countHosts(it).succeeded],
+  ["FAILED", (it) => countHosts(it).failed],
   ["TOTAL", (it) => it.total],
   ["CREATED", (it) => shortTime(it.createdAt)],
   ["REASON", (it) => it.reason],

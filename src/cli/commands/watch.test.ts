@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { Api } from "../../client/client.ts";
 import { ApiProblem, NoAnswer } from "../../client/client.ts";
 import type { StreamNews } from "../../client/events.ts";
+import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { noCounts, type PhaseCounts, type RolloutState } from "../../domain/rollout/phases.ts";
 import { countsText } from "../output/rollout-text.ts";
 import { widthOf } from "../output/terminal.ts";
@@ -26,6 +27,7 @@ const wave = (k: number, name: string, state: Rollout["waves"][number]["state"],
   startedAt: null,
   finishedAt: null,
   counts: counts(of),
+  hosts: countHosts({ counts: of }),
   offline: 0,
   failures: 0,
   counted: 0,
@@ -58,6 +60,9 @@ const rollout = (over: Partial<Rollout> = {}): Rollout => ({
   waveCount: 4,
   total: 2_410,
   counts: counts({ succeeded: 179, health_wait: 16, downloading: 21, failed: 24, rolled_back: 1, pending: 2_169 }),
+  hosts: countHosts({ counts: { succeeded: 179, health_wait: 37, failed: 24, rolled_back: 1, pending: 2_169 } }),
+  substate: null,
+  advice: { controls: ["resume", "abort"], primary: "abort" },
   notRolledBack: 0,
   createdAt: "2026-11-29T01:00:00.000Z",
   startedAt: "2026-11-29T01:00:01.000Z",
@@ -179,7 +184,7 @@ test.each([
   [{ succeeded: 1, pending: 9_999 }, 10_000, "█·······"],
   [{ succeeded: 9_998, failed: 1, offered: 1 }, 10_000, "▒✕"],
 ])("%j of %i: every nonzero count gets a cell", (of, all, shows) => {
-  const drawn = bar(counts(of), all, true);
+  const drawn = bar(countHosts({ counts: of }), all, true);
   expect(drawn).toHaveLength(24);
   expect(drawn).toContain(shows);
 });

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { z } from "zod";
 import type { rolloutDetail, target } from "../../domain/rest/rollout.ts";
 import { groupCauses, type EndCount } from "../../domain/explain/explain-groups.ts";
+import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { noCounts } from "../../domain/rollout/phases.ts";
 import { pauseLines, rolloutText } from "./rollout-text.ts";
 import { frame, logLine } from "./watch-text.ts";
@@ -34,6 +35,10 @@ const ENDS: EndCount[] = [
   end({ direction: "back", phase: "cancelled", code: "no_way_back", hosts: ["edge-10"] }),
 ];
 
+const counted = (some: Partial<Detail["counts"]>) => ({
+  counts: { ...noCounts(), ...some },
+  hosts: countHosts({ counts: some }),
+});
 const NUMBERS = { offline: 0, failures: 8, counted: 8, regressed: 0, back: 0 };
 const hosts = { notBegun: 0, inFlight: 0, done: 8, noWayBack: 1 };
 const wave = (
@@ -57,7 +62,7 @@ const wave = (
   finishedAt: null,
   ...NUMBERS,
   allowed: null,
-  counts: { ...noCounts(), succeeded: 3, rolled_back: 2 },
+  ...counted({ succeeded: 3, rolled_back: 2 }),
 });
 const DETAIL: Detail = {
   fleet: "edge",
@@ -82,7 +87,9 @@ const DETAIL: Detail = {
   waveName: "rest",
   waveCount: 2,
   total: 20,
-  counts: { ...noCounts(), succeeded: 8, rolled_back: 7, failed: 1, cancelled: 4 },
+  ...counted({ succeeded: 8, rolled_back: 7, failed: 1, cancelled: 4 }),
+  substate: null,
+  advice: { controls: ["resume"], primary: null },
   notRolledBack: 0,
   createdAt: "2026-11-29T02:00:00.000Z",
   startedAt: "2026-11-29T02:01:00.000Z",
@@ -134,7 +141,7 @@ const DETAIL: Detail = {
       hosts,
     },
   ],
-  groups: groupCauses(ENDS),
+  groups: groupCauses(ENDS, () => true),
   noWayBack: [{ code: "no_way_back", count: 1, hosts: ["edge-10"] }],
 };
 const TARGET: z.output<typeof target> = {
@@ -267,10 +274,12 @@ test.each<[string, Partial<EndCount>, string, string]>([
     "cannot_be_offered",
     "artifact_revoked",
   ],
-])("groups: %s", (_, over, kind, cause) => expect(groupCauses([end(over)])[0]).toMatchObject({ kind, cause }));
+])("groups: %s", (_, over, kind, cause) =>
+  expect(groupCauses([end(over)], () => true)[0]).toMatchObject({ kind, cause }),
+);
 
 test("groups: the worst first, then the largest, and nothing is left out", () => {
-  const groups = groupCauses(ENDS);
+  const groups = groupCauses(ENDS, () => true);
   expect(groups.map(({ cause, count }) => `${cause} ${count}`)).toEqual([
     "health 7",
     "timeout 1",

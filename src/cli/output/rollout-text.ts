@@ -1,7 +1,8 @@
 /** Text output for a rollout: state and next step, then waves, problems and controls. */
 import type { Schemas } from "../../client/client.ts";
 import { describeWaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
-import { PHASES } from "../../domain/rollout/phases.ts";
+import { countHosts, describeTotal, substateSuffix } from "../../domain/explain/rollout-status.ts";
+import { isFinalState } from "../../domain/rollout/phases.ts";
 import { plural } from "../../domain/plural.ts";
 import { fields, plain, sections, shortTime, suffix, table, type Fit } from "./print.ts";
 import { analysisLines } from "./analysis-text.ts";
@@ -17,7 +18,7 @@ type Targets = readonly Schemas["Target"][];
 export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit): string {
   const head = fields([
     ["Rollout", `${it.fleet}/${it.n}`],
-    ["State", it.state],
+    ["State", `${it.state}${substateSuffix(it)}`],
     ["Reason", it.reason || null],
     ["Next", it.next && nextText(it.next)],
     ["Paused", pauseLines(it)],
@@ -66,22 +67,8 @@ export const pauseLines = ({ holds, ending }: Detail): string[] =>
     .filter(([hold]) => hold !== "revoked" || ending !== "rollback")
     .map(([hold, { by, at, reason }]) => `by ${by} at ${shortTime(at)} (${hold})${suffix(reason)}`);
 
-type RollbackCounts = Pick<Detail, "back" | "notRolledBack">;
-/** A server of 0.1.0 sends neither field. */
-export const rollbackCounts = ({ back = 0, notRolledBack = 0 }: Partial<RollbackCounts>): RollbackCounts => ({
-  back,
-  notRolledBack,
-});
-
-/** `20 (8 succeeded, 12 pending)`. */
-export function countsText(it: Detail): string {
-  const { total, counts } = it;
-  const { back } = rollbackCounts(it);
-  const byPhase = { ...counts, succeeded: counts.succeeded - back };
-  const parts = PHASES.filter((phase) => byPhase[phase] > 0).map((phase) => `${byPhase[phase]} ${phase}`);
-  if (back > 0) parts.unshift(`${back} restored`);
-  return parts.length === 0 ? String(total) : `${total} (${parts.join(", ")})`;
-}
+/** Counted here and not read from `hosts`, which older servers do not send. */
+export const countsText = (it: Detail): string => describeTotal(it, isFinalState(it.state));
 
 const waveTable = (it: Detail, fit: Fit): string =>
   table(
@@ -91,8 +78,8 @@ const waveTable = (it: Detail, fit: Fit): string =>
       ["STATE", (wave) => wave.state],
       ["APPROVAL", approvalText],
       ["HOSTS", (wave) => wave.size],
-      ["SUCCEEDED", (wave) => wave.counts.succeeded],
-      ["FAILED", (wave) => wave.counts.failed + wave.counts.rolled_back],
+      ["SUCCEEDED", (wave) => countHosts(wave).succeeded],
+      ["FAILED", (wave) => countHosts(wave).failed],
     ],
     "No waves.",
     fit,

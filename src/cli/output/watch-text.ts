@@ -1,16 +1,16 @@
 /** Text output for `rollouts watch`: a frame that a terminal redraws, and a line for logs. Pure. */
 import type { Schemas } from "../../client/client.ts";
 import { describeWaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
-import { isFinalState, isInFlight, PHASES, type FinalState } from "../../domain/rollout/phases.ts";
+import { isFinalState, PHASES, type FinalState } from "../../domain/rollout/phases.ts";
+import { countHosts, type HostCounts } from "../../domain/explain/rollout-status.ts";
 import { plural } from "../../domain/plural.ts";
 import { analysisLines } from "./analysis-text.ts";
 import { cut, plain, shortTime } from "./print.ts";
-import { countsText, nextText, pauseLines, rollbackCounts } from "./rollout-text.ts";
+import { countsText, nextText, pauseLines } from "./rollout-text.ts";
 import { widthOf, type Paint } from "./terminal.ts";
 
 export type Rollout = Schemas["RolloutDetail"];
 type Wave = Rollout["waves"][number];
-type Counts = Rollout["counts"];
 
 /** Whether the displayed state is current. */
 export type Live = { is: true; at: string } | { is: false; since: string; why: string };
@@ -37,17 +37,14 @@ function stateText(state: string, { paint, isUnicode }: Look): string {
   return paint(style, `${isUnicode ? mark : ascii} ${state}`);
 }
 
-const inFlight = (counts: Counts): number =>
-  PHASES.filter((phase) => isInFlight(phase)).reduce((sum, phase) => sum + counts[phase], 0);
-const failures = ({ failed, rolled_back }: Counts): number => failed + rolled_back;
 const sizeOf = ({ size, counts }: Wave): number => size ?? PHASES.reduce((sum, phase) => sum + counts[phase], 0);
 
 const BAR = 24;
 /** A progress bar. Each nonzero count gets at least one cell. */
-export function bar(counts: Counts, all: number, isUnicode: boolean, width = BAR): string {
+export function bar(hosts: HostCounts, all: number, isUnicode: boolean, width = BAR): string {
   const signs = isUnicode ? ["█", "▒", "✕", "·"] : ["#", "+", "x", "."];
   if (all === 0) return (signs[3] ?? "").repeat(width);
-  const cells = [counts.succeeded, inFlight(counts), failures(counts)].map((count) =>
+  const cells = [hosts.succeeded + hosts.restored, hosts.inProgress, hosts.failed].map((count) =>
     count === 0 ? 0 : Math.max(1, Math.floor((count / all) * width)),
   );
   const used = cells.reduce((sum, cell) => sum + cell, 0);
@@ -122,8 +119,9 @@ function waveLines(it: Rollout, room: number, look: Look): string[] {
 const numbersOf = (wave: Wave): string => {
   // A wave's size is unknown until it starts, and 0/0 would suggest that it is empty.
   if (wave.size === null && sizeOf(wave) === 0) return "  not started";
-  const failed = failures(wave.counts) === 0 ? "" : `  ${failures(wave.counts)} failed`;
-  return `  ${wave.counts.succeeded}/${sizeOf(wave)}${failed}`;
+  const { succeeded, restored, failed } = countHosts(wave);
+  const done = restored === 0 ? `${succeeded}/${sizeOf(wave)}` : `${restored}/${sizeOf(wave)} restored`;
+  return `  ${done}${failed === 0 ? "" : `  ${failed} failed`}`;
 };
 
 /** To fit, shrinks the bar first, then the state text, then the name. Numbers and the state symbol always stay. */
@@ -135,7 +133,7 @@ function waveLine(wave: Wave, width: number, tail: number, { columns, isUnicode 
   const name = cut(plain(wave.name), shown);
   const before = `${front}${name}${" ".repeat(shown - widthOf(name))}${state}`;
   const room = Math.min(BAR, columns - widthOf(before) - tail - 2);
-  const drawn = room < MIN_BAR ? "" : `  ${bar(wave.counts, sizeOf(wave), isUnicode, room)}`;
+  const drawn = room < MIN_BAR ? "" : `  ${bar(countHosts(wave), sizeOf(wave), isUnicode, room)}`;
   return cut(`${before}${drawn}${numbersOf(wave)}`, columns);
 }
 const NARROW = 50;
@@ -146,10 +144,9 @@ const STATE_WIDTH = "waiting_approval".length;
 export function logLine(it: Rollout, at: string): string {
   const wave = it.wave === null ? undefined : it.waves[it.wave];
   const where = wave === undefined ? ":" : `  wave ${wave.k + 1} of ${it.waves.length} ${wave.name} ${wave.state}:`;
-  const { counts } = it;
-  const { back } = rollbackCounts(it);
-  const restored = back === 0 ? "" : `${back} restored, `;
-  const numbers = `${counts.succeeded - back} of ${it.total} succeeded, ${restored}${inFlight(counts)} in progress, ${failures(counts)} failed`;
+  const hosts = countHosts(it);
+  const restored = hosts.restored === 0 ? "" : `${hosts.restored} restored, `;
+  const numbers = `${hosts.succeeded} of ${it.total} succeeded, ${restored}${hosts.inProgress} in progress, ${hosts.failed} failed`;
   const lines = flowLines(it);
   const flow = lines.length === 0 ? "" : `; data flow in ${lines.join(" | ")}`;
   return plain(`${shortTime(at)}  ${it.state}${where} ${numbers}; ${it.reason}; next: ${nextStep(it)}${flow}`);
@@ -161,7 +158,7 @@ export const stepOf = (it: Rollout): string =>
     it.state,
     it.reason,
     it.waves.map(({ state }) => state),
-    failures(it.counts),
+    countHosts(it).failed,
     it.total === 0 ? 0 : Math.floor((it.counts.succeeded / it.total) * 10),
   ]);
 
@@ -176,18 +173,19 @@ export const OUTCOME_EXIT: Readonly<Record<FinalState, number>> = {
 
 /** The last line: the outcome, with the number of failed and cancelled hosts, or of those that a rollback missed. */
 export function outcomeText(it: Rollout): string {
-  const { counts } = it;
-  const { back, notRolledBack } = rollbackCounts(it);
+  const { succeeded, restored: back, failed, cancelled } = countHosts(it);
+  // A server of 0.1.0 does not send it.
+  const { notRolledBack = 0 }: Partial<Rollout> = it;
   const details = `. For details, run: myrctl describe rollout ${it.fleet}/${it.n}`;
   const head = `${it.fleet}/${it.n} ${it.state}`;
   if (notRolledBack > 0)
     return plain(`${head}: ${plural(notRolledBack, "host")} NOT restored, ${back} restored${details}`);
-  const missed = failures(counts) + counts.cancelled;
-  const rest = missed === 0 ? "" : `; ${failures(counts)} failed, ${counts.cancelled} cancelled${details}`;
+  const missed = failed + cancelled;
+  const rest = missed === 0 ? "" : `; ${failed} failed, ${cancelled} cancelled${details}`;
   const done =
     back > 0
       ? `${back} of ${plural(it.total, "host")} restored`
-      : `${counts.succeeded} of ${plural(it.total, "host")} succeeded`;
+      : `${succeeded} of ${plural(it.total, "host")} succeeded`;
   return plain(`${head}: ${done}${rest}`);
 }
 

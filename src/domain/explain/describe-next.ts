@@ -6,21 +6,28 @@ import { escapeMarkdown as text } from "../escape-markdown.ts";
 import { formatTime } from "../format-time.ts";
 import { HOLDS, type HoldEntry, type Holds } from "../rollout/holds.ts";
 import type { ApprovalEntry } from "../rollout/check-control.ts";
-import { isFinalState, type Ending, type PhaseCounts, type RolloutState, type WaveState } from "../rollout/phases.ts";
+import { isFinalState, type Ending, type RolloutState, type WaveState } from "../rollout/phases.ts";
+import {
+  countHosts,
+  describeHosts,
+  describeTotal,
+  substateSuffix,
+  type Counted,
+  type StatusFacts,
+} from "./rollout-status.ts";
 import type { Approval } from "../rollout/policy.ts";
 
-type DescribedWave = {
+type DescribedWave = Partial<Counted> & {
   k: number;
   name: string;
   approval: Approval;
   state: WaveState;
   /** Counted when it starts. */
   size?: number | null;
-  counts?: Partial<PhaseCounts>;
   /** Lines about its data flow. */
   flow?: readonly string[];
 };
-export type Described = {
+export type Described = StatusFacts & {
   fleet: string;
   n: number;
   version: string | null;
@@ -33,7 +40,6 @@ export type Described = {
   ending: Ending | null;
   endedBy?: HoldEntry | null;
   approvals: Record<string, ApprovalEntry[]>;
-  counts: Partial<PhaseCounts>;
   total: number;
   waves: readonly DescribedWave[];
   /** When the rows were read. */
@@ -50,12 +56,12 @@ export function describeNext(it: Described): string {
   const read = readAt === undefined ? "" : ` As of ${time(readAt)}${moves}`;
   return [
     `### Fleet ${text(fleet)}, ${what} → ${targetText(it.version)}`,
-    `**${state}**: ${reason === "" ? "…" : text(reason)}`,
+    `**${state}**${substateSuffix(it)}: ${reason === "" ? "…" : text(reason)}`,
     ...waiting,
     ...held(it),
     ...asked(it),
     ...approved(it),
-    `**Hosts:** ${it.total}${countsText(it.counts)}`,
+    `**Hosts:** ${describeTotal(it, isFinalState(state))}`,
     ...(it.waves.length === 0 ? [] : [it.waves.map((wave) => waveText(wave, it)).join("\n")]),
     `Commit \`${commit.slice(0, 12)}\`${again}.${read}`,
     `For the current state and the available controls, run \`myrctl rollouts show ${fleet}/${n}\`.`,
@@ -84,22 +90,16 @@ const entryText = ({ by, at, reason }: HoldEntry): string =>
   `by ${text(by)} at ${time(at)}: ${reason === "" ? "no reason given" : text(reason)}`;
 
 function waveText(
-  { k, name, approval, state, size, counts = {}, flow = [] }: DescribedWave,
-  { approvals }: Described,
+  { k, name, approval, state, size, counts = {}, flow = [], ...wave }: DescribedWave,
+  { approvals, state: overall }: Described,
 ): string {
   const given = (approvals[String(k)] ?? []).length;
   const needs = approval === "two_person" ? 2 : 1;
   const gate = approval === "none" ? "" : `, approvals ${Math.min(given, needs)} of ${needs}`;
   const hosts = size === undefined || size === null ? "" : `, ${size} ${size === 1 ? "host" : "hosts"}`;
   const lines = flow.map((line, at) => `\n    - ${at === 0 ? "Data flow: " : ""}${text(line)}`);
-  return `${k + 1}. ${text(name)}: \`${state}\`${gate}${hosts}${countsText(counts)}${lines.join("")}`;
+  const outcomes = describeHosts(countHosts({ ...wave, counts }), isFinalState(overall));
+  return `${k + 1}. ${text(name)}: \`${state}\`${gate}${hosts}${outcomes === "" ? "" : `: ${outcomes}`}${lines.join("")}`;
 }
-
-const countsText = (counts: Partial<PhaseCounts>): string => {
-  const parts = Object.entries(counts).filter(([, count]) => count > 0);
-  return parts.length === 0
-    ? ""
-    : `: ${parts.map(([phase, count]) => `${count} ${phase.replaceAll("_", " ")}`).join(", ")}`;
-};
 
 const time = (iso: string): string => (iso === "" ? "an unknown time" : formatTime(iso));

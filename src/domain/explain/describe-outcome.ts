@@ -1,14 +1,12 @@
 /** The reason that a finished rollout shows: who ended it, and what became of its hosts. */
 import { plural } from "../plural.ts";
 import type { HoldEntry } from "../rollout/holds.ts";
-import type { Ending, FinalState, PhaseCounts } from "../rollout/phases.ts";
+import type { Ending, FinalState } from "../rollout/phases.ts";
+import { countHosts, describeHosts, type Counted } from "./rollout-status.ts";
 
-export type EndedRollout = {
+export type EndedRollout = Counted & {
   ending: Ending | null;
   endedBy: HoldEntry | null;
-  counts: PhaseCounts;
-  /** Hosts whose rollback succeeded. `counts.succeeded` includes them. */
-  back: number;
   /** Hosts whose rollback failed or was cancelled. */
   notRolledBack: number;
 };
@@ -20,17 +18,7 @@ export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
   return `${missed}${whoEnded(it, outcome)}${hostsText(it)}`;
 }
 
-function hostsText({ counts, back }: EndedRollout): string {
-  const parts = [
-    [back, "returned to the previous state"],
-    [counts.succeeded - back, "succeeded"],
-    [counts.failed, "failed"],
-    [counts.rolled_back, "rolled back"],
-    [counts.cancelled, "cancelled"],
-    [counts.pending, "left offline"],
-  ] as const;
-  return parts.flatMap(([count, what]) => (count > 0 ? `${count} ${what}` : [])).join(", ") || "no hosts";
-}
+const hostsText = (it: Counted): string => describeHosts(countHosts(it), true) || "no hosts";
 
 /** A rollback that was aborted names who aborted it. */
 function whoEnded({ ending, endedBy }: EndedRollout, outcome: FinalState): string {

@@ -4,39 +4,65 @@
  */
 import type { FailureClass } from "../brand.ts";
 import type { ErrorCode } from "../errors.ts";
+import type { May } from "./advise-controls.ts";
 import type { Explained } from "./explain-situation.ts";
 import type { LeaveCode } from "../rollout/plan/plan-target.ts";
 
-/** What an operator does about each class of failure. */
-export const TO_DO: Record<FailureClass, string> = {
-  download: "check that the host can download from its download URL (network, proxy, depots), then retry",
+/** Advice that names a control is a function, so that it cannot be shown without asking whether the control is accepted. */
+type ToDo = string | ((may: May) => string);
+
+/** `may` undefined: the hosts belong to no single rollout. */
+const spell = (todo: ToDo, may: May | undefined): string =>
+  typeof todo === "string" ? todo : may === undefined ? "run `myrctl explain agent` for one of the hosts" : todo(may);
+
+export const THEN_RETRY = ", then retry";
+const thenRetry =
+  (fix: string): ToDo =>
+  (may) =>
+    may("retry") ? `${fix}${THEN_RETRY}` : fix;
+export const retryOrCommit =
+  (retry: string) =>
+  (may: May): string =>
+    may("retry") ? `${retry}, or commit another change` : "commit another change";
+
+export const CHECK_CONNECTIONS = {
+  timeout: "check that the host, its supervisor and its updater are running and connected",
+  no_data: "the collector stopped reporting; check that the host is up and can reach the server",
+};
+
+/** What an operator does about a class of failure. */
+export const toDoFor = (failureClass: FailureClass, may: May | undefined): string => spell(TO_DO[failureClass], may);
+
+const TO_DO: Record<FailureClass, ToDo> = {
+  download: thenRetry("check that the host can download from its download URL (network, proxy, depots)"),
   verification: "do not force the update; compare the artifact's digest and signer with the updater's log on the host",
   policy_refused: "change the policy in the updater's configuration on the host, or choose another version",
   preflight:
     "read the updater's log on the host: the new binary either did not run or rejected the host's configuration",
-  disk_full: "free disk space in the updater's install and state directories, then retry",
-  install: "read the updater's log on the host, then retry",
+  disk_full: thenRetry("free disk space in the updater's install and state directories"),
+  install: thenRetry("read the updater's log on the host"),
   health:
     "read the collector's log with `myrctl logs HOST --failed` or on the host, then commit a fix or revert the change",
   rollback_failed:
     "check this host first, because its collector may be down; run `myriarch-updater status` there to see where it stopped",
-  timeout: "check that the host, its supervisor and its updater are running and connected, then retry",
-  no_data: "the collector stopped reporting; check that the host is up and can reach the server, then retry",
-  executor: "check the job's output in the executor, then retry",
-  withdrawn: "the offer was withdrawn before the install began; retry to offer it again",
+  timeout: thenRetry(CHECK_CONNECTIONS.timeout),
+  no_data: thenRetry(CHECK_CONNECTIONS.no_data),
+  executor: thenRetry("check the job's output in the executor"),
+  withdrawn: (may) =>
+    `the offer was withdrawn before the install began; ${retryOrCommit("retry to offer it again")(may)}`,
   configuration: "the collector rejected the configuration; read the error and fix the configuration in Git",
   incompatible: "remove the missing components from the configuration in Git, or choose a build that has them",
   regressed:
     "read the collector's log with `myrctl logs HOST --failed` or on the host, then commit a fix or revert the change",
-  unresolved_reference:
-    "provide the variable or a readable file on the host (for a pod, in its spec), then retry; or give the variable a default in Git",
+  unresolved_reference: (may) =>
+    `provide the variable or a readable file on the host (for a pod, in its spec)${may("retry") ? THEN_RETRY : ""}; or give the variable a default in Git`,
   already_unhealthy:
     "read the collector's log with `myrctl logs HOST` or on the host, and repair the host; its failure does not count against the change",
-  data_flow:
-    "commit a fix or revert the change; if the drop is intended and exports neither fail nor stall, resume with a reason, or add it to dataFlow.expectedDrops in the policy and retry",
+  data_flow: (may) =>
+    `commit a fix or revert the change; if the drop is intended and exports neither fail nor stall, ${may("resume") ? "resume with a reason, or " : ""}add it to dataFlow.expectedDrops in the policy${may("retry") ? " and retry" : ""}`,
 };
 
-/** `retry`: the rollout to retry afterwards. Null: the server retries. */
+/** `retry`: the rollout to retry afterwards. Null: the server retries, or the rollout accepts no retry. */
 export function toDoForReferences(error: string, host: string, retry: string | null): string {
   const [hasFile, hasVariable] = [error.includes("${file:"), error.includes("${env:")];
   const steps = [
@@ -54,9 +80,9 @@ export function toDoForReferences(error: string, host: string, retry: string | n
 }
 
 /** Preflight refused a change of version and configuration on a host whose updater has no configuration handover. */
-export const TO_DO_WITHOUT_HANDOVER =
+export const toDoWithoutHandover = (may: May): string =>
   "this host's updater validates the new binary with the configuration that is running, because it cannot change both at once. " +
-  "Upgrade myriarch-updater on the host and retry, or first commit a configuration that both versions accept, then the version. " +
+  `Upgrade myriarch-updater on the host${may("retry") ? " and retry" : ""}, or first commit a configuration that both versions accept, then the version. ` +
   "If the binary did not run at all, read the updater's log on the host";
 
 /** Why a target is skipped or cancelled. */
@@ -110,7 +136,7 @@ type CodeText = {
   next: string | null;
   waitsFor: Explained["waitsFor"];
   /** Null: nothing is needed. */
-  todo: string | null;
+  todo: ToDo | null;
 };
 /** Advice for an offline host. */
 export const BRING_BACK = "check that the host is up and can reach the server";
@@ -134,7 +160,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     says: "the rollout was aborted before it reached this host",
     next: null,
     waitsFor: "person",
-    todo: "retry the rollout, or commit another change",
+    todo: retryOrCommit("retry the rollout"),
   },
   superseded: {
     says: "a newer change replaced the rollout before it reached this host",
@@ -146,13 +172,13 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     says: "the rollout was rolled back before it reached this host",
     next: null,
     waitsFor: "person",
-    todo: "retry the rollout, or commit another change",
+    todo: retryOrCommit("retry the rollout"),
   },
   withdrawn: {
     says: "the offer was withdrawn before the install began",
     next: null,
     waitsFor: "person",
-    todo: "retry the rollout to offer it again",
+    todo: retryOrCommit("retry the rollout to offer it again"),
   },
   offline: {
     says: "the host was offline when its turn came",
@@ -170,7 +196,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     says: "the host's last attempt to reach this state failed",
     next: null,
     waitsFor: "person",
-    todo: "retry its rollout, or commit another change",
+    todo: retryOrCommit("retry its rollout"),
   },
   refused_before: {
     says: "catch-up could not make an offer to this host, and nothing has changed since",
@@ -182,7 +208,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     says: "an operator aborted the catch-up of this host",
     next: null,
     waitsFor: "person",
-    todo: "retry the catch-up, or commit another change",
+    todo: retryOrCommit("retry the catch-up"),
   },
   awaiting_first_host: {
     says: "no host of the fleet has run this configuration yet, so one host tries it first",
@@ -194,7 +220,7 @@ const CODE_TEXTS: Record<TargetCode, CodeText> = {
     says: "the fleet's change is blocked",
     next: null,
     waitsFor: "person",
-    todo: "retry the blocked rollout, or commit another change",
+    todo: retryOrCommit("retry the blocked rollout"),
   },
   frozen: {
     says: "a freeze of the host's former fleet still covers it",
@@ -285,7 +311,7 @@ const WITH_MESSAGE: Partial<Record<TargetCode, CodeText>> = {
     says: "the rollback was aborted before it returned this host",
     next: null,
     waitsFor: "person",
-    todo: "repeat the rollback, or commit a revert or a fix",
+    todo: (may) => `${may("rollback") ? "repeat the rollback, or " : ""}commit a revert or a fix`,
   },
   rolled_back: {
     says: "the host was offline during the rollback",
@@ -296,7 +322,11 @@ const WITH_MESSAGE: Partial<Record<TargetCode, CodeText>> = {
 };
 
 /** `text` is the row's own message. `says` is the fallback for a row without one. */
-export function textOfCode(code: TargetCode, text: string): { says: string } & Omit<Explained, "what"> {
-  const { next, ...rest } = (text === "" ? undefined : WITH_MESSAGE[code]) ?? CODE_TEXTS[code];
-  return { ...rest, next: next === null ? null : { what: next, atMs: null } };
+export function textOfCode(code: TargetCode, text: string, may?: May): { says: string } & Omit<Explained, "what"> {
+  const { next, todo, ...rest } = (text === "" ? undefined : WITH_MESSAGE[code]) ?? CODE_TEXTS[code];
+  return {
+    ...rest,
+    todo: todo === null ? null : spell(todo, may),
+    next: next === null ? null : { what: next, atMs: null },
+  };
 }

@@ -1,6 +1,13 @@
 /** How an attempt ended, why, and what happens to the host next. */
 import { BASE_CONFIG } from "../agents/base-config.ts";
-import { isTargetCode, textOfCode, TO_DO, TO_DO_WITHOUT_HANDOVER, toDoForReferences } from "./explain-advice.ts";
+import {
+  isTargetCode,
+  retryOrCommit,
+  textOfCode,
+  toDoFor,
+  toDoForReferences,
+  toDoWithoutHandover,
+} from "./explain-advice.ts";
 import {
   configBeforeText,
   flowNote,
@@ -61,7 +68,7 @@ function describeFailure(at: Situation): Explained {
   const { code, failureClass, error } = attempt;
   if (failureClass === "unresolved_reference") return { what, ...afterUnresolved(at) };
   if (!isTargetCode(code) || failureClass !== null) return { what, next: null, waitsFor: "person", todo: todoOf(at) };
-  const { next, waitsFor, todo } = textOfCode(code, error);
+  const { next, waitsFor, todo } = textOfCode(code, error, at.rollout.may);
   return { what, next, waitsFor, todo };
 }
 
@@ -77,7 +84,11 @@ function afterUnresolved({ attempt: { intent, error }, rollout, target }: Situat
       ? { what: "catch-up tries again once the host reports the references resolved", atMs: null }
       : null,
     waitsFor: "person",
-    todo: toDoForReferences(error, hostArgument(target), isAutomatic ? null : `${rollout.fleet}/${rollout.n}`),
+    todo: toDoForReferences(
+      error,
+      hostArgument(target),
+      isAutomatic || !rollout.may("retry") ? null : `${rollout.fleet}/${rollout.n}`,
+    ),
   };
 }
 
@@ -104,23 +115,29 @@ function textOf({ attempt: { error, failureClass, code } }: Situation): string {
 }
 
 function todoOf({ attempt: { failureClass, paired }, rollout, target }: Situation): string {
-  if (failureClass === null) return `read the host's and the server's logs, then retry ${rollout.fleet}/${rollout.n}`;
+  if (failureClass === null)
+    return `read the host's and the server's logs${rollout.may("retry") ? `, then retry ${rollout.fleet}/${rollout.n}` : ""}`;
   const changesBoth = target.toVersion !== null && target.toConfig !== null;
   return failureClass === "preflight" && changesBoth && paired !== true
-    ? TO_DO_WITHOUT_HANDOVER
-    : TO_DO[failureClass].replace("HOST", hostArgument(target));
+    ? toDoWithoutHandover(rollout.may)
+    : toDoFor(failureClass, rollout.may).replace("HOST", hostArgument(target));
 }
 
 function describeCancelled(at: Situation): Explained {
   const { attempt, rollout } = at;
   const { code, failureClass, error } = attempt;
   if (isTargetCode(code)) {
-    const { says, next, waitsFor, todo } = textOfCode(code, error);
+    const { says, next, waitsFor, todo } = textOfCode(code, error, rollout.may);
     const what = error === "" ? says : error;
     return { what: `skipped: ${what} (${code})`, next, waitsFor, todo };
   }
   if (failureClass !== null)
-    return { what: `cancelled: ${textOf(at)}`, next: null, waitsFor: "person", todo: TO_DO[failureClass] };
+    return {
+      what: `cancelled: ${textOf(at)}`,
+      next: null,
+      waitsFor: "person",
+      todo: toDoFor(failureClass, rollout.may),
+    };
   const why =
     error ||
     code ||
@@ -130,6 +147,6 @@ function describeCancelled(at: Situation): Explained {
     what: `cancelled: ${why}`,
     next: null,
     waitsFor: "person",
-    todo: `retry the rollout, or commit another change${named}`,
+    todo: `${retryOrCommit("retry the rollout")(rollout.may)}${named}`,
   };
 }

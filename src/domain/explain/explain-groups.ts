@@ -1,6 +1,7 @@
 /** Groups the targets that were not updated by cause, so that ten thousand rows become a few lines. */
 import { isFailureClass } from "../brand.ts";
-import { isTargetCode, textOfCode, TO_DO } from "./explain-advice.ts";
+import { isTargetCode, textOfCode, toDoFor } from "./explain-advice.ts";
+import type { May } from "./advise-controls.ts";
 import type { Direction, Phase } from "../rollout/phases.ts";
 
 /** Targets with the same end, as rows count them. */
@@ -28,23 +29,23 @@ export type CauseGroup = {
 };
 
 /** The worst first, then the largest. */
-export const groupCauses = (ends: readonly EndCount[]): CauseGroup[] =>
+export const groupCauses = (ends: readonly EndCount[], may: May): CauseGroup[] =>
   ends
-    .map(groupOf)
+    .map((end) => groupOf(end, may))
     .toSorted(
       (a, b) =>
         GROUP_KINDS.indexOf(a.kind) - GROUP_KINDS.indexOf(b.kind) || b.count - a.count || (a.cause < b.cause ? -1 : 1),
     );
 
-function groupOf(end: EndCount): CauseGroup {
+function groupOf(end: EndCount, may: May): CauseGroup {
   const { failureClass, code, count, hosts } = end;
   const kind = kindOf(end);
   const shared = { kind, count, hosts };
   // A row has both when the rollback after a failure could not be offered. The class is more useful.
   if (isFailureClass(failureClass))
-    return { ...shared, cause: failureClass, says: exampleText(end, failureClass), todo: TO_DO[failureClass] };
+    return { ...shared, cause: failureClass, says: exampleText(end, failureClass), todo: toDoFor(failureClass, may) };
   if (isTargetCode(code)) {
-    const { says, todo } = textOfCode(code, end.example);
+    const { says, todo } = textOfCode(code, end.example, may);
     return { ...shared, cause: code, says, todo };
   }
   const cause = code ?? "no_cause";

@@ -7,7 +7,7 @@ import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { HealthVerdict } from "../agents/evaluate-health.ts";
 import type { ConfigState } from "../agents/config-state.ts";
 import type { OwedReturn } from "../rollout/plan/plan-target.ts";
-import { BRING_BACK, isTargetCode, textOfCode } from "./explain-advice.ts";
+import { BRING_BACK, isTargetCode, retryOrCommit, textOfCode } from "./explain-advice.ts";
 import type { Explained } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
 import { isFinalPhase, isInFlight, type Phase } from "../rollout/phases.ts";
@@ -74,8 +74,8 @@ export type HostFacts = {
   target: HostTarget | null;
   /** `n` null: no rollout ended badly, a version choice was dropped. */
   held: { n: number | null; because: string } | null;
-  /** The fleet's newest rollout, while it is ending or its hosts still roll back. It refuses a retry until then. */
-  unfinished?: string | null;
+  /** The rollout that keeps the host back, as `left` or `held` say, accepts a retry. */
+  mayRetry?: boolean;
   /** The user who chose the desired version. Null: it comes from Git. */
   chosenBy?: string | null;
   hasImageVersion?: boolean;
@@ -87,16 +87,6 @@ type Cause = HostExplained | undefined;
 
 /** Every agent gets exactly one verdict. */
 export function explainHost(it: HostFacts): HostExplained {
-  const explained = firstCause(it);
-  const { verdict, waitsFor, todo } = explained;
-  const { unfinished = null, target } = it;
-  const isItsHost = (verdict === "failed" || verdict === "refused") && target?.rollout === unfinished;
-  const needsRetry = waitsFor === "person" && (isItsHost || verdict === "held" || verdict === "left");
-  if (unfinished === null || todo === null || !needsRetry) return explained;
-  return { ...explained, todo: `wait until all hosts of rollout ${unfinished} have finished; then ${todo}` };
-}
-
-function firstCause(it: HostFacts): HostExplained {
   return (
     ofKind(it) ??
     ofOwed(it) ??
@@ -299,7 +289,7 @@ function ofLeft(it: HostFacts): Cause {
   const held = it.left.code === "held" ? ofHold(it) : undefined;
   if (held !== undefined) return { ...held, verdict: "left" };
   const { code, note } = it.left;
-  const known = isTargetCode(code) ? textOfCode(code, note) : undefined;
+  const known = isTargetCode(code) ? textOfCode(code, note, () => it.mayRetry === true) : undefined;
   if (code === "awaiting_first_host" && known !== undefined)
     return { ...known, verdict: "waiting", says: `${gapText(it)}. Waiting: ${known.says}` };
   return {
@@ -322,7 +312,7 @@ const ofHold = (it: HostFacts): Cause =>
         todo:
           it.held.n === null
             ? `choose a version (\`myrctl fleets versions ${it.fleet ?? ""}\`), or commit another version or \`allowDowngrade\``
-            : `myrctl rollouts retry ${it.fleet ?? ""}/${it.held.n}, or commit another change`,
+            : retryOrCommit(`myrctl rollouts retry ${it.fleet ?? ""}/${it.held.n}`)(() => it.mayRetry === true),
       };
 
 /** A version needs an updater; a configuration does not. */

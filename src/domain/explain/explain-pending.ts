@@ -1,15 +1,8 @@
 /** Why an attempt has not started: the first obstacle, in the order in which the engine checks them. */
-import {
-  allows,
-  describeHolds,
-  freezeBlockers,
-  holdsAgainst,
-  intentOf,
-  kindOfHold,
-  needsReasonToResume,
-} from "../rollout/blockers.ts";
+import { allows, describeHolds, freezeBlockers, holdsAgainst, intentOf, kindOfHold } from "../rollout/blockers.ts";
+import { needsReason } from "../rollout/check-control.ts";
 import { NEW_HOST_INTENTS } from "../rollout/offer-queues.ts";
-import { BRING_BACK } from "./explain-advice.ts";
+import { BRING_BACK, retryOrCommit } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
 import { formatTime } from "../format-time.ts";
@@ -54,12 +47,12 @@ const ofGone = ({ host }: Situation): Cause =>
     : undefined;
 
 /** The rollout ended without this host. After a success, catch-up takes it. */
-function ofEnd({ rollout: { state }, host }: Situation): Cause {
+function ofEnd({ rollout: { state, may }, host }: Situation): Cause {
   if (!isFinalState(state)) return undefined;
   const away = host !== null && !host.connected;
   const what = `the rollout ended (${state}) before it updated this host${away ? `; the host has been offline since ${instantText(host.lastSeenMs)}` : ""}`;
   if (state !== "succeeded")
-    return { what, next: null, waitsFor: "person", todo: "retry the rollout, or commit another change" };
+    return { what, next: null, waitsFor: "person", todo: retryOrCommit("retry the rollout")(may) };
   const next = away ? "catch-up updates the host when it reconnects" : "catch-up updates the host";
   return { what, next: { what: next, atMs: null }, waitsFor: away ? "host" : "server", todo: away ? BRING_BACK : null };
 }
@@ -91,10 +84,9 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
       what,
       next: nextOfWait(wait),
       waitsFor: wait.waitsFor === "person" ? "person" : "server",
-      todo:
-        wait.waitsFor === "server"
-          ? null
-          : `to skip the wait, myrctl rollouts promote ${rollout.fleet}/${rollout.n} --reason TEXT`,
+      todo: !rollout.may("promote")
+        ? null
+        : `to skip the wait, myrctl rollouts promote ${rollout.fleet}/${rollout.n} --reason TEXT`,
     };
   const lifting = liftingOf(holds, rollout);
   return {
@@ -107,15 +99,15 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
 }
 
 /** What lifts these holds. */
-function liftingOf(holds: readonly Hold[], { fleet, n, kind, canRollBack = true, ...rollout }: ExplainRollout): string {
+function liftingOf(holds: readonly Hold[], { fleet, n, advised, ...rollout }: ExplainRollout): string {
   if (holds.includes("revoked"))
     return "choose another version in Git, or unrevoke the release; resume alone does not help";
-  const reason = needsReasonToResume(rollout.holds) ? " --reason TEXT" : "";
-  const rollback =
-    kind === "catch_up" || !canRollBack ? "" : `, or myrctl rollouts rollback ${fleet}/${n} --reason TEXT`;
-  const again = holds.includes("approval_timeout") ? "; resume asks for the approval again" : "";
-  const retry = holds.includes("analysis") ? `myrctl rollouts retry ${fleet}/${n}, or ` : "";
-  return `${retry}myrctl rollouts resume ${fleet}/${n}${reason}, or myrctl rollouts abort ${fleet}/${n} --reason TEXT${rollback}${again}`;
+  const commands = advised.map(
+    (control) =>
+      `myrctl rollouts ${control} ${fleet}/${n}${needsReason(control, rollout.holds) ? " --reason TEXT" : ""}`,
+  );
+  const again = holds.includes("approval_timeout") && advised.includes("resume");
+  return `${commands.join(", or ")}${again ? "; resume asks for the approval again" : ""}`;
 }
 
 function ofFreeze({ rollout: { frozen = null, ...rollout }, attempt, host }: Situation): Cause {
@@ -163,7 +155,10 @@ const hasBegun = (state: WaveState): boolean => state === "running" || state ===
 
 function waiting({ rollout, host }: Situation, what: string, waitsFor: "person" | "server"): Explained {
   const next = rollout.next ?? { what: "the rollout continues", atMs: null };
-  const todo = waitsFor === "person" ? `approve the wave: myrctl rollouts approve ${rollout.fleet}/${rollout.n}` : null;
+  const todo =
+    waitsFor === "person" && rollout.may("approve")
+      ? `approve the wave: myrctl rollouts approve ${rollout.fleet}/${rollout.n}`
+      : null;
   return { what: `${what}${awayNote(host)}`, next, waitsFor, todo };
 }
 

@@ -1,5 +1,5 @@
 /** Adds to a target's explanation that the server refuses its host, or that the host has left. */
-import { BRING_BACK, TO_DO } from "./explain-advice.ts";
+import { BRING_BACK, CHECK_CONNECTIONS, THEN_RETRY } from "./explain-advice.ts";
 import { explainRefusal, type Refusal } from "./explain-outage.ts";
 import type { Explained } from "./explain-situation.ts";
 
@@ -17,7 +17,9 @@ export function withRefusal(target: Explained, hostName: string, access: HostAcc
   if (access?.refusal == null) return target;
   const { says, todo } = explainRefusal(hostName, access.refusal, access.token);
   const named = { ...target, what: `${target.what}; ${says}` };
-  if (target.todo === TO_DO.no_data || target.todo === TO_DO.timeout) return { ...named, todo: `${todo}; then retry` };
+  const before = target.todo ?? "";
+  if (Object.values(CHECK_CONNECTIONS).some((check) => before.startsWith(check)))
+    return { ...named, todo: before.endsWith(THEN_RETRY) ? `${todo}; then retry` : todo };
   const needsHost = target.todo === BRING_BACK || target.waitsFor === "host";
   return needsHost ? { ...named, waitsFor: "person", todo } : named;
 }

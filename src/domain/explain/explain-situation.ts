@@ -2,7 +2,9 @@
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
+import type { May } from "./advise-controls.ts";
 import type { Intent } from "../rollout/blockers.ts";
+import type { ControlName } from "../rollout/check-control.ts";
 import { describeCheck, type ShownCheck } from "../rollout/flow/wave-flow.ts";
 import type { Frozen } from "../rollout/freeze.ts";
 import type { Holds } from "../rollout/holds.ts";
@@ -31,8 +33,10 @@ export type ExplainRollout = {
   wave: number | null;
   waves: readonly { k: number; name: string; state: WaveState }[];
   healthWaitMs: number;
-  /** False: `rollback` would be refused. */
-  canRollBack?: boolean;
+  /** Advice names only the controls that the rollout accepts. */
+  may: May;
+  /** The result of `adviseControls`. */
+  advised: readonly ControlName[];
   /** Why its artifacts are not ready. */
   artifacts?: ArtifactsNote | null;
   /** The freeze that stops its new offers. */

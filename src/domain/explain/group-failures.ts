@@ -3,7 +3,8 @@
  * removed first.
  */
 import { isFailureClass, type FailureClass } from "../brand.ts";
-import { textOfCode, TO_DO, isTargetCode } from "./explain-advice.ts";
+import { textOfCode, toDoFor, isTargetCode } from "./explain-advice.ts";
+import type { May } from "./advise-controls.ts";
 
 /** Failed targets with the same class, code, text and wave, as rows count them. */
 export type FailureCount = {
@@ -72,12 +73,12 @@ export const groupKey = (it: Pick<FailureCount, "failureClass" | "code" | "error
   JSON.stringify([it.failureClass, it.failureClass === null ? it.code : null, normalizeMessage(it.error)]);
 
 /** The largest first; at most `MAX_GROUPS`. Counts of groups and rest add up to those of the rows. */
-export function groupFailures(rows: readonly FailureCount[]): GroupedFailures {
+export function groupFailures(rows: readonly FailureCount[], may?: May): GroupedFailures {
   const byKey = new Map<string, FailureGroup>();
   for (const row of rows) {
     const key = groupKey(row);
     const known = byKey.get(key);
-    byKey.set(key, known === undefined ? begin(key, row) : add(known, row));
+    byKey.set(key, known === undefined ? begin(key, row, may) : add(known, row));
   }
   const all = [...byKey.values()].toSorted(
     (a, b) => b.count - a.count || (a.message < b.message ? -1 : a.message > b.message ? 1 : 0),
@@ -87,7 +88,7 @@ export function groupFailures(rows: readonly FailureCount[]): GroupedFailures {
   return { groups: all.slice(0, MAX_GROUPS), rest: left.length === 0 ? null : { groups: left.length, count } };
 }
 
-function begin(key: string, row: FailureCount): FailureGroup {
+function begin(key: string, row: FailureCount, may: May | undefined): FailureGroup {
   const failureClass = isFailureClass(row.failureClass) ? row.failureClass : null;
   return {
     key,
@@ -103,7 +104,7 @@ function begin(key: string, row: FailureCount): FailureGroup {
     first: row.first,
     last: row.last,
     sample: row.sample.slice(0, SAMPLE),
-    todo: todoOf(failureClass, row),
+    todo: todoOf(failureClass, row, may),
   };
 }
 
@@ -122,7 +123,7 @@ const add = (group: FailureGroup, row: FailureCount): FailureGroup => ({
   sample: [...group.sample, ...row.sample].slice(0, SAMPLE),
 });
 
-function todoOf(failureClass: FailureClass | null, { code, error }: FailureCount): string | null {
-  if (failureClass !== null) return TO_DO[failureClass];
-  return isTargetCode(code) ? textOfCode(code, error).todo : null;
+function todoOf(failureClass: FailureClass | null, { code, error }: FailureCount, may: May | undefined): string | null {
+  if (failureClass !== null) return toDoFor(failureClass, may);
+  return isTargetCode(code) ? textOfCode(code, error, may).todo : null;
 }

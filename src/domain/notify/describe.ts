@@ -1,5 +1,7 @@
 /** The text of each kind of notification: a title, what to do, and a link. A kind without a rule does not compile. */
 import { describeWaveFlow } from "../rollout/flow/wave-flow.ts";
+import { oneOf } from "../explain/advise-controls.ts";
+import type { ControlName } from "../rollout/check-control.ts";
 import { formatTime } from "../format-time.ts";
 import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
@@ -40,33 +42,33 @@ const RULES: Rules = {
     todo: `${dataFlow === undefined ? "" : `Data flow in wave ${dataFlow.wave}: ${describeWaveFlow(dataFlow).join(". ")}. `}Run \`myrctl rollouts approve ${fleet}/${n} --wave ${wave}\`${until === null ? "" : ` before ${formatTime(until)}, or the rollout pauses`}.`,
     path: rolloutPath({ fleet, n }),
   }),
-  threshold_reached: ({ fleet, n, reason, action, namesCause = false }) => ({
+  threshold_reached: ({ fleet, n, reason, action, namesCause = false, advice }) => ({
     title: namesCause
       ? `${reason}. Rollout ${n} of fleet ${fleet} ${THRESHOLD[action]}`
       : `Rollout ${n} of fleet ${fleet} ${THRESHOLD[action]}: ${reason}`,
-    todo: `Run \`myrctl rollouts show ${fleet}/${n}\` to see the failures by cause. ${AFTER_THRESHOLD[action]}`,
+    todo: `Run \`myrctl rollouts show ${fleet}/${n}\` to see the failures by cause. ${action === "pause" ? whilePaused(advice) : AFTER_THRESHOLD[action]}`,
     path: rolloutPath({ fleet, n }),
   }),
-  rollout_paused: ({ fleet, n, reason }) => ({
+  rollout_paused: ({ fleet, n, reason, advice }) => ({
     title: `Rollout ${n} of fleet ${fleet} is paused: ${reason}`,
-    todo: `Check it with \`myrctl rollouts show ${fleet}/${n}\`, then resume or abort it.`,
+    todo: `Check it with \`myrctl rollouts show ${fleet}/${n}\`. ${whilePaused(advice)}`,
     path: rolloutPath({ fleet, n }),
   }),
   rollout_succeeded: (end) =>
     ended(end, "succeeded", "No action is needed. The rollout's page lists any failed hosts."),
-  rollout_failed: (end) => ended(end, "failed", WHY_AND_AGAIN),
+  rollout_failed: (end) => ended(end, "failed", whyAndAgain(end)),
   rollout_rolled_back: (end) =>
     end.notRolledBack === undefined
-      ? ended(end, "was rolled back", WHY_AND_AGAIN)
+      ? ended(end, "was rolled back", whyAndAgain(end))
       : ended(
           end,
           "was not fully rolled back",
           `Run \`myrctl rollouts show ${end.fleet}/${end.n}\` to see which hosts may still have the change, and why.`,
         ),
-  rollout_aborted: (end) => ended(end, "was aborted", WHY_AND_AGAIN),
-  change_held: ({ fleet, n, because }) => ({
+  rollout_aborted: (end) => ended(end, "was aborted", whyAndAgain(end)),
+  change_held: ({ fleet, n, because, advice = [] }) => ({
     title: `The change to fleet ${fleet} is blocked: ${because}`,
-    todo: `Hosts differ from Git until you ${n === null ? "" : `run \`myrctl rollouts retry ${fleet}/${n}\` or `}commit another change for the fleet.`,
+    todo: `Hosts differ from Git until you ${n === null || !advice.includes("retry") ? "" : `run \`myrctl rollouts retry ${fleet}/${n}\` or `}commit another change for the fleet.`,
     path: fleetPath(fleet),
   }),
   freeze_started: ({ fleet, by, reason, until }) => ({
@@ -154,11 +156,16 @@ const RULES: Rules = {
   }),
 };
 
-const WHY_AND_AGAIN =
-  "The rollout's page lists the causes. Use `myrctl rollouts retry` to try again on the hosts that were not updated.";
+const whyAndAgain = ({ advice = [] }: NotificationData["rollout_failed"]): string =>
+  `The rollout's page lists the causes.${advice.includes("retry") ? " Use `myrctl rollouts retry` to try again on the hosts that were not updated." : ""}`;
+
+function whilePaused(advice: readonly ControlName[] = []): string {
+  const verbs = advice.map((control) => (control === "rollback" ? "roll back" : control));
+  return verbs.length === 0 ? "The rollout is paused." : `You can ${oneOf(verbs)} the rollout.`;
+}
+
 const THRESHOLD = { pause: "was paused", abort: "is being aborted", rollback: "is being rolled back" } as const;
 const AFTER_THRESHOLD = {
-  pause: "The rollout stays paused until you resume, abort or roll it back.",
   abort: "Hosts that have the change keep it.",
   rollback: "Updated hosts return to their previous state automatically.",
 } as const;

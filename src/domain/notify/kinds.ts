@@ -2,11 +2,14 @@
  * The kinds of notification and their data (docs/guides/notifications.md). Names are permanent: receivers and
  * `notifications[].events` of the configuration name them. `data` is shown and sent; it never holds a secret.
  */
+import type { ControlName } from "../rollout/check-control.ts";
 import type { WaveFlow } from "../rollout/flow/wave-flow.ts";
 import type { GateChange } from "../risks/gate-change.ts";
 
+/** The controls that the rollout accepted when the notification was written. Absent up to 0.3.0. */
+type Advised = { advice?: readonly ControlName[] };
 type Release = { distribution: string; version: string };
-type RolloutEnd = {
+type RolloutEnd = Advised & {
   fleet: string;
   n: number;
   version: string | null;
@@ -30,20 +33,20 @@ export type NotificationData = {
     until: string | null;
     dataFlow?: WaveFlow & { wave: string };
   };
-  threshold_reached: {
+  threshold_reached: Advised & {
     fleet: string;
     n: number;
     reason: string;
     action: "pause" | "abort" | "rollback";
     namesCause?: boolean;
   };
-  rollout_paused: { fleet: string; n: number; reason: string };
+  rollout_paused: Advised & { fleet: string; n: number; reason: string };
   rollout_succeeded: RolloutEnd;
   rollout_failed: RolloutEnd;
   rollout_rolled_back: RolloutEnd;
   rollout_aborted: RolloutEnd;
   /** `n`: the rollout that ended so; null: no rollout did, Git or a choice does. */
-  change_held: { fleet: string; n: number | null; because: string };
+  change_held: Advised & { fleet: string; n: number | null; because: string };
   /** `fleet` null: every fleet. */
   freeze_started: { fleet: string | null; by: string; reason: string; until: string | null };
   /** `by` null: it expired. `reason` is that of the freeze. */

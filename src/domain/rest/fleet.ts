@@ -93,7 +93,7 @@ export const fleet = z.object({
       reason: z.string(),
       createdAt: time,
       finishedAt: timeOrNull,
-      ...rolloutSummary.pick({ total: true, counts: true, notRolledBack: true }).shape,
+      ...rolloutSummary.pick({ substate: true, total: true, hosts: true, counts: true, notRolledBack: true }).shape,
       back: z.int().describe("Succeeded targets that were rolled back, not updated."),
     })
     .nullable()

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { siblingFleets } from "./commit.ts";
 import { FAILURE_CLASSES, STEPS } from "../brand.ts";
 import { GROUP_KINDS } from "../explain/explain-groups.ts";
+import { SUBSTATES } from "../explain/rollout-status.ts";
 import { HOLDS } from "../rollout/holds.ts";
 import { PHASES, ROLLOUT_STATES } from "../rollout/phases.ts";
 import { WAITS_FOR } from "../explain/state-cause.ts";
@@ -34,6 +35,21 @@ const phase = z.enum(PHASES);
 const perPhase = Object.fromEntries(PHASES.map((it) => [it, z.int()])) as Record<(typeof PHASES)[number], z.ZodInt>;
 const counts = z.object(perPhase).describe("Number of targets per phase of their current attempt.");
 const back = z.int().describe("Succeeded targets whose attempt was a rollback, so they are in their previous state.");
+const regressed = z
+  .int()
+  .describe("Failures in which a target became unhealthy after succeeding. Its phase does not change.");
+const hosts = z
+  .object({
+    succeeded: z.int().describe("Updated, without those that were restored or became unhealthy since."),
+    restored: z.int().describe("Returned by a rollback."),
+    inProgress: z.int(),
+    failed: z.int(),
+    pending: z.int(),
+    cancelled: z.int(),
+    reverted: z.int().describe("The part of `failed` that is back in its previous state."),
+    regressed: z.int().describe("The part of `failed` that became unhealthy after its update."),
+  })
+  .describe("Targets by outcome, as myrctl and the web UI show them. Each is in exactly one of the first six counts.");
 const approval = z.enum(["none", "required", "two_person"]);
 const hold = z.object({ at: z.string(), by: z.string(), reason: z.string() });
 
@@ -46,6 +62,7 @@ export const rolloutSummary = z.object({
   version: z.string().nullable().describe("Null if only the configuration changes."),
   rev: z.int().describe("Increases with every change. Events carry the same number, so clients can ignore older ones."),
   state: z.enum(ROLLOUT_STATES),
+  substate: z.enum(SUBSTATES).nullable().describe("Qualifies a state that would otherwise mislead."),
   since: time.describe("When the rollout entered this state."),
   reason: z.string().describe("One sentence that explains the state."),
   by: z
@@ -68,8 +85,10 @@ export const rolloutSummary = z.object({
   waveName: z.string().nullable(),
   waveCount: z.int(),
   total: z.int(),
+  hosts,
   counts,
   back,
+  regressed,
   notRolledBack: z
     .int()
     .describe(
@@ -86,9 +105,7 @@ const numbers = {
   offline: z.int().describe("Pending targets whose host is offline."),
   failures: z.int().describe("Targets that failed, were reverted or regressed. `…/failures` groups them."),
   counted: z.int().describe("Failures that count toward the threshold: those since the last resume."),
-  regressed: z
-    .int()
-    .describe("Failures in which a target became unhealthy after succeeding. Its phase does not change."),
+  regressed,
   back,
 };
 
@@ -112,6 +129,7 @@ const wave = z.object({
   bakeUntil: timeOrNull,
   startedAt: timeOrNull,
   finishedAt: timeOrNull,
+  hosts,
   counts,
   ...numbers,
   allowed: z.int().nullable().describe("Failures that the wave's threshold allows. Null if it has no threshold."),
@@ -168,6 +186,15 @@ export const rolloutDetail = rolloutSummary.extend({
   ),
   waves: z.array(wave),
   controls: z.array(controlButton),
+  advice: z
+    .object({
+      controls: z.array(z.enum(CONTROL_NAMES)).describe("The ways on, if the rollout waits for an operator."),
+      primary: z
+        .enum(CONTROL_NAMES)
+        .nullable()
+        .describe("The control that the state calls for. Null if there is none."),
+    })
+    .describe("Controls to use now. The rollout accepts each of them."),
   groups: z.array(group).describe("Targets that did not reach the desired state, grouped by cause, most severe first."),
   unresolvedReferences,
   noWayBack: z

@@ -70,7 +70,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "none"),
   approval_timeout: rule("approval timed out", CHANGES, "resume", "none"),
   revoked: rule("release revoked", [...CHANGES, "catch_up"], "unrevoke", "none"),
-  no_evidence: rule("no healthy updated host", CHANGES, "override", "change"),
+  no_evidence: rule("missing evidence from updated hosts", CHANGES, "override", "change"),
   // The stops behind it are inherited themselves.
   earlier_stop: rule("includes a stopped change", CHANGES, "resume", "none"),
   data_flow: rule("data flow not confirmed", CHANGES, "override", "change"),

@@ -1,12 +1,14 @@
 /** Derives a rollout's state, reason and next step from its rows. It happens in one place so that writers cannot disagree. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import { adviseControls, oneOf } from "../explain/advise-controls.ts";
 import { describeMeasuring, mayRecover, type StartedCheck } from "./analysis/progress.ts";
 import { nextOfWait, promotionWait } from "../promotion/promotion.ts";
 import { allows, blockersOf, describeHolds, holdsAgainst } from "./blockers.ts";
 import { stepOf } from "./decide.ts";
 import { mayFlowAgain } from "./flow/wave-flow.ts";
-import { isHeld, type Holds } from "./holds.ts";
-import type { ApprovalEntry } from "./check-control.ts";
+import { isHeld, type Holds, type Lack } from "./holds.ts";
+import type { ApprovalEntry, ControlName } from "./check-control.ts";
+import { controlViewOf, type ControlFacts } from "./control-view.ts";
 import { describeTroubles, GRACE_MS, type HostTroubles } from "./host-watch.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
@@ -39,6 +41,8 @@ export type StateFacts = {
   /** Why its artifacts are not ready, or that they have too few copies. */
   note?: ArtifactsNote | null;
   troubles?: HostTroubles | undefined;
+  /** Needed only under a hold. Absent: it has not changed any host. */
+  control?: ControlFacts | undefined;
   nowMs?: number;
 };
 export type Derived = { state: RolloutState; reason: string; next: { what: string; atMs: number | null } | null };
@@ -109,7 +113,30 @@ function describeBake({ name, bakeUntilMs }: StateFacts["waves"][number], nowMs 
     : { reason: `wave ${name} is baking`, next: { what: `wave ${name} finishes baking`, atMs: bakeUntilMs } };
 }
 
-function paused({ kind, holds, waves }: StateFacts): Derived {
+const VERBS: Partial<Record<ControlName, string>> = {
+  retry: "retries",
+  resume: "resumes",
+  abort: "aborts",
+  rollback: "rolls back",
+};
+
+function operatorActs(facts: StateFacts): string {
+  const view = controlViewOf(facts, facts.waves, facts.control ?? { updated: 0, unsuccessful: 0, newest: true });
+  const unrevokes = facts.holds.revoked === undefined || facts.ending === "rollback" ? [] : ["unrevokes the release"];
+  return `an operator ${oneOf([...unrevokes, ...adviseControls(view).flatMap((control) => VERBS[control] ?? [])])}`;
+}
+
+/** What ends the hold `no_evidence` without an operator. */
+const RECOVERIES: Record<Lack, string> = {
+  connection: "the updated hosts reconnect, or ",
+  health: "an updated host becomes healthy and connected, or ",
+  hosts: "a host connects, or ",
+  update: "",
+  attrition: "",
+};
+
+function paused(facts: StateFacts): Derived {
+  const { kind, holds, waves } = facts;
   if (kind === "catch_up") {
     const newHosts = allows(blockersOf({ kind, holds }), "first_config")
       ? "; new hosts still get a known good state"
@@ -117,19 +144,18 @@ function paused({ kind, holds, waves }: StateFacts): Derived {
     return {
       state: "paused",
       reason: describeHolds(holds),
-      next: { what: `an operator resumes or aborts${newHosts}`, atMs: null },
+      next: { what: `${operatorActs(facts)}${newHosts}`, atMs: null },
     };
   }
   const wait = promotionWait(holds);
   if (wait !== undefined) return { state: "paused", reason: describeHolds(holds), next: nextOfWait(wait) };
-  const returns = holds.no_evidence === undefined ? "" : "the updated hosts become healthy and connected, or ";
+  const returns = holds.no_evidence === undefined ? "" : RECOVERIES[holds.no_evidence.lacks ?? "health"];
   const flows =
     holds.data_flow !== undefined && mayFlowAgain(holds.data_flow.reason) ? "the updated hosts deliver data, or " : "";
   const measures = holds.analysis !== undefined && waves.some(({ analysis }) => mayRecover(analysis ?? []));
   const recoveries = `${returns}${flows}${measures ? "a measurement is conclusive, or " : ""}`;
   const needsOperator = holds.threshold !== undefined || holds.earlier_stop !== undefined;
-  const hasBegun = waves.some(({ state }) => state !== "pending" && state !== "waiting_approval");
-  const what = `${needsOperator ? "" : recoveries}an operator ${hasBegun ? "resumes, aborts or rolls back" : "resumes or aborts"}`;
+  const what = `${needsOperator ? "" : recoveries}${operatorActs(facts)}`;
   return { state: "paused", reason: describeHolds(holds), next: { what, atMs: null } };
 }
 
@@ -187,7 +213,7 @@ function rollingBack({ executorProblem = null, ...facts }: StateFacts): Derived 
     ? {
         state: "paused",
         reason: `rollback stopped: ${describeHolds(holds)}`,
-        next: { what: "an operator resumes or aborts", atMs: null },
+        next: { what: operatorActs(facts), atMs: null },
       }
     : {
         state: "rolling_back",

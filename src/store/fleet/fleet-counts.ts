@@ -3,7 +3,7 @@ import type { Phase } from "../../domain/rollout/phases.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import { IS_HEALTHY_AGENT } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
-import { ROLLBACK_COUNTS, type RollbackCounts } from "../rollout/counts.ts";
+import { regressedTargets, ROLLBACK_COUNTS, type RollbackCounts } from "../rollout/counts.ts";
 
 export type FleetCounts = {
   fleet: string | null;
@@ -99,6 +99,7 @@ export type NewestRollout = RollbackCounts & {
   reason: string;
   createdAt: Date;
   finishedAt: Date | null;
+  regressed: number;
   /** Current attempts. Phases without any are absent. */
   counts: Partial<Record<Phase, number>>;
 };
@@ -107,7 +108,8 @@ export type NewestRollout = RollbackCounts & {
 export async function newestRollouts(db: Db): Promise<NewestRollout[]> {
   const { rows } = await db.query<NewestRollout>(
     `select r.*, (select coalesce(jsonb_object_agg(phase, count), '{}') from (select phase, sum(count) as count
-           from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) group by phase) x) as counts, b.*
+           from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n) group by phase) x) as counts, b.*,
+        ${regressedTargets("r")} as regressed
        from (select distinct on (fleet) fleet, n, state, reason, created_at as "createdAt",
            finished_at as "finishedAt" from rollouts where kind = 'change' order by fleet, n desc) r
          cross join lateral (select ${ROLLBACK_COUNTS} from attempt_counts c where (c.fleet, c.n) = (r.fleet, r.n)) b`,

@@ -1,13 +1,28 @@
 /** Writes each rollout notification once, in the transaction that causes it. */
+import { adviseControls } from "../../domain/explain/advise-controls.ts";
+import type { ControlName } from "../../domain/rollout/check-control.ts";
 import type { NotificationData } from "../../domain/notify/kinds.ts";
 import type { FinalState } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { readLatestWaveFlow } from "../flow/wave-flow.ts";
 import { noteNotification } from "./notifications.ts";
-import type { HeldChange, RolloutRow, RolloutSummary, WaveRow } from "../rollout/rollouts.ts";
+import {
+  readControlView,
+  readRollout,
+  type HeldChange,
+  type RolloutRow,
+  type RolloutSummary,
+  type WaveRow,
+} from "../rollout/rollouts.ts";
 
 type Name = Pick<RolloutRow, "fleet" | "n">;
 const nameOf = ({ fleet, n }: Name): string => `${fleet}/${n}`;
+
+/** Reads the row again, because the caller has just changed it. */
+async function readAdvice(tx: Db, fleet: string, n: number | null): Promise<ControlName[]> {
+  const row = n === null ? undefined : await readRollout(tx, fleet, n);
+  return row === undefined ? [] : adviseControls(await readControlView(tx, row));
+}
 
 /** A wave waits for approval. Sent once per request. */
 export async function noteApprovalNeeded(
@@ -42,14 +57,19 @@ export async function noteThreshold(
   at: Date,
 ): Promise<void> {
   const key = `threshold_reached:${nameOf(row)}:${at.toISOString()}`;
-  const data = { fleet: row.fleet, n: row.n, ...stop };
+  const data = { fleet: row.fleet, n: row.n, ...stop, advice: await readAdvice(tx, row.fleet, row.n) };
   await noteNotification(tx, { key, kind: "threshold_reached", at, data });
 }
 
 /** The rollout needs an operator, although it was not paused manually or by a threshold. */
 export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at: Date): Promise<void> {
   const key = `rollout_paused:${nameOf({ fleet, n })}:${at.toISOString()}`;
-  await noteNotification(tx, { key, kind: "rollout_paused", at, data: { fleet, n, reason } });
+  await noteNotification(tx, {
+    key,
+    kind: "rollout_paused",
+    at,
+    data: { fleet, n, reason, advice: await readAdvice(tx, fleet, n) },
+  });
 }
 
 /** A superseded rollout sends no notification; its successor does. */
@@ -73,12 +93,18 @@ export async function noteRolloutEnd(
 ): Promise<void> {
   const told = ENDS[outcome];
   if (kind !== "change" || told === null) return;
-  const data = { fleet, n, version, commit, reason, ...(notRolledBack > 0 && { notRolledBack }) };
+  const advice = outcome === "succeeded" ? {} : { advice: await readAdvice(tx, fleet, n) };
+  const data = { fleet, n, version, commit, reason, ...advice, ...(notRolledBack > 0 && { notRolledBack }) };
   await noteNotification(tx, { key: `rollout_end:${nameOf({ fleet, n })}:${run}`, kind: told, at, data });
 }
 
 /** The change is blocked until an operator retries or replaces it. */
 export async function noteHeld(tx: Db, fleet: string, { n, because, at }: HeldChange): Promise<void> {
   const key = `change_held:${fleet}/${n ?? "none"}:${at}`;
-  await noteNotification(tx, { key, kind: "change_held", at: new Date(at), data: { fleet, n, because } });
+  await noteNotification(tx, {
+    key,
+    kind: "change_held",
+    at: new Date(at),
+    data: { fleet, n, because, advice: await readAdvice(tx, fleet, n) },
+  });
 }

@@ -68,3 +68,8 @@ export const reachableTargets = (condition: string): string =>
 /** The hosts of wave `v` of rollout `$1`/`$2`. After a retry, its own `size` counts only the retried ones. */
 export const WAVE_SIZE = `greatest(least(v.size, ${reachableTargets("wave = v.k")}), (select sum(count) from attempt_counts
   where (fleet, n, wave) = (v.fleet, v.n, v.k) and direction = 'forward' and phase = 'succeeded'), 1)::int`;
+
+/** SQL: the targets of rollout `of` that became unhealthy after their update and still count as failures. */
+export const regressedTargets = (of: string, condition = "true"): string =>
+  `(select count(*)::int from attempts g where (g.fleet, g.n) = (${of}.fleet, ${of}.n) and g.regressed_at is not null
+    and not g.is_replaced and g.phase = 'succeeded' and ${condition})`;

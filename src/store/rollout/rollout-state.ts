@@ -2,6 +2,7 @@
  * The state of a rollout as its workflow holds it, and the one writer of state, reason and next. Each change announces
  * itself (store/rollout/announce).
  */
+import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { allows, blockersOf, type Intent } from "../../domain/rollout/blockers.ts";
 import type { DecideView } from "../../domain/rollout/decide.ts";
 import { deriveState, type StateFacts } from "../../domain/rollout/derive-state.ts";
@@ -23,6 +24,7 @@ import { readTroubles } from "./host-watches.ts";
 import { WAITING_INTENTS } from "./open-rollouts.ts";
 import {
   getRollout,
+  readControlView,
   readRollout,
   readWaves,
   type RolloutName,
@@ -38,6 +40,8 @@ export type RolloutView = Omit<DecideView, "waves"> & {
   waves: readonly (DecideView["waves"][number] & {
     size?: number | null;
     counts?: Partial<PhaseCounts>;
+    back?: number;
+    regressed?: number;
     flow?: string[];
   })[];
   fleet: string;
@@ -54,6 +58,10 @@ export type RolloutView = Omit<DecideView, "waves"> & {
   /** When the rows were read. */
   readAt?: string;
   counts: Partial<PhaseCounts>;
+  /** These three are absent in histories up to 0.3.0. */
+  back?: number;
+  regressed?: number;
+  notRolledBack?: number;
   total: number;
   control: ControlView;
   /** Of a catch-up on hold: it has hosts that the hold does not block. Absent in older histories. */
@@ -89,8 +97,11 @@ export async function readView(db: Db, fleet: string, n: number, now: Date): Pro
     approvals: found.approvals,
     waves: waves.map((wave) => ({ ...viewOfWave(wave), ...flowLines(flows.get(wave.k)) })),
     counts: withoutZeros(counts),
+    back: found.back,
+    regressed: found.regressed,
+    notRolledBack: found.notRolledBack,
     total,
-    inFlight: total - counts.pending - counts.succeeded - counts.failed - counts.rolled_back - counts.cancelled,
+    inFlight: countHosts(found).inProgress,
     succeeded: counts.succeeded,
     approvalDeadlineMs:
       asked === null || policy.approvalTimeoutMs === null ? null : asked.getTime() + policy.approvalTimeoutMs,
@@ -109,7 +120,17 @@ async function hasUnblocked(db: Db, row: RolloutRow): Promise<boolean> {
   return rows[0]?.intents.some((intent) => allows(blockersOf(row), intent)) === true;
 }
 
-const viewOfWave = ({ k, name, approval, state, bakeMs, size, counts }: WaveView): RolloutView["waves"][number] => ({
+const viewOfWave = ({
+  k,
+  name,
+  approval,
+  state,
+  bakeMs,
+  size,
+  counts,
+  back,
+  regressed,
+}: WaveView): RolloutView["waves"][number] => ({
   k,
   name,
   approval,
@@ -117,6 +138,8 @@ const viewOfWave = ({ k, name, approval, state, bakeMs, size, counts }: WaveView
   bakeMs,
   size,
   counts: withoutZeros(counts),
+  ...(back > 0 && { back }),
+  ...(regressed > 0 && { regressed }),
 });
 const flowLines = (flow: WaveFlow | undefined) => flow && { flow: describeWaveFlow(flow) };
 const withoutZeros = (counts: PhaseCounts): Partial<PhaseCounts> =>
@@ -155,6 +178,7 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
     prepared: row.preparedAt !== null,
     waves: waves.map(toFacts),
     note: row.artifacts,
+    control: isHeld(holds) && row.finishedAt === null ? await readControlView(tx, row, waves) : undefined,
     nowMs: now.getTime(),
     troubles: row.kind === "change" ? await readTroubles(tx, row) : undefined,
     ...(await limits(tx, row, gate, now)),

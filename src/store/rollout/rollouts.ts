@@ -29,7 +29,14 @@ import { hasDeparted } from "../agent/departures.ts";
 import { REFUSAL, TOKEN_NAME } from "../auth/refusal.ts";
 import type { Db } from "../database.ts";
 import { TARGET_FLOW, toShownCheck, type StoredCheck } from "../flow/target-flow.ts";
-import { IN_FLIGHT_PHASES, ITS_TARGET, NOTABLE_ATTEMPT, ROLLBACK_COUNTS, type RollbackCounts } from "./counts.ts";
+import {
+  IN_FLIGHT_PHASES,
+  ITS_TARGET,
+  NOTABLE_ATTEMPT,
+  regressedTargets,
+  ROLLBACK_COUNTS,
+  type RollbackCounts,
+} from "./counts.ts";
 import { isStillRun } from "./rollout-change.ts";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { withinLimit } from "../auth/fleet-limit.ts";
@@ -114,9 +121,10 @@ export type WaveRow = {
   startedAt: Date | null;
   finishedAt: Date | null;
 };
-export type WaveView = WaveRow & { counts: PhaseCounts };
-/** `counts` has every phase, of the current attempt of each target. `back`: succeeded rollbacks. */
-export type RolloutSummary = RolloutRow & RollbackCounts & { counts: PhaseCounts; total: number };
+/** `counts` has every phase, of the current attempt of each target. Of the succeeded ones, `back` are rollbacks and `regressed` became unhealthy. */
+type Tally = RollbackCounts & { counts: PhaseCounts; regressed: number };
+export type WaveView = WaveRow & Tally;
+export type RolloutSummary = RolloutRow & Tally & { total: number };
 export type RolloutDetail = RolloutSummary & { waves: WaveView[]; control: ControlView };
 
 export type AttemptView = {
@@ -261,44 +269,36 @@ export async function getRollout(db: Db, fleet: string, n: number): Promise<Roll
   const counts = await countPhases(db, [row]);
   const waves = (await readWaves(db, fleet, n)).map((wave) => ({
     ...wave,
-    counts: counts.get(`${fleet}/${n}`)?.byWave.get(wave.k) ?? noCounts(),
+    ...sumOf(counts.get(`${fleet}/${n}`)?.filter((one) => one.wave === wave.k)),
   }));
   return { ...summary(row, counts), waves, control: await readControlView(db, row, waves) };
 }
 
-type Counts = Map<string, RollbackCounts & { byWave: Map<number | null, PhaseCounts> }>;
-type CountRow = RollbackCounts & { fleet: string; n: number; wave: number | null; phase: Phase; count: number };
+type CountRow = Omit<Tally, "counts"> & { fleet: string; n: number; wave: number | null; phase: Phase; count: number };
+type Counts = Map<string, CountRow[]>;
 
 async function countPhases(db: Db, of: readonly { fleet: string; n: number }[]): Promise<Counts> {
   const { rows } = await db.query<CountRow>(
-    `select fleet, n, wave, phase, sum(count)::int as count, ${ROLLBACK_COUNTS}
+    `select c.fleet, c.n, wave, phase, sum(count)::int as count, ${ROLLBACK_COUNTS},
+        case when phase = 'succeeded' then ${regressedTargets("c", "g.wave is not distinct from c.wave")} else 0 end as regressed
        from attempt_counts c join unnest($1::text[], $2::int[]) as asked(fleet, n) using (fleet, n) group by 1, 2, 3, 4`,
     [of.map((one) => one.fleet), of.map((one) => one.n)],
   );
-  const counts: Counts = new Map();
-  for (const { fleet, n, wave, phase, count, back, notRolledBack } of rows) {
-    const before = counts.get(`${fleet}/${n}`) ?? {
-      byWave: new Map<number | null, PhaseCounts>(),
-      back: 0,
-      notRolledBack: 0,
-    };
-    const one = before.byWave.get(wave) ?? noCounts();
-    one[phase] += count;
-    counts.set(`${fleet}/${n}`, {
-      byWave: before.byWave.set(wave, one),
-      back: before.back + back,
-      notRolledBack: before.notRolledBack + notRolledBack,
-    });
+  return Map.groupBy(rows, ({ fleet, n }) => `${fleet}/${n}`);
+}
+
+function sumOf(rows: readonly CountRow[] = []): Tally {
+  const sum = { counts: noCounts(), back: 0, notRolledBack: 0, regressed: 0 };
+  for (const row of rows) {
+    sum.counts[row.phase] += row.count;
+    for (const key of ["back", "notRolledBack", "regressed"] as const) sum[key] += row[key];
   }
-  return counts;
+  return sum;
 }
 
 function summary(row: RolloutRow, all: Counts): RolloutSummary {
-  const counts = noCounts();
-  const { byWave, back = 0, notRolledBack = 0 } = all.get(`${row.fleet}/${row.n}`) ?? {};
-  for (const one of byWave?.values() ?? [])
-    for (const [phase, count] of Object.entries(one)) counts[phase as Phase] += count;
-  return { ...row, counts, back, notRolledBack, total: Object.values(counts).reduce((sum, count) => sum + count, 0) };
+  const tally = sumOf(all.get(`${row.fleet}/${row.n}`));
+  return { ...row, ...tally, total: Object.values(tally.counts).reduce((sum, count) => sum + count, 0) };
 }
 
 /**

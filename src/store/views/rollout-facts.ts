@@ -19,9 +19,6 @@ export type WaveFacts = {
   failures: number;
   /** The failures since the last resume, which count toward the threshold. */
   counted: number;
-  regressed: number;
-  /** Hosts whose rollback succeeded. Their phase is `succeeded`. */
-  back: number;
   /** In play and in a wave; in none yet; in none yet and joined after the plan. */
   taken: number;
   free: number;
@@ -43,13 +40,11 @@ const WAVE_FACTS = `
           coalesce(sum(count) filter (where phase <> 'cancelled' and not target_joined), 0) as planned,
           coalesce(sum(count) filter (where phase <> 'cancelled' and target_joined), 0) as joined,
           coalesce(sum(count) filter (where lacks_way_back and was_offered and phase not in ('rolled_back', 'cancelled')
-            and not (direction = 'back' and phase = 'succeeded')), 0) as no_way_back,
-          coalesce(sum(count) filter (where direction = 'back' and phase = 'succeeded'), 0) as back
+            and not (direction = 'back' and phase = 'succeeded')), 0) as no_way_back
         from attempt_counts where fleet = $1 and n = $2 group by wave having sum(count) > 0),
     ended as (
       select coalesce(a.wave, -1) as k, count(*) filter (where ${IS_FAILURE}) as failures,
           count(*) filter (where ${IS_FAILURE} and ${COUNTS_AGAINST_CHANGE} and a.direction = $4 and coalesce(a.regressed_at, a.finished_at) > $3) as counted,
-          count(*) filter (where a.regressed_at is not null) as regressed,
           max(a.not_before) filter (where a.not_before > $5 and a.finished_at is not null
             and not (a.direction = 'forward' and a.phase = 'succeeded') and ${MAY_RETRY}) as retry_from
         from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2 and ${NOTABLE_ATTEMPT} group by 1),
@@ -58,7 +53,7 @@ const WAVE_FACTS = `
        where fleet = $1 and n = $2 and finished_at is null and phase in ${IN_FLIGHT_PHASES} group by 1),
     offline as (select coalesce(wave, -1) as k, sum(count) as count from (${OFFLINE_BY_WAVE}) x group by 1)
   select c.wave, coalesce(o.count, 0)::int as offline, coalesce(e.failures, 0)::int as failures,
-      coalesce(e.counted, 0)::int as counted, coalesce(e.regressed, 0)::int as regressed, c.back::int,
+      coalesce(e.counted, 0)::int as counted,
       case when c.wave is null then 0 else c.planned end::int as taken,
       case when c.wave is null then c.planned else 0 end::int as free,
       case when c.wave is null then c.joined else 0 end::int as "freeJoined",

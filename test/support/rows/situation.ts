@@ -1,4 +1,5 @@
 /** The baseline for explanation tests: a target in the running wave `rest` of edge/7, without problems. */
+import { adviseControls, mayOf } from "../../../src/domain/explain/advise-controls.ts";
 import type { Situation } from "../../../src/domain/explain/explain-situation.ts";
 import { isFinalPhase, type Phase } from "../../../src/domain/rollout/phases.ts";
 
@@ -12,6 +13,14 @@ export type Parts = {
   rollout?: Partial<Situation["rollout"]>;
   host?: Situation["host"];
 };
+/** Those of a rollout in which one host is updated and one has failed. */
+function controlsOf({ kind = "change", state = "running", holds = {}, ending = null }: Parts["rollout"] = {}) {
+  const waiting =
+    state === "waiting_approval" ? { name: "canary", approval: "required" as const, approvals: [] } : null;
+  const view = { kind, state, holds, ending, waiting, passed: [], newest: true, updated: 1, unsuccessful: 1 };
+  return { may: mayOf(view), advised: adviseControls(view) };
+}
+
 export const situationOf = (phase: Phase, { target, attempt, rollout, host = HOST }: Parts = {}): Situation => ({
   target: { fromVersion: "0.161.0", toVersion: "0.162.0", fromConfig: null, toConfig: null, ...target },
   attempt: {
@@ -43,6 +52,7 @@ export const situationOf = (phase: Phase, { target, attempt, rollout, host = HOS
       { k: 1, name: "rest", state: "running" },
     ],
     healthWaitMs: 5 * MIN,
+    ...controlsOf(rollout),
     ...rollout,
   },
   host,

@@ -38,6 +38,7 @@ export type Control = Rollout["controls"][number];
 export type ControlName = rest.ControlName;
 export type ControlAnswer = z.output<typeof rest.controlAnswer>;
 export type CauseGroup = Rollout["groups"][number];
+export type HostCounts = RolloutSummary["hosts"];
 export type Counts = RolloutSummary["counts"];
 export type Target = z.output<typeof rest.target>;
 export type TargetPage = z.output<typeof rest.targetPage>;

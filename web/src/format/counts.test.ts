@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { PHASES as API_PHASES, noCounts, ROLLOUT_STATES } from "../../../src/domain/rollout/phases.ts";
-import { failures, IN_FLIGHT, isFinal, PHASES, totalOf } from "./counts.ts";
+import { IN_FLIGHT, isFinal, PHASES, totalOf } from "./counts.ts";
 import { statusOf } from "./status.ts";
 import { isFinalState } from "../../../src/domain/rollout/phases.ts";
 
@@ -13,7 +13,7 @@ describe("counts", () => {
   });
   it("adds up all phases", () => expect(totalOf(counts)).toBe(19));
   it("tells what is in flight and what failed", () => {
-    expect([IN_FLIGHT.length, IN_FLIGHT.includes("pending"), failures(counts)]).toEqual([9, false, 2]);
+    expect([IN_FLIGHT.length, IN_FLIGHT.includes("pending")]).toEqual([9, false]);
   });
 });
 

@@ -40,8 +40,6 @@ export const isFinal = ({ state }: { state: RolloutState }): boolean => FINAL[st
 const sum = (counts: Counts, phases: readonly Phase[]): number =>
   phases.reduce((total, phase) => total + (counts[phase] ?? 0), 0);
 export const IN_FLIGHT = PHASES.filter((phase) => ORDER[phase] === "in flight");
-/** The targets that count against a failure threshold. */
-export const failures = (counts: Counts): number => sum(counts, ["failed", "rolled_back"]);
 export const totalOf = (counts: Counts): number => sum(counts, PHASES);
 
 const GROUPED = new Intl.NumberFormat("en-US");

@@ -10,6 +10,7 @@ import { placeInChain } from "../../../domain/promotion/follows.ts";
 import { dnsName } from "../../../domain/rest/common.ts";
 import * as rest from "../../../domain/rest/fleet.ts";
 import { problems } from "../../../domain/rest/problem.ts";
+import { deriveStatus } from "../../../domain/explain/rollout-status.ts";
 import { isTargetCode, textOfCode } from "../../../domain/explain/explain-advice.ts";
 import { noCounts, type RolloutState } from "../../../domain/rollout/phases.ts";
 import type { Pool } from "../../../store/database.ts";
@@ -219,6 +220,7 @@ const rolloutView = (it: NewestRollout | undefined): FleetView["rollout"] =>
         reason: it.reason,
         createdAt: it.createdAt.toISOString(),
         finishedAt: it.finishedAt?.toISOString() ?? null,
+        ...deriveStatus({ ...it, state: it.state as RolloutState }),
         back: it.back,
         notRolledBack: it.notRolledBack,
         total: Object.values(it.counts).reduce((total, count) => total + count, 0),

@@ -21,7 +21,8 @@ import { readNextWave } from "../../../store/views/next-wave.ts";
 import { readFailed, readFailures } from "../../../store/views/rollout-failures.ts";
 import { readRolloutLog } from "../../../store/views/rollout-log.ts";
 import { readShortRows } from "../../../store/views/rollout-rows.ts";
-import { readRollout, type RolloutRow } from "../../../store/rollout/rollouts.ts";
+import { mayOf } from "../../../domain/explain/advise-controls.ts";
+import { readControlView, readRollout, type RolloutRow } from "../../../store/rollout/rollouts.ts";
 import { readCursor, writeCursor } from "../../http/cursor.ts";
 
 const tags = ["rollouts"];
@@ -42,9 +43,9 @@ export const rolloutPageRoutes =
         response: { ...problems, 200: rest.failures },
       },
       handler: async (request) => {
-        await must(pool, request.params);
+        const control = await readControlView(pool, await must(pool, request.params));
         const rows = await readFailures(pool, request.params.fleet, request.params.n);
-        const { groups, rest: left } = groupFailures(rows);
+        const { groups, rest: left } = groupFailures(rows, mayOf(control));
         return { count: sumOf(rows), groups: groups.map(showGroup), rest: left };
       },
     });

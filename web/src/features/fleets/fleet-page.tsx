@@ -19,7 +19,7 @@ import { AddHostButton } from "../enroll/add-host.tsx";
 import { Commit } from "../git/commit.tsx";
 import { FileLink } from "../git/file-link.tsx";
 import { RolloutActions } from "../rollouts/rollout-actions.tsx";
-import { outcomeState } from "../rollouts/rollout-text.ts";
+import { displayState } from "../rollouts/rollout-text.ts";
 import { FleetHistory, FleetSource } from "./fleet-history.tsx";
 import { fleetPath } from "./fleet-links.ts";
 import { FleetOverview } from "./fleet-overview.tsx";
@@ -121,7 +121,7 @@ function DesiredState({ fleet }: { fleet: Fleet }) {
         </Fact>
         {rollout !== null && activeRollout(fleet) === null && (
           <Fact term="Last rollout">
-            <RolloutLink fleet={name} n={rollout.n} /> <Badge {...outcomeState(rollout)} />{" "}
+            <RolloutLink fleet={name} n={rollout.n} /> <Badge {...displayState(rollout)} />{" "}
             <Since at={rollout.finishedAt ?? rollout.createdAt} />
           </Fact>
         )}

@@ -1,24 +1,24 @@
 /** How far a rollout has come, as a bar. */
-import type { RolloutSummary } from "../../api/api-types.ts";
-import { failures, number, plural } from "../../format/counts.ts";
+import type { HostCounts, RolloutSummary } from "../../api/api-types.ts";
+import { number, plural } from "../../format/counts.ts";
 import { ShareBar } from "../../ui/share-bar.tsx";
-import { progressParts, updatedCount, type Counted } from "./progress.ts";
+import { progressParts } from "./progress.ts";
 import css from "./rollout.module.css";
 
-type BarProps = { label: string; of: Counted; legend?: boolean; linksToHosts?: boolean };
+type BarProps = { label: string; of: { hosts: HostCounts }; legend?: boolean; linksToHosts?: boolean };
 
 export function ProgressBar({ label, of, legend = false, linksToHosts = false }: BarProps) {
-  const parts = progressParts(of).map(({ search, ...part }) =>
+  const parts = progressParts(of.hosts).map(({ search, ...part }) =>
     linksToHosts && search !== undefined ? { ...part, to: `${search}#targets` } : part,
   );
   return <ShareBar label={label} parts={parts} legend={legend} />;
 }
 
 /** For list items and cards. */
-export function RolloutProgress({ rollout }: { rollout: Pick<RolloutSummary, "counts" | "back" | "total"> }) {
-  const { total, back, counts } = rollout;
+export function RolloutProgress({ rollout }: { rollout: Pick<RolloutSummary, "hosts" | "total"> }) {
+  const { total, hosts } = rollout;
   if (total === 0) return <span className="muted">No hosts</span>;
-  const [updated, failed] = [updatedCount(rollout), failures(counts)];
+  const { succeeded: updated, restored: back, failed } = hosts;
   const notes = [
     ...(updated > 0 ? [`${number(updated)} of ${number(total)} updated`] : [plural(total, "host")]),
     ...(back > 0 ? [`${number(back)} rolled back`] : []),

@@ -1,10 +1,9 @@
 import { expect, it } from "vitest";
-import { outcomeState } from "./rollout-text.ts";
+import { displayState } from "./rollout-text.ts";
 
 it.each([
-  ["rolled_back", 0, "rolled_back"],
-  ["rolled_back", 1, "failed"],
-  ["rolling_back", 1, "rolling_back"],
-] as const)("shows %s with %i hosts not rolled back as %s", (state, notRolledBack, shown) =>
-  expect(outcomeState({ state, notRolledBack }).state).toBe(shown),
+  [null, "rolled_back"],
+  ["rollback_incomplete", "failed"],
+] as const)("shows a rollback with the substate %s as %s", (substate, shown) =>
+  expect(displayState({ state: "rolled_back", substate }).state).toBe(shown),
 );

@@ -1,24 +1,21 @@
 /** Labels and sentences about a rollout as a whole. */
 import type { Rollout, RolloutSummary } from "../../api/api-types.ts";
-import { isFinal, IN_FLIGHT, number, plural } from "../../format/counts.ts";
+import { isFinal, number, plural } from "../../format/counts.ts";
 import { labelOf } from "../../format/labels.ts";
 
 type Shown = { state: string; label: string };
 
-/** For a `Badge`. A rollback ends as `rolled_back` even if it restored no host. */
-export const outcomeState = ({ state, notRolledBack }: Pick<RolloutSummary, "state" | "notRolledBack">): Shown =>
-  state === "rolled_back" && notRolledBack > 0
-    ? { state: "failed", label: "Rollback incomplete" }
-    : { state, label: labelOf(state) };
-
-/** For a `Badge`. The API's state alone would misdescribe a promotion wait and an idle catch-up. */
-export function displayState(rollout: RolloutSummary): Shown {
-  const { state, kind, holds, counts, waitsFor } = rollout;
-  if (state === "paused" && Object.keys(holds).join() === "promotion")
+/** For a `Badge`. */
+export function displayState({
+  state,
+  substate,
+  waitsFor,
+}: Pick<RolloutSummary, "state" | "substate"> & Partial<Pick<RolloutSummary, "waitsFor">>): Shown {
+  if (substate === "waiting_for_promotion")
     return { state: waitsFor === "person" ? "waiting_approval" : "baking", label: "Waiting for promotion" };
-  const isBusy = counts.pending > 0 || IN_FLIGHT.some((phase) => counts[phase] > 0);
-  if (kind === "catch_up" && state === "running" && !isBusy) return { state: "pending", label: "Idle" };
-  return outcomeState(rollout);
+  if (substate === "idle") return { state: "pending", label: "Idle" };
+  if (substate === "rollback_incomplete") return { state: "failed", label: "Rollback incomplete" };
+  return { state, label: labelOf(state) };
 }
 
 /** For example "Wave 2 of 3: quarter". Null unless the rollout is moving forward through waves. */
@@ -42,7 +39,7 @@ export const HOLD_LABELS: Record<keyof Rollout["holds"], string> = {
   threshold: "Failure threshold exceeded",
   approval_timeout: "Approval timed out",
   revoked: "Release revoked",
-  no_evidence: "Updated hosts are offline or unhealthy",
+  no_evidence: "Missing evidence from updated hosts",
   earlier_stop: "Includes a stopped change",
   data_flow: "Data flow not confirmed",
   analysis: "Analysis has not passed",

@@ -9,7 +9,6 @@ import { nameOf } from "../rollout-name.ts";
 import { upperFirst } from "../../../format/labels.ts";
 import { ControlDialog } from "./control-dialog.tsx";
 import { CONTROL_LABELS, isDangerous } from "./control-text.ts";
-import { primaryControl, showsPause } from "./primary-control.ts";
 import css from "./controls.module.css";
 
 const CALL = "POST /rollouts/{fleet}/{n}/{control}";
@@ -26,10 +25,12 @@ export function Controls({ rollout, hasShortcut = false }: { rollout: Rollout; h
   const me = useMe();
   const isLive = useIsLive();
   const [opened, open] = useState<Control>();
-  const find = (name: string | undefined) => rollout.controls.find((control) => control.name === name);
-  const primary = find(primaryControl(rollout));
+  const find = (name: string | null) => rollout.controls.find((control) => control.name === name);
+  const primary = find(rollout.advice.primary);
   const pause = find("pause");
-  const buttons = [...new Set([primary, showsPause(rollout) ? pause : undefined])].filter((it) => it !== undefined);
+  // Pause stays one click away while the rollout can continue without the user.
+  const showsPause = pause?.allowed === true && rollout.holds.threshold === undefined;
+  const buttons = [...new Set([primary, showsPause ? pause : undefined])].filter((it) => it !== undefined);
   const items = rollout.controls
     .filter((control) => !buttons.includes(control))
     .map((control) => ({

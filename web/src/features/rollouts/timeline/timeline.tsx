@@ -6,7 +6,6 @@ import { number, plural, totalOf } from "../../../format/counts.ts";
 import { statusOf } from "../../../format/status.ts";
 import { Badge, StatusIcon } from "../../../ui/status.tsx";
 import { Until } from "../../../ui/time.tsx";
-import { updatedCount } from "../progress.ts";
 import { ProgressBar } from "../rollout-progress.tsx";
 import { gatesAfter, gatesBefore, gatesOfRollout, isAdvancing, waveStatus, type Gate } from "./gates.ts";
 import css from "./timeline.module.css";
@@ -75,7 +74,7 @@ function sizeText(rollout: Rollout, wave: Wave): string {
   if (wave.state === "pending" || wave.state === "waiting_approval" || total === 0)
     return isAdvancing(rollout) ? `About ${plural(wave.size ?? wave.expected, "host")}` : "";
   if (wave.back > 0) return `${number(wave.back)} of ${number(total)} rolled back`;
-  const updated = updatedCount(wave);
+  const updated = wave.hosts.succeeded;
   return updated === 0 ? plural(total, "host") : `${number(updated)} of ${number(total)} updated`;
 }
 

@@ -1,0 +1,64 @@
+/** Which controls an operator is advised to use. Every channel takes them from here, and `checkControl` has the last word. */
+import { checkControl, type ControlName, type ControlView } from "../rollout/check-control.ts";
+import { heldBy, isHeld } from "../rollout/holds.ts";
+import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
+
+/** Whether the rollout accepts this control now. */
+export type May = (control: ControlName) => boolean;
+
+/** As if a user sent the control to the API, with a reason. */
+export const mayOf =
+  (view: ControlView): May =>
+  (control) =>
+    checkControl(view, { control, principal: "", reason: "advised", via: "api" }).do === "apply";
+
+/** The ways on for a rollout that waits for an operator. Empty: it needs none. */
+export const adviseControls = (view: ControlView): ControlName[] => waysOn(view).filter(mayOf(view));
+
+function waysOn({ state, holds, ending, waiting }: ControlView): ControlName[] {
+  if (isFinalState(state)) return (HELD_STATES as readonly RolloutState[]).includes(state) ? ["retry"] : [];
+  if (ending === "rollback")
+    return holds.operator === undefined && holds.threshold === undefined ? [] : ["resume", "abort"];
+  if (ending === "abort") return [];
+  if (!isHeld(holds)) return waiting === null ? [] : ["approve"];
+  if (heldBy(holds).join() === "promotion") return ["promote"];
+  if (holds.revoked !== undefined) return ["abort", "rollback"];
+  return [...(holds.analysis === undefined ? [] : (["retry"] as const)), "resume", "abort", "rollback"];
+}
+
+/** What speaks for or against the change. */
+export type Signs = { failures: number; hasFailedCheck: boolean; isBackendDown: boolean; lacksLeader: boolean };
+/** `primary`: the control that the state calls for. Null if there is none, or if waiting is the safe choice. */
+export type Advice = { controls: ControlName[]; primary: ControlName | null };
+
+export const advise = (view: ControlView, signs: Signs): Advice => ({
+  controls: adviseControls(view),
+  primary: byUrgency(view, signs).find(mayOf(view)) ?? null,
+});
+
+const MOVING: readonly RolloutState[] = ["preparing", "running", "baking", "waiting_window"];
+
+function byUrgency(view: ControlView, signs: Signs): ControlName[] {
+  const { state, kind, ending } = view;
+  if (state === "waiting_approval") return ["approve"];
+  if (state === "paused") return whilePaused(view, signs);
+  if (state === "failed") return ["rollback", "retry"];
+  if (state === "aborted") return ["retry"];
+  return MOVING.includes(state) && kind === "change" && ending === null ? ["pause"] : [];
+}
+
+/** After evidence against the change, the primary control never spreads it further. */
+function whilePaused({ kind, ending, holds }: ControlView, signs: Signs): ControlName[] {
+  if (ending !== null) return ending === "rollback" ? ["resume"] : [];
+  if (kind === "catch_up") return ["resume"];
+  const isHarmed = holds.no_evidence !== undefined && (signs.failures > 0 || holds.no_evidence.lacks === "attrition");
+  if (holds.threshold !== undefined || holds.revoked !== undefined || signs.hasFailedCheck || isHarmed)
+    return ["rollback", "abort"];
+  const isOutage = holds.data_flow !== undefined && signs.isBackendDown;
+  if (isOutage || holds.analysis !== undefined || holds.earlier_stop !== undefined) return [];
+  return signs.lacksLeader ? ["resume", "promote"] : ["resume"];
+}
+
+/** `a, b or c`. */
+export const oneOf = (choices: readonly string[]): string =>
+  choices.length < 2 ? choices.join("") : `${choices.slice(0, -1).join(", ")} or ${choices.at(-1) ?? ""}`;

@@ -1,0 +1,72 @@
+/** How far a rollout is. The API, myrctl, the web UI, notifications and Temporal's details all show this one derivation. */
+import { heldBy, type Holds } from "../rollout/holds.ts";
+import { isInFlight, PHASES, type PhaseCounts, type RolloutState } from "../rollout/phases.ts";
+
+/** Current attempts. `back` and `regressed` both have the phase `succeeded`. Older servers and histories lack them. */
+export type Counted = { counts: Partial<PhaseCounts>; back?: number; regressed?: number };
+/** Each host is in exactly one of the first six. `reverted` and `regressed` are parts of `failed`. */
+export type HostCounts = Record<
+  "succeeded" | "restored" | "inProgress" | "failed" | "pending" | "cancelled" | "reverted" | "regressed",
+  number
+>;
+
+export function countHosts({ counts, back = 0, regressed = 0 }: Counted): HostCounts {
+  const { succeeded = 0, failed = 0, rolled_back: reverted = 0, pending = 0, cancelled = 0 } = counts;
+  return {
+    succeeded: succeeded - back - regressed,
+    restored: back,
+    inProgress: PHASES.filter(isInFlight).reduce((sum, phase) => sum + (counts[phase] ?? 0), 0),
+    failed: failed + reverted + regressed,
+    pending,
+    cancelled,
+    reverted,
+    regressed,
+  };
+}
+
+/** `3 restored, 1 failed`. Empty without hosts. Those that are pending at a rollout's end were offline. */
+export function describeHosts(hosts: HostCounts, hasEnded = false): string {
+  const parts = [
+    [hosts.restored, "restored"],
+    [hosts.succeeded, "succeeded"],
+    [hosts.inProgress, "in progress"],
+    [hosts.failed, "failed"],
+    [hosts.cancelled, "cancelled"],
+    [hosts.pending, hasEnded ? "left offline" : "pending"],
+  ] as const;
+  return parts.flatMap(([count, what]) => (count > 0 ? `${count} ${what}` : [])).join(", ");
+}
+
+/** `20 (8 succeeded, 12 pending)`. */
+export function describeTotal(it: Counted & { total: number }, hasEnded: boolean): string {
+  const parts = describeHosts(countHosts(it), hasEnded);
+  return parts === "" ? String(it.total) : `${it.total} (${parts})`;
+}
+
+/** Where the state alone would mislead. */
+export const SUBSTATES = ["waiting_for_promotion", "idle", "rollback_incomplete"] as const;
+export type Substate = (typeof SUBSTATES)[number];
+export type StatusFacts = Counted & {
+  state: RolloutState;
+  kind?: "change" | "catch_up";
+  holds?: Holds;
+  notRolledBack?: number;
+};
+export type Status = { hosts: HostCounts; substate: Substate | null };
+
+export function deriveStatus(facts: StatusFacts): Status {
+  const hosts = countHosts(facts);
+  return { hosts, substate: substateOf(facts, hosts) };
+}
+
+function substateOf({ state, kind, holds = {}, notRolledBack = 0 }: StatusFacts, hosts: HostCounts): Substate | null {
+  if (state === "paused" && heldBy(holds).join() === "promotion") return "waiting_for_promotion";
+  if (state === "rolled_back" && notRolledBack > 0) return "rollback_incomplete";
+  return kind === "catch_up" && state === "running" && hosts.pending + hosts.inProgress === 0 ? "idle" : null;
+}
+
+/** What to put after the state, such as ` (idle)`. */
+export function substateSuffix(facts: StatusFacts): string {
+  const { substate } = deriveStatus(facts);
+  return substate === null ? "" : ` (${substate.replaceAll("_", " ")})`;
+}
