@@ -18,7 +18,7 @@ import { TARGET_CODES, textOfCode, toDoFor } from "../../src/domain/explain/expl
 import { explainTarget } from "../../src/domain/explain/explain-target.ts";
 import { countHosts } from "../../src/domain/explain/rollout-status.ts";
 
-const SEEDS = Array.from({ length: 2_000 }, (_, seed) => seed + 1);
+const STATES = 3_000;
 const ENTRY = { at: "2026-11-29T02:14:07Z", by: "ada", reason: "why" };
 const NO_SIGNS: Signs = { failures: 0, hasFailedCheck: false, isBackendDown: false, lacksLeader: false };
 const holdsOf = (names: readonly string[]): Holds => Object.fromEntries(names.map((hold) => [hold, ENTRY]));
@@ -58,7 +58,7 @@ const WORDS: [ControlName, RegExp][] = [
   ["retry", /\bretr(y|ies)\b/],
   ["rollback", /\brolls? back\b|rollouts rollback|repeat the rollback/],
   ["resume", /\bresumes?\b(?! alone)/],
-  ["abort", /\baborts?\b/],
+  ["abort", /(?<!the )\baborts?\b/],
   ["approve", /\bapproves?\b/],
   ["promote", /\bpromote\b/],
 ];
@@ -97,8 +97,9 @@ function adviceOfChannels(view: ControlView): Record<string, (string | null | un
 test("every control that a channel advises is accepted", () => {
   const refused = new Set<string>();
   const reached = new Set<ControlName>();
-  for (const seed of SEEDS) {
-    const view = randomView(seededChance(seed));
+  const chance = seededChance(7);
+  for (let made = 0; made < STATES; made += 1) {
+    const view = randomView(chance);
     for (const [channel, texts] of Object.entries(adviceOfChannels(view)))
       for (const [control, words] of WORDS) {
         const text = texts.find((it) => words.test(it ?? ""));
@@ -112,8 +113,8 @@ test("every control that a channel advises is accepted", () => {
 });
 
 test("myrctl, the web UI, Temporal's details and the notified outcome count each host once, and alike", () => {
-  for (const seed of SEEDS.slice(0, 500)) {
-    const chance = seededChance(seed);
+  const chance = seededChance(7);
+  for (let made = 0; made < STATES; made += 1) {
     const some = (): number => Math.floor(chance() * 4);
     const [good, back, regressed] = [some(), some(), some()];
     const counts = { ...noCounts(), ...Object.fromEntries(PHASES.map((phase) => [phase, some()])) };

@@ -94,7 +94,9 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
     next: null,
     waitsFor: "person",
     todo:
-      kindOfHold(rollout, "operator") === "restore" ? restoreAdvice(shown.operator?.reason ?? "", lifting) : lifting,
+      kindOfHold(rollout, "operator") === "restore"
+        ? restoreAdvice(shown.operator?.reason ?? "", lifting)
+        : lifting || null,
   };
 }
 
