@@ -59,7 +59,7 @@ describe.skipIf(noBrowser)(`the Temporal UI (skipped without ${BROWSER})`, () =>
       /paused.*\bada\b.*disk alarm in Graz/,
       /Next\b.*resume/i,
       /operator.*\bada\b.*\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC.*disk alarm in Graz/,
-      /\b3\D+2 pending, 1 succeeded/,
+      /\b3\D+1 succeeded, 2 pending/,
       /canary\W+ended\D+1\D+1 succeeded/,
       /rest\W+waiting_approval\D+0\D+1\b/,
     ])

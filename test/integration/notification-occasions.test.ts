@@ -67,8 +67,8 @@ describe("rollouts", () => {
     await world.state(1, "aborted");
     const reason = expect.stringContaining("by ada: enough") as string;
     expect((await told()).slice(1)).toEqual([
-      { kind: "change_held", fleet: world.fleet, n: 1, because: reason },
-      { kind: "rollout_aborted", fleet: world.fleet, n: 1, version: "0.161.0", commit, reason },
+      { kind: "change_held", fleet: world.fleet, n: 1, because: reason, advice: ["retry"] },
+      { kind: "rollout_aborted", fleet: world.fleet, n: 1, version: "0.161.0", commit, reason, advice: ["retry"] },
     ]);
   });
 
@@ -90,6 +90,7 @@ describe("rollouts", () => {
         reason: expect.stringContaining("failed") as string,
         action: "pause",
         namesCause: true,
+        advice: expect.arrayContaining(["resume", "abort"]) as string[],
       },
     ]);
   });

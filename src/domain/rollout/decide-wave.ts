@@ -159,7 +159,7 @@ function holdFor(facts: WaveFacts, { name }: Wave): Extract<WaveDecision, { do: 
   const parts = counts.flatMap(([count, what]) => (count > 0 ? `${count} ${what}` : [])).join(", ");
   return (phases.succeeded ?? 0) > 0
     ? hold("health", `wave ${name} has no updated host that is healthy and connected (${parts})`)
-    : hold("update", `wave ${name} has not updated any host (${parts})`);
+    : hold("update", `wave ${name} has no updated host (${parts})`);
 }
 
 /** Undefined: the wave continues without its offline hosts. */

@@ -203,7 +203,7 @@ export class World {
   /** Tries every control that `explain` recommends for this host now, and undoes it. */
   async tryAdvice(host: Host): Promise<Advice[]> {
     const { says, todo } = await this.explain(host);
-    if (todo === null || todo.startsWith("wait until all hosts")) return [];
+    if (todo === null) return [];
     const [, fleet, n] = /([\w-]+)\/(\d+)/.exec(`${todo} ${says}`) ?? [];
     const own = (this.fleetOf(host) ?? this.head).fleet;
     const implied = /\bthe catch-up\b/.test(todo) ? this.catchUpOf(own) : (this.newestOf(own) ?? this.newest);
