@@ -41,6 +41,14 @@ groups:
           summary: "{{ $value }} workflows keep failing: commits or rollouts may be stalled"
           description: "The System page and the worker's log name each workflow and its error. `pause` and `abort` still work."
           page: docs/operate/temporal.md#failing-workflows
+      - alert: MyriarchFleetBroken
+        expr: max by (fleet) (myriarch_fleet_broken) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Fleet {{ $labels.fleet }} cannot be planned: it gets no new commit and no new host"
+          description: "`myrctl describe fleet NAME` and the worker's log show the error. Other fleets are not affected."
+          page: docs/guides/rollouts.md#broken-fleets
   - name: myriarch-data-flow
     rules:
       # Only for a signal that was delivered in the last day: a pipeline that ends in a connector never sends anything.

@@ -2,12 +2,14 @@
  * Everything that needs an operator's attention, most severe first, each with its start time and a suggested action.
  */
 import { versionNotice, type HostProgram } from "./agents/host-programs.ts";
+import { BROKEN_ADVICE, brokenText, type BrokenFleet } from "./explain/explain-broken-fleet.ts";
 import { withoutKept } from "./gitops/sync-state.ts";
 import { plural } from "./plural.ts";
 
 export const NEED_KINDS = [
   "not_delivering",
   "artifact_lost",
+  "fleet_broken",
   "rollout_paused",
   "approval",
   "git_error",
@@ -57,14 +59,25 @@ export type NeedFacts = {
     badDisks: number;
   }[];
   artifacts: readonly { name: string; word: string; since: Date }[];
+  broken?: readonly BrokenFleet[];
   stalls?: readonly { fleet: string | null; hosts: number; since: Date }[];
   programs?: readonly { program: HostProgram; version: string; hosts: number }[];
 };
 
-export function needsOf({ rollouts, git, held, depots, artifacts, stalls = [], programs = [] }: NeedFacts): Need[] {
+export function needsOf({
+  rollouts,
+  git,
+  held,
+  depots,
+  artifacts,
+  broken = [],
+  stalls = [],
+  programs = [],
+}: NeedFacts): Need[] {
   const all = [
     ...rollouts.flatMap(needOfRollout),
     ...(git.state === "error" ? [needOfGit(git)] : []),
+    ...broken.map(needOfBroken),
     ...stalls.map(needOfStall),
     ...programs.flatMap(needOfProgram),
     ...held.map(needOfHeld),
@@ -78,6 +91,16 @@ export function needsOf({ rollouts, git, held, depots, artifacts, stalls = [], p
       (a.subject < b.subject ? -1 : 1),
   );
 }
+
+const needOfBroken = ({ fleet, error, since }: BrokenFleet): Need => ({
+  kind: "fleet_broken",
+  subject: fleet,
+  fleet,
+  n: null,
+  says: brokenText(error),
+  since,
+  todo: BROKEN_ADVICE,
+});
 
 const needOfStall = ({ fleet, hosts, since }: NonNullable<NeedFacts["stalls"]>[number]): Need => ({
   kind: "not_delivering",

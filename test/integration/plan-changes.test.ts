@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createPlanner, type Planner } from "../../src/activities/plan/plan-changes.ts";
 import { FULL_PASS_MS } from "../../src/domain/rollout/plan/plan-scope.ts";
 import { transaction, type Db, type Pool } from "../../src/store/database.ts";
+import { readBrokenFleets } from "../../src/store/plan/broken-fleets.ts";
 import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
 import { writtenByFullPlan } from "../model/support/full-plan.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
@@ -197,4 +198,27 @@ test("marks that no planner takes are replaced by one for all fleets", async () 
     { kind: "all" },
   ]);
   expect(await plan()).toBeNull();
+});
+
+test("a host that cannot leave its rollout breaks both fleets, and the retry moves it", async () => {
+  await commit(NEW);
+  await settle();
+  await pool.query(`
+    create function refuse() returns trigger language plpgsql as $$ begin raise exception 'planted fault'; end $$;
+    create trigger refuse before update on attempts for each row execute function refuse()`);
+  await set("a-1", moveTo(b));
+  const fleetOf = async () =>
+    (await pool.query("select fleet from wanted join agents on uid = host where host_name = 'a-1'")).rows;
+  const broken = async () => (await readBrokenFleets(pool)).map(({ fleet }) => fleet);
+  try {
+    await plan();
+    await plan();
+    expect([await broken(), await fleetOf()]).toEqual([[a, b], [{ fleet: a }]]);
+    expect(await planner.isDue(revision)).toBe(false);
+    expect(await planner.needsRound()).toBe(true);
+  } finally {
+    await pool.query("drop function refuse cascade");
+  }
+  await settle();
+  expect([await broken(), await fleetOf()]).toEqual([[], [{ fleet: b }]]);
 });

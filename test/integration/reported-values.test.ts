@@ -7,6 +7,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { inspect } from "node:util";
 import fc from "fast-check";
 import type pg from "pg";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
@@ -24,6 +25,7 @@ import { missingArtifacts } from "../../src/store/rollout/rollout-artifacts.ts";
 import { readDatabaseMetrics } from "../../src/store/views/metrics.ts";
 import { connectHost, connectRaw, oddHost, type OddHost } from "../support/fakes/odd-agents.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
+import { mentioning } from "../support/mentioning.ts";
 import type { TestApi } from "../support/worlds/api.ts";
 import { description, health, newUid, silentLog, startOpamp, type OpampSetup } from "../support/worlds/opamp.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
@@ -31,7 +33,7 @@ import { createWholeApi } from "../support/worlds/whole-api.ts";
 
 const [OLD, NEW] = ["0.160.0", "0.161.0"];
 const COLLECTOR = 0x3807n;
-const WAIT_MS = 40_000;
+const WAIT_MS = 120_000;
 
 let world: World;
 let opamp: OpampSetup;
@@ -41,12 +43,19 @@ let folder: string;
 const closing: (() => Promise<unknown>)[] = [];
 /** What the server logged as an error, and values that PostgreSQL refused. */
 const errors: unknown[] = [];
+/** The message of an error that the running test causes, and the log entries that have it. */
+let expected: string | undefined;
+const logged: unknown[] = [];
 
 beforeAll(async () => {
   world = await createRolloutWorld();
   recordRefusedValues(world.pool);
   for (const version of [OLD, NEW]) await putArtifact(world.pool, version);
-  const log = { ...silentLog, error: (...said: unknown[]) => void errors.push(said) };
+  const error = (entry: unknown): void => {
+    const isExpected = expected !== undefined && (entry as { err?: Error }).err?.message === expected;
+    (isExpected ? logged : errors).push(entry);
+  };
+  const log = { ...silentLog, error };
   opamp = await startOpamp(world.database, {
     log,
     // The digest of a test's artifact is that of its version.
@@ -87,7 +96,7 @@ function recordRefusedValues(pool: pg.Pool): void {
 }
 
 const until = <T>(what: string, holds: () => Promise<T | false | undefined>): Promise<T> =>
-  world.until(what, async () => (errors.length > 0 ? expect.fail(String(errors[0])) : holds()), WAIT_MS);
+  world.until(what, async () => (errors.length > 0 ? expect.fail(inspect(errors[0])) : holds()), WAIT_MS);
 const rowsOf = async (text: string, ...values: unknown[]): Promise<number> =>
   (await world.pool.query(text, values)).rowCount ?? 0;
 const ask = (path: string) => api.app.inject({ url: `/api/v1${path}`, headers: api.as.admin });
@@ -134,7 +143,7 @@ const goodHostsAreInSync = (commitId: string): Promise<unknown> =>
 async function connectCollector(
   hostName: string,
   version: string,
-  { uid = newUid(), platform = {} } = {},
+  { uid = newUid(), attributes: own = {} } = {},
 ): Promise<string> {
   const running = health(true, { componentHealthMap: new Map([["pipeline:traces", health(true)]]) });
   const agent = await connectRaw({
@@ -151,8 +160,8 @@ async function connectCollector(
     "host.name": hostName,
     "os.type": "linux",
     "host.arch": "amd64",
-    ...platform,
     test: world.fleet,
+    ...own,
   };
   agent.send({
     agentDescription: description({ "service.name": "otelcol-contrib", "service.version": version }, attributes),
@@ -275,7 +284,7 @@ test("download progress and retry times that PostgreSQL cannot store do not stop
 test("a host that waits for a version on an unknown platform does not stop the planner", async () => {
   // As part of a workflow ID, this platform would be longer than Temporal allows.
   const platform = { "os.type": "語".repeat(255), "host.arch": "語".repeat(255) };
-  await connectCollector("exotic", OLD, { platform });
+  await connectCollector("exotic", OLD, { attributes: platform });
   await simulate();
   await goodHostsAreInSync(await world.commit(OLD));
   await world.commit(NEW, { waves: [{ name: "all", upTo: "100%", approval: "required" }] });
@@ -284,6 +293,59 @@ test("a host that waits for a version on an unknown platform does not stop the p
   expect((await world.rollout(1)).artifacts?.says ?? "").not.toContain("語");
   await world.commit(OLD, {}, {}, { verbosity: "detailed" });
   await world.state(2, "succeeded");
+});
+
+/** Every write of a desired state in this fleet throws, until the returned function is called. */
+async function breakFleet(fleet: string): Promise<() => Promise<unknown>> {
+  await world.pool.query(`
+    create function refuse() returns trigger language plpgsql as $$ begin raise exception 'planted fault'; end $$;
+    create trigger refuse before insert or update on wanted for each row when (new.fleet = '${fleet}') execute function refuse()`);
+  const repair = () => world.pool.query("drop function if exists refuse cascade");
+  closing.push(repair);
+  return repair;
+}
+
+test("a fleet whose planning throws is shown as broken while another rolls out, and recovers when the cause is gone", async () => {
+  const fleet = `${world.fleet}-odd`;
+  const read = () => get<Schemas["Fleet"]>(`/fleets/${fleet}`);
+  const inFleet = { attributes: { test: fleet } };
+  await simulate();
+  const member = await connectCollector("member", NEW, inFleet);
+  await goodHostsAreInSync(await commit(twoFleets(fleet, 0)));
+  await until("its configuration", async () => (await get<Schemas["Agent"]>(`/agents/${member}`)).why === "up to date");
+
+  const repair = await breakFleet(fleet);
+  expected = "planted fault";
+  const newcomer = await connectCollector("newcomer", NEW, inFleet);
+  await goodHostsAreInSync(await commit(twoFleets(fleet, 1)));
+  await world.state(1, "succeeded");
+
+  expect((await read()).broken).toMatchObject({ error: "planted fault" });
+  expect((await get<Schemas["Fleet"]>(`/fleets/${world.fleet}`)).broken).toBeUndefined();
+  const { needs } = await get<Schemas["Overview"]>("/overview");
+  expect(needs.filter(({ kind }) => kind === "fleet_broken")).toMatchObject([{ fleet }]);
+  for (const uid of [member, newcomer])
+    expect(await get(`/agents/${uid}/explain`)).toMatchObject({
+      verdict: "unplanned",
+      says: mentioning(fleet, "planted fault"),
+    });
+  expect(await myrctl("fleets", "list")).toEqual(mentioning(`${fleet}: broken`, "planted fault"));
+  expect(await readDatabaseMetrics(world.pool)).toContainEqual({
+    name: "myriarch_fleet_broken",
+    labels: [fleet],
+    value: 1,
+  });
+  expect(await rowsOf("select from notifications where kind = 'fleet_broken' and data->>'fleet' = $1", fleet)).toBe(1);
+  expect(logged.at(-1)).toMatchObject({ fleet });
+
+  await repair();
+  // The planner's next round would start within a minute.
+  await pokeReconcile(world.client, "test");
+  await until("the fleet has recovered", async () => (await read()).broken === undefined);
+  await until("both hosts have the commit", async () => {
+    const { agents, configPending, rollout } = await read();
+    return agents === 2 && configPending === 0 && rollout?.state === "succeeded";
+  });
 });
 
 type Parameter = { name: string; in: string; required?: boolean };
@@ -391,5 +453,5 @@ test("whatever agents report, every read route answers, another fleet rolls out 
     expect(errors).toEqual([]);
   });
   // Runs share the server, so a failure cannot be shrunk.
-  await fc.assert(property, { numRuns: Number(process.env["MYRIARCH_RUNS"] ?? 2), endOnFailure: true });
+  await fc.assert(property, { numRuns: Number(process.env["MYRIARCH_RUNS"] ?? 3), endOnFailure: true });
 });

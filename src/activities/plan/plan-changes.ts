@@ -46,7 +46,16 @@ export function createPlanner(deps: PlanDeps, deferFor = deferMsFor): Planner {
     const marks = await store.readMarks(pool, { deferMs, now: startedAt });
     const { revision, commit } = await store.readRevision(pool);
     const agents = last?.agents ?? 0;
-    const nothing = { commit, agents, created: [], superseded: [], revision, fleets: [], defers: deferMs > 0 };
+    const nothing = {
+      commit,
+      agents,
+      created: [],
+      superseded: [],
+      failures: [],
+      revision,
+      fleets: [],
+      defers: deferMs > 0,
+    };
     const isFull = !hasPlanned || needsFullPass(last, revision, startedAt.getTime());
     if (!isFull && !marks.some(({ isDue }) => isDue)) return nothing;
     const snapshot = await readApplied(commit);

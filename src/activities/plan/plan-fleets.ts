@@ -1,6 +1,7 @@
 /**
  * Plans fleets: assign, render, compare, decide and write, several fleets per transaction. Replicas that plan at
- * the same time wait on the fleets' row locks, and the later one finds the change already planned.
+ * the same time wait on the fleets' row locks, and the later one finds the change already planned. A fleet whose plan
+ * throws is stored as broken, and the others go on.
  */
 import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
@@ -14,9 +15,11 @@ import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
 import { holdReleases, lockFleets, tunePlanning } from "../../store/plan/plan-read.ts";
 import { addMarks } from "../../store/plan/plan-marks.ts";
 import { supersedeRollout } from "../../store/plan/plan-write.ts";
-import { lockFleet } from "../../store/rollout/rollouts.ts";
-import { readOpenAttempts } from "../../store/plan/stray-targets.ts";
+import { lockFleet, type RolloutName } from "../../store/rollout/rollouts.ts";
+import { readOpenAttempts, type OpenAttempt } from "../../store/plan/stray-targets.ts";
 import { putConfigs, readAgentsOf, readPlanAgents, writeUnassigned } from "../../store/fleet/desired-state.ts";
+import type { Configs } from "../../store/plan/baseline-states.ts";
+import { createIsolation, type Isolation, type PlanFailure } from "./isolate-fleets.ts";
 import { createProvenSnapshots, readFleetInputs, type InputContext } from "./plan-input.ts";
 import { endLeaving } from "./plan-leaving.ts";
 import { noteMissing, renderAll, type FleetWork } from "./plan-render.ts";
@@ -25,7 +28,14 @@ import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 
 /** Planning itself starts no workflow and never waits. */
 export type PlanDeps = Pick<RolloutDeps, "pool" | "now">;
-export type PlanReport = { commit: string | null; agents: number; created: string[]; superseded: string[] };
+export type PlanReport = {
+  commit: string | null;
+  agents: number;
+  created: string[];
+  superseded: string[];
+  /** The fleets that could not be planned. */
+  failures: PlanFailure[];
+};
 
 /** `hosts`: those whose fleet may have changed. The fleets that they leave or join must be among `fleets`. */
 export type PlanScope = { fleets: ReadonlySet<string>; hosts: readonly string[] };
@@ -48,16 +58,25 @@ export async function planAll(
     : readAgentsOf(pool, { hosts: scope.hosts, fleets: [...scope.fleets] }));
   const assigned = assignAgents(snapshot, agents);
   const successors = findSuccessors(agents);
-  const { work, configs } = await renderAll(snapshot, await readChoices(pool), agents, assigned, beat, scope?.fleets);
-  await putConfigs(pool, configs);
-  await noteMissing(work, (pairings) => readMissing(pool, pairings));
-  const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [] };
-  // First: a rollout that has lost its targets to another fleet could otherwise end as a success.
+  const isolation = createIsolation(deps, assigned);
   const fleets = new Set(fleetsOf(snapshot).map(({ name }) => name));
-  await endOrphans(deps, [...fleets], report);
-  await endLeaving(deps, opened, { assigned, successors });
-  const context = { commit: snapshot.commit, successors, proven, fleets, configs, assigned, report };
-  await planChunks(deps, chunksOf(work), context, beat);
+  const isInScope = (fleet: string): boolean => scope?.fleets.has(fleet) ?? true;
+  const choices = await readChoices(pool);
+  const work: FleetWork[] = [];
+  const configs: Configs = new Map();
+  await isolation.run([...fleets].filter(isInScope), String, async (names) => {
+    const rendered = await renderAll(snapshot, choices, agents, assigned, beat, new Set(names));
+    await putConfigs(pool, rendered.configs);
+    await noteMissing(rendered.work, (pairings) => readMissing(pool, pairings));
+    work.push(...rendered.work);
+    for (const [hash, bytes] of rendered.configs) configs.set(hash, bytes);
+  });
+  const { failures } = isolation;
+  const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [], failures };
+  const context = { commit: snapshot.commit, successors, proven, fleets, configs, assigned, report, isolation };
+  await releaseHosts(deps, opened, context);
+  await planChunks(deps, chunksOf(work.filter(({ fleet }) => !isolation.hasFailed(fleet.name))), context, beat);
+  await isolation.recover(isInScope);
   const unassigned = agents.filter((agent) => assigned.get(agent.uid)?.fleet === null);
   await writeUnassigned(
     pool,
@@ -70,6 +89,7 @@ export async function planAll(
 type PlanContext = Omit<InputContext, "now" | "drops"> & {
   assigned: ReadonlyMap<string, Assignment>;
   report: PlanReport;
+  isolation: Isolation;
 };
 
 /** Hosts of the fleets of one transaction: controls of these fleets wait until it ends, so it is short. */
@@ -93,7 +113,7 @@ function chunksOf(work: readonly FleetWork[]): FleetWork[][] {
   return chunks;
 }
 
-/** The first failure stops the others before their next chunk, and is thrown once all have stopped. */
+/** Only a failure that cannot be stored is thrown. It stops the other chunks, and is thrown once all have stopped. */
 async function planChunks(
   deps: PlanDeps,
   chunks: readonly FleetWork[][],
@@ -104,7 +124,11 @@ async function planChunks(
   const work = async (): Promise<void> => {
     for (let chunk = left.shift(); chunk !== undefined; chunk = left.shift()) {
       try {
-        await planChunk(deps, chunk, context);
+        await context.isolation.run(
+          chunk,
+          ({ fleet }) => fleet.name,
+          (some) => planChunk(deps, some, context),
+        );
       } catch (error) {
         left.length = 0;
         throw error;
@@ -152,15 +176,34 @@ const toPlanned = ({ fleet, choice }: FleetWork) => ({
   isFramed: fleet.spec.version?.choice !== undefined,
 });
 
-/** Cancels the rollouts of fleets that were deleted from Git. */
-async function endOrphans({ pool, now }: PlanDeps, names: readonly string[], report: PlanReport): Promise<void> {
-  for (const { fleet, n } of await orphanedRollouts(pool, names)) {
-    await transaction(pool, async (tx) => {
-      const at = now();
-      await lockFleet(tx, fleet);
-      const entries: AuditEntry[] = await supersedeRollout(tx, fleet, n, "the fleet was removed from Git", at);
-      await appendAudits(tx, entries, at);
-    });
-    report.superseded.push(`${fleet}/${n}`);
+/**
+ * Ends the rollouts of fleets that were deleted from Git, and the attempts of hosts that left their fleet. If that fails,
+ * the fleets that those hosts join are not planned either: two rollouts would work on one host.
+ */
+async function releaseHosts(deps: PlanDeps, opened: readonly OpenAttempt[], context: PlanContext): Promise<void> {
+  const { fleets, assigned, isolation, report } = context;
+  const orphans = Map.groupBy(await orphanedRollouts(deps.pool, [...fleets]), ({ fleet }) => fleet);
+  const attempts = Map.groupBy(opened, ({ fleet }) => fleet);
+  for (const fleet of new Set([...orphans.keys(), ...attempts.keys()])) {
+    const own = attempts.get(fleet) ?? [];
+    try {
+      // First: a rollout that has lost its targets to another fleet could otherwise end as a success.
+      for (const orphan of orphans.get(fleet) ?? []) await endOrphan(deps, orphan, report);
+      await endLeaving(deps, own, context);
+    } catch (error) {
+      const leaving = own.map(({ host }) => host).filter((host) => assigned.get(host)?.fleet !== fleet);
+      const joined = leaving.flatMap((host) => assigned.get(host)?.fleet ?? []);
+      for (const name of new Set([fleet, ...joined])) await isolation.fail(name, error, leaving);
+    }
   }
+}
+
+async function endOrphan({ pool, now }: PlanDeps, { fleet, n }: RolloutName, report: PlanReport): Promise<void> {
+  await transaction(pool, async (tx) => {
+    const at = now();
+    await lockFleet(tx, fleet);
+    const entries: AuditEntry[] = await supersedeRollout(tx, fleet, n, "the fleet was removed from Git", at);
+    await appendAudits(tx, entries, at);
+  });
+  report.superseded.push(`${fleet}/${n}`);
 }

@@ -13,7 +13,7 @@ import { createPlanner } from "./plan-changes.ts";
 import type { PlanReport } from "./plan-fleets.ts";
 import { createFleetWatcher } from "./watch-fleets.ts";
 
-export type PlanResult = PlanReport & {
+export type PlanResult = Omit<PlanReport, "failures"> & {
   /** Names the snapshot, for `watchFleets`. */
   fingerprint: string;
   /** How long `watchFleets` lets changes wait. */
@@ -40,7 +40,8 @@ export function createPlanActivities(deps: RolloutDeps) {
     async planFleets(): Promise<PlanResult> {
       await unpark();
       const startedMs = now().getTime();
-      const { revision, fleets, defers, ...report } = await planner.plan(() => Context.current().heartbeat());
+      const { revision, fleets, defers, failures, ...report } = await planner.plan(() => Context.current().heartbeat());
+      for (const { fleet, error } of failures) log.error({ err: error, fleet }, "failed to plan a fleet");
       if (report.created.length + report.superseded.length > 0) log.info(report, "planned");
       const restMs = restMsAfter(now().getTime() - startedMs, report.agents);
       // Before the next plan, which may give the leaders another commit.

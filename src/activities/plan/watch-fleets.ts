@@ -54,23 +54,30 @@ export function createFleetWatcher(
         const atMs = at.getTime();
         const { anything, hosts } = heard;
         [heard.anything, heard.hosts] = [false, new Set()];
-        await sweepDepartures(at);
-        const hasStragglers = await settleStragglers(deps, at);
-        if (hosts === undefined || atMs >= regressionsMs) {
-          regressionsMs = atMs + REGRESSION_ROUNDS * fingerprintMs;
-          await sweepHosts(deps, at);
-        } else if (hosts.size > 0) await sweepHosts(deps, at, [...hosts]);
-        await sweepGates(deps);
-        await measureEndedWaves();
-        await closeWithdrawals(pool, at);
-        await followFreezes(deps, () => waitContext().heartbeat());
-        await followPromotions(() => waitContext().heartbeat());
-        await firstInstalls.advanceIfDue();
-        await transaction(pool, announceDue);
-        const restsMs = startedMs + restMs - atMs;
+        const isWide = hosts === undefined || atMs >= regressionsMs;
+        if (isWide) regressionsMs = atMs + REGRESSION_ROUNDS * fingerprintMs;
+        const unfinished = await stragglers(pool);
+        const errors = await runEach([
+          () => sweepDepartures(at),
+          ...unfinished.map(
+            ({ fleet, n }) =>
+              () =>
+                advanceAttempts(pool, fleet, n, at),
+          ),
+          async () => (isWide ? sweepHosts(deps, at) : hosts.size > 0 && sweepHosts(deps, at, [...hosts])),
+          () => sweepGates(deps),
+          measureEndedWaves,
+          () => closeWithdrawals(pool, at),
+          () => followFreezes(deps, () => waitContext().heartbeat()),
+          () => followPromotions(() => waitContext().heartbeat()),
+          () => firstInstalls.advanceIfDue(),
+          () => transaction(pool, announceDue),
+        ]);
+        const restsMs = errors.length > 0 ? 0 : startedMs + restMs - atMs;
         if (restsMs <= 0 && (await planner.isDue(fingerprint))) return { reason: "changed", fingerprint };
+        if (errors.length > 0) throw errors[0];
         if (atMs - startedMs >= quantumMs) return { reason: "quantum", fingerprint };
-        const isBusy = anything || hasStragglers || restsMs > 0;
+        const isBusy = anything || unfinished.length > 0 || restsMs > 0;
         const roundMs = restsMs > 0 ? Math.min(restsMs, fingerprintMs) : fingerprintMs;
         if (isBusy) await waitContext().sleep(Math.max(0, roundMs - leastWakeMs));
         await alarm.wait(atMs, isBusy ? atMs : atMs + IDLE_ROUNDS * fingerprintMs);
@@ -99,9 +106,9 @@ function listenForChanges(deps: RolloutDeps, heard: Heard): ReturnType<typeof cr
   });
 }
 
-/** Returns whether there are any. */
-async function settleStragglers({ pool }: RolloutDeps, at: Date): Promise<boolean> {
-  const found = await stragglers(pool);
-  for (const { fleet, n } of found) await advanceAttempts(pool, fleet, n, at);
-  return found.length > 0;
+/** Returns what the sweeps threw. One that keeps failing must stop neither the later ones nor the planner. */
+async function runEach(sweeps: readonly (() => Promise<unknown>)[]): Promise<unknown[]> {
+  const errors: unknown[] = [];
+  for (const sweep of sweeps) await sweep().catch((error: unknown) => errors.push(error));
+  return errors;
 }

@@ -13,6 +13,7 @@ import type { Pool } from "../../store/database.ts";
 import { listDepots, type DepotRow } from "../../store/depot/depots.ts";
 import { countStalls } from "../../store/fleet/fleet-gaps.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
+import { readBrokenFleets } from "../../store/plan/broken-fleets.ts";
 import { readNoticeFacts, readNotices } from "../../store/notify/notices.ts";
 import {
   badArtifacts,
@@ -86,12 +87,13 @@ async function readOverview({ pool, now, temporalLinks }: OverviewDeps, visible:
 }
 
 async function readFacts(pool: Pool, git: GitSummary, visible: FleetLimit): Promise<NeedFacts> {
-  const [rollouts, rows, depots, artifacts, since] = await Promise.all([
+  const [rollouts, rows, depots, artifacts, since, broken] = await Promise.all([
     waitingRollouts(pool, visible),
     readFleets(pool),
     visible === null ? listDepots(pool) : [],
     visible === null ? badArtifacts(pool) : [],
     gitErrorSince(pool),
+    readBrokenFleets(pool),
   ]);
   const { state, errorMessage: message, appliedCommit: applied } = git;
   return {
@@ -100,6 +102,7 @@ async function readFacts(pool: Pool, git: GitSummary, visible: FleetLimit): Prom
     held: rows.flatMap(({ name, held }) =>
       held === null || !isWithin(visible, name) ? [] : [{ ...held, fleet: name, at: new Date(held.at) }],
     ),
+    broken: broken.filter(({ fleet }) => isWithin(visible, fleet)),
     depots: depots.map(depotFacts),
     artifacts,
   };

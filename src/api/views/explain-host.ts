@@ -4,6 +4,7 @@ import { carrierOf } from "../../domain/executor/executors.ts";
 import { explainFirstInstall } from "../../domain/first-install/explain.ts";
 import type { explanation } from "../../domain/rest/agent.ts";
 import { mayOf } from "../../domain/explain/advise-controls.ts";
+import { withBrokenFleet } from "../../domain/explain/explain-broken-fleet.ts";
 import { explainHost, type HostExplained, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";
 import { explainDeparture, explainRefusal, withStall } from "../../domain/explain/explain-outage.ts";
 import { trailOf } from "../../domain/explain/explain-trail.ts";
@@ -29,6 +30,7 @@ import { readChoices } from "../../store/fleet/choices.ts";
 import type { Pool } from "../../store/database.ts";
 import { readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readFirstInstalled } from "../../store/agent/first-installs.ts";
+import { readBrokenFleetOf } from "../../store/plan/broken-fleets.ts";
 import { buildText, readOfferable } from "../../store/plan/plan-read.ts";
 import { readDowngrades, readOrigins } from "../../store/rollout/host-history.ts";
 import { readHostAttempts, readNamesakes } from "../../store/views/host-attempts.ts";
@@ -63,7 +65,8 @@ export async function explainWhole(
   const hasImageVersion = await readHasImageVersion(pool, agent.uid);
   const install = firstInstallOf(agent);
   const departure = agent.connected || agent.refusal !== null ? undefined : await readDeparture(pool, agent.uid);
-  const { verdict, says, next, waitsFor, todo } = departure
+  const broken = agent.kind === "collector" ? await readBrokenFleetOf(pool, agent.uid, agent.fleet) : undefined;
+  const explained = departure
     ? explainDeparture(agent.hostName, departure)
     : withOutage(
         agent,
@@ -78,6 +81,7 @@ export async function explainWhole(
               owed: await readOwed(pool, agent),
             }),
       );
+  const { verdict, says, next, waitsFor, todo } = broken ? withBrokenFleet(explained, broken) : explained;
   return {
     uid: agent.uid,
     hostName: agent.hostName,

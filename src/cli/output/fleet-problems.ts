@@ -2,7 +2,8 @@ import type { Schemas } from "../../client/client.ts";
 import { plural } from "../../domain/plural.ts";
 
 /** Why hosts of a fleet are not as desired. Skipped hosts have lines of their own. */
-export const problemsOf = ({ notDelivering = 0, outOfSync = [] }: Schemas["Fleet"]): string[] => [
+export const problemsOf = ({ broken, notDelivering = 0, outOfSync = [] }: Schemas["Fleet"]): string[] => [
+  ...(broken === undefined ? [] : [`broken: ${broken.message}; ${broken.todo}`]),
   ...(notDelivering === 0
     ? []
     : [`${plural(notDelivering, "host")} not delivering; see myrctl agents list --not-delivering`]),

@@ -71,6 +71,11 @@ const RULES: Rules = {
     todo: `Hosts differ from Git until you ${n === null || !advice.includes("retry") ? "" : `run \`myrctl rollouts retry ${fleet}/${n}\` or `}commit another change for the fleet.`,
     path: fleetPath(fleet),
   }),
+  fleet_broken: ({ fleet, error }) => ({
+    title: `Fleet ${fleet} cannot be planned: ${error}`,
+    todo: "The fleet gets no new commit and no new host. Read the worker's log and remove the cause. Planning is retried every minute.",
+    path: fleetPath(fleet),
+  }),
   freeze_started: ({ fleet, by, reason, until }) => ({
     title: `${by} froze ${scopeText(fleet)}${until === null ? "" : ` until ${formatTime(until)}`}: ${reason}`,
     todo: `No new update starts. Rollbacks, reverts and first configurations still pass. To lift the freeze, ${liftText({ fleet, policy: null })}`,

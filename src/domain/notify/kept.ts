@@ -19,6 +19,7 @@ const ENDS: Readonly<Record<NotificationKind, "by_itself" | "while">> = {
   rollout_rolled_back: "by_itself",
   rollout_aborted: "by_itself",
   change_held: "while",
+  fleet_broken: "by_itself",
   freeze_started: "by_itself",
   freeze_ended: "by_itself",
   choice_dropped: "by_itself",

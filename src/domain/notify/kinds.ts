@@ -47,6 +47,7 @@ export type NotificationData = {
   rollout_aborted: RolloutEnd;
   /** `n`: the rollout that ended so; null: no rollout did, Git or a choice does. */
   change_held: Advised & { fleet: string; n: number | null; because: string };
+  fleet_broken: { fleet: string; error: string };
   /** `fleet` null: every fleet. */
   freeze_started: { fleet: string | null; by: string; reason: string; until: string | null };
   /** `by` null: it expired. `reason` is that of the freeze. */
@@ -84,6 +85,7 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   rollout_rolled_back: "a rollout was rolled back",
   rollout_aborted: "a rollout was aborted",
   change_held: "a change is blocked until you retry it or commit another; hosts differ from Git",
+  fleet_broken: "planning a fleet keeps failing, so it gets no new commit; other fleets go on",
   freeze_started: "a person froze one fleet or all fleets",
   freeze_ended: "a freeze that a person set was lifted or expired",
   choice_dropped: "Git no longer allows a version that a user chose",

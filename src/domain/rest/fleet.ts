@@ -85,6 +85,10 @@ export const fleet = z.object({
     })
     .nullable()
     .describe("Set if the fleet is blocked: the change is not planned again until an operator acts."),
+  broken: z
+    .object({ error: z.string(), since: time, triedAt: time, message: z.string(), todo: z.string() })
+    .exactOptional()
+    .describe("Present while planning the fleet fails. The server retries it, and plans other fleets as usual."),
   proven: z.object({ version: z.string().nullable(), commit: z.string().nullable() }),
   rollout: z
     .object({

@@ -201,6 +201,12 @@ const REST: readonly DatabaseMetric[] = [
       where ${isListening("w.id")} group by 1`,
   },
   {
+    name: "myriarch_fleet_broken",
+    help: "1 for each fleet whose planning fails; absent for other fleets",
+    labels: ["fleet"],
+    rows: "select array[fleet], 1 from broken_fleets",
+  },
+  {
     name: "myriarch_workflows_failing",
     help: "Workflows that keep failing, as a worker last checked",
     labels: [],

@@ -16,6 +16,7 @@ export async function writtenByFullPlan(pool: Pool, now: Date): Promise<string[]
   const snapshot = rowCount === 0 ? await readSnapshot(pool) : undefined;
   if (snapshot === undefined) return undefined;
   const before = new Set(await readTables(pool));
-  await planAll({ pool, now: () => now }, snapshot, () => undefined);
+  const [failure] = (await planAll({ pool, now: () => now }, snapshot, () => undefined)).failures;
+  if (failure !== undefined) throw failure.error;
   return (await readTables(pool)).filter((row) => !before.has(row));
 }

@@ -1,6 +1,7 @@
 /** Fleets, read-only: desired, offered and running state, and why a fleet is blocked. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
+import { BROKEN_ADVICE, brokenText, type BrokenFleet } from "../../../domain/explain/explain-broken-fleet.ts";
 import { gapText } from "../../../domain/explain/explain-gap.ts";
 import { failure } from "../../../domain/errors.ts";
 import { desiredVersion } from "../../../domain/fleet/desired-version.ts";
@@ -30,6 +31,7 @@ import { countGaps, countStalls, type FleetGap, type Stalls } from "../../../sto
 import { readChoices, readDropped } from "../../../store/fleet/choices.ts";
 import { sumFleetFlows, type FlowTotals } from "../../../store/flow/flow-views.ts";
 import { readSnapshot } from "../../../store/gitops/gitops.ts";
+import { readBrokenFleets } from "../../../store/plan/broken-fleets.ts";
 import { readFleets, type FleetRow } from "../../../store/rollout/rollouts.ts";
 import { showChoice, type ChoiceFacts } from "../../views/show-choice.ts";
 import { visibleFleets } from "../../auth/authorize.ts";
@@ -85,12 +87,13 @@ type Facts = {
   left: LeftCounts[];
   gaps: FleetGap[];
   stalls: Stalls[];
+  broken: BrokenFleet[];
   configs: ConfigUse[];
   flows: Map<string, FlowTotals>;
 } & ChoiceFacts;
 
 async function readOverview(pool: Pool): Promise<z.output<typeof rest.fleets>> {
-  const [snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped, gaps, stalls] =
+  const [snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped, gaps, stalls, broken] =
     await Promise.all([
       readSnapshot(pool),
       readFleets(pool),
@@ -104,14 +107,32 @@ async function readOverview(pool: Pool): Promise<z.output<typeof rest.fleets>> {
       readDropped(pool),
       countGaps(pool),
       countStalls(pool),
+      readBrokenFleets(pool),
     ]);
-  return fleetViews({ snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped, gaps, stalls });
+  return fleetViews({
+    snapshot,
+    rows,
+    hosts,
+    offers,
+    newest,
+    left,
+    configs,
+    flows,
+    choices,
+    dropped,
+    gaps,
+    stalls,
+    broken,
+  });
 }
 
-/** Every fleet of Git, and every other one that still has hosts. */
+/** Every fleet of Git, and every other one that still has hosts or is broken. */
 function fleetViews(facts: Facts): z.output<typeof rest.fleets> {
   const git = facts.snapshot === undefined ? [] : fleetsOf(facts.snapshot);
-  const named = new Set([...git.map(({ name }) => name), ...facts.hosts.flatMap(({ fleet }) => fleet ?? [])]);
+  const named = new Set([
+    ...git.map(({ name }) => name),
+    ...[...facts.hosts, ...facts.broken].flatMap(({ fleet }) => fleet ?? []),
+  ]);
   const items = Array.from(named)
     .toSorted()
     .map((name) =>
@@ -166,6 +187,7 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
     configurationKinds: configs[0]?.kinds ?? 0,
     leftOut: facts.left.filter(({ fleet }) => fleet === name).map(leftView),
     ...troubleView(name, facts),
+    ...brokenView(facts.broken.find(({ fleet }) => fleet === name)),
     runs,
     offered: packages.map(({ version, hosts: count }) => ({ version: version ?? "unknown", hosts: count })),
     configsOffered: sum(
@@ -186,6 +208,12 @@ const troubleView = (name: string, { gaps, stalls }: Facts): Pick<FleetView, "no
     .filter(({ fleet }) => fleet === name)
     .map((it) => ({ cause: it.cause, hosts: it.hosts, message: gapText(it) })),
 });
+
+function brokenView(it: BrokenFleet | undefined): Pick<FleetView, "broken"> {
+  if (it === undefined) return {};
+  const times = { since: it.since.toISOString(), triedAt: it.triedAt.toISOString() };
+  return { broken: { error: it.error, ...times, message: brokenText(it.error), todo: BROKEN_ADVICE } };
+}
 
 /** Uses the same texts as `explain`. An unknown code, from another release, falls back to the stored note. */
 function leftView({ code, hosts, note }: LeftCounts): FleetView["leftOut"][number] {

@@ -23,7 +23,9 @@ export function FleetCard({ fleet }: { fleet: Fleet }) {
           {agents > 0 && `${plural(agents, "host")} · `}
           {wants === null ? "Version not managed" : `${wants.distribution} ${wants.version}`}
         </p>
-        {state !== "ok" && (rollout === null || fleet.held !== null) && <p className="break">{detail}</p>}
+        {state !== "ok" && (rollout === null || fleet.held !== null || fleet.broken !== undefined) && (
+          <p className="break">{detail}</p>
+        )}
         {agents > 0 && (
           <dl className={css.rows}>
             <Row term="Versions">

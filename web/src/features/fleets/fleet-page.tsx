@@ -142,7 +142,7 @@ function StatusCallout({ fleet }: { fleet: Fleet }) {
   if (state === "ok" || state === "none") return null;
   const n = activeRollout(fleet)?.n ?? held?.n ?? null;
   const title =
-    held === null && n !== null ? (
+    held === null && fleet.broken === undefined && n !== null ? (
       <>
         Rollout <RolloutLink fleet={name} n={n} />: {label}
       </>

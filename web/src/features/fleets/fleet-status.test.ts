@@ -20,7 +20,8 @@ const PAUSED = { state: "paused", reason: "25 failures" };
 
 test.each<[string, object, string]>([
   ["in sync", {}, "ok"],
-  ["blocked, before anything else", { held: HELD, rollout: PAUSED, healthy: 0 }, "held"],
+  ["broken, before anything else", { broken: { message: "planning fails", todo: "" }, held: HELD }, "error"],
+  ["blocked, before its rollout", { held: HELD, rollout: PAUSED, healthy: 0 }, "held"],
   ["an active rollout", { rollout: PAUSED }, "paused"],
   ["a finished rollout", { rollout: { ...PAUSED, state: "succeeded" } }, "ok"],
   ["removed from Git", { source: null, wants: null }, "warning"],

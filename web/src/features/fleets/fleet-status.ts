@@ -21,6 +21,9 @@ export function fleetStatus(fleet: Fleet): FleetStatus {
   const status = (state: string, label: string, detail: string): FleetStatus => ({ state, label, detail });
   const some = (count: number): string => `${number(count)} of ${plural(agents, "host")}`;
   const stall = notDelivering === 0 ? "" : `An exporter sends no data on ${some(notDelivering)}. `;
+  const { broken } = fleet;
+  if (broken !== undefined)
+    return status("error", "Broken", `${stall}${sentence(broken.message)} ${sentence(broken.todo)}`);
   if (held !== null) return status("held", "Blocked", stall + sentence(held.sentence.replace(/^blocked: /, "")));
   if (rollout !== null) return status(rollout.state, labelOf(rollout.state), stall + sentence(rollout.reason));
   if (stall !== "") return status("error", "Not delivering", stall.trim());

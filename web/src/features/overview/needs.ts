@@ -79,6 +79,7 @@ const SUBJECTS: Record<ServerNeed["kind"], (need: ServerNeed) => Subject> = {
   rollout_paused: (need) => rollout("paused", need),
   approval: (need) => rollout("waiting_approval", need),
   git_error: () => ({ key: GIT_NEED, state: "error", title: "Git sync failed", to: "/git", action: "View errors" }),
+  fleet_broken: (need) => ({ ...blockedFleet(need), key: `broken ${need.subject}`, state: "error" }),
   held: blockedFleet,
   depot_silent: (need) => depot("silent", need),
   artifact_degraded: (need) => artifact("degraded", need),

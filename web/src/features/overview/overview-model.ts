@@ -64,7 +64,8 @@ export function setupOf({ counts, fleets }: Pick<Overview, "counts" | "fleets">)
   return { hasHost: counts.collectors + counts.updaters > 0, hasFleet: fleets > 0 };
 }
 
-function urgencyOf({ held, rollout, healthy, agents, renderErrors, drift, notDelivering = 0 }: Fleet): number {
+function urgencyOf({ broken, held, rollout, healthy, agents, renderErrors, drift, notDelivering = 0 }: Fleet): number {
+  if (broken !== undefined) return 0;
   if (held !== null || rollout?.state === "paused" || rollout?.state === "waiting_approval") return 0;
   if (rollout !== null && !isFinal(rollout)) return 1;
   return healthy < agents || renderErrors > 0 || drift > 0 || notDelivering > 0 ? 2 : 3;
