@@ -1,10 +1,17 @@
 /**
  * Keeps planner statistics current for rollout tables. PostgreSQL analyzes a table up to a minute after it grows by a
  * tenth, and uses a nested loop where it expects one row, so with 10,000 hosts one statement can take minutes. It
- * always expects one open offer or attempt, because it mostly analyzes between rollouts. Statements therefore force
- * the plan: a subquery with `offset 0` is looked up by key for each row, and one after `not in` is hashed once.
- * A parameter inside `(select $1)` is hidden from the planner, which then keeps the plan instead of making one per call.
- * `test/integration/rollout-growth.test.ts` checks this.
+ * always expects one open offer or attempt, because it mostly analyzes between rollouts. So write statements that
+ * have no bad plan:
+ *
+ * - Read a fact of another row with a scalar subquery that has only the key in its WHERE. A condition there could
+ *   select a partial index that PostgreSQL believes to be empty.
+ * - Join on a whole unique key. Do not join two tables that both have a condition on `fleet` and `n`: PostgreSQL may
+ *   expect one row of each, and compare every row with every other. `ITS_TARGET` and `ITS_ATTEMPT` force the lookup.
+ * - Pass a batch of keys as `unnest((select $1))`. The planner then assumes ten, looks each up, and keeps the plan.
+ * - A subquery after `not in`, or after `in` within an OR, is hashed once.
+ *
+ * `test/integration/rollout-growth.test.ts` checks the plans, and `scripts/planner-hints.test.ts` limits the hints.
  */
 import type { Db } from "./database.ts";
 

@@ -2,13 +2,10 @@
  * No rollout statement may be quadratic in the number of hosts, even if statistics from an idle period make PostgreSQL
  * expect no rows. Work is measured by PostgreSQL's row counts, not by time.
  */
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { offerBatch } from "../../src/activities/rollout/open-offers.ts";
-import { planAll } from "../../src/activities/plan/plan-fleets.ts";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { advanceAttempts } from "../../src/activities/rollout/advance-attempts.ts";
 import { blocker } from "../../src/domain/rollout/blockers.ts";
-import { openPool, transaction, type Pool } from "../../src/store/database.ts";
-import { readSnapshot } from "../../src/store/gitops/gitops.ts";
+import { transaction, type Pool } from "../../src/store/database.ts";
 import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
 import { applyControl } from "../../src/store/rollout/controls.ts";
 import { findOutdatedWatches, readUnwellHosts } from "../../src/store/rollout/host-watches.ts";
@@ -23,71 +20,45 @@ import { readMembers } from "../../src/store/rollout/wave-hosts.ts";
 import { withdrawUnsentOffers } from "../../src/store/offer/withdraw-offers.ts";
 import { readWaveFacts } from "../../src/store/views/rollout-facts.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
-import { applySnapshot, objectsFor } from "../support/worlds/rollout-world.ts";
-import { createRowHosts } from "../support/fakes/row-hosts.ts";
+import {
+  addHosts,
+  applyOffers,
+  FLEET as fleet,
+  offer,
+  plan,
+  planCommit,
+  seedBusyFleet,
+} from "../support/plans/busy-fleet.ts";
+import { openExplainedPool, type StatementWork } from "../support/plans/explained-pool.ts";
+import {
+  BATCH_PROBES,
+  FLEET_PROBES,
+  readScene,
+  STATISTICS,
+  withRollback,
+  type Probe,
+} from "../support/plans/probes.ts";
 
 const HOSTS = 500;
 /** After the catch-up; the last ones are too small a part of the tables to have them counted again. */
 const ROLLOUTS = 6;
 /** Several times all that any table has in the end, and a tenth of each host with every other. */
 const MOST_ROWS = 50 * HOSTS;
-const fleet = "large";
-const VERSION = "0.160.0";
-const EXPLAINED = [
-  "session_preload_libraries=auto_explain",
-  ...["min_duration=0", "level=notice", "format=json", "analyze=on", "timing=off", "parameter_max_length=0"].map(
-    (setting) => `auto_explain.log_${setting}`,
-  ),
-];
-
-type PlanNode = {
-  "Actual Rows": number;
-  "Actual Loops": number;
-  "Rows Removed by Filter"?: number;
-  "Rows Removed by Join Filter"?: number;
-  Plans?: PlanNode[];
-};
 
 let database: TestDatabase;
 let pool: Pool;
 let uids: string[];
-const statements: { text: string; rows: number }[] = [];
+let statements: StatementWork[];
 
 beforeAll(async () => {
   database = await createTestDatabase();
-  for (const table of ["targets", "attempts", "offers", "agents", "wanted"])
-    await database.pool.query(`alter table ${table} set (autovacuum_enabled = false)`);
-  const hosts = await createRowHosts(database.url, database.pool);
-  await hosts.reset(fleet);
-  uids = (await hosts.addMany("h", HOSTS, { version: VERSION })).map(({ uid }) => uid);
-  await hosts.close();
-  const url = new URL(database.url);
-  url.searchParams.set("options", EXPLAINED.map((setting) => `-c ${setting}`).join(" "));
-  pool = openPool(url.href, () => undefined);
-  pool.on("connect", (client) => client.on("notice", ({ message = "" }) => note(message)));
+  uids = await addHosts(database.url, database.pool, HOSTS);
+  ({ pool, statements } = openExplainedPool(database.url));
 });
 afterAll(async () => {
   await pool.end();
   await database.drop();
 });
-
-function note(message: string): void {
-  if (!message.startsWith("duration:")) return;
-  const told = JSON.parse(message.slice(message.indexOf("{"))) as { "Query Text": string; Plan: PlanNode };
-  statements.push({ text: told["Query Text"].replaceAll(/\s+/g, " ").slice(0, 100), rows: mostRows(told.Plan) });
-}
-
-/** That any one step of a plan has looked at. */
-function mostRows(node: PlanNode): number {
-  const each = node["Actual Rows"] + (node["Rows Removed by Filter"] ?? 0) + (node["Rows Removed by Join Filter"] ?? 0);
-  return Math.max(each * node["Actual Loops"], ...(node.Plans ?? []).map(mostRows));
-}
-
-async function plan(): Promise<void> {
-  const snapshot = await readSnapshot(pool);
-  if (snapshot === undefined) throw new Error("no commit is applied");
-  await planAll({ pool, now: () => new Date() }, snapshot, () => undefined);
-}
 
 /** What the watcher, the planner and a page read while a wave runs. */
 async function look(n: number, now: Date): Promise<void> {
@@ -105,17 +76,14 @@ async function look(n: number, now: Date): Promise<void> {
 
 /** Two batches, the first of them taken back once as by a pause. */
 async function offerAll(n: number, now: Date): Promise<void> {
-  const offerHalf = () =>
-    transaction(pool, (tx) =>
-      offerBatch(tx, { fleet, n, k: 0, direction: "forward" }, HOSTS / 2, now, async () => null),
-    );
+  const offerHalf = () => offer(pool, n, HOSTS / 2, now);
   await offerHalf();
   await changeRollout(pool, { fleet, n }, now, (row) =>
     withdrawUnsentOffers(pool, row, [blocker("operator", "rollout")], now),
   );
   await offerHalf();
   await look(n, now);
-  await plan();
+  await plan(pool);
   await offerHalf();
   await transaction(pool, async (tx) => {
     const sendings = Array.from((await lockOpenOffers(tx, uids)).values(), ({ id }) => ({
@@ -138,23 +106,14 @@ const countsWrittenBy = (n: number, wayBack: string): Promise<number> =>
 
 /** Another configuration for every host: the first by catch-up, which has the number 0. */
 async function rollOut(n: number): Promise<void> {
-  await applySnapshot(pool, String(n).repeat(40), objectsFor(fleet, VERSION, {}, {}, { sampling_initial: n }));
-  await plan();
-  if (n === 0) {
-    // As if one host had run the first configuration already.
-    await database.pool.query(`update fleets set baseline = baseline || '{"hasRun": true}'`);
-    await plan();
-  }
+  await planCommit(pool, n);
   for (const wayBack of ["no_way_back", "yes"]) expect(await countsWrittenBy(n, wayBack)).toBeLessThan(5);
   await readUnassigned(pool, fleet, n);
   await readMembers(pool, { fleet, n, isEphemeral: false }, new Date());
   await assignWave(pool, fleet, n, 0, uids);
   const now = new Date();
   await offerAll(n, now);
-  await database.pool.query(
-    `update agents set remote_config_hash = w.config_hash, remote_config_status = 1, last_seen_at = now() + interval '1 minute'
-       from wanted w where w.host = uid`,
-  );
+  await applyOffers(database.pool);
   for (const ms of [1_000, 2_000, 3_000]) await look(n, new Date(now.getTime() + ms));
   await listTargets(pool, fleet, n);
   expect((await getRollout(pool, fleet, n))?.counts).toMatchObject({ succeeded: HOSTS });
@@ -166,7 +125,7 @@ async function rollOut(n: number): Promise<void> {
 async function goBackAndAbort(n: number, now: Date): Promise<void> {
   await applyControl(pool, { fleet, n, control: "rollback", principal: "ada", via: "api", key: "1" }, now);
   await openBackAttempts(pool, fleet, n, now);
-  await plan();
+  await plan(pool);
   const back = { fleet, n, k: null, direction: "back", now } as const;
   expect((await countWave(pool, back)).phases).toEqual({ pending: HOSTS });
   await readCandidates(pool, { ...back, limit: HOSTS, intents: ["rollback"] });
@@ -184,3 +143,51 @@ test("the work of a statement grows with the hosts, not with their square, in th
   }
   expect([...tooMuch].toSorted()).toEqual([]);
 }, 300_000);
+
+describe("in a fleet with hosts in every phase and condition", () => {
+  /** In a smaller fleet, PostgreSQL is right to scan a table for a batch of keys. */
+  const BUSY_HOSTS = 3_000;
+  const [MOST_FOR_FLEET, MOST_FOR_BATCH] = [15 * BUSY_HOSTS, BUSY_HOSTS / 4];
+  let busy: TestDatabase;
+  let explained: ReturnType<typeof openExplainedPool>;
+
+  beforeAll(async () => {
+    busy = await createTestDatabase();
+    await seedBusyFleet(busy.url, busy.pool, BUSY_HOSTS);
+    explained = openExplainedPool(busy.url);
+  });
+  afterAll(async () => {
+    await explained.pool.end();
+    await busy.drop();
+  });
+
+  async function findExcess(
+    probes: Record<string, Probe>,
+    plans: "custom" | "generic",
+    limit: number,
+  ): Promise<string[]> {
+    const scene = await readScene(busy.pool);
+    const excess: string[] = [];
+    for (const [name, probe] of Object.entries(probes)) {
+      await withRollback(explained.pool, async (single) => {
+        await single.query(`set local plan_cache_mode = force_${plans}_plan`);
+        await probe(single, scene);
+      });
+      const work = explained.statements.splice(0);
+      expect(work, name).not.toEqual([]);
+      for (const { text, rows } of work) if (rows > limit) excess.push(`${name}, ${plans} plan, ${rows} rows: ${text}`);
+    }
+    return excess;
+  }
+
+  test.each(Object.entries(STATISTICS))("no statement is quadratic with %s statistics", async (statistics, change) => {
+    await busy.pool.query(change);
+    // Without any statistics, PostgreSQL expects each key to match a share of a table.
+    const forBatch = statistics === "missing" ? MOST_FOR_FLEET : MOST_FOR_BATCH;
+    expect([
+      ...(await findExcess(FLEET_PROBES, "custom", MOST_FOR_FLEET)),
+      ...(await findExcess(BATCH_PROBES, "custom", forBatch)),
+      ...(await findExcess(BATCH_PROBES, "generic", forBatch)),
+    ]).toEqual([]);
+  });
+});

@@ -78,9 +78,8 @@ const COLUMNS = `uid, kind, kind_reason as "kindReason", credential, credential_
 
 /** The rows of these agents that exist. `self` is the replica that asks. */
 export async function loadAgents(db: Db, uids: readonly string[], self: string): Promise<Map<string, AgentRecord>> {
-  // Why `offset 0`: store/statistics.
   const { rows } = await db.query<Omit<AgentRecord, "sequenceNum"> & { sequenceNum: string }>(
-    `select ${COLUMNS} from unnest($1::uuid[]) as k(key), lateral (select * from agents where uid = k.key offset 0) a`,
+    `select ${COLUMNS} from unnest((select $1::uuid[])) as k(key) join agents a on a.uid = k.key`,
     [uids],
   );
   const dead = await deadReplicas(

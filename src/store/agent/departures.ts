@@ -9,9 +9,9 @@ import { jsonb } from "../jsonb.ts";
 export const hasDeparted = (host: string): string => `${host} in (select host from departures)`;
 /** SQL: it has neither left nor been deleted. */
 export const isPresent = (host: string): string =>
-  `(exists (select from agents where uid = ${host} offset 0) and not ${hasDeparted(host)})`;
+  `((select uid from agents where uid = ${host}) is not null and not ${hasDeparted(host)})`;
 
-const IS_CONNECTED = `(c.connected or exists (select from agents u where u.collector_uid = c.uid and u.link = 'linked' and u.connected offset 0))`;
+const IS_CONNECTED = `(c.connected or (select bool_or(u.link = 'linked' and u.connected) from agents u where u.collector_uid = c.uid) is true)`;
 
 /** SQL: the updater of the collector with this UID announced its disconnect. */
 export const hasSaidGoodbye = (
@@ -57,14 +57,15 @@ export type FleetHost = { fleet: string; host: string };
  */
 export async function readAbsences(db: Db): Promise<(FleetHost & Absence)[]> {
   const { rows } = await db.query<FleetHost & Absence>(
-    `select w.fleet, c.uid as host, extract(epoch from greatest(c.changed_at, u.changed_at))::float8 * 1000 as "sinceMs",
+    `select (select fleet from wanted where host = c.uid), c.uid as host,
+        extract(epoch from greatest(c.changed_at, u.changed_at))::float8 * 1000 as "sinceMs",
         ${hasSaidGoodbye("c.uid")} as "hasUpdaterSaidGoodbye"
-       from agents c join wanted w on w.host = c.uid join fleets f on f.name = w.fleet
-         left join lateral (select changed_at from agents where collector_uid = c.uid and link = 'linked'
+       from agents c left join lateral (select changed_at from agents where collector_uid = c.uid and link = 'linked'
            order by last_seen_at desc limit 1) u on true
-      where f.forget_after_ms is not null and not c.connected and c.kind <> 'updater' and not ${hasDeparted("c.uid")} and not ${IS_CONNECTED}
+      where not c.connected and c.kind <> 'updater' and not ${hasDeparted("c.uid")}
+        and (select f.forget_after_ms is not null and not ${IS_CONNECTED} from wanted w join fleets f on f.name = w.fleet where w.host = c.uid)
         and (select ${REFUSAL} is null from agents a where a.uid = c.uid)
-        and not exists (select from offers where host = c.uid and closed_at is null and job is not null offset 0)`,
+        and (select job from offers where host = c.uid and closed_at is null) is null`,
   );
   return rows;
 }
@@ -79,8 +80,8 @@ export async function recordDepartures(tx: Db, hosts: readonly string[], now: Da
   return rows.map(({ host }) => host);
 }
 
-const DEPARTED = `departures d cross join lateral (select uid, connected from agents where uid = d.host offset 0) c
-  left join lateral (select fleet from wanted where host = d.host offset 0) w on true left join fleets f on f.name = w.fleet`;
+const DEPARTED =
+  "departures d join agents c on c.uid = d.host left join wanted w on w.host = d.host left join fleets f on f.name = w.fleet";
 
 /** Hosts that have reconnected, or whose fleet now expects them to. */
 export async function readReturned(db: Db): Promise<{ fleet: string | null; host: string }[]> {

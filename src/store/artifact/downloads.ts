@@ -17,11 +17,9 @@ export async function readDownloadables(
   db: Db,
   requests: readonly DownloadRequest[],
 ): Promise<(Downloadable | undefined)[]> {
-  // Why `offset 0`: store/statistics.
   const { rows } = await db.query<Downloadable & { at: number }>(
     `select q.at::int, a.file_name as "fileName", encode(a.sha256, 'hex') as sha256, a.size_bytes::float8 as "sizeBytes",
-       exists (select from offers o where o.recipient = q.agent and o.artifact = a.id and o.closed_at is null offset 0)
-         as offered,
+       (select bool_or(o.artifact = a.id) from offers o where o.recipient = q.agent and o.closed_at is null) is true as offered,
        r.revoked_at is not null as revoked
      from unnest($1::uuid[], $2::uuid[]) with ordinality as q(artifact, agent, at)
        join artifacts a on a.id = q.artifact and a.state = 'verified' left join releases r using (distribution, version)`,

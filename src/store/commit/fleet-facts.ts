@@ -102,8 +102,8 @@ async function readRollouts(db: Db, { impact, commit }: Subject): Promise<Rollou
         r.chosen_by is not null as "isChosen", (r.wanted_key = f.change_key) is true as "isCurrent",
         r.undone_by is not null as "isUndone",
         coalesce(s.generation, 0)::float8 as generation, coalesce(b.generation, 0)::float8 as "baselineGeneration",
-        case when r.commit = $2 and r.state = 'succeeded' then not exists (select from targets t join attempts a using (fleet, n, host, attempt)
-          where (t.fleet, t.n) = (r.fleet, r.n) and a.phase <> 'succeeded' offset 0) else false end as "isComplete"
+        case when r.commit = $2 and r.state = 'succeeded' then (select coalesce(sum(count), 0) = 0 from attempt_counts c
+          where (c.fleet, c.n) = (r.fleet, r.n) and c.phase <> 'succeeded') else false end as "isComplete"
        from fleets f cross join jsonb_each_text(f.former_names || jsonb_build_object(f.name, f.next_n)) as x(name, last)
          join rollouts r on r.fleet = x.name and r.n <= x.last::int
          left join snapshots s on s.commit = r.commit left join snapshots b on b.commit = r.baseline->>'commit'

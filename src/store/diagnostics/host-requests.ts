@@ -67,7 +67,7 @@ async function keepFailureLogs(db: Db, requests: readonly string[]): Promise<voi
      select distinct on (k.host, k.fleet, k.n, k.attempt) k.host, k.fleet, k.n, k.attempt, response->'lines'
        from answered, jsonb_to_record(key) as k(host uuid, fleet text, n int, attempt int)
       where jsonb_array_length(response->'lines') between 1 and $2
-        and exists (select from attempts a where (a.fleet, a.n, a.host, a.attempt) = (k.fleet, k.n, k.host, k.attempt) offset 0)
+        and (select true from attempts a where (a.fleet, a.n, a.host, a.attempt) = (k.fleet, k.n, k.host, k.attempt))
       order by k.host, k.fleet, k.n, k.attempt, requested_at desc
      on conflict (host, fleet, n, attempt) do update set lines = excluded.lines, kept_at = excluded.kept_at returning host`,
     [requests, LIMITS.keptLines],

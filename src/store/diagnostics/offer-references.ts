@@ -22,22 +22,19 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
         (select report from reference_reports where updater = u.uid) as report,
         (select jsonb_build_object('isAnswered', response is not null,
            'ageMs', extract(epoch from clock_timestamp() - requested_at) * 1000) from host_requests where id = o.id) as request
-       from unnest((select $1::uuid[])) as asked(id)
-         cross join lateral (select * from offers where id = asked.id offset 0) o
-         cross join lateral (select uid, host_name, credential, applied_config_hash from agents where uid = o.host
-           and ((select host_references from configs where hash = o.config_hash)
-             <@ (select host_references from configs where hash = applied_config_hash)) is not true offset 0) c
+       from unnest((select $1::uuid[])) as asked(id) join offers o using (id) join agents c on c.uid = o.host
          cross join lateral (select * from (
              select uid, attributes, connected from agents where collector_uid = c.uid and link = 'linked'
              union all select uid, attributes, connected from agents where lower(host_name) = lower(c.host_name)
                and kind = 'updater' and credential = c.credential and coalesce(collector_uid, c.uid) = c.uid
-               and c.applied_config_hash is null offset 0) found where connected limit 1) u
-         left join lateral (select paired, step_back from attempts
-           where (fleet, n, host, attempt) = (o.fleet, o.n, o.host, o.attempt) offset 0) a on true
-      where ${HAS_DIAGNOSTICS} and a.step_back is null
+               and c.applied_config_hash is null) found where connected limit 1) u
+         left join attempts a using (fleet, n, host, attempt)
+      where ((select host_references from configs where hash = o.config_hash)
+          <@ (select host_references from configs where hash = c.applied_config_hash)) is not true
+        and ${HAS_DIAGNOSTICS} and a.step_back is null
         -- After a handover, the configuration offer only confirms what the host already runs.
-        and not (a.paired is true and o.kind = 'config' and exists (select from offers e
-          where (e.fleet, e.n, e.host, e.attempt, e.kind) = (o.fleet, o.n, o.host, o.attempt, 'package') offset 0))`,
+        and not (a.paired is true and o.kind = 'config' and (select bool_or(e.kind = 'package') from offers e
+          where (e.fleet, e.n, e.host, e.attempt) = (o.fleet, o.n, o.host, o.attempt)))`,
     [offers],
   );
   const addedBy = await readAdded(db, rows);

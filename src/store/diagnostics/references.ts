@@ -16,8 +16,8 @@ export async function storeReports(db: Db, byUpdater: ReadonlyMap<string, Refere
   await db.query(
     `insert into reference_reports (updater, report)
      select key::uuid, value from jsonb_each($1)
-      where exists (select from agents where uid = key::uuid offset 0)
-        and not exists (select from reference_reports where updater = key::uuid and report = value offset 0)
+      where (select true from agents where uid = key::uuid)
+        and (select report from reference_reports where updater = key::uuid) is distinct from value
       order by 1 on conflict (updater) do update set report = excluded.report`,
     [jsonb(Object.fromEntries(byUpdater))],
   );
@@ -39,8 +39,7 @@ export async function readAdded(
   if (hashes.size === 0) return () => [];
   const { rows } = await db.query<{ hash: string; references: string[] | null; body: Buffer | null }>(
     `select h.hash, c.host_references as "references", case when c.host_references is null then c.body end as body
-       from unnest($1::text[]) as h(hash)
-         left join lateral (select * from configs where hash = decode(h.hash, 'hex') offset 0) c on true`,
+       from unnest((select $1::text[])) as h(hash) left join configs c on c.hash = decode(h.hash, 'hex')`,
     [[...hashes]],
   );
   const known = new Map<string | null, string[]>(
@@ -105,11 +104,11 @@ export async function readPendingChanges(db: Db, fleet: string, n: number): Prom
   const { rows } = await db.query<PlannedChange>(
     `select t.host, encode(t.from_config_hash, 'hex') as "fromConfig", encode(t.to_config_hash, 'hex') as "toConfig",
         t.to_version as "toVersion"
-       from (select t.* from targets t join configs c on c.hash = t.to_config_hash left join configs f on f.hash = t.from_config_hash
-              where t.fleet = $1 and t.n = $2 and (c.host_references <@ coalesce(f.host_references, '{}')) is not true offset 0) t
-      where not (select is_revert from rollouts where fleet = $1 and n = $2) and not ${hasDeparted("t.host")}
-        and exists (select from attempts a where (a.fleet, a.n, a.host) = (t.fleet, t.n, t.host)
-          and a.phase = 'pending' and a.direction = 'forward' and a.intent is distinct from 'rollback' offset 0)`,
+       from targets t join configs c on c.hash = t.to_config_hash left join configs f on f.hash = t.from_config_hash
+      where t.fleet = $1 and t.n = $2 and not (select is_revert from rollouts where fleet = $1 and n = $2) and not ${hasDeparted("t.host")}
+        and case when c.host_references <@ coalesce(f.host_references, '{}') then false
+          else (select bool_or(a.phase = 'pending' and a.direction = 'forward' and a.intent is distinct from 'rollback')
+            from attempts a where (a.fleet, a.n, a.host) = (t.fleet, t.n, t.host)) end`,
     [fleet, n],
   );
   return rows;

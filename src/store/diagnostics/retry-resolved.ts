@@ -33,10 +33,10 @@ async function readResolved(db: Db, fleet: string | null): Promise<Refused[]> {
            where u.collector_uid = a.host and u.link = 'linked' and u.connected and ${HAS_DIAGNOSTICS} limit 1) r
       where a.n = 0 and a.failure_class = 'unresolved_reference' and not a.is_replaced and a.finished_at is not null
         and a.intent in ('first_config', 'first_trial') and ($1::text is null or a.fleet = $1) and ${MAY_RETRY}
-        and exists (select from agents where uid = a.host and remote_config_hash is distinct from t.to_config_hash offset 0)
-        and not exists (select from attempts b where b.host = a.host and b.offered_at > a.finished_at
-          and b.failure_class is distinct from 'unresolved_reference' offset 0)
-        and exists (select from rollouts where fleet = a.fleet and n = 0 and ending is null and finished_at is null offset 0)
+        and (select remote_config_hash is distinct from t.to_config_hash from agents where uid = a.host)
+        and (select bool_or(b.offered_at > a.finished_at and b.failure_class is distinct from 'unresolved_reference')
+          from attempts b where b.host = a.host) is not true
+        and (select ending is null and finished_at is null from rollouts where fleet = a.fleet and n = 0)
       group by 1, 2, 4`,
     [fleet],
   );

@@ -21,10 +21,10 @@ const RECENT_ROLLOUTS = 20;
  * An outdated configuration is traced through the newest rollout that names it for this host: as the change, or as the
  * last known good state to roll back to.
  */
-const OUTDATED_COMMIT = `select t.commit from recent r, lateral (
+const OUTDATED_COMMIT = `select t.commit from (select (
     select case when to_config_hash = h.hash then r.commit
         when to_config_hash is not null and coalesce(back_config_hash, from_config_hash) = h.hash then r.good_commit end as commit
-      from targets where fleet = $1 and n = r.n and host = h.uid offset 0) t
+      from targets where fleet = $1 and n = r.n and host = h.uid) as commit from recent r) t
    where t.commit is not null limit 1`;
 
 /** The desired commit first, then the largest groups. */

@@ -41,7 +41,7 @@ export async function readAgentsOf(db: Db, { hosts = [], names = [], fleets = []
          names as (select (select lower(host_name) from agents where uid = asked.uid) as name from asked
            union select lower(unnest($2::text[])))
        select uid from asked union
-       select x.uid from names, lateral (select uid from agents where lower(host_name) = name offset 0) x where name <> ''))`,
+       select unnest(array(select uid from agents where lower(host_name) = name)) from names where name <> ''))`,
     [hosts, names, fleets],
   );
 }

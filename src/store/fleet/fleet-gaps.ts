@@ -7,12 +7,13 @@ import { isNotDelivering } from "../flow/flow-reports.ts";
 
 export type FleetGap = Gap & { fleet: string };
 
-/** Fleets with an unfinished rollout are left out: the rollout is the reason, and all their hosts would be read. */
+/**
+ * Fleets with an unfinished rollout are left out: the rollout is the reason, and all their hosts would be read.
+ * `is true` rules out the primary key of `attempts`, which would read the whole fleet for each host.
+ */
 export async function countGaps(db: Db): Promise<FleetGap[]> {
   const { rows } = await db.query<FleetGap>(
-    `select fleet, why[1] as cause, why[2] as code, count(*)::int as hosts, min(host_name) as example,
-        coalesce((array_agg(why[3] order by host_name))[1], '') as note
-       from (select w.fleet, a.host_name, case
+    `with gaps as materialized (select w.fleet, a.host_name, case
            when t.phase <> 'pending' and t.finished_at is null then array['updating']
            when not a.connected then array[case when ${REFUSAL} is null then 'offline' else 'credential' end]
            when w.render_error is not null then array['render_failed', null, w.render_error]
@@ -22,11 +23,12 @@ export async function countGaps(db: Db): Promise<FleetGap[]> {
            when t.phase = 'cancelled' then array['failed', t.code, t.error]
            else array['unplanned'] end as why
          from agents a join wanted w on w.host = a.uid
-           left join lateral (select n, phase, code, error, finished_at from attempts where host = a.uid and fleet = w.fleet
+           left join lateral (select n, phase, code, error, finished_at from attempts where host = a.uid and (fleet = w.fleet) is true
              order by finished_at desc nulls first limit 1) t on true
-        where ${NOT_AS_WANTED} and w.fleet not in (select fleet from rollouts where kind = 'change' and finished_at is null)
-        offset 0) x
-      group by 1, 2, 3 order by 1, 4 desc, 2, 3`,
+        where ${NOT_AS_WANTED} and w.fleet not in (select fleet from rollouts where kind = 'change' and finished_at is null))
+     select fleet, why[1] as cause, why[2] as code, count(*)::int as hosts, min(host_name) as example,
+        coalesce((array_agg(why[3] order by host_name))[1], '') as note
+       from gaps group by 1, 2, 3 order by 1, 4 desc, 2, 3`,
   );
   return rows;
 }

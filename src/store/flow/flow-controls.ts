@@ -12,8 +12,8 @@ export type WaveName = RolloutName & { k: number };
 export type ControlHost = { host: string; isChanged: boolean; isPeer?: boolean; fromMs: number; baseline: Baseline };
 
 /** Control `c` has not been offered the change since it was chosen. */
-const IS_UNTOUCHED = `not exists (select from flow_checks f
-  where (f.fleet, f.n, f.host) = (c.fleet, c.n, c.host) and f.offered_at >= c.chosen_at offset 0)`;
+const IS_UNTOUCHED = `(select f.offered_at >= c.chosen_at from flow_checks f
+  where (f.fleet, f.n, f.host) = (c.fleet, c.n, c.host)) is not true`;
 
 /** Reads the control hosts of all waves, because the hosts of ended waves are still compared. */
 export async function readControls(db: Db, { fleet, n }: RolloutName): Promise<ControlHost[]> {

@@ -9,8 +9,8 @@ import { fromArray } from "./figure-arrays.ts";
 export const SHOWN_STATE = `case when w.state in ('running', 'baking') or c.state not in ('checking', 'suspect', 'backend') then c.state
   when w.state = 'ended' and exists (select from rollouts r where (r.fleet, r.n) = (c.fleet, c.n) and r.finished_at is null) then c.state
   when w.state = 'ended' and c.state = 'suspect' then 'passed'
-  when exists (select from attempts o where (o.fleet, o.n, o.host) = (c.fleet, c.n, c.host) and o.finished_at is null
-    and o.direction = 'forward' and o.phase <> 'pending' offset 0) then c.state else 'unfinished' end`;
+  when (select bool_or(o.finished_at is null and o.direction = 'forward' and o.phase <> 'pending') from attempts o
+    where (o.fleet, o.n, o.host) = (c.fleet, c.n, c.host)) then c.state else 'unfinished' end`;
 
 /** SQL: the check of target `t`, or null. */
 export const TARGET_FLOW = `(select jsonb_build_object('state', ${SHOWN_STATE}, 'says', c.status->'says', 'before', c.before, 'after', c.after, 'at', c.after_at)

@@ -11,10 +11,9 @@ const hasOpenOffer = "exists (select from offers o where o.host = t.host and o.c
 /** Attempts that a later one of the same target with the same result replaces for every reader. */
 const REPLACED = `select a.fleet, a.host, a.attempt from rollouts r join targets t using (fleet, n) join attempts a using (fleet, n, host)
   where r.n = 0 and a.attempt < t.attempt and ${isOld("a")} and not ${hasOpenOffer}
-    and exists (select from attempts b where (b.fleet, b.n, b.host) = (a.fleet, 0, a.host) and b.attempt > a.attempt
-      and b.finished_at > a.finished_at and (b.phase, b.direction) = (a.phase, a.direction)
-      and (a.offered_at is null or b.offered_at is not null)
-      and (a.host_attempt_nanos is null or b.host_attempt_nanos is not null) offset 0)`;
+    and (select bool_or(b.finished_at > a.finished_at and (b.phase, b.direction) = (a.phase, a.direction)
+        and (a.offered_at is null or b.offered_at is not null) and (a.host_attempt_nanos is null or b.host_attempt_nanos is not null))
+      from attempts b where (b.fleet, b.n, b.host) = (a.fleet, 0, a.host) and b.attempt > a.attempt)`;
 
 export async function pruneCatchUpAttempts(db: Db, before: Date, limit: number): Promise<number> {
   const { rows } = await db.query<AttemptKey>(
@@ -28,7 +27,7 @@ export async function pruneCatchUpAttempts(db: Db, before: Date, limit: number):
 
 const OF_DELETED_HOSTS = `select t.fleet, t.host from rollouts r join targets t using (fleet, n)
   where r.n = 0 and not exists (select from agents c where c.uid = t.host) and not ${hasOpenOffer}
-    and not exists (select from attempts a where (a.fleet, a.n, a.host) = (t.fleet, 0, t.host) and (${isOld("a")}) is not true offset 0)`;
+    and (select bool_and((${isOld("a")}) is true) from attempts a where (a.fleet, a.n, a.host) = (t.fleet, 0, t.host)) is not false`;
 
 /** Targets whose host was deleted or forgotten, with their attempts and offers. */
 export async function pruneCatchUpTargets(pool: Pool, before: Date, limit: number): Promise<number> {
@@ -54,7 +53,7 @@ export async function pruneForgottenTargets(pool: Pool, hosts: readonly string[]
   const read = (db: Db) =>
     db.query<{ fleet: string; hosts: string[] }>(
       `select fleet, array_agg(host) as hosts from (select fleet, host from attempts a
-          where host = any($1::uuid[]) and n = 0 and not exists (select from agents where uid = a.host offset 0)
+          where host = any($1::uuid[]) and n = 0 and (select uid from agents where uid = a.host) is null
           group by 1, 2 having bool_and(phase in ('succeeded', 'cancelled'))) x group by 1`,
       [hosts],
     );

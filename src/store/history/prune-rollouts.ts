@@ -30,10 +30,10 @@ const EXPLAINS_CATCH_UP = `not exists (select from rollouts l where l.fleet = r.
     where t.fleet = r.fleet and t.n = 0 and t.to_version = r.version)`;
 
 const isLast = (condition: string): string =>
-  `not exists (select from attempts b where b.host = a.host and b.finished_at > a.finished_at and ${condition} offset 0)`;
+  `not exists (select from attempts b where b.host = a.host and b.finished_at > a.finished_at and ${condition})`;
 /** A catch-up's target row is overwritten with each attempt, so it cannot replace an older record. */
 const withTarget = (condition: string): string =>
-  `b.n > 0 and exists (select from targets u where (u.fleet, u.n, u.host) = (b.fleet, b.n, b.host) and ${condition} offset 0)`;
+  `b.n > 0 and (select ${condition} from targets u where (u.fleet, u.n, u.host) = (b.fleet, b.n, b.host))`;
 /** As `whatBroughtVersion` and `whatBroughtConfig` in domain/explain/explain-walk.ts. */
 const hasReached = (it: "a" | "b"): string =>
   `${it}.direction = 'forward' and ${it}.offered_at is not null and ${it}.phase in ('health_wait', 'succeeded', 'failed')`;
@@ -42,13 +42,13 @@ const hasReached = (it: "a" | "b"): string =>
 const brought = (part: "version" | "config_hash", current: string): string =>
   `t.to_${part} is not null and ${hasReached("a")} and (t.to_${part} in (${current})
       or exists (select from wanted w join horizons h using (fleet) join rollouts k on k.fleet = h.fleet and k.n > h.n
-        where w.host = t.host and exists (select from targets u where (u.fleet, u.n, u.host) = (k.fleet, k.n, t.host)
-          and t.to_${part} in (u.from_${part}, u.back_${part}) offset 0) offset 0))
+        where w.host = t.host and (select t.to_${part} in (u.from_${part}, u.back_${part})
+          from targets u where (u.fleet, u.n, u.host) = (k.fleet, k.n, t.host))))
     and ${isLast(`${hasReached("b")} and ${withTarget(`u.to_${part} = t.to_${part}`)}`)}`;
 
 /** Of a host that still exists, the attempts that the planner, the engine, artifact retention or `explain` read. */
 const HOST_NEEDS = [
-  "not exists (select from attempts b where b.host = a.host and b.since > a.since offset 0)",
+  "not exists (select from attempts b where b.host = a.host and b.since > a.since)",
   // The attempt of a host that was offline stays pending after its rollout has ended.
   `a.finished_at is not null and ${isLast("true")}`,
   `a.host_attempt_nanos is not null and ${isLast("b.host_attempt_nanos is not null")}`,

@@ -60,8 +60,7 @@ async function resolvePackages(
   const { rows } = await db.query<Resolved>(
     `select c.uid as host, u.uid as updater, f.id as artifact, f.sha256, f.bundle, w.version, c.host_name as "hostName",
          c.service_name as distribution
-       from unnest($1::uuid[], $2::text[]) as w(host, version) 
-         cross join lateral (select uid, host_name, service_name, os, arch from agents where uid = w.host offset 0) c ${UPDATER_OF}
+       from unnest((select $1::uuid[]), (select $2::text[])) as w(host, version) join agents c on c.uid = w.host ${UPDATER_OF}
          left join artifacts f on f.distribution = c.service_name and f.version = w.version and f.os = c.os
            and f.arch = c.arch and f.state = 'verified' and f.sha256 is not null and f.bundle is not null
            and not exists (select from releases r where r.distribution = f.distribution and r.version = f.version
@@ -289,10 +288,10 @@ export async function closeWithdrawals(db: Db, now: Date): Promise<void> {
     `with closed as (
        update offers o set closed_at = $1, close_reason = case when o.opened_at <= $2 then 'deadline' else 'installed' end
         where o.kind = 'withdraw' and o.closed_at is null
-          and exists (select from agents u where u.uid = o.recipient and (o.opened_at <= $2
+          and (select o.opened_at <= $2
             or o.sent_at is not null and u.package_status->>'status' = 'installed'
-              and u.package_status->>'allPackagesHash' = encode(o.packages_hash, 'hex'))
-            offset 0)
+              and u.package_status->>'allPackagesHash' = encode(o.packages_hash, 'hex')
+            from agents u where u.uid = o.recipient)
         returning o.fleet, o.n)
      select pg_notify($3, fleet || '/' || n) from (select distinct fleet, n from closed) x`,
     [now, new Date(now.getTime() - WITHDRAWAL_MS), CHANNELS.rollouts],

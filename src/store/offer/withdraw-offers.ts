@@ -19,14 +19,13 @@ export async function withdrawUnsentOffers(
   now: Date,
 ): Promise<void> {
   if (blockers.length === 0) return;
-  // Why `offset 0`: store/statistics.
   const { rows } = await tx.query<Unsent>(
     `select o.id, o.direction, o.kind as part,
         (select a.intent from attempts a where (a.fleet, a.n, a.host, a.attempt) = (o.fleet, o.n, o.host, o.attempt)) as intent
        from offers o
       where o.fleet = $1 and o.n = $2 and o.direction in ('forward', 'back') and o.sent_at is null and o.closed_at is null
-        and not exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
-          and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null offset 0)`,
+        and (select bool_or(e.kind <> o.kind and e.sent_at is not null) from offers e
+          where (e.fleet, e.n, e.host, e.attempt) = (o.fleet, o.n, o.host, o.attempt)) is not true`,
     [row.fleet, row.n],
   );
   for (const [kind, offers] of Map.groupBy(rows, (offer) => blocking(blockers, intentOf(row, offer))[0]?.kind)) {

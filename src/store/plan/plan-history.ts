@@ -35,7 +35,7 @@ export async function readEarlier(db: Db, names: readonly RolloutName[]): Promis
         case when r.holds ?| '{promotion,earlier_stop}' then 'supersede' else r.policy->>'onNewChange' end as "onNewChange",
         r.is_revert as "isRevert", r.earlier_stops as "earlierStops",
         ${hasTarget("t.is_newcomer")} as "hasNewcomers",
-        r.state in ('aborted', 'rolled_back') and not (${hasTarget("exists (select from wanted w where w.host = t.host and w.fleet = t.fleet offset 0)")}) as "isDeserted",
+        r.state in ('aborted', 'rolled_back') and not (${hasTarget("(select w.fleet = t.fleet from wanted w where w.host = t.host)")}) as "isDeserted",
         r.baseline is not null or ${hasTarget(`coalesce(t.back_config_hash, t.from_config_hash) is not null and ${changesPart("config_hash")}`)} as "replacesConfig",
         ${hasTarget(changesPart("config_hash"))} as "changesConfig",
         (select max(coalesce(w.bake_until, w.finished_at + w.bake_ms * interval '1 ms')) from waves w

@@ -110,7 +110,7 @@ export async function readFleetsOfTargets(db: Db, rollouts: readonly string[]): 
      select distinct w.fleet from since s
          cross join lateral (select host from targets t where t.fleet = s.fleet and t.n > s.n
            union select host from targets t where t.fleet = s.fleet and t.n = 0 and t.to_version is not null) t
-         cross join lateral (select fleet from wanted where host = t.host offset 0) w
+         join wanted w using (host)
       where w.fleet <> s.fleet`,
     [rollouts],
   );
@@ -140,8 +140,8 @@ export async function readRollingHosts(db: Db, hosts: readonly string[]): Promis
          and state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded'))
      select w.host, w.fleet from wanted w join running r using (fleet)
       where w.host = any($1::uuid[]) and w.left_code is null
-        and exists (select from targets t where (t.fleet, t.n, t.host) = (r.fleet, r.n, w.host) offset 0)
-        and not exists (select from attempts a where (a.fleet, a.n, a.host) = (r.fleet, 0, w.host) and a.finished_at is null offset 0)`,
+        and (select true from targets t where (t.fleet, t.n, t.host) = (r.fleet, r.n, w.host))
+        and (select bool_or(a.finished_at is null) from attempts a where (a.fleet, a.n, a.host) = (r.fleet, 0, w.host)) is not true`,
     [hosts],
   );
   return new Map(rows.map(({ host, fleet }) => [host, fleet]));

@@ -50,7 +50,7 @@ export async function joinRollout(
 async function isBusyWithJoiners(db: Db, fleet: string, n: number): Promise<boolean> {
   const hasWork = (condition: string): string => `exists (select from attempts a
     where fleet = $1 and n = $2 and finished_at is null and wave = (select max(k) from waves where fleet = $1 and n = $2) and ${condition}
-      and (phase <> 'pending' or exists (select from agents where uid = a.host and connected offset 0)))`;
+      and (phase <> 'pending' or (select connected from agents where uid = a.host)))`;
   const { rowCount } = await db.query(
     `select where not ${hasWork("not target_joined")} and ${hasWork("target_joined")}`,
     [fleet, n],

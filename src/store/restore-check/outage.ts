@@ -16,7 +16,7 @@ export async function awaitingRestoreCheck(db: Db, uids: readonly string[]): Pro
   const { rows } = await db.query<{ uid: string }>(
     `select r.uid from restore_check, unnest($1::uuid[]) as r(uid)
       where ${IS_OUTAGE} or waits_until is not null or started_at is not null
-        and exists (select from restore_baselines b where b.uid = r.uid and not b.is_compared offset 0)`,
+        and (select not b.is_compared from restore_baselines b where b.uid = r.uid)`,
     [uids],
   );
   return new Set(rows.map(({ uid }) => uid));

@@ -65,10 +65,9 @@ export async function readLateMeasurements(
 ): Promise<(RolloutName & { k: number; check: string; dueMs: number })[]> {
   const { rows } = await db.query<RolloutName & { k: number; check: string; dueMs: number }>(
     `select r.fleet, r.n, w.k, c.name as check, c."dueMs"
-       from rollouts r cross join lateral (select * from waves where (fleet, n) = (r.fleet, r.n) and state = 'ended' offset 0) w
-         cross join jsonb_to_recordset(w.analysis) as c(name text, "dueMs" float8)
+       from rollouts r join waves w using (fleet, n) cross join jsonb_to_recordset(w.analysis) as c(name text, "dueMs" float8)
       where r.finished_at is null and r.n > 0 and r.ending is null and not r.holds ?| '{no_evidence,data_flow}' and c."dueMs" <= $1
-        and not exists (select from waves g where (g.fleet, g.n) = (r.fleet, r.n) and g.grace_since is not null and g.recount_at is null)
+        and w.state = 'ended' and not exists (select from waves g where (g.fleet, g.n) = (r.fleet, r.n) and g.grace_since is not null and g.recount_at is null)
       order by c."dueMs" limit $2`,
     [now.getTime(), limit],
   );
@@ -83,7 +82,7 @@ export async function readUpdatedHosts(db: Db, { fleet, n }: RolloutName, k: num
     `select t.host as uid, t.host_name as name, coalesce(c.version, '') as version
        from targets t join attempts a using (fleet, n, host, attempt) join agents c on c.uid = t.host
       where t.fleet = $1 and t.n = $2 and a.wave = $3 and a.direction = 'forward' and a.phase = 'succeeded'
-        and exists (select from wanted w where w.host = t.host and w.fleet = t.fleet offset 0)
+        and (select w.fleet = t.fleet from wanted w where w.host = t.host)
       order by t.ord`,
     [fleet, n, k],
   );

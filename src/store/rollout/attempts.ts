@@ -99,7 +99,7 @@ export async function hostsInFlight(db: Db, fleet: string, n: number): Promise<s
   return rows.map(({ host }) => host);
 }
 
-/** The attempts in flight of these hosts. Every row is looked up by its key (why `offset 0` and `(select $3)`: store/statistics). */
+/** The attempts in flight of these hosts. Every row is looked up by its key: see store/statistics. */
 export async function readInFlight(db: Db, fleet: string, n: number, hosts: readonly string[]): Promise<InFlight[]> {
   const { rows } = await db.query<Row>(
     `select a.host, a.attempt, a.wave, a.phase, a.direction, a.part, a.since, a.deadline_at as "deadlineAt",
@@ -127,7 +127,7 @@ export async function readInFlight(db: Db, fleet: string, n: number, hosts: read
        from unnest((select $3::uuid[])) as asked(host)
          cross join lateral (select * from targets where fleet = $1 and n = $2 and host = asked.host offset 0) t ${ITS_ATTEMPT}
          cross join lateral (select case when a.direction = 'back' then t.from_config_hash else t.to_config_hash end as config) g
-         left join lateral (select * from agents where uid = a.host offset 0) c on true
+         left join agents c on c.uid = a.host
          left join lateral (select uid, update_attempt, package_status from agents where collector_uid = a.host and link = 'linked'
            order by connected desc, last_seen_at desc limit 1) u on true
          left join lateral (select * from offers where fleet = a.fleet and n = a.n and host = a.host and attempt = a.attempt

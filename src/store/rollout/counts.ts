@@ -11,7 +11,11 @@ export const IN_FLIGHT_PHASES = `(${PHASES.filter(isInFlight)
   .map((phase) => `'${phase}'`)
   .join(", ")})`;
 
-/** Joins the current attempt `a` to each target `t`, and the reverse. Why `offset 0`: store/statistics. */
+/** SQL: an attempt of any rollout is in flight on the host with this UID. */
+export const hasAttemptInFlight = (host: string): string =>
+  `((select bool_or(o.finished_at is null and o.phase <> 'pending') from attempts o where o.host = ${host}) is true)`;
+
+/** Joins the current attempt `a` to each target `t`, and the reverse. A plain join can be quadratic: see store/statistics. */
 export const ITS_ATTEMPT = `cross join lateral (select * from attempts
   where fleet = t.fleet and n = t.n and host = t.host and attempt = t.attempt offset 0) a`;
 export const ITS_TARGET = `cross join lateral (select * from targets
@@ -47,14 +51,14 @@ export const OFFLINE_BY_WAVE = `
   with pending as (select coalesce(sum(count), 0) as count from attempt_counts where fleet = $1 and n = $2 and phase = 'pending'),
     offline as materialized (select uid from agents where not connected and kind <> 'updater' limit (select count from pending)),
     fewer as (select (select count(*) from offline) < (select count from pending) as is_offline)
-  select wave, direction, count(*) as count from (
-      select a.wave, a.direction from offline c
-          cross join lateral (select * from targets where fleet = $1 and n = $2 and host = c.uid offset 0) t ${ITS_ATTEMPT}
-        where (select is_offline from fewer) and a.phase = 'pending'
+  select wave, direction, sum(count) as count from (
+      select a.* from offline c cross join lateral (select wave, direction, count(*) from attempts
+          where (fleet, n, host) = ($1, $2, c.uid) and not is_replaced and phase = 'pending' group by 1, 2) a
+        where (select is_offline from fewer)
       union all
-      select a.wave, a.direction from attempts a
+      select a.wave, a.direction, 1 from attempts a
         where not (select is_offline from fewer) and a.fleet = $1 and a.n = $2 and a.finished_at is null and a.phase = 'pending'
-          and exists (select from agents where uid = a.host and not connected offset 0)) x
+          and (select not connected from agents where uid = a.host)) x
     group by 1, 2`;
 
 /**

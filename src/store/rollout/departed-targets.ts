@@ -10,13 +10,13 @@ import type { RolloutName, RolloutRow } from "./rollouts.ts";
 import { assignWave } from "./targets.ts";
 
 /** Members `w` of fleet `$1` that run the change of rollout `$2`, or are getting it. */
-const IS_UPDATED = `exists (select from attempts a where (a.fleet, a.n, a.host) = ($1, $2, w.host) and not a.is_replaced
-  and a.direction = 'forward' and a.phase not in ('pending', 'cancelled', 'failed', 'rolled_back') offset 0)`;
+const IS_UPDATED = `((select bool_or(not a.is_replaced and a.direction = 'forward' and a.phase not in ('pending', 'cancelled', 'failed', 'rolled_back'))
+  from attempts a where (a.fleet, a.n, a.host) = ($1, $2, w.host)) is true)`;
 
 /** It shut down in an orderly way before it took up its offer, like a pod that was terminating already. */
-const WAS_UNTOUCHED = `(${hasSaidGoodbye("w.host")} and exists (select from attempts a ${ITS_TARGET} join agents c on c.uid = a.host
-  where (a.fleet, a.n, a.host) = ($1, $2, w.host) and a.phase = 'offered' and a.part = 'config' and t.to_version is null
-    and c.remote_config_hash is distinct from t.to_config_hash offset 0))`;
+const WAS_UNTOUCHED = `(${hasSaidGoodbye("w.host")} and (select bool_or(a.phase = 'offered' and a.part = 'config' and t.to_version is null
+    and c.remote_config_hash is distinct from t.to_config_hash)
+  from attempts a ${ITS_TARGET} join agents c on c.uid = a.host where (a.fleet, a.n, a.host) = ($1, $2, w.host)) is true)`;
 
 export async function readOpenChange(db: Db, fleet: string): Promise<RolloutName | undefined> {
   const { rows } = await db.query<RolloutName>(
@@ -96,11 +96,11 @@ export async function hasPresentTarget(db: Db, { fleet, n }: RolloutName): Promi
  * Open attempts `a` that end when their host leaves. A host that leaves its update for the second time may be crashing, so that
  * attempt runs to its deadline and is reverted.
  */
-const ENDS = `(a.n > 0 and a.direction = 'back' or a.phase not in ('pending', 'rolling_back') and not exists (select from attempts b
-  where (b.fleet, b.n, b.host, b.attempt) = (a.fleet, a.n, a.host, a.attempt - 1) and b.code = 'left' offset 0))`;
+const ENDS = `(a.n > 0 and a.direction = 'back' or a.phase not in ('pending', 'rolling_back') and (select b.code from attempts b
+  where (b.fleet, b.n, b.host, b.attempt) = (a.fleet, a.n, a.host, a.attempt - 1)) is distinct from 'left')`;
 const BLOCKS_WAVE = "(a.n > 0 and a.phase = 'pending' and a.wave is not null)";
-const ITS_OPEN_ATTEMPTS =
-  "departures d cross join lateral (select * from attempts where host = d.host and (finished_at is null) is true offset 0) a";
+/** `is true` rules out the index of open attempts, which has every host of a rollout. */
+const ITS_OPEN_ATTEMPTS = "departures d join attempts a on a.host = d.host and (a.finished_at is null) is true";
 
 /** Rollouts with work for `releaseDeparted`. A rollback or a retry can add some after a host has left. */
 export async function readRolloutsWithDeparted(db: Db, now: Date): Promise<RolloutName[]> {

@@ -4,19 +4,12 @@ import { isHealthyAgent } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
 import type { RolloutName } from "./rollouts.ts";
 
-/** Successes `a` of current targets `t`, with their collectors `c`. */
-const UPDATED = `a.direction = 'forward' and a.phase = 'succeeded'
-  and (t.fleet, t.n, t.host, t.attempt) = (a.fleet, a.n, a.host, a.attempt) and c.uid = a.host`;
+/** Of collector `c` and its target `t`. */
 export const IS_HEALTHY = "(c.healthy and c.unhealthy_components <@ t.unhealthy_before)";
 /** Collector `c` of target `t` is down or unhealthy. One that waits for its first configuration is expected to be. */
 export const IS_DOWN = `(not ${isHealthyAgent("c")} and (c.remote_config_hash is not null or t.to_config_hash is null))`;
 /** What an offer records as the target's `unhealthy_before`. */
 export const UNHEALTHY_PARTS = `c.unhealthy_components || case when ${IS_DOWN} then array['${WHOLE_COLLECTOR}'] end`;
-
-/** Attempts `a` whose collector `c` meets `condition`, with their targets `t`. Why `offset 0`: store/statistics. */
-const attemptsWhere = (condition: string): string =>
-  `attempts a cross join lateral (select * from agents c where c.uid = a.host and ${condition} offset 0) c
-    cross join lateral (select * from targets where fleet = a.fleet and n = a.n and host = c.uid offset 0) t`;
 
 /** Another fleet may have given the host something else since. */
 export const KEEPS_CHANGE = `(coalesce(c.version = t.to_version, true) and coalesce(t.to_config_hash in (c.remote_config_hash, c.sent_config_hash), c.remote_config_hash = t.to_config_hash, true))`;
@@ -34,8 +27,11 @@ export async function readEvidence(
   k: number,
 ): Promise<Evidence> {
   const { rows } = await db.query<Evidence>(
-    `select (select count(*)::int from (select from ${attemptsWhere("c.connected")}
-          where a.fleet = $1 and a.n = $2 and a.wave = $3 and ${UPDATED} and ${IS_HEALTHY} and ${KEEPS_CHANGE} order by a.host limit 1) x) as healthy,
+    `select (select count(*)::int from (select from attempts a
+          where a.fleet = $1 and a.n = $2 and a.wave = $3 and a.direction = 'forward' and a.phase = 'succeeded' and not a.is_replaced
+            and (select c.connected and (select ${IS_HEALTHY} and ${KEEPS_CHANGE} from targets t where (t.fleet, t.n, t.host) = ($1, $2, c.uid))
+              from agents c where c.uid = a.host)
+          order by a.host limit 1) x) as healthy,
         not exists (select from attempt_counts where fleet = $1 and n = $2
           and phase not in ('failed', 'rolled_back', 'cancelled') having sum(count) > 0)
         and not ($4 and not exists (select from attempts where fleet = $1 and n = $2 and coalesce(code, '') not in ('left', 'deleted', 'superseded'))) as "isLost"`,

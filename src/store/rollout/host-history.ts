@@ -23,8 +23,8 @@ export const stepDownOf = (collector: string): string => `coalesce(
   (select ran from (select p.offered_at, coalesce(p.ran_version, (
         select case when p.direction = 'back' then q.to_version else q.from_version end from targets q
          where (q.fleet, q.n, q.host) = (p.fleet, p.n, p.host) and q.to_version is not null and p.phase = 'succeeded')) as ran
-      from attempts p where p.host = ${collector}.uid and p.phase <> 'pending' order by p.offered_at desc nulls last offset 0) p
-    where ran <> ${collector}.version limit 1))`;
+      from attempts p where p.host = ${collector}.uid and p.phase <> 'pending') p
+    where ran <> ${collector}.version order by offered_at desc nulls last limit 1))`;
 
 export async function readDowngrades(db: Db, hosts: readonly string[]): Promise<Map<string, Downgrades>> {
   if (hosts.length === 0) return new Map();
@@ -76,8 +76,7 @@ export async function readOrigins(
      found as materialized (
        select t.host, t.to_version, encode(t.to_config_hash, 'hex') as to_config, t.is_newcomer and t.fleet = w.fleet as is_newcomer,
            t.was_changed or o.was_offered as was_changed, o.created_at, o.at, ${BACK_VERSION} as version, ${BACK_CONFIG} as config, ${OWED} as owed
-         from own o left join lateral (select fleet, settled_at from wanted where host = o.host offset 0) w on true
-           cross join lateral (select * from targets where (fleet, n, host) = (o.fleet, o.n, o.host) offset 0) t
+         from own o join targets t using (fleet, n, host) left join wanted w using (host)
         where o.state <> 'succeeded' and o.at > coalesce(o.good_at, '-infinity') and o.at > coalesce(w.settled_at, '-infinity'))
      select host, (array_agg(version order by created_at) filter (where to_version is not null))[1] as version,
          (array_agg(config order by created_at) filter (where to_config is not null))[1] as config,

@@ -1,4 +1,4 @@
-/** Follows the health and the connection of the hosts that open rollouts have updated. Why `offset 0`: store/statistics. */
+/** Follows the health and the connection of the hosts that open rollouts have updated. */
 import {
   hasRegressed,
   observeCondition,
@@ -13,22 +13,22 @@ import { hasDeparted } from "../agent/departures.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import { ITS_ATTEMPT, WAVE_SIZE } from "./counts.ts";
+import { hasAttemptInFlight, WAVE_SIZE } from "./counts.ts";
 import { bakeAfterGrace, IS_HEALTHY } from "./evidence.ts";
 import type { RolloutName } from "./rollouts.ts";
 
 /** Of target `t`. A host that has moved, has left, is deleted, or that another attempt restarts says nothing about this rollout. */
 const CONDITION = `case when c.uid is null or (a.direction, a.phase) <> ('forward', 'succeeded') or a.regressed_at is not null
-    or ${hasDeparted("a.host")} or not exists (select from wanted w where w.host = a.host and w.fleet = a.fleet offset 0)
-    or exists (select from attempts o where o.host = a.host and o.finished_at is null and o.phase <> 'pending' offset 0) then 'healthy'
+    or ${hasDeparted("a.host")} or (select fleet from wanted where host = a.host) is distinct from a.fleet
+    or ${hasAttemptInFlight("a.host")} then 'healthy'
   when not c.connected then 'offline' when ${IS_HEALTHY} then 'healthy' else 'unhealthy' end`;
 const SEEMS_UNWELL = "(not c.connected or not c.healthy or c.unhealthy_components <> '{}')";
 
-/** The targets `x` whose watch is out of date. `$1`: hosts that are unhealthy since then have regressed. */
-const OUTDATED = `from x cross join lateral (select * from targets where (fleet, n, host) = (x.fleet, x.n, x.host) offset 0) t ${ITS_ATTEMPT}
-    left join lateral (select * from agents where uid = x.host offset 0) c on true
-    left join lateral (select * from host_watches where (fleet, n, host) = (x.fleet, x.n, x.host) offset 0) h on true
-    cross join lateral (select ${CONDITION} as condition offset 0) s
+/** The present condition of the targets `x`. */
+const OBSERVED = `observed as materialized (select fleet, n, host, attempt, a.wave, ${CONDITION} as condition
+  from x join targets t using (fleet, n, host) join attempts a using (fleet, n, host, attempt) left join agents c on c.uid = host)`;
+/** The observed targets `s` whose watch `h` is out of date. `$1`: hosts that are unhealthy since then have regressed. */
+const OUTDATED = `from observed s left join host_watches h using (fleet, n, host)
   where s.condition <> coalesce(h.condition, 'healthy') or s.condition = 'unhealthy' and h.since <= $1`;
 const lastingSince = (now: Date): Date => new Date(now.getTime() - UNHEALTHY_FOR_MS);
 
@@ -38,18 +38,16 @@ export async function findOutdatedWatches(
   now: Date,
   hosts?: readonly string[],
 ): Promise<(RolloutName & { hosts: string[] })[]> {
-  const agents =
-    hosts === undefined
-      ? "agents c"
-      : "unnest($2::uuid[]) as u(uid) cross join lateral (select * from agents where uid = u.uid offset 0) c";
+  const agents = hosts === undefined ? "agents c" : "unnest((select $2::uuid[])) as u(uid) join agents c using (uid)";
   const { rows } = await db.query<RolloutName & { hosts: string[] }>(
     `with open as materialized (select fleet, n from rollouts where finished_at is null and ending is null and n > 0),
-       unwell as materialized (select c.uid from ${agents} where exists (select from open) and ${SEEMS_UNWELL}),
-       x as (select r.fleet, r.n, c.uid as host
-               from unwell c cross join lateral (select fleet from wanted where host = c.uid offset 0) m join open r using (fleet)
+       unwell as materialized (select c.uid as host, (select fleet from wanted where host = c.uid)
+         from ${agents} where exists (select from open) and ${SEEMS_UNWELL}),
+       x as (select fleet, n, host from unwell join open using (fleet)
              union select fleet, n, host from open join host_watches using (fleet, n)
-              where condition <> 'healthy' ${hosts === undefined ? "" : "and host = any($2)"})
-     select x.fleet, x.n, array_agg(x.host) as hosts ${OUTDATED} group by 1, 2`,
+              where condition <> 'healthy' ${hosts === undefined ? "" : "and host = any($2)"}),
+       ${OBSERVED}
+     select fleet, n, array_agg(host) as hosts ${OUTDATED} group by 1, 2`,
     [lastingSince(now), ...(hosts === undefined ? [] : [hosts])],
   );
   return rows;
@@ -70,12 +68,12 @@ export async function updateWatches(
   const candidates =
     hosts === undefined
       ? `select fleet, n, host from attempts a where fleet = $2 and n = $3 and phase = 'succeeded'
-           and exists (select from agents c where c.uid = a.host and ${SEEMS_UNWELL} offset 0)
+           and (select ${SEEMS_UNWELL} from agents c where c.uid = a.host)
          union select fleet, n, host from host_watches where fleet = $2 and n = $3 and condition <> 'healthy'`
-      : "select $2::text as fleet, $3::int as n, unnest($4::uuid[]) as host";
+      : "select $2::text as fleet, $3::int as n, unnest((select $4::uuid[])) as host";
   const { rows } = await tx.query<Observed>(
-    `with x as (${candidates})
-     select x.host, a.attempt, a.wave, s.condition, case when h.attempt = a.attempt then jsonb_build_object(
+    `with x as (${candidates}), ${OBSERVED}
+     select host, s.attempt, s.wave, s.condition, case when h.attempt = s.attempt then jsonb_build_object(
        'condition', h.condition, 'sinceMs', extract(epoch from h.since) * 1000, 'spellsMs', h.spells_ms) end as before ${OUTDATED}`,
     [lastingSince(now), fleet, n, ...(hosts === undefined ? [] : [hosts])],
   );
@@ -103,9 +101,9 @@ export async function readUnwellHosts(db: Db, { fleet, n }: RolloutName, now: Da
   const { rows } = await db.query<UnwellHosts>(
     `select v.name as wave, x.unhealthy, x.offline, x.gone, ${WAVE_SIZE} as size,
         case when x.offline = 0 then 0 else (select coalesce(avg((not c.connected)::int), 0)::float8
-          from (select host from wanted w where w.fleet = $1 and not ${hasDeparted("w.host")} and not exists (select from attempts a
-                  where (a.fleet, a.n, a.host) = ($1, $2, w.host) and a.phase not in ('pending', 'cancelled') offset 0) limit ${COMPARED_HOSTS}) w
-            cross join lateral (select * from agents where uid = w.host offset 0) c
+          from (select host from wanted w where w.fleet = $1 and not ${hasDeparted("w.host")} and (select bool_and(a.phase in ('pending', 'cancelled'))
+                  from attempts a where (a.fleet, a.n, a.host) = ($1, $2, w.host)) is not false limit ${COMPARED_HOSTS}) w
+            join agents c on c.uid = w.host
           where c.connected or c.last_seen_at > v.started_at) end as "othersOfflineShare"
        from (select wave, count(*) filter (where condition = 'unhealthy')::int as unhealthy,
                  count(*) filter (where condition = 'offline')::int as offline,

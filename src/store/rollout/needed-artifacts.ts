@@ -20,10 +20,10 @@ export async function readNeeded(db: Db, { fleet, n, distribution }: RolloutRow)
   if (distribution === null) return [];
   const { rows } = await db.query<Needed>(
     `select $3 as distribution, x.version, c.os, c.arch, c.version is not distinct from x.version as "isRunning", count(*)::int as targets
-       from attempts a ${ITS_TARGET}
-         cross join lateral (select service_name, version, os, arch from agents where uid = a.host and t.to_version is not null offset 0) c
+       from attempts a ${ITS_TARGET} join agents c on c.uid = a.host
          cross join lateral (select case when a.direction = 'back' then t.from_version else t.to_version end as version) x
-      where a.fleet = $1 and a.n = $2 and a.finished_at is null and c.service_name = $3 group by 2, 3, 4, 5`,
+      where a.fleet = $1 and a.n = $2 and a.finished_at is null and t.to_version is not null and c.service_name = $3
+      group by 2, 3, 4, 5`,
     [fleet, n, distribution],
   );
   return rows;

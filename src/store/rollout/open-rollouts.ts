@@ -26,25 +26,28 @@ export type OpenRollout = {
 /** SQL for the waiting intents of the catch-up `r`. */
 export const WAITING_INTENTS = `array(select distinct coalesce(a.intent, 'catch_up') from attempts a
   where a.fleet = r.fleet and a.n = 0 and a.finished_at is null and a.phase = 'pending'
-    and exists (select from agents where uid = a.host and connected offset 0))`;
+    and (select connected from agents where uid = a.host))`;
 
-/** Open changes, and catch-ups that end, or have a host that can be offered now or is in flight. */
+/**
+ * Open changes, and catch-ups that end, or have a host that can be offered now or is in flight. With many fleets,
+ * PostgreSQL would answer the last `exists` by reading the open attempts of all rollouts; the hint prevents that.
+ */
 export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
   const { rows } = await db.query<OpenRollout>(
     `select r.fleet, r.n, r.kind, r.commit, r.version, r.run, r.holds,
         case when r.n = 0 and r.holds <> '{}' then ${WAITING_INTENTS} else '{}' end as waiting,
-        coalesce(r.ending = 'abort' or r.ending = 'rollback' and not exists (select from attempts a
+        case r.ending when 'abort' then true when 'rollback' then not exists (select from attempts a
           where a.fleet = r.fleet and a.n = r.n and a.direction = 'back'
-            and a.offered_at >= (r.ended_by->>'at')::timestamptz) or r.ending = 'supersede' and not exists (select from attempts a
-          where a.fleet = r.fleet and a.n = r.n and a.finished_at is null and a.phase <> 'pending'), false) as "isOver",
+            and a.offered_at >= (r.ended_by->>'at')::timestamptz) when 'supersede' then not exists (select from attempts a
+          where a.fleet = r.fleet and a.n = r.n and a.finished_at is null and a.phase <> 'pending') else false end as "isOver",
         r.state = 'waiting_window' and coalesce(r.next_at <= $1, false) as "isDue",
         r.kind = 'change' and r.prepared_at is not null and r.ending is null as "isBegun"
        from rollouts r
       where r.state not in ('succeeded', 'failed', 'aborted', 'rolled_back', 'superseded')
         and (r.kind = 'change' or r.ending is not null or exists (select from attempts a
-          cross join lateral (select connected from agents where uid = a.host offset 0) c
            where a.fleet = r.fleet and a.n = r.n and a.finished_at is null and not a.is_replaced
-            and (a.phase <> 'pending' or (c.connected and (a.not_before is null or a.not_before <= $1))) offset 0))
+            and (select a.phase <> 'pending' or connected and (a.not_before is null or a.not_before <= $1) from agents where uid = a.host)
+           offset 0))
       order by r.fleet, r.n`,
     [now],
   );
@@ -55,9 +58,9 @@ export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
 export async function stragglers(db: Db): Promise<{ fleet: string; n: number }[]> {
   const { rows } = await db.query<{ fleet: string; n: number }>(
     `select fleet, n from (select distinct fleet, n from attempt_counts where phase in ${IN_FLIGHT_PHASES}) c
-      where exists (select from rollouts r where r.fleet = c.fleet and r.n = c.n and r.finished_at is not null offset 0)
-        and exists (select from attempts a where a.fleet = c.fleet and a.n = c.n and a.finished_at is null
-          and a.phase in ${IN_FLIGHT_PHASES} offset 0)`,
+      where (select r.finished_at is not null and exists (select from attempts a
+          where (a.fleet, a.n) = (c.fleet, c.n) and a.finished_at is null and a.phase in ${IN_FLIGHT_PHASES})
+        from rollouts r where (r.fleet, r.n) = (c.fleet, c.n))`,
   );
   return rows;
 }
@@ -85,13 +88,13 @@ export async function setNeedsSignal(db: Db, { fleet, n }: RolloutName, needsSig
 export async function unwatchedRollouts(db: Db, now: Date): Promise<RolloutName[]> {
   const { rows } = await db.query<RolloutName>(
     `select fleet, n from rollouts r where finished_at is null and ending is null and n > 0
-        and not exists (select from waves where (fleet, n) = (r.fleet, r.n) and state in ('running', 'baking') offset 0)
+        and not exists (select from waves where (fleet, n) = (r.fleet, r.n) and state in ('running', 'baking'))
         and (attrition is not null
-          or exists (select from flow_checks where (fleet, n) = (r.fleet, r.n) and due_at <= $1 offset 0)
-          or exists (select from attempts where (fleet, n) = (r.fleet, r.n) and finished_at is null and phase in ${IN_FLIGHT_PHASES} offset 0)
-          or exists (select from host_watches where (fleet, n) = (r.fleet, r.n) and condition = 'offline' and not is_accepted offset 0)
+          or exists (select from flow_checks where (fleet, n) = (r.fleet, r.n) and due_at <= $1)
+          or exists (select from attempts where (fleet, n) = (r.fleet, r.n) and finished_at is null and phase in ${IN_FLIGHT_PHASES})
+          or exists (select from host_watches where (fleet, n) = (r.fleet, r.n) and condition = 'offline' and not is_accepted)
           or exists (select from waves where (fleet, n) = (r.fleet, r.n)
-            and (analysis @> '[{"state": "failed"}]' or analysis @> '[{"state": "inconclusive"}]') offset 0))`,
+            and (analysis @> '[{"state": "failed"}]' or analysis @> '[{"state": "inconclusive"}]')))`,
     [now],
   );
   return rows;

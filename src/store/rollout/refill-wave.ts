@@ -15,7 +15,7 @@ export async function readTurnover(db: Db, row: RolloutRow, wave: WaveRow, now: 
   const { rows } = await db.query<{ remaining: number }>(
     `select count(*) filter (where c.uid is not null and (a.phase <> 'succeeded' or ${KEEPS_CHANGE} and (t.to_config_hash is null or c.remote_config_hash is not null)))::int as remaining
        from attempts a ${ITS_TARGET}
-         left join lateral (select * from agents where uid = a.host and not ${hasDeparted("uid")} offset 0) c on true
+         left join agents c on c.uid = a.host and not ${hasDeparted("a.host")}
       where a.fleet = $1 and a.n = $2 and a.wave = $3 and coalesce(a.code, '') <> 'superseded'`,
     [row.fleet, row.n, wave.k],
   );

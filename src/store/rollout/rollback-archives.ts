@@ -9,7 +9,6 @@ import type { RolloutName } from "./rollouts.ts";
 const VERSION = "coalesce(t.back_version, case when t.to_version is not null then t.from_version end)";
 /** The first condition selects the partial index. */
 const LACKS_ARCHIVE = `t.way_back <> 'yes' and t.way_back = 'no_way_back' and ${VERSION} is not null`;
-const ITS_BUILD = "select service_name, os, arch from agents where uid = t.host offset 0";
 
 /** The builds that such targets of open rollouts would return to; for each rollout, those with the most hosts. */
 export async function readRollbackBuilds(
@@ -18,7 +17,7 @@ export async function readRollbackBuilds(
 ): Promise<ArtifactRef[]> {
   const { rows } = await db.query<ArtifactRef>(
     `select distinct r.distribution, x.version, x.os, x.arch from rollouts r cross join lateral (
-         select ${VERSION} as version, c.os, c.arch from targets t ${ITS_ATTEMPT} cross join lateral (${ITS_BUILD}) c
+         select ${VERSION} as version, c.os, c.arch from targets t ${ITS_ATTEMPT} join agents c on c.uid = t.host
           where (t.fleet, t.n) = (r.fleet, r.n) and ${LACKS_ARCHIVE} and c.service_name = r.distribution
             and (r.n > 0 or a.finished_at is null)
           group by 1, 2, 3 order by count(*) desc, 1, 2, 3 limit $3) x
@@ -32,7 +31,7 @@ export async function readRollbackBuilds(
 /** As in the planner, a host's first configuration has nothing to return to, with or without the archive. */
 const NEEDS_ONLY_IT = `${LACKS_ARCHIVE} and ${VERSION} = $2
   and (t.back_version is not null or t.to_config_hash is null or t.from_config_hash is not null)
-  and exists (select from (${ITS_BUILD}) c where (c.service_name, c.os, c.arch) = ($1, $3, $4))`;
+  and (select (service_name, os, arch) = ($1, $3, $4) from agents where uid = t.host)`;
 
 /** Records that the targets which lacked only this archive can be rolled back, in one rollout or in all. */
 export async function markReversible(pool: Pool, ref: ArtifactRef, now: Date, only?: RolloutName): Promise<void> {
@@ -41,7 +40,7 @@ export async function markReversible(pool: Pool, ref: ArtifactRef, now: Date, on
     `select r.fleet, r.n from rollouts r
       where r.distribution = $1 and ($5::text is null or (r.fleet, r.n) = ($5, $6)) and revoked_hold($1, $2) is null
         and r.ending is distinct from 'rollback'
-        and exists (select from targets t where (t.fleet, t.n) = (r.fleet, r.n) and ${NEEDS_ONLY_IT} offset 0)`,
+        and (select count(*) > 0 from targets t where (t.fleet, t.n) = (r.fleet, r.n) and ${NEEDS_ONLY_IT})`,
     [...build, only?.fleet ?? null, only?.n ?? null],
   );
   const update = `update targets t set way_back = 'yes' where t.fleet = $5 and t.n = $6 and ${NEEDS_ONLY_IT}`;

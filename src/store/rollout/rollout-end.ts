@@ -117,8 +117,8 @@ async function makeBaseline(tx: Db, { fleet, n, commit, version }: RolloutRow): 
   await tx.query(
     `update fleets set baseline = $3::jsonb || jsonb_build_object('hasRun',
          exists (select from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2 and a.phase = 'succeeded'
-           and (t.to_config_hash is not null or exists (select from agents c join configs g on g.hash = c.remote_config_hash
-             where c.uid = a.host and c.remote_config_status = ${CONFIG_STATUS.applied} and g.hash <> '\\x${BASE_CONFIG.hash}' offset 0)))) where name = $1`,
+           and (t.to_config_hash is not null or (select c.remote_config_status = ${CONFIG_STATUS.applied} and g.hash <> '\\x${BASE_CONFIG.hash}'
+             from agents c join configs g on g.hash = c.remote_config_hash where c.uid = a.host)))) where name = $1`,
     [fleet, n, jsonb({ fleet, commit, version, renderVersion: version })],
   );
 }

@@ -1,7 +1,7 @@
 /** The slots of `maxConcurrent`, which a fleet's rollout and its catch-up share. */
 import { capOf, NEW_HOST_INTENTS, type Slots } from "../../domain/rollout/offer-queues.ts";
 import type { Db } from "../database.ts";
-import { IN_FLIGHT_PHASES, reachableTargets } from "./counts.ts";
+import { hasAttemptInFlight, IN_FLIGHT_PHASES, reachableTargets } from "./counts.ts";
 import type { RolloutRow } from "./rollouts.ts";
 
 /**
@@ -13,11 +13,11 @@ const CONNECTED_MEMBERS = `(
     offline as materialized (select uid from agents where not connected and kind <> 'updater' limit (select count from members)),
     fewer as (select (select count(*) from offline) < (select count from members) as is_offline)
   select (select count from members) - count(*) from (
-      select uid from offline c where (select is_offline from fewer) and exists (select from wanted where host = c.uid and fleet = $1 offset 0)
+      select uid from offline c where (select is_offline from fewer) and (select fleet = $1 from wanted where host = c.uid)
       union all
       select host from wanted w where not (select is_offline from fewer) and fleet = $1
-        and exists (select from agents where uid = w.host and not connected offset 0)) c
-    where not exists (select from attempts where host = c.uid and (finished_at is null and phase <> 'pending') is true offset 0))::int`;
+        and (select not connected from agents where uid = w.host)) c
+    where not ${hasAttemptInFlight("c.uid")})::int`;
 
 export async function readSlots(
   db: Db,

@@ -28,8 +28,9 @@ export async function readMembers(
     `select t.host, t.ord, t.matches, t.joined and not $3 as joined, t.was_changed as "wasChanged", c.connected is false as "isOffline",
         (not c.connected and ${LAST_SEEN} > $4) is true as "isExpected",
         (c.connected and ${IS_DOWN} and not ${MAY_BE_HARMED}) is true as "isUnhealthy",
-        case when a.phase = 'cancelled' or $3 and not ${isPresent("t.host")} then 'out' when t.wave is null then 'free' else 'taken' end as state
-       from targets t join attempts a using (fleet, n, host, attempt) left join agents c on c.uid = t.host
+        case when t.host in (select host from attempts where fleet = $1 and n = $2 and phase = 'cancelled' and not is_replaced)
+          or $3 and not ${isPresent("t.host")} then 'out' when t.wave is null then 'free' else 'taken' end as state
+       from targets t left join agents c on c.uid = t.host
       where t.fleet = $1 and t.n = $2 order by t.ord`,
     [fleet, n, isEphemeral, new Date(now.getTime() - GRACE_MS)],
   );

@@ -20,14 +20,11 @@ export async function readNextWave(db: Db, rollout: RolloutRow, now: Date): Prom
   const { hosts: chosen } = await chooseHosts(db, rollout, wave, wave === waves.at(-1), refused, now);
   // After a retry, the wave already has pending targets of its own.
   const { rows } = await db.query<Row>(
-    `with next as (
-       select unnest($4::uuid[]) as host
-       union all select host from attempts
-        where fleet = $1 and n = $2 and wave = $3 and finished_at is null and phase = 'pending')
-     select t.host as id, t.host_name as host, coalesce(c.connected, false) as connected,
+    `select t.host as id, t.host_name as host, coalesce(c.connected, false) as connected,
          count(*) over ()::int as count, (count(*) filter (where c.connected is not true) over ())::int as offline
-       from next cross join lateral (select * from targets where fleet = $1 and n = $2 and host = next.host offset 0) t
-         left join agents c on c.uid = t.host
+       from targets t left join agents c on c.uid = t.host
+      where t.fleet = $1 and t.n = $2 and (t.host in (select unnest($4::uuid[])) or t.host in (select host from attempts
+        where fleet = $1 and n = $2 and wave = $3 and finished_at is null and phase = 'pending'))
       order by t.ord limit $5`,
     [rollout.fleet, rollout.n, wave.k, chosen, NEXT_HOSTS_LISTED],
   );

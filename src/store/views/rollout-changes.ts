@@ -65,11 +65,13 @@ export async function readPairTexts(db: Db, pairs: readonly ConfigPair[]): Promi
   const body = (hash: string): string =>
     `(select body from configs where hash = decode(${hash}, 'hex') and octet_length(body) <= ${MAX_CONFIG_BYTES})`;
   const { rows } = await db.query<{ before: Buffer | null; after: Buffer | null }>(
-    `select before, after from (
+    `with texts as materialized (
+       select k, case when p.before is null then ''::bytea else ${body("p.before")} end as before, ${body("p.after")} as after
+         from unnest($1::text[], $2::text[]) with ordinality as p(before, after, k))
+     select before, after from (
        select *, sum(coalesce(octet_length(before), 0) + coalesce(octet_length(after), 0))
            over (order by k rows between unbounded preceding and 1 preceding) as earlier
-         from (select k, case when p.before is null then ''::bytea else ${body("p.before")} end as before, ${body("p.after")} as after
-                 from unnest($1::text[], $2::text[]) with ordinality as p(before, after, k) offset 0) texts) counted
+         from texts) counted
       where coalesce(earlier, 0) < ${MAX_BATCH_BYTES} order by k`,
     [pairs.map(({ from }) => from), pairs.map(({ to }) => to)],
   );

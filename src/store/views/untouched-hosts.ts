@@ -12,7 +12,7 @@ export async function countUntouched(db: Db, { fleet, n }: RolloutName): Promise
        from attempts a ${ITS_TARGET}
       where a.fleet = $1 and a.n = $2 and ${NOTABLE_ATTEMPT} and a.phase = 'failed' and a.direction = 'forward'
         and a.offered_at is not null and not t.was_changed
-        and not exists (select from agents where uid = a.host and (version = t.to_version or remote_config_hash = t.to_config_hash) offset 0)
+        and (select version = t.to_version or remote_config_hash = t.to_config_hash from agents where uid = a.host) is not true
         and (a.failure_class not in ('timeout', 'no_data', 'rollback_failed') or (select bool_and(sent_at is null and job is null)
           from offers o where (o.fleet, o.n, o.host, o.attempt) = (a.fleet, a.n, a.host, a.attempt)))`,
     [fleet, n],
