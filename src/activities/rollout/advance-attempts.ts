@@ -63,13 +63,13 @@ export async function advanceHosts(
 }
 
 function evidenceOf(
-  { target, facts, offer, collector, updater, isStepBack }: InFlight,
+  { target, facts, offer, collector, updater, past, isStepBack }: InFlight,
   row: RolloutRow,
   now: Date,
 ): Evidence {
   // The host has run the version of a step back before, and leaves it at once.
   const timing = isStepBack ? { ...row.policy, healthWaitMs: 0 } : row.policy;
-  return { target, attempt: facts, offer, collector, updater, timing, nowMs: now.getTime() };
+  return { target, attempt: facts, offer, collector, updater, past, timing, nowMs: now.getTime() };
 }
 
 async function writeMoves(tx: Db, name: RolloutRow, moves: readonly Move[], now: Date): Promise<Move[]> {
@@ -110,8 +110,8 @@ async function checkThreshold(tx: Db, row: RolloutRow, waves: ReadonlySet<number
 
 /** Applies the policy's `onThreshold`. */
 export async function stopFor(tx: Db, row: RolloutRow, reason: string, now: Date, namesCause = false): Promise<void> {
-  // A rollback and a catch-up have nothing to return to, and a superseded rollout leaves the decision to its successor.
-  const action = row.ending !== null || row.kind === "catch_up" ? "pause" : row.policy.onThreshold;
+  // A rollback, a revert and a catch-up have nothing to return to, and a superseded rollout leaves the decision to its successor.
+  const action = row.ending !== null || row.kind === "catch_up" || row.isRevert ? "pause" : row.policy.onThreshold;
   const entry = { at: now.toISOString(), by: "system", reason };
   if (action === "pause")
     await setHolds(tx, row, { ...row.holds, threshold: { ...entry, ...(namesCause && { namesCause }) } });

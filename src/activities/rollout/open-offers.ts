@@ -240,7 +240,7 @@ const toBegin = ({ candidate, part, stepBack }: Sorted["begin"][number], directi
   version: candidate.version,
   stepBack,
   paired: candidate.target.paired === true,
-  fallback: direction === "forward" ? fallbackConfigOf(candidate.target, candidate) : null,
+  fallback: fallbackConfigOf(candidate.target, candidate, direction),
 });
 
 const deadlines = ({ policy }: RolloutRow, now: Date) => ({

@@ -15,6 +15,7 @@ import type { Db } from "../../store/database.ts";
 import { rollbackBody, rollbackQuery } from "../../domain/rest/rollback.ts";
 import { rolloutParams } from "../../domain/rest/rollout.ts";
 import { chooseRollback } from "../../store/rollback/choose-rollback.ts";
+import { mayRepeatRollback } from "../../store/rollback/failed-returns.ts";
 import { readRollbackReach } from "../../store/rollback/rollback-reach.ts";
 
 export const isSafe = (method: string): boolean => method === "GET" || method === "HEAD" || method === "OPTIONS";
@@ -71,6 +72,8 @@ export async function authorizeFleet(request: FastifyRequest, db: Db): Promise<v
 /** The rollout that the request rolls back, or previews the rollback of. Validation rejects what does not parse here. */
 async function rolledBackBy(request: FastifyRequest, db: Db): Promise<{ fleet: string; n: number } | undefined> {
   const { name, control } = request.params as { name?: string; control?: string };
+  const retried = control === "retry" ? rolloutParams.safeParse(request.params).data : undefined;
+  if (retried !== undefined) return (await mayRepeatRollback(db, retried)) ? retried : undefined;
   if (control !== "rollback" && request.routeOptions.url?.endsWith("/rollback") !== true) return undefined;
   if (name === undefined) return rolloutParams.safeParse(request.params).data;
   const input = isSafe(request.method) ? rollbackQuery.safeParse(request.query) : rollbackBody.safeParse(request.body);

@@ -32,7 +32,12 @@ import {
   type ControlRequest,
 } from "../../temporal/messages.ts";
 
-export type ControlInput = { reason?: string | undefined; wave?: string | undefined; isWhole?: boolean };
+export type ControlInput = {
+  reason?: string | undefined;
+  wave?: string | undefined;
+  isWhole?: boolean;
+  reapply?: boolean | undefined;
+};
 /** 202 with `pending`: the hold is committed and stops every offer, the workflow follows when it can. */
 export type ControlResult = { status: 200 | 202; answer: ControlAnswer & { pending?: true } };
 export type RolloutControls = {
@@ -64,8 +69,20 @@ const START_AGAIN_MS = 200;
 
 export function createRolloutControls(deps: ControlDeps): RolloutControls {
   return {
-    control: async (fleet, n, control, { reason, wave, isWhole }, principal, key, signIn) => {
-      const call: ControlCall = { fleet, n, control, reason, wave, principal, key, signIn, isWhole, via: "api" };
+    control: async (fleet, n, control, { reason, wave, isWhole, reapply }, principal, key, signIn) => {
+      const call: ControlCall = {
+        fleet,
+        n,
+        control,
+        reason,
+        wave,
+        principal,
+        key,
+        signIn,
+        isWhole,
+        reapply,
+        via: "api",
+      };
       const before = await recallControl(deps.pool, call);
       if (before === undefined) await refuseEarly(deps, call);
       if (control === "pause" || control === "abort" || control === "rollback") return holdFirst(deps, call);

@@ -17,6 +17,8 @@ export function addControls(parent: Command, context: Context): void {
         new Option("--wave <name>", "Fail unless this is the wave that is waiting").hideHelp(control !== "approve"),
       )
       .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once");
+    if (control === "retry")
+      command.option("--reapply", "Roll the change out again, although its rollback has failed on some hosts");
     if (control === "rollback") asRollback(command, context);
     else if (control === "pause" || control === "abort")
       command
@@ -53,6 +55,8 @@ const REASON_HELP: Partial<Record<ControlName, string>> = {
 /** Details that do not fit in the list of commands. */
 const DETAILS: Partial<Record<ControlName, string>> = {
   pause: "No new offers are made until you resume. This also stops a rollback.",
+  retry:
+    "If a rollback has failed on some hosts, this repeats the rollback. After any other rollback, it rolls the change out again.",
   promote: "This covers one rollout. A new stop in the leading fleet holds the rollout again.",
   rollback:
     "With a fleet, this undoes the newest change that reached a host. With a rollout, it undoes that rollout and all later ones. It prints a preview first, and does not ask for confirmation.",

@@ -3,7 +3,7 @@ import { plural } from "../plural.ts";
 import { clearedHolds, RULES } from "../rollout/blockers.ts";
 import { describeAllowance, type Allowance } from "../rollout/flow/flow-policy.ts";
 import { heldBy, type Holds } from "../rollout/holds.ts";
-import { type ControlView, CONTROL_EFFECTS, type ControlName } from "../rollout/check-control.ts";
+import { type ControlView, CONTROL_EFFECTS, type ControlName, retriesRollback } from "../rollout/check-control.ts";
 import { BEFORE_STOP, isInFlight, type PhaseCounts } from "../rollout/phases.ts";
 import { formatTime } from "../format-time.ts";
 
@@ -34,11 +34,11 @@ export function affectedHosts({ counts, noWayBack }: EffectFacts): AffectedHosts
   return { notBegun: counts.pending, inFlight: sumOf(counts, isInFlight), done: counts.succeeded, noWayBack };
 }
 
-type Rollout = Pick<ControlView, "kind" | "ending">;
+type Rollout = Pick<ControlView, "kind" | "ending" | "failedReturns">;
 
 /** The general rule, then one sentence for each group of hosts that is not empty. */
 export const describeEffect = (control: ControlName, facts: EffectFacts, rollout: Rollout): string =>
-  EFFECTS[control](facts, rollout)
+  (retriesRollback(rollout, { control }) ? retryRollback(rollout) : EFFECTS[control](facts, rollout))
     .filter((sentence) => sentence !== "")
     .join(" ");
 
@@ -70,8 +70,9 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
       counted(counts.pending, "host is pending.", "hosts are pending."),
     ];
   },
-  retry: ({ unsuccessful, retryFrom, holds, counts }) => [
+  retry: ({ unsuccessful, retryFrom, holds, counts }, { ending }) => [
     CONTROL_EFFECTS.retry,
+    ending === "rollback" ? "This rolls out the change that was rolled back." : "",
     counted(unsuccessful, "host is retried.", "hosts are retried."),
     ...(clearedNames(holds).length === 0
       ? []
@@ -113,6 +114,11 @@ function abortForward({ counts }: EffectFacts, kind: Rollout["kind"]): string[] 
     counted(counts.succeeded, "updated host keeps the change.", "updated hosts keep the change."),
   ];
 }
+
+const retryRollback = ({ failedReturns = 0 }: Rollout): string[] => [
+  "Repeats the rollback, and does not roll the change out again.",
+  counted(failedReturns, "host that failed to return is retried.", "hosts that failed to return are retried."),
+];
 
 const abortRollback = ({ counts, back }: EffectFacts): string[] => [
   "Ends the rollback. Hosts that have not started rolling back keep the change.",

@@ -62,7 +62,7 @@ function describeFailure(at: Situation): Explained {
   const what =
     attempt.phase === "rolled_back" && attempt.direction === "forward"
       ? `the update failed and the host rolled back to ${revertedText(at)}: ${cause}`
-      : attempt.failureClass === "rollback_failed"
+      : attempt.failureClass === "rollback_failed" && attempt.direction === "forward"
         ? `the update failed, and so did the rollback: ${cause}`
         : `${failureText(at)}: ${cause}`;
   const { code, failureClass, error } = attempt;

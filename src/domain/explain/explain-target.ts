@@ -142,6 +142,13 @@ function explainRollingBack(at: Situation): Explained {
       `the host is rolling back automatically to ${target.fromVersion ?? "its previous version"}`,
       "the host reports the cause",
     );
+  if (attempt.direction === "back")
+    return flight(
+      at,
+      `the rollback failed (${attempt.error || attempt.failureClass}), and the server is putting the host back on what it ran`,
+      "the collector reports that state and is healthy",
+      "otherwise the attempt fails (rollback_failed)",
+    );
   const version = `${target.fromVersion ?? "the previous version"}${attempt.paired === true ? ` with ${configBeforeText(at)}` : ""}`;
   const what = attempt.part === "package" ? version : configBeforeText(at);
   const doing = `the update failed (${attempt.error || attempt.failureClass}), and the server is reverting the host to ${what}`;

@@ -286,7 +286,16 @@ export const targetQuery = pageQuery.extend({
   limit: z.coerce.number().int().min(1).max(1_000).default(200),
 });
 export const controlBody = z
-  .strictObject({ reason: reason.optional(), wave: z.string().min(1).max(63).optional() })
+  .strictObject({
+    reason: reason.optional(),
+    wave: z.string().min(1).max(63).optional(),
+    reapply: z
+      .boolean()
+      .optional()
+      .describe(
+        "For retry: roll the change out again, although its rollback has failed on some hosts. Without it, retry repeats the rollback there.",
+      ),
+  })
   .nullish()
   .describe(
     "`reason` is required for abort, rollback and promote, and for resume after a failure threshold or a wave without a healthy host.",

@@ -35,6 +35,8 @@ export type ControlView = {
   unsuccessful: number;
   /** Targets that are still finishing their rollback after the rollback was aborted. */
   returning?: number;
+  /** Hosts whose return in its rollback has failed. */
+  failedReturns?: number;
   /** False: Git no longer asks for its change. */
   isCurrent?: boolean;
   /** The rollout has ended, and all its hosts have since moved to other fleets, such as this one. */
@@ -56,6 +58,8 @@ export type RequestedControl = {
   signIn?: SignIn | undefined;
   /** Of a rollback: the user asked for the state before this rollout, even if no host has its own change anymore. */
   isWhole?: boolean | undefined;
+  /** Of a retry: roll the change out again, although its rollback has failed on some hosts. */
+  reapply?: boolean | undefined;
 };
 export type Verdict =
   | { do: "apply" }
@@ -72,12 +76,20 @@ export function checkControl(view: ControlView, ask: RequestedControl): Verdict 
   return CHECKS[ask.control](view, ask);
 }
 
-function checkFinal(view: ControlView, { control, isWhole = false }: RequestedControl): Verdict {
+/** A retry tries again what failed last. After a failed return that is the rollback, and not the change that it undid. */
+export const retriesRollback = (
+  { failedReturns = 0 }: Pick<ControlView, "failedReturns">,
+  { control, reapply = false }: Pick<RequestedControl, "control" | "reapply">,
+): boolean => control === "retry" && failedReturns > 0 && !reapply;
+
+function checkFinal(view: ControlView, ask: RequestedControl): Verdict {
+  const { control, isWhole = false } = ask;
   if (typeof view.undoneBy === "string") return conflict(`the rollback of ${view.undoneBy} has undone this rollout`);
   if (control === "rollback") return checkFinalRollback(view, isWhole);
   if (view.state === "superseded") return conflict("a newer change superseded this rollout");
   if (control !== "retry") return conflict(`the rollout has ended (${view.state})`);
   if (!view.newest) return conflict("this fleet has a newer rollout");
+  if (retriesRollback(view, ask)) return APPLY;
   // The other fleet's catch-up would undo it at once.
   if (typeof view.movedTo === "string")
     return conflict(`the hosts of this rollout now belong to fleet ${view.movedTo}; change that fleet in Git instead`);
@@ -139,7 +151,9 @@ const CHECKS: Record<ControlName, Check> = {
   },
   abort: ({ ending }) => (ending === "abort" ? nothing("the rollout is already being aborted") : APPLY),
   approve: checkApproval,
-  retry: ({ ending, unsuccessful, holds }) => {
+  retry: (view, ask) => {
+    const { ending, unsuccessful, holds } = view;
+    if (ending === "rollback" && retriesRollback(view, ask)) return APPLY;
     if (ending !== null) return conflict(ENDING[ending]);
     return unsuccessful > 0 || holds.analysis !== undefined
       ? APPLY

@@ -29,6 +29,7 @@ export type ControlFacts = Pick<
   | "unsuccessful"
   | "newest"
   | "returning"
+  | "failedReturns"
   | "isCurrent"
   | "movedTo"
   | "isRevert"

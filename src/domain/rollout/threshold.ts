@@ -7,7 +7,7 @@ export type Tally = { size: number; failures: number };
 export type Threshold = { wave: Share | null; rollout: Share | null };
 export type ThresholdVerdict =
   | { broken: false }
-  | { broken: true; of: "wave" | "rollout"; failures: number; allowed: number };
+  | { broken: true; of: "wave" | "rollout" | "return"; failures: number; allowed: number };
 
 export function evaluateThreshold(threshold: Threshold, tallies: { wave: Tally; rollout: Tally }): ThresholdVerdict {
   // Not named `of`: Node's type stripping reads `const of of` as an empty declaration.
@@ -21,8 +21,24 @@ export function evaluateThreshold(threshold: Threshold, tallies: { wave: Tally; 
   return { broken: false };
 }
 
+/** Fewer failures are more likely faults of their hosts. */
+const LEAST_FAILED_RETURNS = 3;
+
+/**
+ * A rollback or a revert goes on past hosts that cannot return, because stopping leaves the others with the bad change. It
+ * stops only if the earlier state itself looks broken. `working`: hosts that have returned, or are returning and have not failed.
+ */
+export function evaluateReturns(threshold: Threshold, tally: Tally & { working: number }): ThresholdVerdict {
+  if (tally.failures < LEAST_FAILED_RETURNS || tally.failures <= tally.working) return { broken: false };
+  // Going back has no waves: the share of a wave is taken of all that return.
+  const verdict = evaluateThreshold(threshold, { wave: tally, rollout: tally });
+  return verdict.broken ? { ...verdict, of: "return" } : verdict;
+}
+
 export const describeThreshold = (verdict: Extract<ThresholdVerdict, { broken: true }>): string =>
-  `${plural(verdict.failures, "host")} failed in this ${verdict.of} (${verdict.allowed} allowed)`;
+  verdict.of === "return"
+    ? `the earlier state failed on ${plural(verdict.failures, "host")}, which is most of those that tried it`
+    : `${plural(verdict.failures, "host")} failed in this ${verdict.of} (${verdict.allowed} allowed)`;
 
 /** How many hosts of a wave may be in doubt: as many as may fail, but never all. */
 export const toleratedIn = ({ wave, rollout }: Threshold, waveSize: number): number =>

@@ -14,6 +14,7 @@ import type {
   TargetChange,
   Transition,
   UpdaterFacts,
+  WorkedBefore,
 } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
 import type { Direction, InFlightPhase, Part } from "../../domain/rollout/phases.ts";
@@ -23,7 +24,7 @@ import type { Db } from "../database.ts";
 import { HANDOVER, HANDOVER_JOIN, withdrawFromJobs } from "../offer/executor-jobs.ts";
 import { closeOffers, openOffers, openWithdrawals, type NewOffer } from "../offer/offers.ts";
 import { IN_FLIGHT_PHASES, ITS_ATTEMPT } from "./counts.ts";
-import { finishStepsBack, rebaseTargets } from "./host-history.ts";
+import { finishStepsBack, rebaseTargets, WORKED_BEFORE } from "./host-history.ts";
 
 export type InFlight = {
   host: string;
@@ -36,6 +37,7 @@ export type InFlight = {
   offer: OfferFacts | null;
   collector: CollectorFacts | null;
   updater: UpdaterFacts | null;
+  past: WorkedBefore;
 };
 
 type Row = {
@@ -63,6 +65,7 @@ type Row = {
   isStepBack: boolean;
   isReturn: boolean;
   target: TargetChange;
+  past: WorkedBefore;
   known: boolean;
   connected: boolean;
   version: string;
@@ -85,6 +88,7 @@ type Row = {
   packageStatus: PackageStatus | null;
   offerDirection: OfferFacts["direction"] | null;
   packagesHash: string | null;
+  offerConfig: string | null;
   sent: boolean;
   unresolved: string | null;
   handover: HandoverFacts | null;
@@ -114,6 +118,7 @@ export async function readInFlight(db: Db, fleet: string, n: number, hosts: read
           'toConfig', encode(t.to_config_hash, 'hex'), 'unhealthyBefore', t.unhealthy_before, 'paired', a.paired)
           || coalesce(a.step_back, '{}') as target, a.step_back is not null as "isStepBack",
         a.step_back is not null or a.intent is not distinct from 'rollback' as "isReturn",
+        ${WORKED_BEFORE} as past, encode(o.config_hash, 'hex') as "offerConfig",
         c.uid is not null as known, c.connected, c.version, c.healthy, c.healthy_since as "healthySince",
         c.unhealthy_components as "unhealthyComponents", c.last_seen_at as "lastSeenAt", c.last_error as "lastError",
         encode(c.remote_config_hash, 'hex') as "configHash", c.remote_config_status as "configStatus",
@@ -149,6 +154,7 @@ function toInFlight(row: Row): InFlight {
     wave,
     isStepBack: row.isStepBack,
     isReturn: row.isReturn,
+    past: row.past,
     target,
     facts: {
       phase: row.phase,
@@ -168,7 +174,10 @@ function toInFlight(row: Row): InFlight {
       error: row.error,
       takenNanos: [...row.taken, ...(row.seenAttempt === null ? [] : [row.seenAttempt])].map(BigInt),
     },
-    offer: offerDirection === null ? null : { direction: offerDirection, packagesHash, sent, unresolved, handover },
+    offer:
+      offerDirection === null
+        ? null
+        : { direction: offerDirection, packagesHash, sent, unresolved, handover, config: row.offerConfig },
     collector: known ? toCollector(row) : null,
     updater: hasUpdater ? { attempt: row.updateAttempt, packageStatus: row.packageStatus } : null,
   };

@@ -8,6 +8,7 @@ import { isHeld, withoutHold, type HoldEntry, type Holds } from "../../domain/ro
 import {
   countedApprovals,
   checkControl,
+  retriesRollback,
   type ApprovalEntry,
   type RequestedControl,
   type ControlName,
@@ -19,6 +20,7 @@ import { setPromotion } from "../promotion/promotions.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { beginRollback, lockForRollback } from "../rollback/begin-rollback.ts";
+import { mayRepeatRollback } from "../rollback/failed-returns.ts";
 import { overrideHoldingChecks, refreshChecks, resetChecks } from "./analysis.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
 import { acceptDrops, refreshFlowPolicy } from "../flow/accept-drops.ts";
@@ -59,6 +61,7 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     // Planner, end of a rollout and this take their locks in one order: fleet, then rollout.
     if (control === "rollback") await lockForRollback(tx, call);
     if (control === "retry") {
+      if (await mayRepeatRollback(tx, call)) await lockForRollback(tx, call);
       await lockFleet(tx, fleet);
       // Reopening changes the catch-up too, and offer delivery locks a fleet's rollouts in the order of their numbers.
       await readRollout(tx, fleet, 0, "update");
@@ -67,10 +70,12 @@ export async function applyControl(pool: Pool, call: ControlCall, now: Date): Pr
     if (row === undefined) return refuse(tx, call, "not_found", `rollout ${fleet}/${n} does not exist`, now);
     if (call.unreadable !== undefined) return refuse(tx, call, "control_conflict", call.unreadable, now);
     const waves = await readWaves(tx, fleet, n);
-    const verdict = checkControl(await readControlView(tx, row, waves), call);
+    const view = await readControlView(tx, row, waves);
+    const verdict = checkControl(view, call);
     if (verdict.do === "refuse") return refuse(tx, call, verdict.code, verdict.because, now);
     const reopened = verdict.do === "apply" && isFinalState(row.state);
-    if (verdict.do === "apply") await changeRollout(tx, row, now, () => EFFECTS[control](tx, row, call, now));
+    const effect = EFFECTS[retriesRollback(view, call) ? "rollback" : control];
+    if (verdict.do === "apply") await changeRollout(tx, row, now, () => effect(tx, row, call, now));
     const after = (await readRollout(tx, fleet, n)) ?? row;
     const changed = verdict.do === "apply";
     const message = verdict.do === "nothing" ? verdict.message : describe(control, row.holds, after);
@@ -199,7 +204,9 @@ const EFFECTS: Record<ControlName, Effect> = {
   },
   rollback: async (tx, row, call, now) => {
     await setHolds(tx, row, holdsOfRollback(clearedHolds(row.holds)), now);
-    await beginRollback(tx, row, entryOf(call, now), now);
+    // A retry keeps who asked for the rollback, and why.
+    const first = call.control === "retry" && row.ending === "rollback" ? row.endedBy : null;
+    await beginRollback(tx, row, first ?? entryOf(call, now), now);
   },
   promote: async (tx, row, call, now) => {
     const promotion = row.promotion && overridden(row.promotion, entryOf(call, now));

@@ -1,5 +1,6 @@
 /** A host's history is its targets and attempts, in whichever fleet: what it ran, what was good, and what it must return to. */
 import { BRAND } from "../../domain/brand.ts";
+import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
 import type { Downgrades } from "../../domain/rollout/way-back.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
@@ -36,6 +37,20 @@ export async function readDowngrades(db: Db, hosts: readonly string[]): Promise<
   return new Map(rows.map(({ host, ...downgrades }) => [host, downgrades]));
 }
 
+const whileFailed = (hashes: string): string =>
+  `case when c.remote_config_status = ${CONFIG_STATUS.failed} then array(${hashes}) else '{}' end`;
+
+/** `WorkedBefore` of the attempt `a` on the collector `c`. */
+export const WORKED_BEFORE = `jsonb_build_object('version', a.ran_version, 'config', encode(a.fallback_config_hash, 'hex'),
+  'earlierConfigs', ${whileFailed(`select encode(hash, 'hex') from (
+      select p.finished_at, unnest(array(select config_hash from offers e
+          where (e.fleet, e.n, e.host, e.attempt) = (p.fleet, p.n, p.host, p.attempt) and e.config_hash is not null)) as hash
+        from attempts p where p.host = a.host and p.phase = 'succeeded'
+         and (p.n = 0 or p.direction = 'back' or (select state = 'succeeded' from rollouts where (fleet, n) = (p.fleet, p.n)))) ran
+    group by hash order by max(finished_at) desc`)},
+  'reverts', ${whileFailed(`select encode(e.config_hash, 'hex') from offers e
+    where (e.fleet, e.n, e.host, e.attempt) = (a.fleet, a.n, a.host, a.attempt) and e.direction = 'take_back' and e.kind = 'config'`)})`;
+
 const backPart = (part: string): string =>
   `case when t.to_${part} is not null or t.back_${part} is not null then coalesce(t.back_${part}, t.from_${part}) end`;
 const [BACK_VERSION, BACK_CONFIG] = [backPart("version"), `encode(${backPart("config_hash")}, 'hex')`];
@@ -45,7 +60,9 @@ const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
   select jsonb_build_object('fleet', t.fleet, 'n', t.n, 'isOpen', o.finished_at is null, 'version', ${BACK_VERSION}, 'config', ${BACK_CONFIG},
       'isPartial', t.to_version is not null and ${BACK_VERSION} is null
         or (t.to_config_hash = c.remote_config_hash and ${BACK_CONFIG} is null) is true,
-      'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused')
+      'failures', since.failures, 'wasRefused', a.failure_class is not distinct from 'policy_refused',
+      'failure', case when a.direction = 'back' then a.failure_class end,
+      'isNewest', not exists (select from rollouts l where l.fleet = t.fleet and l.n > t.n))
     from attempts a join agents c on c.uid = a.host, lateral (
       select count(*) filter (where b.intent = 'rollback' and b.phase in ('failed', 'rolled_back')) as failures,
           bool_or(b.intent is null and b.direction = 'forward' and b.step_back is null and b.phase not in ('rolled_back', 'cancelled')) as is_replaced

@@ -11,7 +11,7 @@ import { isHeld, type HoldEntry, type Holds } from "../../domain/rollout/holds.t
 import type { ControlView } from "../../domain/rollout/check-control.ts";
 import type { Ending, PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
 import type { Gates } from "../../domain/rollout/policy.ts";
-import { evaluateThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
+import { evaluateReturns, evaluateThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { closedReason, openingText } from "../../domain/rollout/window/window-text.ts";
 import { jsonb } from "../jsonb.ts";
@@ -283,25 +283,24 @@ export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config
 
 /** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */
 export async function evaluateTallies(tx: Db, row: RolloutRow, k: number | null): Promise<ThresholdVerdict> {
-  const { rows } = await tx.query<{ wave: number; rollout: number; size: number; reachable: number }>(
+  const { rows } = await tx.query<{ wave: number; rollout: number; size: number; reachable: number; working: number }>(
     `select count(distinct host) filter (where wave = $3)::int as wave, count(distinct host)::int as rollout,
         least((select size from waves where fleet = $1 and n = $2 and k = $3), ${reachableTargets("wave = $3")}) as size,
-        ${reachableTargets("direction = $5")} as reachable
+        ${reachableTargets("direction = $5")} as reachable,
+        (select coalesce(sum(count), 0)::int from attempt_counts where fleet = $1 and n = $2 and direction = $5
+           and phase not in ('pending', 'rolling_back', 'failed', 'rolled_back', 'cancelled')) as working
        from attempts
       where fleet = $1 and n = $2 and direction = $5 and (phase in ('failed', 'rolled_back') or regressed_at is not null)
         and coalesce(failure_class, '') <> 'withdrawn' and code is distinct from 'moved' and ${COUNTS_AGAINST_CHANGE} and coalesce(regressed_at, finished_at) > $4`,
     [row.fleet, row.n, k, row.failuresFrom ?? "-infinity", row.ending === "rollback" ? "back" : "forward"],
   );
-  const tally = rows[0] ?? { wave: 0, rollout: 0, size: 0, reachable: 0 };
+  const tally = rows[0] ?? { wave: 0, rollout: 0, size: 0, reachable: 0, working: 0 };
   if (row.kind === "catch_up") {
     const round = { size: await sizeOfRound(tx, row), failures: tally.rollout };
     return evaluateThreshold(row.policy.threshold, { wave: round, rollout: round });
   }
-  // Going back has no waves: the share of a wave is taken of all that return.
-  if (row.ending === "rollback") {
-    const all = { size: tally.reachable, failures: tally.rollout };
-    return evaluateThreshold(row.policy.threshold, { wave: all, rollout: all });
-  }
+  if (row.ending === "rollback" || row.isRevert)
+    return evaluateReturns(row.policy.threshold, { ...tally, size: tally.reachable, failures: tally.rollout });
   return evaluateThreshold(row.policy.threshold, {
     wave: { size: tally.size, failures: k === null ? 0 : tally.wave },
     rollout: { size: Math.min(row.size, tally.reachable), failures: tally.rollout },

@@ -37,6 +37,7 @@ import {
   ROLLBACK_COUNTS,
   type RollbackCounts,
 } from "./counts.ts";
+import { countFailedReturns } from "../rollback/failed-returns.ts";
 import { isStillRun } from "./rollout-change.ts";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { withinLimit } from "../auth/fleet-limit.ts";
@@ -320,7 +321,7 @@ export const IS_CHANGED = `case when a.direction = 'back' then a.phase <> 'succe
 export async function readControlView(db: Db, row: RolloutRow, waves?: readonly WaveRow[]): Promise<ControlView> {
   // As a parameter, it would make PostgreSQL plan the statement for each call.
   const hasEnded = row.n > 0 && row.finishedAt !== null ? "true" : "false";
-  const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert" | "isReplaced">>>(
+  const { rows } = await db.query<Required<Omit<ControlFacts, "isRevert" | "isReplaced" | "failedReturns">>>(
     `select
        (select coalesce(sum(count), 0)::int from attempt_counts where fleet = $1 and n = $2
            and case when direction = 'back' then phase <> 'succeeded'
@@ -345,6 +346,7 @@ export async function readControlView(db: Db, row: RolloutRow, waves?: readonly 
   return controlViewOf(row, waves ?? (await readWaves(db, row.fleet, row.n)), {
     ...facts,
     isReplaced,
+    failedReturns: row.ending === null ? 0 : await countFailedReturns(db, row),
     isRevert: row.isRevert,
   });
 }

@@ -6,6 +6,7 @@ import type { Receipt } from "../support/hosts.ts";
 import { isSameConfig, type Git } from "../support/repository.ts";
 import { isOpen, nameOf, type ShownRollout } from "../support/screen.ts";
 import type { Event } from "../support/world.ts";
+import { FailedReturns } from "./failed-returns.ts";
 import type { Membership } from "./membership.ts";
 import type { FleetRecord, HostRecord, Rollout, StopKind } from "./records.ts";
 import { carries, isPartOf, isSameState, partsOf, singleValues, stateOf } from "./state.ts";
@@ -16,6 +17,8 @@ export class History {
   readonly #commits = new Map<string, Git>();
   /** Who caused the endings that the next screen shows. */
   #endedBy: StopKind = "automatic";
+
+  readonly #returns = new FailedReturns();
 
   constructor(members: Membership) {
     this.#members = members;
@@ -86,7 +89,8 @@ export class History {
     for (const one of this.#pastsOf(fleet)) one.complete(config);
   }
 
-  #noteControl({ control, rollout: shown, by, reason }: Extract<Event, { is: "control" }>): void {
+  #noteControl({ control: sent, rollout: shown, by, reason }: Extract<Event, { is: "control" }>): void {
+    const control = sent === "retry" && this.#returns.hasFailedIn(shown, this.#members.hosts) ? "rollback" : sent;
     const fleet = this.#members.fleet(shown.fleet);
     const rollout = this.find(shown);
     if (fleet === undefined) throw new Error(`a control was accepted by the unknown rollout ${nameOf(shown)}`);
@@ -126,6 +130,7 @@ export class History {
   #noteScreen(rollouts: readonly ShownRollout[]): void {
     for (const shown of rollouts.filter(({ n }) => n > 0)) this.#noteRollout(shown);
     this.#endedBy = "automatic";
+    this.#returns.note(rollouts);
     const failed = rollouts
       .flatMap(({ targets }) => targets)
       .filter(({ phase }) => phase === "failed" || phase === "rolled_back");

@@ -3,6 +3,7 @@ import type { Host, Receipt } from "../support/hosts.ts";
 import { isHeld, isInFlight, isOpen, nameOf } from "../support/screen.ts";
 import type { Event } from "../support/world.ts";
 import type { Context } from "./context.ts";
+import { looksBroken } from "./failed-returns.ts";
 import type { Rollout } from "./records.ts";
 import { stateOf } from "./state.ts";
 import { Violation } from "./violation.ts";
@@ -10,6 +11,7 @@ import { Violation } from "./violation.ts";
 export class Holds {
   readonly #context: Context;
   readonly #known = new Set<Rollout>();
+  readonly #stopped = new Set<string>();
   readonly #regressed = new Set<string>();
   /** Since the last rest. */
   readonly #failures: { host: Host; rollout: Rollout; is: "failure" | "regression" }[] = [];
@@ -32,6 +34,10 @@ export class Holds {
     if (holds.revoked) this.#context.reached.add("a revocation held a rollout");
     if (ending === "rollback" && state === "paused" && !holds.operator && !holds.threshold)
       throw new Violation(2, "a running rollback shows as paused", reason);
+    const isNew = holds.threshold !== undefined && !this.#stopped.has(`${nameOf(rollout.shown)}/${holds.threshold.at}`);
+    this.#stopped.add(`${nameOf(rollout.shown)}/${holds.threshold?.at ?? ""}`);
+    if (isNew && ending === "rollback" && !looksBroken(rollout.shown))
+      throw new Violation(2, "a rollback stopped for a few hosts that cannot return", reason);
     if (!this.#known.has(rollout) && !rollout.isRevert) this.#checkSuccessor(rollout);
     this.#known.add(rollout);
   }
@@ -86,7 +92,7 @@ export class Holds {
       if (is === "regression" && target?.isRegressed !== true)
         throw new Violation(5, "a regression is not shown", details);
       const isCounted = target !== undefined && !isInFlight(target) && (commit.policy.tolerates ?? 0) === 0;
-      if (isCounted && !isHeld(shown) && shown.state !== "failed")
+      if (isCounted && (!rollout.isRevert || looksBroken(shown)) && !isHeld(shown) && shown.state !== "failed")
         throw new Violation(is === "failure" ? 1 : 5, `a ${is} above the threshold stopped nothing`, details);
     }
   }

@@ -42,6 +42,8 @@ export type Host = NewHost & {
   isHealthy: boolean;
   /** Versions and configurations that it has run. */
   hasRun: Set<string>;
+  /** The configurations that stop its collector, as if a file that they need was gone. */
+  cannotRun?: ((config: Config) => boolean) | undefined;
   unanswered: Receipt | undefined;
 };
 /** One message to a host. A part that it does not carry is undefined. */
@@ -177,6 +179,13 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
       await refuse(receipt);
       return true;
     }
+    if (config !== null && host.cannotRun?.(config) === true) {
+      await refuse(receipt);
+      // An updater returns to the previous pair itself, and a supervisor leaves its collector down.
+      if (receipt.version === undefined) await setHealthy(host, false);
+      return true;
+    }
+    if (host.cannotRun !== undefined && !host.isHealthy) await setHealthy(host, true);
     if (receipt.version !== undefined) await reportUpdate(receipt, "succeeded");
     if (version !== host.version) host.previousVersion = host.version;
     Object.assign(host, { version, config, isHealthy: host.isHealthy || isChange });

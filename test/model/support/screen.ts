@@ -11,6 +11,7 @@ export type ShownTarget = {
   phase: Phase;
   code: string | null;
   failureClass: string | null;
+  intent: string | null;
   isRegressed: boolean;
 };
 export type ShownWave = { name: string; state: WaveState; bakeUntil: string | null };
@@ -42,7 +43,7 @@ const READ = `select json_build_object(
       'waves', array(select json_build_object('name', name, 'state', state, 'bakeUntil', bake_until)
         from waves w where (w.fleet, w.n) = (r.fleet, r.n) order by k),
       'targets', array(select json_build_object('host', t.host_name, 'attempt', attempt, 'wave', a.wave,
-          'direction', a.direction, 'phase', a.phase, 'code', a.code, 'failureClass', a.failure_class,
+          'direction', a.direction, 'phase', a.phase, 'code', a.code, 'failureClass', a.failure_class, 'intent', a.intent,
           'isRegressed', a.regressed_at is not null, 'healthFrom', a.health_from)
         from targets t join attempts a using (fleet, n, host, attempt) where (t.fleet, t.n) = (r.fleet, r.n) order by t.ord, host))
     from rollouts r order by created_at, fleet, n),

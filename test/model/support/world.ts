@@ -32,7 +32,13 @@ export type Event =
 export type Advice = { todo: string; control: ControlName; rollout: string; outcome: Applied["outcome"] };
 /** `hosts`: their number, all at site `a`, or the site of each. */
 export type WorldOptions = { hosts: number | readonly string[]; hasHandover?: boolean; updater?: Updater };
-type ControlOptions = { by?: string; reason?: string; on?: ShownRollout | undefined; isWhole?: boolean };
+type ControlOptions = {
+  by?: string;
+  reason?: string;
+  on?: ShownRollout | undefined;
+  isWhole?: boolean;
+  reapply?: true;
+};
 
 const MAX_TURNS = 100;
 const ADVISED: [ControlName, RegExp][] = [
@@ -137,9 +143,14 @@ export class World {
   }
 
   async control(control: ControlName, options: ControlOptions = {}): Promise<Applied> {
-    const { by = "ada", reason = "drops spans", on = this.newest, isWhole = false } = options;
+    const { by = "ada", reason = "drops spans", on = this.newest, isWhole = false, reapply } = options;
     if (on === undefined) throw new Error(`there is no rollout to ${control}`);
-    const applied = await this.#apply(control, on, { principal: by, reason, ...(isWhole && { isWhole }) });
+    const applied = await this.#apply(control, on, {
+      principal: by,
+      reason,
+      ...(isWhole && { isWhole }),
+      ...(reapply && { reapply }),
+    });
     if (applied.outcome === "refused" || !applied.changed) return applied;
     this.observe({ is: "control", control, rollout: on, by, reason });
     this.#workflows.wake(on.fleet, on.n);

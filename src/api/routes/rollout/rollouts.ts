@@ -153,7 +153,7 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       const { fleet, n, control } = request.params;
       request.subject = { fleet, n };
       const key = request.headers["idempotency-key"] ?? randomUUID();
-      const input = { reason: request.body?.reason, wave: request.body?.wave };
+      const input = { reason: request.body?.reason, wave: request.body?.wave, reapply: request.body?.reapply };
       const who = principalOf(request);
       const result = await deps.controls.control(fleet, n, control, input, who.name, key, signInOf(who, deps));
       const siblings = control === "rollback" ? await showSiblings(request, deps.pool, { fleet, n }) : {};

@@ -44,6 +44,8 @@ export type OfferFacts = {
   direction: "forward" | "back" | "take_back";
   packagesHash: string | null;
   sent: boolean;
+  /** The configuration that it carries. */
+  config?: string | null;
   /** Why it is never sent: the host cannot resolve a reference that it adds. */
   unresolved?: string | null;
   /** The executor job, if the updater does not install this version. */
@@ -102,12 +104,24 @@ export const isRecovered = (status: PackageStatus | null, version: string | null
 export type UpdaterFacts = { attempt: UpdateAttempt | null; packageStatus: PackageStatus | null };
 export type Timing = { healthWaitMs: number; targetTimeoutMs: number; targetMaxTimeMs: number | null };
 
+/** What has worked on the host. The lists are only read while it reports a failed configuration. */
+export type WorkedBefore = {
+  /** What it ran when a rollback's attempt began. */
+  version: string | null;
+  config: string | null;
+  /** Configurations that have passed a health wait there and were not stopped, newest first. */
+  earlierConfigs: readonly string[];
+  /** The configurations that this attempt has reverted to so far. */
+  reverts: readonly string[];
+};
+
 export type Evidence = {
   target: TargetChange;
   attempt: AttemptFacts;
   offer: OfferFacts | null;
   collector: CollectorFacts | null;
   updater: UpdaterFacts | null;
+  past?: WorkedBefore;
   timing: Timing;
   nowMs: number;
 };

@@ -393,7 +393,7 @@ describe("a configuration", () => {
     ["it reports FAILED and runs the one before", null, { config: "cc", configStatus: 3, lastApplied: "aa" }, "aa"],
     ["it has the new one already", null, { config: "bb", configStatus: 1, lastApplied: "bb" }, null],
   ])("the fallback when %s", (_name, fromConfig, host, fallback) => {
-    expect(fallbackConfigOf({ ...CONFIG, fromConfig }, host)).toBe(fallback);
+    expect(fallbackConfigOf({ ...CONFIG, fromConfig }, host, "forward")).toBe(fallback);
   });
   test("with nothing to revert to, the failure is final", () => {
     const target = { ...CONFIG, fromConfig: null };

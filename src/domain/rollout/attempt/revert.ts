@@ -1,6 +1,8 @@
 /**
  * A configuration that failed is reverted at once; if the second part of two fails, both are. A package alone is
  * the host's to roll back: a version that it accepted stays until someone asks, unless the collector keeps exiting.
+ * A rollback is reverted in the same way if it stops the collector. If the host refuses the revert too, it gets its
+ * earlier configurations, newest first.
  */
 import { BASE_CONFIG } from "../../agents/base-config.ts";
 import type { FailureClass } from "../../brand.ts";
@@ -8,6 +10,7 @@ import { hasConfig } from "./applied-config.ts";
 import {
   CONFIG_STATUS,
   configPairedWith,
+  goalOf,
   isRecovered,
   partsOf,
   type Evidence,
@@ -16,41 +19,68 @@ import {
   type TargetChange,
   type Transition,
 } from "./attempt-facts.ts";
-import type { Part } from "../phases.ts";
+import type { Direction, Part } from "../phases.ts";
 
 /** `lastApplied`: the configuration of ours that the host reported APPLIED last, whatever it reports now. */
 type HostConfigs = { config: string | null; configStatus: number; lastApplied: string | null };
 
 /**
- * What a failure reverts to when the plan found no applied configuration on the host. Null: the plan found one, or the
- * attempt leaves the configuration as it is.
+ * What a failure reverts to in a rollback, or when the plan found no applied configuration on the host. Null: the plan
+ * found one, or the attempt leaves the configuration as it is.
  */
-export function fallbackConfigOf({ fromConfig, toConfig }: TargetChange, host: HostConfigs): string | null {
-  if (fromConfig !== null || toConfig === null) return null;
-  if (host.config === toConfig && host.configStatus === CONFIG_STATUS.applied) return null;
-  return host.lastApplied === null || host.lastApplied === toConfig ? BASE_CONFIG.hash : host.lastApplied;
+export function fallbackConfigOf(target: TargetChange, host: HostConfigs, direction: Direction): string | null {
+  const { config } = goalOf(target, direction);
+  if (config === null) return null;
+  if (direction === "back") return host.lastApplied === config ? null : host.lastApplied;
+  if (target.fromConfig !== null) return null;
+  if (host.config === config && host.configStatus === CONFIG_STATUS.applied) return null;
+  return host.lastApplied === null || host.lastApplied === config ? BASE_CONFIG.hash : host.lastApplied;
+}
+
+/** The evidence with a target that leads from what the host ran to the attempt's goal, also in a rollback. */
+function asStarted(at: Evidence): Evidence {
+  const { target, attempt, past } = at;
+  if (attempt.direction === "forward") return at;
+  const goal = goalOf(target, "back");
+  const fromVersion = past?.version ?? null;
+  const fromConfig = past?.config ?? past?.earlierConfigs.find((hash) => hash !== goal.config) ?? null;
+  const toVersion = goal.version === fromVersion ? null : goal.version;
+  const paired = target.paired === true && toVersion !== null;
+  return { ...at, target: { ...target, fromVersion, fromConfig, toVersion, toConfig: goal.config, paired } };
 }
 
 /** Handles a failed part: reverts any change that was started, or else ends the attempt. */
 export function failOrRevert(
-  at: Evidence,
+  evidence: Evidence,
   failureClass: FailureClass,
   error: string,
   end: "failed" | "rolled_back" = "failed",
 ): Transition {
+  const isBack = evidence.attempt.direction === "back";
+  const at = asStarted(evidence);
   const cause = { failureClass, error, close: end };
+  // Reverting a rollback brings the bad change again, which is only better than no collector at all.
+  const first = isBack && !hasStoppedCollector(at) ? undefined : firstToRevert(at);
+  if (first !== undefined) return { ...revert(at, first), ...cause, healthFromMs: null };
   // An updater that undoes a rollback returns to the rollout's change, so its host is not rolled back.
-  if (at.attempt.direction === "back") return { phase: "failed", ...cause };
-  const first = firstToRevert(at);
-  return first === undefined ? { phase: end, ...cause } : { ...revert(at, first), ...cause, healthFromMs: null };
+  return { phase: isBack ? "failed" : end, ...cause };
 }
 
 /** As `failOrRevert` in the health wait, and a version is reverted even if nothing else changed. */
-export function failAndRevertAll(at: Evidence, failureClass: FailureClass, error: string): Transition {
-  const { target, attempt } = at;
-  const isVersionAlone = attempt.direction === "forward" && target.toConfig === null && target.fromVersion !== null;
-  const end = failOrRevert(at, failureClass, error);
-  return isVersionAlone ? { ...end, ...revert(at, "package"), healthFromMs: null } : end;
+export function failAndRevertAll(evidence: Evidence, failureClass: FailureClass, error: string): Transition {
+  const at = asStarted(evidence);
+  const isVersionAlone = at.target.toConfig === null && at.target.fromVersion !== null;
+  const first = isVersionAlone ? (at.target.toVersion === null ? undefined : "package") : firstToRevert(at);
+  const cause = { failureClass, error, close: "failed" };
+  return first === undefined ? { phase: "failed", ...cause } : { ...revert(at, first), ...cause, healthFromMs: null };
+}
+
+/** A silent host, or one with an unhealthy component, may run the state well. */
+function hasStoppedCollector({ collector, target }: Evidence): boolean {
+  if (collector === null || target.toConfig === null) return false;
+  if (collector.configHash !== target.toConfig) return collector.failedConfig?.hash === target.toConfig;
+  const isDown = collector.connected && !collector.healthy && collector.unhealthyComponents.length === 0;
+  return isDown || collector.configStatus === CONFIG_STATUS.failed;
 }
 
 /** Undefined when no configuration is among the parts that were begun, or there is none to return to. */
@@ -77,24 +107,27 @@ function revertOrder(target: TargetChange): Part[] {
   return target.paired === true ? parts : parts.toReversed();
 }
 
-function revert({ target, nowMs, timing }: Evidence, part: Part): Transition {
+function revert({ target, nowMs, timing }: Evidence, part: Part, config = target.fromConfig): Transition {
   const version = target.fromVersion;
   const open: Opening =
     part === "package"
       ? { kind: part, direction: "take_back", version, config: configPairedWith(target, version) }
-      : { kind: part, direction: "take_back", version: null, config: target.fromConfig };
+      : { kind: part, direction: "take_back", version: null, config };
   return { phase: "rolling_back", part, open, deadlineMs: nowMs + timing.targetTimeoutMs };
 }
 
 /** Evaluates an attempt whose open offer reverts something. */
-export function evaluateRevert(at: Evidence): Transition | undefined {
+export function evaluateRevert(evidence: Evidence): Transition | undefined {
+  const at = asStarted(evidence);
   const { attempt, nowMs } = at;
   if (isReverted(at)) {
     const next = nextToRevert(at);
-    return { ...(next === undefined ? { phase: "rolled_back" } : revert(at, next)), close: "reverted" };
+    return { ...(next === undefined ? endReverted(at) : revert(at, next)), close: "reverted" };
   }
   const refusal = whyRevertFailed(at);
   if (refusal === undefined && (attempt.deadlineMs === null || nowMs < attempt.deadlineMs)) return undefined;
+  const other = refusal !== undefined && attempt.part === "config" ? nextConfigToTry(at) : undefined;
+  if (other !== undefined) return { ...revert(at, "config", other), close: "failed" };
   return {
     phase: "failed",
     failureClass: "rollback_failed",
@@ -103,15 +136,42 @@ export function evaluateRevert(at: Evidence): Transition | undefined {
   };
 }
 
+/** The configuration that the open offer reverts to. */
+const revertedConfig = ({ attempt, offer, target }: Evidence): string | null =>
+  (attempt.part === "config" ? offer?.config : null) ?? target.fromConfig;
+
+function endReverted(at: Evidence): Transition {
+  const { direction, error } = at.attempt;
+  const phase = direction === "back" ? "failed" : "rolled_back";
+  if (revertedConfig(at) !== at.target.fromConfig)
+    return { phase, error: `${error}; its last configuration failed too, so the host runs an earlier one` };
+  return direction === "back" ? { phase, error: `${error}; the host is back on what it ran before` } : { phase };
+}
+
+/** Each try restarts the collector. */
+const MAX_EARLIER_CONFIGS = 3;
+
+/** If all fail, the fault is the host's. It then gets its last configuration again, to run once it is repaired. */
+function nextConfigToTry(at: Evidence): string | undefined {
+  const { fromConfig, toConfig } = at.target;
+  const { earlierConfigs = [], reverts = [] } = at.past ?? {};
+  const untried = earlierConfigs
+    .filter((hash) => hash !== fromConfig && hash !== toConfig)
+    .slice(0, MAX_EARLIER_CONFIGS)
+    .find((hash) => !reverts.includes(hash));
+  return untried ?? (revertedConfig(at) === fromConfig ? undefined : (fromConfig ?? undefined));
+}
+
 function isReverted(at: Evidence): boolean {
   const { attempt, collector, target, offer, nowMs } = at;
   if (collector === null || !collector.connected || !collector.healthy) return false;
   // Until the updater reports the pair installed, its own health check may still undo it.
   if (attempt.part === "package")
     return collector.version === target.fromVersion && (target.paired !== true || isInstalled(at));
+  const config = revertedConfig(at);
   // A supervisor that rolled back automatically reports FAILED again after each restart, until it is sent what it runs.
-  if (offer?.sent !== true || target.fromConfig === null) return false;
-  return hasConfig(collector, target.fromConfig, nowMs - attempt.sinceMs);
+  if (offer?.sent !== true || config === null) return false;
+  return hasConfig(collector, config, nowMs - attempt.sinceMs);
 }
 
 /** The updater's status of the open offer. */
@@ -129,7 +189,7 @@ function isInstalled(at: Evidence): boolean {
 function whyRevertFailed(at: Evidence): string | undefined {
   const { attempt, collector, target, offer } = at;
   if (attempt.part === "config") {
-    const isRefused = collector?.configHash === target.fromConfig && collector.configStatus === CONFIG_STATUS.failed;
+    const isRefused = collector?.configHash === revertedConfig(at) && collector.configStatus === CONFIG_STATUS.failed;
     return isRefused && offer?.sent === true ? collector.configError : undefined;
   }
   if (offer?.handover?.state === "failed") return offer.handover.error;

@@ -61,11 +61,16 @@ export function owedBy(
   return version === null && config === null ? null : { ...owed, version, config };
 }
 
+/** A state that has stopped the collector is not offered again until a user asks. A timeout or a download says nothing about it. */
+function failuresOf({ failures, failure }: OwedReturn): number {
+  if (failure === "configuration" || failure === "rollback_failed") return Number.POSITIVE_INFINITY;
+  return failure === "health" ? failures + 1 : failures;
+}
+
 /** What catch-up can return after the rollback has ended: both parts, and after a failure the configuration alone. */
-function returnOf(
-  { version: good, config, isOpen, failures, wasRefused }: OwedReturn,
-  host: PlanHost,
-): WantedState | null {
+function returnOf(owed: OwedReturn, host: PlanHost): WantedState | null {
+  const { version: good, config, isOpen, wasRefused } = owed;
+  const failures = failuresOf(owed);
   if (isOpen || failures > (good === null ? 0 : 1)) return null;
   const way = good === null || failures > 0 ? null : wayBackTo(good, host.is.version, host);
   const version = way === null || way.obstacle !== null || (way.isUncertain && wasRefused) ? null : way.version;
@@ -74,17 +79,18 @@ function returnOf(
 
 /** Null: nothing keeps the host from returning. */
 export function whyNotReturned(
-  { version, wasRefused, failures }: OwedReturn,
+  owed: OwedReturn,
   host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
 ): { because: string; todo: string } | null {
+  const { fleet, n, version, wasRefused, failure = null, isNewest = false } = owed;
   const way = version === null ? null : wayBackTo(version, host.is.version, host);
   const obstacle = way?.obstacle ?? (way?.isUncertain === true && wasRefused ? "downgrade_refused" : null);
   if (obstacle === null)
-    return failures === 0
+    return failuresOf(owed) === 0
       ? null
       : {
-          because: "the host's attempts to return failed",
-          todo: "read the collector's log on the host and repair it, or commit a fix",
+          because: `its earlier state failed there${failure === null ? "" : ` (${failure})`}`,
+          todo: `read the collector's log on the host and repair it${isNewest ? `, then run myrctl rollouts retry ${fleet}/${n}` : ""}, or commit a fix`,
         };
   const todo =
     obstacle === "no_archive"

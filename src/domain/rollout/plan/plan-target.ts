@@ -1,4 +1,5 @@
 /** Plans one host: what must change to reach a state, or why the host is skipped. */
+import type { FailureClass } from "../../brand.ts";
 import { failure } from "../../errors.ts";
 import { compareVersions, isSemver } from "../../update/version.ts";
 import type { Intent } from "../blockers.ts";
@@ -26,6 +27,10 @@ export type OwedReturn = WantedState & {
   /** How often catch-up has failed at it. */
   failures: number;
   wasRefused: boolean;
+  /** Why the rollback's own attempt failed. */
+  failure?: FailureClass | null;
+  /** Its fleet has no newer rollout, so `retry` repeats the rollback. */
+  isNewest?: boolean;
   /** A part has no earlier state, so the host never counts as returned. */
   isPartial: boolean;
 };
