@@ -59,7 +59,12 @@ async function measure(bench: Bench): Promise<Measured> {
   );
   const events = await reportHistories(stage, hosts);
   print(
-    atMost(`${hosts} hosts: rollback, from the request to the first offer`, (await timeRollback(bench)) / 1000, 2, "s"),
+    atMost(
+      `${hosts} hosts: rollback, from the request to the first offer`,
+      (await timeRollback(bench)) / 1000,
+      hosts >= LARGE ? 1 : 2,
+      "s",
+    ),
   );
   console.log(`Load average: ${(loadavg()[0] ?? 0).toFixed(1)}.`);
   return { hosts, seconds: wallMs / 1000, events, rowsRead };

@@ -19,11 +19,7 @@ const RULES = [
       "with x as (insert into\n  attempts (n)",
       'for (const table of ["offers", "attempts"])',
     ],
-    files: [
-      "src/store/attempts/write-attempts.ts",
-      "src/store/rollback/begin-rollback.ts",
-      "src/store/rollback/rollback-targets.ts",
-    ],
+    files: ["src/store/attempts/write-attempts.ts"],
   },
 ];
 

@@ -14,7 +14,7 @@ import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
 import { changeRollout } from "../../src/store/rollout/rollout-state.ts";
 import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
 import { readEvidence } from "../../src/store/rollout/evidence.ts";
-import { openBackAttempts } from "../../src/store/rollback/rollback-targets.ts";
+import { continueRollback } from "../../src/store/rollback/continue-rollback.ts";
 import { assignWave, countReady, countWave, readCandidates, readUnassigned } from "../../src/store/rollout/targets.ts";
 import { readMembers } from "../../src/store/rollout/wave-hosts.ts";
 import { withdrawUnsentOffers } from "../../src/store/offer/withdraw-offers.ts";
@@ -124,7 +124,7 @@ async function rollOut(n: number): Promise<void> {
 
 async function goBackAndAbort(n: number, now: Date): Promise<void> {
   await applyControl(pool, { fleet, n, control: "rollback", principal: "ada", via: "api", key: "1" }, now);
-  await openBackAttempts(pool, fleet, n, now);
+  await continueRollback(pool, { fleet, n }, now);
   await plan(pool);
   const back = { fleet, n, k: null, direction: "back", now } as const;
   expect((await countWave(pool, back)).phases).toEqual({ pending: HOSTS });

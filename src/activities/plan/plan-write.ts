@@ -25,7 +25,8 @@ import {
   type FleetDecision,
 } from "../../store/plan/plan-write.ts";
 import { readRestoreHolds } from "../../store/restore.ts";
-import { endHealthWaits, recordReturns } from "../../store/rollback/rollback-targets.ts";
+import { endHealthWaits } from "../../store/rollback/continue-rollback.ts";
+import { recordReturns } from "../../store/rollback/record-returns.ts";
 import { settleHosts } from "../../store/rollout/host-history.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
@@ -81,7 +82,7 @@ export async function writePlans(
     if (action.isRevert)
       await changeRollout(tx, { fleet: name, n: action.n }, now, async (reverted) => {
         await withdrawBeforeStop(tx, reverted, "the change was reverted", now);
-        await endHealthWaits(tx, name, action.n, "superseded", now);
+        await endHealthWaits(tx, reverted, "superseded", now);
       });
     superseded.push(`${name}/${action.n}`);
   }

@@ -9,7 +9,7 @@ import { countByPhase } from "../../store/rollout/counts.ts";
 import { lastOfferAt } from "../../store/rollout/last-offer.ts";
 import { noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
 import { changeRollout, endRound } from "../../store/rollout/rollout-state.ts";
-import { openBackAttempts } from "../../store/rollback/rollback-targets.ts";
+import { continueRollback } from "../../store/rollback/continue-rollback.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { readSlots } from "../../store/rollout/slots.ts";
 import { countReady, countWave, readOpenDomain, type WaveCounts } from "../../store/rollout/targets.ts";
@@ -75,8 +75,7 @@ export async function lookAt({ pool }: RolloutDeps, input: WatchInput, now: Date
     nextMs: null,
   });
   if (row === undefined || isFinalState(row.state)) return over("ending", {});
-  if (direction === "back" && row.ending === "rollback")
-    await transaction(pool, (tx) => openBackAttempts(tx, fleet, n, now));
+  if (direction === "back" && row.ending === "rollback") await continueRollback(pool, row, now);
   const counts = await countWave(pool, { fleet, n, k, direction });
   if (await isEnding(pool, row, direction)) return over("ending", counts.phases);
   if (holdsText(row.holds) !== input.holds) return over("holds", counts.phases);

@@ -15,7 +15,7 @@ import { beginMarkedRollback } from "../../store/rollback/begin-rollback.ts";
 import type { Db } from "../../store/database.ts";
 import { noteExecutorProblem, readExecutor } from "../../store/offer/executor-jobs.ts";
 import { openOffers, type NewOffer } from "../../store/offer/offers.ts";
-import { openBackAttempts } from "../../store/rollback/rollback-targets.ts";
+import { takeUpFinishedHosts } from "../../store/rollback/continue-rollback.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { lockFleet, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { readSlots } from "../../store/rollout/slots.ts";
@@ -57,7 +57,7 @@ export async function offerBatch(
     if (isFinalState(row.state)) return false;
     if (at.direction === "back" && row.ending === "rollback") {
       await withdrawBeforeStop(tx, row, "rolled back", now);
-      await openBackAttempts(tx, at.fleet, at.n, now);
+      await takeUpFinishedHosts(tx, row, now);
     }
     const blockers = blockersOf(row, await readWindowGate(tx, row, now));
     const read: Candidate[] = [];

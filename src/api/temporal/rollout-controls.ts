@@ -18,6 +18,7 @@ import { checkControl, needsReason, type SignIn } from "../../domain/rollout/che
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { audit } from "../../store/auth/audit.ts";
 import { applyControl, recallControl, type Applied, type ControlCall } from "../../store/rollout/controls.ts";
+import { completeRollback } from "../../store/rollback/continue-rollback.ts";
 import type { Pool } from "../../store/database.ts";
 import { writeRequest } from "../../store/rollout/rollout-requests.ts";
 import { readControlView, readRollout } from "../../store/rollout/rollouts.ts";
@@ -85,7 +86,8 @@ export function createRolloutControls(deps: ControlDeps): RolloutControls {
       };
       const before = await recallControl(deps.pool, call);
       if (before === undefined) await refuseEarly(deps, call);
-      if (control === "pause" || control === "abort" || control === "rollback") return holdFirst(deps, call);
+      if (control === "rollback") return rollBack(deps, call);
+      if (control === "pause" || control === "abort") return holdFirst(deps, call);
       if (n === 0) return controlCatchUp(deps, call);
       if (before?.outcome === "applied" && !before.reopened) return { status: 200, answer: answerOf(before) };
       const row = await readRollout(deps.pool, fleet, n);
@@ -135,6 +137,13 @@ const answerOf = (applied: Extract<Applied, { outcome: "applied" }>): ControlAns
   state: applied.state,
   message: applied.message,
 });
+
+/** Answers once every host is decided, so that the counts are complete also when no worker runs. */
+async function rollBack(deps: ControlDeps, call: ControlCall): Promise<ControlResult> {
+  const result = await holdFirst(deps, call);
+  await completeRollback(deps.pool, call, deps.now);
+  return result;
+}
 
 /** Commits the hold before contacting the workflow, so that offers stop immediately. */
 async function holdFirst(deps: ControlDeps, call: ControlCall): Promise<ControlResult> {

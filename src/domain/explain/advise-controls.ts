@@ -18,7 +18,7 @@ export const adviseControls = (view: ControlView): ControlName[] => waysOn(view)
 function waysOn({ state, holds, ending, waiting }: ControlView): ControlName[] {
   if (isFinalState(state)) return (HELD_STATES as readonly RolloutState[]).includes(state) ? ["retry"] : [];
   if (ending === "rollback")
-    return holds.operator === undefined && holds.threshold === undefined ? [] : ["resume", "abort"];
+    return holds.operator === undefined && holds.threshold === undefined ? [] : ["retry", "resume", "abort"];
   if (ending === "abort") return [];
   if (!isHeld(holds)) return waiting === null ? [] : ["approve"];
   if (heldBy(holds).join() === "promotion") return ["promote"];

@@ -1,4 +1,4 @@
-/** Decides for each host whether a rollback moves it, and where to. The preview and the rollback share this answer. */
+/** The steps of `decideReturn`: which values of a host a rollback undoes, and what it returns to. Also groups the answers. */
 import { plural } from "../plural.ts";
 import type { WantedState } from "./plan/plan-target.ts";
 import { describeObstacle, wayBackTo, type Downgrades, type Obstacle } from "./way-back.ts";

@@ -5,7 +5,8 @@ import { planStop, planUnrelated, type Carrier, type Step, type StopFacts } from
 import { plural } from "../../domain/plural.ts";
 import { checkControl } from "../../domain/rollout/check-control.ts";
 import { indexTransaction, type Db, type Pool } from "../database.ts";
-import { readReturns, readRollbackScope } from "../rollback/rollback-scope.ts";
+import { readReturns } from "../rollback/read-returns.ts";
+import { readRollbackScope } from "../rollback/rollback-scope.ts";
 import { readControlView, readRollout } from "../rollout/rollouts.ts";
 import type { Traced } from "./commit-status.ts";
 

@@ -1,13 +1,13 @@
 /**
  * Starts a rollback in one transaction, without Temporal: nothing sends the change afterwards, and every host that has it
- * has an attempt back.
+ * has an attempt back, or is left for `continueRollback`.
  */
 import { blocker } from "../../domain/rollout/blockers.ts";
 import type { HoldEntry } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { stopsOfHosts, type Stop } from "../../domain/rollout/plan/stops.ts";
+import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
-import { putConfigs } from "../fleet/desired-state.ts";
 import { jsonb } from "../jsonb.ts";
 import { lockFleetDelivery } from "../offer/offers-delivery.ts";
 import { withdrawBeforeStop, withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
@@ -17,8 +17,10 @@ import { readStops } from "../rollout/rollout-change.ts";
 import { endRolloutRow, proveNewest } from "../rollout/rollout-end.ts";
 import { changeRollout, setEnding } from "../rollout/rollout-state.ts";
 import { readFleet, readRollout, type Baseline, type RolloutName, type RolloutRow } from "../rollout/rollouts.ts";
-import { readReturns, readRivals, readRollbackScope } from "./rollback-scope.ts";
-import { openReturns } from "./rollback-targets.ts";
+import { findLaterHosts } from "./continue-rollback.ts";
+import { openReturns } from "./open-returns.ts";
+import { findConcernedHosts, readReturns } from "./read-returns.ts";
+import { readRivals, readRollbackScope } from "./rollback-scope.ts";
 
 /** Locks every fleet that the rollback concerns, in the planner's order. Call it before any rollout is locked. */
 export async function lockForRollback(tx: Db, name: RolloutName): Promise<void> {
@@ -51,10 +53,12 @@ export async function beginRollback(tx: Db, row: RolloutRow, entry: HoldEntry, n
   const stopped = [...later.filter(({ state }) => !isFinalState(state)), ...rivals];
   for (const name of stopped) await abortNow(tx, name, cause, now);
   for (const name of later) await markUndone(tx, name, row, cause, now);
+  const undecided = new Set(await findLaterHosts(tx, row));
   await tx.query(
     `update rollouts set run = run + (finished_at is not null)::int, state = case when finished_at is null then state else 'rolling_back' end,
-       ending = 'rollback', ended_by = $3, finished_at = null, reopened_at = $4 where fleet = $1 and n = $2`,
-    [row.fleet, row.n, jsonb(entry), now],
+       ending = 'rollback', ended_by = $3, finished_at = null, reopened_at = $4, has_spread = $5, undecided_hosts = nullif($6::uuid[], '{}')
+      where fleet = $1 and n = $2`,
+    [row.fleet, row.n, jsonb(entry), now, scope.hasSpread, [...undecided]],
   );
   await tx.query("update fleets set held = null where name = $1", [row.fleet]);
   await changeRollout(tx, row, now);
@@ -68,9 +72,8 @@ export async function beginRollback(tx: Db, row: RolloutRow, entry: HoldEntry, n
     await receiveStops(tx, fleet, stopsOfHosts(stops, hosts));
     await cancelCatchUp(tx, fleet, now);
   }
-  const { returns, newcomers, configs } = await readReturns(tx, row, scope);
-  await putConfigs(tx, configs);
-  await openReturns(tx, row, returns, newcomers, now);
+  const hosts = (await findConcernedHosts(tx, row, scope)).filter((host) => !undecided.has(host));
+  await openReturns(tx, row, await readReturns(tx, row, scope, hosts), now);
 }
 
 /** A threshold only marks the rollout, because it holds no lock on the fleet. So do older releases. */
@@ -133,11 +136,7 @@ export async function restoreBaseline(tx: Db, fleet: string, baseline: Baseline 
 async function cancelCatchUp(tx: Db, fleet: string, now: Date): Promise<void> {
   await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
     await withdrawUnsentOffers(tx, catchUp, [blocker("abort", "rollout")], now);
-    await tx.query(
-      `update attempts set phase = 'cancelled', code = 'superseded', error = '', since = $2, finished_at = $2
-        where fleet = $1 and n = 0 and phase = 'pending' and finished_at is null`,
-      [fleet, now],
-    );
+    await changeAttempts(tx, catchUp, "open", { is: "cancelled", code: "superseded", error: "", only: "pending" }, now);
   });
   await tx.query(
     "update offers set closed_at = $2, close_reason = 'withdrawn' where fleet = $1 and n is null and sent_at is null and closed_at is null",

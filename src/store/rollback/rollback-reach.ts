@@ -2,7 +2,8 @@
 import type { Db } from "../database.ts";
 import { hasHosts } from "../fleet/applied-configs.ts";
 import { readRollout } from "../rollout/rollouts.ts";
-import { readReturns, readRollbackScope } from "./rollback-scope.ts";
+import { readReturns } from "./read-returns.ts";
+import { readRollbackScope } from "./rollback-scope.ts";
 
 /** Leaves out former names, which have no hosts. */
 export async function readRollbackReach(db: Db, { fleet, n }: { fleet: string; n: number }): Promise<string[]> {

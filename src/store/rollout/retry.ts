@@ -6,7 +6,7 @@ import type { Db } from "../database.ts";
 import { restartChecks } from "../flow/flow-checks.ts";
 import { checkPromotionAgain } from "../promotion/promotions.ts";
 import { restoreBaseline } from "../rollback/begin-rollback.ts";
-import { readRollbackScope } from "../rollback/rollback-scope.ts";
+import { readUndone } from "../rollback/rollback-scope.ts";
 import { IS_CHANGED, MAY_RETRY, readWaves, type RolloutRow } from "./rollouts.ts";
 import { assignWave } from "./targets.ts";
 
@@ -28,7 +28,7 @@ export async function reopen(tx: Db, row: RolloutRow, now: Date): Promise<void> 
   if (row.policy.dataFlow !== undefined) await restartChecks(tx, row, now);
   await tx.query("update fleets set held = null where name = $1 and (held->>'n')::int = $2", [fleet, n]);
   if (row.kind === "change" && row.state === "succeeded")
-    await restoreBaseline(tx, fleet, (await readRollbackScope(tx, row)).baseline, now);
+    await restoreBaseline(tx, fleet, (await readUndone(tx, row)).baseline, now);
 }
 
 /** In a running rollout, retried hosts join the current wave. A finished rollout repeats their own waves. */

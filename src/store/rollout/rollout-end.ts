@@ -12,6 +12,7 @@ import { holdsTheEnd } from "../../domain/rollout/holds.ts";
 import { isOver, type FinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
+import { decideAllHosts } from "../rollback/continue-rollback.ts";
 import { announce } from "./announce.ts";
 import { noteHeld, noteRolloutEnd } from "../notify/notify-rollout.ts";
 import { getRollout, lockFleet, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
@@ -41,6 +42,7 @@ export async function endRolloutRow(
   // A retry has reopened a wave since this end was decided.
   if (because === null && code === undefined && !(await readWaves(tx, fleet, n)).every(({ state }) => isOver(state)))
     return;
+  await decideAllHosts(tx, row, now);
   if (code !== undefined) await cancelWaiting(tx, row, code, now);
   await tx.query(
     `update waves set state = 'cancelled', finished_at = $3

@@ -1,0 +1,121 @@
+/** Reads the facts about hosts that `decideReturn` needs, and gives its answers. */
+import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
+import { findSuccessors } from "../../domain/fleet/successors.ts";
+import {
+  decideReturn,
+  isAdopted,
+  withBroughtChange,
+  type HostHistory,
+  type ReturnFacts,
+  type UndoneChange,
+} from "../../domain/rollout/decide-return.ts";
+import type { HostReturn } from "../../domain/rollout/plan-rollback.ts";
+import { keepsAll } from "../../domain/rollout/plan/config-changes.ts";
+import type { Db } from "../database.ts";
+import { readAgentsOf, readSnapshotOf, type PlanAgent } from "../fleet/desired-state.ts";
+import { readBaselineStates, type Configs } from "../plan/baseline-states.ts";
+import { buildText, readOfferable } from "../plan/plan-read.ts";
+import { allowsDowngradeOf, readOrigins, stepDownOf } from "../rollout/host-history.ts";
+import { createSettingsReader, readChanges } from "../rollout/rollout-change.ts";
+import type { RolloutName, RolloutRow } from "../rollout/rollouts.ts";
+import { CONCERNED, type Undone } from "./rollback-scope.ts";
+
+/** `configs`: renderings that the returns refer to. */
+export type Returns = { returns: HostReturn[]; newcomers: ReadonlySet<string>; configs: Configs };
+
+/** Every host that may have the change. */
+export async function findConcernedHosts(db: Db, { fleet, n }: RolloutName, { fleets }: Undone): Promise<string[]> {
+  const { rows } = await db.query<{ host: string }>(
+    `select h.host from rollouts r, lateral (${CONCERNED} union select host from wanted where fleet = any($3)) h
+      where r.fleet = $1 and r.n = $2`,
+    [fleet, n, fleets],
+  );
+  return rows.map(({ host }) => host);
+}
+
+/** Those of `hosts` that have the change. Without `hosts`, all that have it. */
+export async function readReturns(
+  db: Db,
+  row: RolloutRow,
+  undone: Undone,
+  hosts?: readonly string[],
+): Promise<Returns> {
+  const { byUid, change } = await readHosts(db, row, undone, hosts ?? (await findConcernedHosts(db, row, undone)));
+  const agents = await readAgentsOf(db, { hosts: [...byUid.keys()] });
+  const replaced = findSuccessors(agents);
+  const hasMoved = ({ uid }: PlanAgent): boolean => {
+    const host = byUid.get(uid);
+    return host !== undefined && (host.targets[0]?.isNewcomer === true || isAdopted(host));
+  };
+  const states = await readBaselineStates(db, undone.baseline, agents, hasMoved, readSnapshotOf);
+  const offerable = await readOfferable(db);
+  const returns = agents.flatMap(({ uid, hostName, serviceName: distribution, os, arch, live, firstSeenAt }) => {
+    const host = byUid.get(uid);
+    if (host === undefined) return [];
+    const facts: ReturnFacts = {
+      ...host,
+      hostName,
+      isConnected: live ?? true,
+      isReplaced: replaced.has(uid),
+      isNew: firstSeenAt > row.createdAt,
+      isNewcomer: states.newcomers.has(uid),
+      baseline: () => states.of(uid),
+      hasArchive: (version) => offerable.has(buildText({ distribution, version, os, arch })),
+    };
+    return decideReturn(change, facts) ?? [];
+  });
+  return { returns, newcomers: states.newcomers, configs: states.configs };
+}
+
+type HostRow = HostHistory & Pick<ReturnFacts, "uid" | "incoming" | "stepDown" | "allowsDowngrade">;
+
+const stateOf = (prefix: string): string =>
+  `jsonb_build_object('version', t.${prefix}_version, 'config', encode(t.${prefix}_config_hash, 'hex'))`;
+const HOSTS = `select c.uid, coalesce(w.fleet = any($2), false) as "isMember", coalesce(w.has_moved, false) as "hasMoved",
+    jsonb_build_object('version', nullif(c.version, ''),
+      'config', (select nullif(encode(hash, 'hex'), '${BASE_CONFIG.hash}') from configs where hash = c.remote_config_hash)) as runs,
+    ${stepDownOf("c")} as "stepDown", ${allowsDowngradeOf("c")} as "allowsDowngrade",
+    (select (select ${stateOf("to")} from targets t where (t.fleet, t.n, t.host) = (a.fleet, a.n, a.host)) from attempts a
+      where a.host = c.uid and (a.finished_at is null and a.phase <> 'pending') is true
+        and a.direction = 'forward' and a.step_back is null limit 1) as incoming,
+    array_remove(array(select (
+        select jsonb_build_object('isOwn', u.at = 1, 'isNewcomer', t.is_newcomer, 'wasChanged', t.was_changed,
+            'from', ${stateOf("from")}, 'to', ${stateOf("to")}, 'back', ${stateOf("back")})
+          || (select jsonb_build_object('wasOffered', a.offered_at is not null or a.attempt > 1,
+                'hasReturned', a.direction = 'back' and a.phase = 'succeeded')
+              from attempts a where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt))
+          from targets t where (t.fleet, t.n, t.host) = (u.fleet, u.n, c.uid))
+      from unnest($3::text[], $4::int[]) with ordinality as u(fleet, n, at) order by u.at), null) as targets,
+    array(select part from offers o, unnest(array[o.version, encode(o.config_hash, 'hex')]) as part
+      where o.fleet = any($2) and o.n = 0 and o.host = c.uid and o.sent_at > $5 and part is not null) as "caughtUp"
+  from agents c left join wanted w on w.host = c.uid where c.uid = any($1::uuid[])`;
+
+async function readHosts(
+  db: Db,
+  row: RolloutRow,
+  { fleets, later, hasSpread }: Undone,
+  hosts: readonly string[],
+): Promise<{ byUid: Map<string, HostRow>; change: UndoneChange }> {
+  const undone = [row, ...later];
+  const { rows } = await db.query<HostRow>(HOSTS, [
+    hosts,
+    fleets,
+    undone.map(({ fleet }) => fleet),
+    undone.map(({ n }) => n),
+    row.createdAt,
+  ]);
+  const strays = rows.flatMap(({ uid, isMember, targets }) => (isMember && targets.length === 0 ? uid : []));
+  const origins = await readOrigins(db, strays);
+  const moved = rows.filter((host) => !host.isMember || origins.has(host.uid) || isAdopted(host));
+  const versions = undone.flatMap(({ version }) => version ?? []);
+  const change = { hasSpread, versions, isIn: await createChangeCheck(db, row, moved) };
+  const byUid = new Map(rows.map((host) => [host.uid, withBroughtChange(change, host, origins.get(host.uid))]));
+  return { byUid, change };
+}
+
+async function createChangeCheck(db: Db, row: RolloutName, moved: readonly HostRow[]): Promise<UndoneChange["isIn"]> {
+  const settings = moved.length === 0 ? [] : (await readChanges(db, row)).flatMap(({ configs }) => configs);
+  const stored = settings.length === 0 ? [] : moved.flatMap(({ runs }) => runs.config ?? []);
+  const read = await createSettingsReader(db, stored);
+  return ({ config }) => config !== null && settings.some(({ changes }) => keepsAll(changes, read(config)));
+}
