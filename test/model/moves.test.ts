@@ -162,11 +162,12 @@ test("a move to a version between the host's good and unfinished ones is a rollo
 test("a host that failed in its former fleet catches up in its new one", async () => {
   await createEqualFleets();
   const host = must(world.hostsOf("lab")[0]);
+  await world.join({ site: "lab" });
   await world.setBehavior(host, "fails");
   for (const fleet of ["edge", "lab"]) await world.commit({ batch: 102, policy: { ...AT_ONCE, tolerates: 1 } }, fleet);
   await world.setBehavior(host, "ok");
   await world.setSite(host, "a");
-  expect(count({ batch: 102 })).toBe(4);
+  expect(count({ batch: 102 })).toBe(5);
 });
 
 test.each(CHANGES)(

@@ -63,6 +63,17 @@ describe("a commit with two settings", () => {
   });
 });
 
+test("a new host that lost its offer does not get it again after the release was revoked", async () => {
+  await world.commit({ version: "0.161.0" });
+  const host = await world.join({ behavior: "slow" });
+  await world.setConnected(host, false);
+  await world.setBehavior(host, "ok");
+  await world.setRevoked("0.161.0", true);
+  await world.setConnected(host, true);
+  await world.wait(1);
+  expect([host.version, host.config?.batch]).toEqual(["0.160.0", 100]);
+});
+
 describe("resync", () => {
   test.each([false, true])("does not send a rolled-back configuration again (frozen: %s)", async (isFrozen) => {
     await world.commit({ batch: 102, policy: APPROVED });

@@ -33,9 +33,10 @@ export type FirstInstalls = {
   /** Runs one pass if the last one has been rested from. Never throws: planning must go on. */
   advanceIfDue(): Promise<void>;
 };
-type Deps = Pick<RolloutDeps, "pool" | "client" | "now" | "log" | "minCopies">;
+type Deps = Pick<RolloutDeps, "pool" | "client" | "now" | "log" | "minCopies" | "timings">;
 
-export function createFirstInstalls({ pool, client, now, log, minCopies }: Deps): FirstInstalls {
+export function createFirstInstalls({ pool, client, now, log, minCopies, timings }: Deps): FirstInstalls {
+  const mostRestMs = timings?.longestWaitMs ?? REST.mostMs;
   const readApplied = createAppliedSnapshot();
   const fetchedMs = new Map<string, number>();
   let dueMs = 0;
@@ -64,7 +65,7 @@ export function createFirstInstalls({ pool, client, now, log, minCopies }: Deps)
     const startedMs = performance.now();
     if (startedMs < dueMs) return;
     await advance().catch((error: unknown) => log.error({ err: error }, "failed to process first installs"));
-    dueMs = startedMs + Math.min(REST.mostMs, Math.max(REST.leastMs, REST.factor * (performance.now() - startedMs)));
+    dueMs = startedMs + Math.min(mostRestMs, Math.max(REST.leastMs, REST.factor * (performance.now() - startedMs)));
   }
 
   return { advance, advanceIfDue };

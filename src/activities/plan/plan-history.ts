@@ -1,15 +1,9 @@
 /** What a plan takes over from earlier rollouts, also from those under a fleet's former name. */
 import { isFinalState } from "../../domain/rollout/phases.ts";
-import type { NewestRollout, PlanInput } from "../../domain/rollout/plan/plan.ts";
-import {
-  mergeStops,
-  stopCauseOf,
-  stopsOfHosts,
-  type RolloutChange,
-  type Stop,
-} from "../../domain/rollout/plan/stops.ts";
+import type { Bake, NewestRollout, PlanInput } from "../../domain/rollout/plan/plan.ts";
+import { mergeStops, stopCauseOf, stopsOfHosts, type Stop } from "../../domain/rollout/plan/stops.ts";
 import type { Db } from "../../store/database.ts";
-import { readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
+import { readBakingHosts, readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
 import { readChanges, readStops } from "../../store/rollout/rollout-change.ts";
 import type { FleetRow, RolloutName } from "../../store/rollout/rollouts.ts";
@@ -159,15 +153,19 @@ async function readUnfinished(
   last: readonly EarlierRollout[],
 ): Promise<Required<Pick<PlanInput, "stops" | "bakes">>> {
   const stops: Stop[] = [];
-  const bakes: { until: string; of: RolloutChange | null }[] = [];
+  const bakes: Bake[] = [];
   for (const rollout of last) {
     const { earlierStops, bakeUntil, inheritedBakeUntil } = rollout;
     stops.push(...earlierStops);
-    if (inheritedBakeUntil !== null) bakes.push({ until: inheritedBakeUntil.toISOString(), of: null });
     const cause = stopCauseOf(rollout);
     if (cause !== null) stops.push(...(await readStops(db, rollout, cause)));
+    if (bakeUntil === null && inheritedBakeUntil === null) continue;
+    const { own, inherited } = await readBakingHosts(db, rollout);
+    if (inheritedBakeUntil !== null)
+      bakes.push({ until: inheritedBakeUntil.toISOString(), of: null, hosts: new Set(inherited) });
     if (bakeUntil !== null)
-      for (const change of await readChanges(db, rollout)) bakes.push({ until: bakeUntil.toISOString(), of: change });
+      for (const of of await readChanges(db, rollout))
+        bakes.push({ until: bakeUntil.toISOString(), of, hosts: new Set(own) });
   }
   return { stops, bakes };
 }

@@ -1,7 +1,7 @@
 /** Which release the new hosts of a fleet install, and what stops them. A first install bypasses no stop of a rollout. */
 import type { CarrierKind } from "../executor/executors.ts";
 import { blocker, blockersOf, blocking, describeBlockers, type Blocker, type Intent } from "../rollout/blockers.ts";
-import type { Holds } from "../rollout/holds.ts";
+import { withoutHold, type Holds } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type Ending, type RolloutState } from "../rollout/phases.ts";
 import type { Status } from "./state.ts";
 
@@ -104,7 +104,10 @@ export function installBlockers(fleet: InstallFacts | undefined, version: string
     ),
     ...named(
       `Catch-up ${name}/0`,
-      catchUp === null ? [] : blockersOf({ ...catchUp, kind: "catch_up" }),
+      // The catch-up's last release may be an older one. The archive of this one is checked itself.
+      catchUp === null
+        ? []
+        : blockersOf({ ...catchUp, kind: "catch_up", holds: withoutHold(catchUp.holds, "revoked") }),
       "first_install",
     ),
     ...named(

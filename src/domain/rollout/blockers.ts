@@ -69,7 +69,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   threshold: rule("failure threshold exceeded", [...CHANGES, "rollback"], "override", "change"),
   catch_up_threshold: rule("failure threshold exceeded", ["catch_up", "first_trial"], "override", "none"),
   approval_timeout: rule("approval timed out", CHANGES, "resume", "none"),
-  revoked: rule("release revoked", [...CHANGES, "catch_up"], "unrevoke", "none"),
+  revoked: rule("release revoked", [...CHANGES, "catch_up", "first_install"], "unrevoke", "none"),
   no_evidence: rule("missing evidence from updated hosts", CHANGES, "override", "change"),
   // The stops behind it are inherited themselves.
   earlier_stop: rule("includes a stopped change", CHANGES, "resume", "none"),

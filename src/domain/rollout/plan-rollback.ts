@@ -77,11 +77,15 @@ export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndon
     });
   if (isMember) return { before, isUndone: isBrought };
   // In another fleet a host returns as a whole, because a mix of both fleets' states has never run.
+  // A former target returns whichever fleet gave it the change.
+  const open = targets.filter(({ hasReturned }) => !hasReturned);
+  const isChange = (part: keyof WantedState, value: string): boolean =>
+    value !== before[part] && (isBrought(part, value) || open.some(({ to }) => to[part] === value));
   const hasPart = (part: keyof WantedState): boolean =>
-    [runs[part], incoming?.[part]].some((value) => value != null && value !== before[part] && isBrought(part, value));
-  const wasReached = caughtUp.length > 0 || targets.some(({ wasOffered, hasReturned }) => wasOffered && !hasReturned);
+    [runs[part], incoming?.[part]].some((value) => value != null && isChange(part, value));
+  const isConcerned = caughtUp.length + open.length > 0;
   const hasChange =
-    hasPart("version") || (before.config !== null && (hasPart("config") || (wasReached && host.keepsChange())));
+    hasPart("version") || (before.config !== null && (hasPart("config") || (isConcerned && host.keepsChange())));
   return { before, isUndone: () => hasChange };
 }
 

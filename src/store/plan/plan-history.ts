@@ -15,6 +15,7 @@ export type EarlierRollout = RolloutName & {
   /** Nothing queues behind a wait for promotion, whose leader has moved on, or behind an inherited stop, which needs the fix. */
   onNewChange: "supersede" | "queue";
   isRevert: boolean;
+  hasFailedOnHosts: boolean;
   earlierStops: Stop[];
   hasNewcomers: boolean;
   isDeserted: boolean;
@@ -34,6 +35,8 @@ export async function readEarlier(db: Db, names: readonly RolloutName[]): Promis
     `select r.fleet, r.n, r.wanted_key as "wantedKey", r.state, r.holds, r.ending, r.ended_by as "endedBy",
         case when r.holds ?| '{promotion,earlier_stop}' then 'supersede' else r.policy->>'onNewChange' end as "onNewChange",
         r.is_revert as "isRevert", r.earlier_stops as "earlierStops",
+        r.state = 'failed' and (select sum(count) from attempt_counts c
+          where (c.fleet, c.n) = (r.fleet, r.n) and c.phase in ('failed', 'rolled_back')) > 0 is true as "hasFailedOnHosts",
         ${hasTarget("t.is_newcomer")} as "hasNewcomers",
         r.state in ('aborted', 'rolled_back') and not (${hasTarget("(select w.fleet = t.fleet from wanted w where w.host = t.host)")}) as "isDeserted",
         r.baseline is not null or ${hasTarget(`coalesce(t.back_config_hash, t.from_config_hash) is not null and ${changesPart("config_hash")}`)} as "replacesConfig",
@@ -46,6 +49,23 @@ export async function readEarlier(db: Db, names: readonly RolloutName[]): Promis
     [names.map(({ fleet }) => fleet), names.map(({ n }) => n)],
   );
   return new Map(rows.map((row) => [`${row.fleet}/${row.n}`, row]));
+}
+
+/** The targets that run the rollout's configuration, and those that had no inherited bake to wait for. */
+export async function readBakingHosts(
+  db: Db,
+  { fleet, n }: RolloutName,
+): Promise<Record<"own" | "inherited", string[]>> {
+  const { rows } = await db.query<{ host: string; hasConfig: boolean; hadNoWait: boolean }>(
+    `select t.host, t.bake_until is null as "hadNoWait",
+        (select remote_config_hash from agents where uid = t.host) = coalesce(t.to_config_hash, t.from_config_hash) as "hasConfig"
+       from targets t where t.fleet = $1 and t.n = $2`,
+    [fleet, n],
+  );
+  return {
+    own: rows.flatMap(({ host, hasConfig }) => (hasConfig ? host : [])),
+    inherited: rows.flatMap(({ host, hadNoWait }) => (hadNoWait ? host : [])),
+  };
 }
 
 /** The newest rollout of each of these fleets that has one. `open` can be an older one that is rolling back. */

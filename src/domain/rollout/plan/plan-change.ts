@@ -9,7 +9,7 @@ import {
   type FleetGoal,
   type KnownGood,
 } from "./host-goal.ts";
-import type { PlanInput } from "./plan.ts";
+import type { Bake, PlanInput } from "./plan.ts";
 import {
   inOrder,
   isDowngradeAllowed,
@@ -156,12 +156,17 @@ function afterEarlierRollouts(input: PlanInput, baseline: KnownGood, targets: Pl
     .toSorted((a, b) => rankOf(b) - rankOf(a))
     .map((target) => {
       const gainsVersion = target.toVersion !== null && !atVersion.has(target.host);
-      const gainsConfig = target.toConfig !== null && target.backConfig === undefined;
+      const gainsConfig = (bake: Bake): boolean =>
+        target.toConfig !== null && (target.backConfig === undefined || !bake.hosts.has(target.host));
+      const hasInherited = (bake: Bake): boolean =>
+        target.wasChanged === true &&
+        (target.backVersion ?? target.backConfig) !== undefined &&
+        bake.hosts.has(target.host);
       const bakeUntil = bakes
-        .filter(({ of }) =>
-          of === null
-            ? target.wasChanged !== true || (target.backVersion ?? target.backConfig) === undefined
-            : (gainsVersion && of.version === version) || (gainsConfig && of.configs.length > 0),
+        .filter((bake) =>
+          bake.of === null
+            ? !hasInherited(bake)
+            : (gainsVersion && bake.of.version === version) || (gainsConfig(bake) && bake.of.configs.length > 0),
         )
         .map(({ until }) => until)
         .toSorted()

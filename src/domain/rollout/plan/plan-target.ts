@@ -160,6 +160,8 @@ export function isDowngradeAllowed(
 
 const isSameGoal = (tried: TriedChange, target: PlanTarget): boolean =>
   tried.toVersion === target.toVersion && tried.toConfig === target.toConfig;
+const includesGoal = (target: PlanTarget, { toVersion, toConfig }: TriedChange): boolean =>
+  (toVersion ?? target.toVersion) === target.toVersion && (toConfig ?? target.toConfig) === target.toConfig;
 
 /**
  * Why a host is not retried automatically: it would fail the same way and trigger another plan, in an endless loop. A
@@ -167,7 +169,7 @@ const isSameGoal = (tried: TriedChange, target: PlanTarget): boolean =>
  */
 export function whyNotAgain(host: PlanHost, target: PlanTarget): Omit<LeftOut, "host" | "hostName"> | undefined {
   const { refused = null, aborted = null, failed = null } = host;
-  if (failed !== null && isSameGoal(failed, target))
+  if (failed !== null && includesGoal(target, failed))
     return { code: "tried_before", message: "the host's catch-up to the last known good state failed" };
   // It waits for another configuration or build; each try would only be cancelled again.
   if (host.isIncompatible === true && target.toVersion === null)

@@ -43,6 +43,8 @@ export type FleetState = {
   /** `n` null: no rollout ended badly, a version choice was dropped. */
   held?: { n: number | null; wantedKey: string } | null;
 };
+/** A bake that was interrupted. `of` null: one that the last rollout had taken over itself. `hosts` have its configuration. */
+export type Bake = { until: string; of: RolloutChange | null; hosts: ReadonlySet<string> };
 export type PlanInput = {
   fleet: string;
   commit: string;
@@ -64,8 +66,7 @@ export type PlanInput = {
   version?: string | null;
   /** Stops that have not been lifted, oldest first. */
   stops?: readonly Stop[];
-  /** Bakes that were interrupted. `of` null: one that the last rollout had taken over itself. */
-  bakes?: readonly { until: string; of: RolloutChange | null }[];
+  bakes?: readonly Bake[];
   /** A person's pause of the rollout that a new change replaces. */
   pause?: HoldEntry | null;
   settingsOf?: ReadSettings;

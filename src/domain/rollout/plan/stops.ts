@@ -26,7 +26,14 @@ export type Stop = StopCause &
     /** It came from outside since the fleet's newest rollout was planned. */
     isReceived?: boolean;
   };
-type Stoppable = { state: RolloutState; holds: Holds; ending: Ending | null; endedBy: HoldEntry | null };
+type Stoppable = {
+  state: RolloutState;
+  holds: Holds;
+  ending: Ending | null;
+  endedBy: HoldEntry | null;
+  /** It has ended as `failed`, and not only for lack of an archive or of a host that can be updated. */
+  hasFailedOnHosts: boolean;
+};
 
 /** Null: nothing stopped the rollout that its change inherits. */
 export function stopCauseOf(rollout: Stoppable): StopCause | null {
@@ -35,7 +42,8 @@ export function stopCauseOf(rollout: Stoppable): StopCause | null {
   if (ending !== null && isInherited(ending)) return { at: "", by: "system", reason: "", ...endedBy, kind: ending };
   const hold = heldBy(holds).find((one) => isInherited(kindOfHold(rollout, one)));
   const entry = hold && holds[hold];
-  if (hold === undefined || entry === undefined) return null;
+  if (hold === undefined || entry === undefined)
+    return rollout.hasFailedOnHosts ? { at: "", by: "system", reason: "", kind: "blocked" } : null;
   return { ...entry, kind: RULES[hold].inheritedBy === "successor" ? "pause" : hold };
 }
 
@@ -163,6 +171,7 @@ const VERBS: Partial<Record<StopKind, string>> = {
   abort: "was aborted",
   rollback: "was rolled back",
   threshold: "exceeded its failure threshold",
+  blocked: "failed on every host that got it",
   no_evidence: "had no healthy host",
   data_flow: "was held by its data flow check",
   analysis: "was held by its analysis",
