@@ -29,7 +29,7 @@ export class Arrivals {
       world.rollouts.flatMap(({ targets }) => targets.filter(isInFlight).map(({ host }) => host)),
     );
     const able = members.hosts.filter(
-      ({ host, isTroubled }) => host.isConnected && !isTroubled && !inFlight.has(host.name),
+      ({ host, awaitsRetry }) => host.isConnected && !awaitsRetry && !inFlight.has(host.name),
     );
     for (const record of able) this.#checkNewHost(record);
     if (inFlight.size === 0) {
@@ -45,12 +45,14 @@ export class Arrivals {
     const { world, members } = this.#context;
     const { host, fleet, good } = record;
     if (host.config !== null || fleet?.catchUp !== "free" || world.catchUpOf(fleet.spec.fleet)?.holds.operator) return;
+    // After a failed first configuration it is no longer new, and waits for its wave.
+    if (world.receipts.some((one) => one.host === host && one.config === null)) return;
     const others = members.hostsOf(fleet);
     if (good.config === null) {
       const hasFirstGone = world.receipts.some(
         (one) => members.fleet(one.offer.fleet) === fleet || others.includes(members.of(one.host)),
       );
-      if (hasFirstGone || fleet.spec.follows !== undefined || fleet.pause !== "no" || record.stops.length > 0) return;
+      if (hasFirstGone || fleet.spec.follows !== undefined || fleet.isPaused || record.stops.length > 0) return;
     } else if (!world.everyHost.some(({ hasRun }) => hasRun.has(configText(good.config)))) return;
     throw new Violation(3, "a new host waits for its configuration", host.name);
   }
@@ -105,12 +107,13 @@ export class Arrivals {
     for (const [record, good] of returning) {
       const isFollowed = record.mustReturn && record.undone.at(-1)?.by === rollout;
       const hasEarlier = rollout.fleet.baseline.config !== null;
-      if (isFollowed && hasEarlier && [good, ...record.alternatives].every((one) => isSameState(record.host, one)))
-        returning.delete(record);
+      if (isFollowed && hasEarlier && isSameState(record.host, good)) returning.delete(record);
     }
     const details = `${nameOf(rollout.shown)} counts ${count}; ${left.map(textOf).join("; ")}`;
-    if (count < left.length) throw new Violation(2, "notRolledBack misses a host", details);
+    const overtaken = members.hosts.filter((one) => one.overtaken.has(rollout));
+    if (count < new Set([...left, ...overtaken]).size) throw new Violation(2, "notRolledBack misses a host", details);
     if (count > returning.size) throw new Violation(2, "notRolledBack counts a host that has returned", details);
+    if (overtaken.length > 0) reached.add("a newer change overtook a rollback");
     if (count > 0) reached.add("a rollback was incomplete");
   }
 }

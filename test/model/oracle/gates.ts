@@ -76,8 +76,6 @@ export class Gates {
       const spreads = parts.some((part) => carries(receipt, part) && !carries(host, part));
       // Once its hosts are gone, nothing is left to observe, and the successor begins with a canary of its own.
       if (of.fleet !== rollout.fleet || !this.#hostsOf(of).some((one) => this.#of(of).receivers.has(one))) continue;
-      // Guarantee 6: the hosts that are already changed go first.
-      if (k === 0 && receipt.version === undefined && this.#members.of(host).change.config !== undefined) continue;
       // The hosts of that bake may receive the change again, after a rollback.
       if (spreads && !this.#of(of).receivers.has(host) && of !== rollout && this.#world.clock.ms() < untilMs)
         throw new Violation(6, "a successor cut a bake short", `${where}, while ${nameOf(of.shown)} would still bake`);

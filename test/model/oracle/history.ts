@@ -49,31 +49,19 @@ export class History {
     const { host, offer } = receipt;
     const record = this.#members.of(host);
     const rollout = this.find(offer);
-    const other = record.alternatives.find((state) => isPartOf(receipt, state));
-    const isStepBack =
-      offer.direction === "forward" && rollout !== undefined && !isPartOf(receipt, stateOf(rollout.commit));
-    const isToGood = isStepBack || offer.direction === (offer.n === 0 ? "forward" : "back");
-    if (isToGood && other !== undefined && !isPartOf(receipt, record.good)) {
-      const parts = partsOf(record.good, other);
-      // Guarantee 12: catch-up steps back from an unfinished version on the way to the fleet's good state.
-      const isOnItsWay =
-        offer.n === 0 &&
-        !record.isReturning &&
-        record.change.version !== undefined &&
-        other.version < record.good.version;
-      if (isOnItsWay) record.alternatives.push(record.good);
-      record.goods.push({ state: other });
-      if (rollout !== undefined && isStepBack) record.undone.push({ parts, by: rollout });
-    }
     if (rollout === undefined || offer.direction !== "forward") return;
     rollout.receivers.add(host);
     if (record.indexOf(rollout) < 0) record.reachedAt.set(rollout, record.goods.length);
+    const last = record.undone.at(-1);
+    const isNewer = last?.by !== rollout && !isPartOf(receipt, record.good);
+    if (record.mustReturn && isNewer && last?.parts.some((part) => carries(record.change, part)) === true)
+      record.overtaken.add(last.by);
     record.mustReturn = false;
   }
 
   #noteCommit(id: string, git: Git): void {
     this.#commits.set(id, git);
-    for (const fleet of this.#members.fleets) if (this.isAtGood(fleet)) fleet.endPause();
+    for (const fleet of this.#members.fleets) if (this.isAtGood(fleet)) fleet.isPaused = false;
     for (const one of this.#members.hosts)
       if (one.fleet && isSameState(one.good, stateOf(one.fleet.spec)))
         Object.assign(one, { isKept: false, isReturning: true });
@@ -103,7 +91,7 @@ export class History {
     if (control === "abort" || control === "rollback") this.#endedBy = "user";
     if (control === "rollback") this.#undo(rollout);
     if (control === "pause" && shown.ending !== "rollback") {
-      fleet.pause = "yes";
+      fleet.isPaused = true;
       this.#stop(rollout, "user", `paused by ${by}: ${reason}`);
     }
     if (control === "retry" || (control === "resume" && shown.ending !== "rollback")) this.#lift(rollout);
@@ -112,18 +100,11 @@ export class History {
   #lift(rollout: Rollout): void {
     const { fleet, shown } = rollout;
     const desired = stateOf(rollout.commit);
-    const lifted = new Set(
-      [fleet, ...this.#members.hosts.filter(({ lastFleet }) => lastFleet === fleet)].flatMap(({ stops }) =>
-        stops.map(({ of }) => of),
-      ),
-    );
     for (const one of this.#pastsOf(fleet)) one.stops = one.stops.filter(({ part }) => !carries(desired, part));
-    // The docs leave open whether this also lifts the same stop for hosts that are now in another fleet.
-    for (const { stops } of [...this.#members.fleets, ...this.#members.hosts])
-      for (const stop of stops) if (lifted.has(stop.of) && carries(desired, stop.part)) stop.kind = "optional";
     for (const one of this.#members.hosts) one.undone = one.undone.filter(({ by }) => by !== rollout);
+    for (const one of this.#members.hosts) one.overtaken.delete(rollout);
     for (const one of this.#members.hostsOf(fleet)) one.mustReturn = false;
-    fleet.pause = "no";
+    fleet.isPaused = false;
     rollout.shown = { ...shown, holds: {}, ending: shown.ending === "supersede" ? "supersede" : null };
   }
 
@@ -131,14 +112,6 @@ export class History {
     for (const shown of rollouts.filter(({ n }) => n > 0)) this.#noteRollout(shown);
     this.#endedBy = "automatic";
     this.#returns.note(rollouts);
-    const failed = rollouts
-      .flatMap(({ targets }) => targets)
-      .filter(({ phase }) => phase === "failed" || phase === "rolled_back");
-    // A refused downgrade is no fault of the host.
-    for (const one of this.#members.hosts)
-      one.isTroubled ||= failed.some(
-        ({ host, failureClass }) => host === one.host.name && failureClass !== "policy_refused",
-      );
     for (const fleet of this.#members.fleets) this.#noteChangeWithoutRollout(fleet);
   }
 
@@ -161,23 +134,31 @@ export class History {
     const before = rollout.shown;
     const name = nameOf(shown);
     rollout.shown = shown;
+    for (const one of this.#members.hosts)
+      if (!one.targetedAt.has(rollout) && shown.targets.some(({ host }) => host === one.host.name))
+        one.targetedAt.set(rollout, one.goods.length);
     if (shown.state === "succeeded" && rollout.fleet.indexOf(rollout) < 0 && before.state !== "succeeded")
       this.#prove(rollout.fleet, rollout);
     if (shown.ending === "rollback" && before.ending !== "rollback") this.#undo(rollout);
     if (shown.ending === "abort" && before.ending !== "abort") this.#noteAbort(rollout, before);
     // A hold for lack of evidence lifts when a host of the wave returns or recovers.
-    if (before.holds.no_evidence && !shown.holds.no_evidence && shown.ending === null)
-      for (const one of [...this.#members.fleets, ...this.#members.hosts])
-        for (const stop of one.stops) if (stop.why === `no_evidence in ${name}`) stop.kind = "optional";
-    for (const hold of ["threshold", "no_evidence"] as const)
+    for (const hold of ["no_evidence", "data_flow"] as const)
+      if (before.holds[hold] && !shown.holds[hold] && shown.ending === null)
+        for (const one of this.#pastsOf(rollout.fleet))
+          one.stops = one.stops.filter(({ why }) => why !== `${hold} in ${name}`);
+    for (const hold of ["threshold", "no_evidence", "data_flow"] as const)
       if (shown.holds[hold] && !before.holds[hold]) this.#stop(rollout, "automatic", `${hold} in ${name}`);
-    const isPaused = ({ holds, state }: ShownRollout): boolean => "operator" in holds || state === "failed";
-    if (isPaused(shown) && !isPaused(before)) this.#stop(rollout, "optional", shown.reason);
+    // The server's own pause, for offline hosts, says nothing against the change.
+    const isPaused = ({ holds }: ShownRollout): boolean => (holds.operator?.by ?? "system") !== "system";
+    if (isPaused(shown) && !isPaused(before) && shown.ending !== "rollback") this.#stop(rollout, "user", shown.reason);
+    const hasFailedHost = shown.targets.some(({ phase }) => phase === "failed" || phase === "rolled_back");
+    if (shown.state === "failed" && before.state !== "failed" && hasFailedHost)
+      this.#stop(rollout, "automatic", `failure of ${name}`);
   }
 
   #noteAbort(rollout: Rollout, before: ShownRollout): void {
     this.#stop(rollout, this.#endedBy, `abort of ${nameOf(before)}`);
-    rollout.fleet.endPause();
+    rollout.fleet.isPaused = false;
     for (const one of this.#members.hosts) {
       const isReturning = one.undone.some(({ by }) => by !== rollout);
       if (!isReturning && (one.fleet === rollout.fleet || one.undone.length > 0)) one.isKept = true;
@@ -194,11 +175,9 @@ export class History {
     const isVersionRevert =
       hosts.some(({ isChanged }) => isChanged) &&
       hosts.every(({ host, good }) => host.config === null && good.version === commit.version);
-    const isRevert =
-      isVersionRevert ||
-      hosts.every(({ good, alternatives }) => [good, ...alternatives].some((one) => isSameState(one, stateOf(commit))));
+    const isRevert = isVersionRevert || hosts.every(({ good }) => isSameState(good, stateOf(commit)));
     // The reverted rollout can be paused after the commit, while its last hosts finish.
-    if (isRevert) fleet.endPause();
+    if (isRevert) fleet.isPaused = false;
     const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;
     const rollout: Rollout = {
       shown: fresh,
@@ -225,36 +204,29 @@ export class History {
       past.undo(all);
       for (const one of all) past.stop(one, this.#endedBy, why);
     };
-    const ofFleet = all.flatMap((one) => partsOf(stateOf(one.commit), fleet.goodBefore(one))).flatMap(singleValues);
+    const ofFleet = all.flatMap((one) => partsOf(stateOf(one.commit), fleet.goodBefore(rollout)));
     for (const record of this.#members.hosts) {
+      for (const one of all) record.overtaken.delete(one);
+      // A former target returns whichever fleet gave it the change.
+      for (const [one, at] of record.fleet === fleet ? [] : record.targetedAt)
+        if (all.includes(one) && record.indexOf(one) < 0 && at <= record.goods.length) record.reachedAt.set(one, at);
       const own = all.filter((one) => record.indexOf(one) >= 0 || one.receivers.has(record.host));
       const parts = own.flatMap((one) => partsOf(stateOf(one.commit), record.goodBefore(one))).flatMap(singleValues);
+      // A host whose attribute has moved it in counts as reached by the change that it brought along.
+      if (record.fleet === fleet && !record.isMoving)
+        parts.push(...ofFleet.filter((part) => carries(record.host, part)));
       if (record.fleet === fleet || parts.some((part) => carries(record.host, part) || carries(record.next, part))) {
         cut(record);
         rollout.returning.set(record, record.good);
         record.undone.push({ parts, by: rollout });
         Object.assign(record, { isKept: false, isReturning: true, mustReturn: true });
-        const formers = rollout.receivers.has(record.host) ? [] : this.#members.formerStates(record, rollout.commits);
-        record.alternatives.push(...formers);
-        parts.push(...formers.flatMap((former) => partsOf(record.good, former)));
-        // It came from a fleet in which the same change has succeeded.
-        const shared = ofFleet.filter((part) => carries(record.good, part));
-        parts.push(...shared);
-        if (shared.length > 0) record.alternatives.push(fleet.goodBefore(rollout));
       } else {
         record.goods = record.goods.map((one) => (isUndone(one) ? { state: record.goodBefore(rollout) } : one));
-        const wasTarget = all.some(({ shown }) => shown.targets.some(({ host }) => host === record.host.name));
-        // It got the same change from another rollout, so it may return.
-        if (wasTarget && ofFleet.some((part) => carries(record.change, part))) {
-          record.undone.push({ parts: [], by: rollout });
-          record.isReturning = true;
-          rollout.returning.set(record, record.good);
-        }
-        if (wasTarget || own.length > 0) for (const one of all) record.stop(one, "optional", why);
+        if (own.length > 0) for (const one of all) record.stop(one, this.#endedBy, why);
       }
     }
     for (const one of this.#members.fleets) if (one === fleet || one.goods.some(isUndone)) cut(one);
-    fleet.endPause();
+    fleet.isPaused = false;
     rollout.shown = { ...rollout.shown, ending: "rollback" };
   }
 
@@ -270,7 +242,7 @@ export class History {
     const good = { state: { version, config: isTried ? config : null }, by };
     fleet.goods.push(good);
     fleet.commits = fleet.commits.slice(by === undefined ? -1 : fleet.commits.indexOf(by.git));
-    fleet.endPause();
+    fleet.isPaused = false;
     const isCovered = (one: HostRecord): boolean => by === undefined || one.isCoveredBy(by);
     for (const one of hosts.filter(isCovered)) if (one.stopOf(good.state) === undefined) one.prove(good);
   }

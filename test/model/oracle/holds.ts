@@ -47,19 +47,16 @@ export class Holds {
     const { shown, commit, fleet } = rollout;
     const desired = stateOf(commit);
     const hosts = members.hostsOf(fleet);
-    const targets = hosts.filter(({ host }) =>
-      shown.targets.some((one) => one.host === host.name && one.phase !== "cancelled"),
-    );
-    const [stop] = targets.flatMap((one) => one.stopOf(desired) ?? []).filter(({ of }) => of !== rollout);
+    const [stop] = [fleet, ...hosts].flatMap((one) => one.stopOf(desired, rollout) ?? []);
     const details = `${nameOf(shown)} is ${shown.state}: ${shown.reason}`;
     const hasInherited = "earlier_stop" in shown.holds || "operator" in shown.holds;
-    if (stop !== undefined || fleet.pause === "yes") {
+    if (stop !== undefined || fleet.isPaused) {
       if (shown.state !== "paused" || !hasInherited)
         throw new Violation(1, "a successor did not start paused", `${details}; stop: ${stop?.why ?? "a pause"}`);
       reached.add(stop === undefined ? "a fix inherited a pause" : "a successor inherited a stop");
       if (stop !== undefined && stop.of.shown.fleet !== shown.fleet)
         reached.add(stop.of.fleet === fleet ? "a renamed fleet kept a stop" : "a moved host kept a stop");
-    } else if (fleet.pause === "no" && ![fleet, ...hosts].some((one) => one.mayBeStopped(desired, rollout))) {
+    } else {
       if (hasInherited) throw new Violation(1, "a fix started paused", details);
       if (fleet.stops.length > 0) reached.add("a fix followed a stop");
     }

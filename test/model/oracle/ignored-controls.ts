@@ -11,7 +11,7 @@ import { Violation } from "./violation.ts";
 export function checkIgnored({ members }: Context, control: ControlName, rollout: Rollout, applied: Applied): void {
   const { shown, commit, fleet, receivers } = rollout;
   const details = `${nameOf(shown)}: ${applied.outcome === "refused" ? applied.because : applied.message}`;
-  if (control === "pause" && isOpen(shown) && shown.ending === null && fleet.pause === "no")
+  if (control === "pause" && isOpen(shown) && shown.ending === null && !fleet.isPaused)
     throw new Violation(1, "a pause was not stored", details);
   if (control !== "rollback" || rollout.isRevert || rollout.isUndone === true || shown.ending === "rollback") return;
   const changed = members.hosts.find(

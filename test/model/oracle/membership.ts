@@ -1,9 +1,9 @@
 /** Follows each host from fleet to fleet, with the freezes that cover it. */
 import type { Host } from "../support/hosts.ts";
-import { fleetOf, type Fleet, type Git } from "../support/repository.ts";
+import { fleetOf, type Fleet } from "../support/repository.ts";
 import type { Event, World } from "../support/world.ts";
 import { FleetRecord, HostRecord } from "./records.ts";
-import { isSameState, stateOf, type State } from "./state.ts";
+import { isSameState } from "./state.ts";
 
 /** `left`: hosts that have left the fleet during the freeze. */
 type Freeze = { fleet: string | null; untilMs: number; left: Set<Host> };
@@ -45,10 +45,14 @@ export class Membership {
     return record;
   }
 
-  /** A host that joins a site that these commits have moved may be treated like the other hosts there. */
-  formerStates({ host, fleet }: HostRecord, commits: readonly Git[]): State[] {
-    const formers = commits.flatMap((git) => this.fleet(fleetOf(git, host)?.fleet) ?? []);
-    return formers.flatMap((one) => (one === fleet ? [] : one.good));
+  /** The fleet from which an unfinished commit is moving the other hosts of this host's site. */
+  #sourceOfSite(record: HostRecord, to: FleetRecord): FleetRecord | undefined {
+    const [git] = to.commits;
+    const homeOf = ({ host }: HostRecord): FleetRecord | undefined => git && this.fleet(fleetOf(git, host)?.fleet);
+    const home = homeOf(record);
+    const known = [...this.#hosts.values()].filter(({ host }) => this.#world.hosts.includes(host));
+    const isMoved = (one: HostRecord): boolean => one.fleet === to && one.next.config !== null && homeOf(one) === home;
+    return home !== to && known.some(isMoved) ? home : undefined;
   }
 
   isFrozen(host: Host): boolean {
@@ -83,27 +87,23 @@ export class Membership {
   }
 
   #move(record: HostRecord, cause: "commit" | "attribute"): void {
-    const { host, fleet: from, lastFleet } = record;
+    const { host, fleet: from } = record;
     const to = this.fleet(this.#world.fleetOf(host)?.fleet);
     if (to === from) return;
     record.fleet = to;
     if (from !== undefined && to !== undefined && !this.fleets.includes(from)) this.#copyFreezes(from, to.spec.fleet);
     else for (const { fleet, left } of this.#freezes) if (fleet === from?.spec.fleet) left.add(host);
     if (to === undefined) return;
-    record.lastFleet = to;
-    if (lastFleet !== undefined && lastFleet.pause !== "no" && to.pause === "no") to.pause = "maybe";
-    if (cause === "attribute" || host.config === null) record.alternatives = this.formerStates(record, to.commits);
-    if (host.config === null && record.next.config !== null) record.alternatives.push(to.good);
-    if (record.next.config === null && record.stopOf(to.good) === undefined) return record.inherit(to);
+    const source = this.#sourceOfSite(record, to);
+    if (record.next.config === null && record.stopOf(to.good) === undefined) {
+      record.inherit(source ?? to);
+      record.isMoving = source !== undefined;
+      return;
+    }
     record.stops.push(...to.stops);
     record.isMoving = !isSameState(record.good, to.good);
-    // It needs no rollout, so it may count as a host that the fleet's unfinished change has reached.
-    if (record.isMoving && isSameState(record.good, stateOf(to.spec))) record.alternatives.push(to.good);
-    if (cause === "commit" || record.stopOf(to.good) !== undefined) return;
-    const { good, isChanged } = record;
+    if (cause === "commit" || source !== undefined || record.stopOf(to.good) !== undefined) return;
     record.prove({ state: to.baseline }, ...to.goods);
-    // No rollout has finished its change yet.
-    if (isChanged) record.alternatives.push(good);
   }
 
   #copyFreezes(from: FleetRecord, to: string): void {

@@ -90,6 +90,7 @@ export class Messages {
     const { host, fleet } = record;
     const holds = world.catchUpOf(receipt.offer.fleet)?.holds ?? {};
     if (fleet?.catchUp === "paused") throw new Violation(1, "a paused catch-up sent", what);
+    if (record.awaitsRetry && !record.isChanged) throw new Violation(1, "a failed host was tried again unasked", what);
     if ((host.config === null || record.good.config === null) && change.version === undefined)
       return this.#checkFirstConfig(message);
     if (!this.#isGood(message))
@@ -152,7 +153,7 @@ export class Messages {
     if (record.fleet !== rollout.fleet) throw new Violation(6, "a rollout changed a host of another fleet", what);
     if (!isPartOf(change, desired) && !isReturn)
       throw new Violation(1, "a rollout sent something other than its commit", what);
-    if (rollout.fleet.pause === "yes") throw new Violation(1, "a pause was lost", what);
+    if (rollout.fleet.isPaused) throw new Violation(1, "a pause was lost", what);
     if (rollout.isRevert || (isReturn && isSameState(good, desired))) return;
     if (!isPartOf(change, desired)) reached.add("a host returned before its fix");
     const canReturn = host.previousVersion === good.version && !world.revoked.has(good.version);

@@ -5,12 +5,16 @@
 import type { Event, World } from "../support/world.ts";
 import { Arrivals } from "./arrivals.ts";
 import type { Context } from "./context.ts";
+import { DataFlow } from "./data-flow.ts";
+import { Failures } from "./failures.ts";
+import { FirstInstalls } from "./first-installs.ts";
 import { Gates } from "./gates.ts";
 import { History } from "./history.ts";
 import { Holds } from "./holds.ts";
 import { Membership } from "./membership.ts";
 import { Messages } from "./messages.ts";
 import { Promotions } from "./promotions.ts";
+import { Restarts } from "./restarts.ts";
 
 /** `note` throws a `Violation`. */
 export type Oracle = Context & { note(event: Event): void };
@@ -23,10 +27,14 @@ export function createOracle(world: World): Oracle {
   const observers = [
     members,
     history,
+    new Failures(context),
     ...gates,
     new Holds(context),
     new Messages(context, gates),
     new Arrivals(context),
+    new DataFlow(context),
+    new Restarts(context),
+    new FirstInstalls(context),
   ];
   return { ...context, note: (event) => observers.forEach((one) => one.note(event)) };
 }

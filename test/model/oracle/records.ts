@@ -29,8 +29,7 @@ export type Rollout = {
   /** Where its rollback must return each host that has not arrived there yet. */
   returning: Map<HostRecord, State>;
 };
-/** `optional`: the guarantees allow a successor with this change to start paused or running. */
-export type StopKind = "user" | "automatic" | "optional";
+export type StopKind = "user" | "automatic";
 export type Stop = { part: Part; kind: StopKind; of: Rollout; why: string };
 /** `by` is undefined for a state that needed no rollout. */
 export type Good = { state: State; by?: Rollout | undefined };
@@ -84,32 +83,21 @@ class Past {
 
   /** A user stops each setting, and the server only their combination. */
   stop(of: Rollout, kind: StopKind, why: string, from = this.good): void {
-    const desired = stateOf(of.commit);
-    const parts = partsOf(desired, from);
-    const add = (some: Part[], as: StopKind): void => {
-      for (const part of as === "automatic" ? some : some.flatMap(singleValues))
-        this.stops.push({ part, kind: as, of, why });
-    };
-    add(parts, kind);
-    if (this.good.config === null) add([{ ...desired.config }], "optional");
+    const parts = partsOf(stateOf(of.commit), from);
+    for (const part of kind === "automatic" ? parts : parts.flatMap(singleValues))
+      this.stops.push({ part, kind, of, why });
   }
 
   /** A value of the last known good state is never stopped. */
-  stopOf(state: Partial<State>): Stop | undefined {
-    return this.stops.find(
-      ({ part, kind }) => kind !== "optional" && carries(state, part) && !carries(this.good, part),
-    );
-  }
-
-  mayBeStopped(state: State, rollout: Rollout): boolean {
-    return this.stops.some(({ part, of }) => of !== rollout && carries(state, part) && !carries(this.good, part));
+  stopOf(state: Partial<State>, except?: Rollout): Stop | undefined {
+    return this.stops.find(({ part, of }) => of !== except && carries(state, part) && !carries(this.good, part));
   }
 }
 
 /** A renamed fleet keeps its record. */
 export class FleetRecord extends Past {
-  /** A user's pause, which passes to every successor but a revert. `maybe`: the paused rollout was ended since. */
-  pause: "no" | "yes" | "maybe" = "no";
+  /** A user's pause, which passes to every successor but a revert. An abort or a rollback ends it. */
+  isPaused = false;
   catchUp: "free" | "paused" | "aborted" = "free";
   /** The commit of its last known good state, and all later ones. */
   commits: Git[] = [];
@@ -120,17 +108,11 @@ export class FleetRecord extends Past {
     super();
     this.spec = spec;
   }
-
-  endPause(): void {
-    if (this.pause === "yes") this.pause = "maybe";
-  }
 }
 
 export class HostRecord extends Past {
   readonly host: Host;
   fleet: FleetRecord | undefined;
-  /** The fleet that selected it last, also while none does. */
-  lastFleet: FleetRecord | undefined;
   /** A commit has moved it, and no rollout of its new fleet has succeeded since. */
   isMoving = false;
   /** After an abort, it must keep what it runs. */
@@ -139,12 +121,14 @@ export class HostRecord extends Past {
   isReturning = false;
   /** A rollback has asked for its good state, and no later change has reached it. */
   mustReturn = false;
-  /** It has failed once, so the engine may leave it alone until a user retries. */
-  isTroubled = false;
+  /** Its last attempt has failed at this goal, in the rollout `of`. */
+  failure: { goal: Partial<State>; of: { fleet: string; n: number }; isReturn: boolean } | undefined;
+  /** How many good states it had when it became a target of each rollout. */
+  readonly targetedAt = new Map<Rollout, number>();
+  /** Rollbacks that had not returned it when a newer change reached it. They go on counting it. */
+  readonly overtaken = new Set<Rollout>();
   /** The values that rollbacks have undone since its last good state. */
   undone: { parts: Part[]; by: Rollout }[] = [];
-  /** Where the docs allow another good state for it, the first message decides. */
-  alternatives: State[] = [];
 
   constructor(host: Host) {
     super();
@@ -154,14 +138,28 @@ export class HostRecord extends Past {
   /** What it runs of a change that is unfinished or was rolled back. A host that is only behind has none. */
   get change(): Partial<State> {
     const { version, config } = differenceOf(this.host, this.good);
+    const isGoodSince = (at: number): boolean => this.goodStates.slice(at).every((one) => isSameState(one, this.good));
     const isChange = (sent: Partial<State>): boolean =>
       !this.goodStates.some((state) => isPartOf(sent, state)) ||
-      [...this.reachedAt].some(([{ commit }, at]) => at === this.goods.length && isPartOf(sent, stateOf(commit))) ||
+      [...this.reachedAt].some(([{ commit }, at]) => isGoodSince(at) && isPartOf(sent, stateOf(commit))) ||
       this.undone.some(({ parts }) => parts.some((part) => carries(sent, part)));
     return {
       ...(version !== undefined && isChange({ version }) && { version }),
       ...(config && this.good.config && isChange({ config }) && { config }),
     };
+  }
+
+  /** Its good state, with the configuration of Git while it has no good one. */
+  get dueState(): State {
+    const { version, config } = this.good;
+    return { version, config: config ?? (this.fleet === undefined ? null : stateOf(this.fleet.spec).config) };
+  }
+
+  /** It has just failed on its way to that state. Another fleet, also by name only, tries once more. */
+  get awaitsRetry(): boolean {
+    const { failure } = this;
+    if (failure === undefined || !(failure.isReturn || failure.of.fleet === this.fleet?.spec.fleet)) return false;
+    return isPartOf(failure.goal, this.dueState);
   }
 
   get isChanged(): boolean {
@@ -180,8 +178,8 @@ export class HostRecord extends Past {
   }
 
   override stop(of: Rollout, kind: StopKind, why: string): void {
-    super.stop(of, this.isCoveredBy(of) ? kind : "optional", why);
-    if (of.fleet === this.fleet && !this.isCoveredBy(of)) super.stop(of, kind, why, of.fleet.goodBefore(of));
+    if (this.isCoveredBy(of) || of.fleet !== this.fleet) super.stop(of, kind, why);
+    else super.stop(of, kind, why, of.fleet.goodBefore(of));
   }
 
   prove(...goods: Good[]): void {
@@ -192,6 +190,5 @@ export class HostRecord extends Past {
     this.isKept = false;
     this.mustReturn = false;
     this.undone = [];
-    this.alternatives = [];
   }
 }

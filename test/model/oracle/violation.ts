@@ -8,6 +8,7 @@ export type Guarantee =
   | 6
   | 7
   | 9
+  | 10
   | 11
   | 12
   | "revocation"

@@ -1,15 +1,16 @@
 /** The commits of a sequence: changes to one fleet, and every way in which Git moves hosts between fleets. */
 import type { State } from "../oracle/state.ts";
-import { VERSIONS, withChange, type Fleet, type Git } from "./repository.ts";
+import { LOSSY_BATCH, VERSIONS, withChange, type Fleet, type Git } from "./repository.ts";
 
 /**
  * `unrelated` changes the second setting, and `settings` both. `again` repeats the change before the last revert. `copy`
- * takes the state of the next fleet.
+ * takes the state of the next fleet. `lossy` is a configuration that delivers nothing.
  */
 export type Change =
   | "version"
   | "configuration"
   | "both"
+  | "lossy"
   | "unrelated"
   | "settings"
   | "revert"
@@ -51,6 +52,7 @@ export class Author {
       version: { version },
       configuration: { batch: 100 + i },
       both: { version, batch: 100 + i },
+      lossy: { batch: LOSSY_BATCH + i },
       unrelated: { sampling: 1 + i },
       settings: { batch: 100 + i, sampling: 1 + i },
       revert: good ? { version: good.version, ...good.config } : {},

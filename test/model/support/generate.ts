@@ -20,7 +20,7 @@ export const oneOf = <T>(random: Random, values: readonly T[]): T =>
     values.map((value) => [1, value]),
   );
 
-function randomPolicy(random: Random): Policy {
+export function randomPolicy(random: Random): Policy {
   const wave = (name: string, upTo: Wave["upTo"], approves: number, bakes: number): Wave => ({
     name,
     upTo,
@@ -46,6 +46,19 @@ function randomPolicy(random: Random): Policy {
 
 const newChange = (random: Random): Change =>
   oneOf(random, ["version", "version", "configuration", "settings", "both"] as const);
+
+/** A policy with a data flow check, most of the time, in a world that reports its flow. */
+function policyFor(random: Random, world: World): Policy {
+  const policy = randomPolicy(random);
+  if (!world.hasFlow || random() < 0.2) return policy;
+  return { ...policy, dataFlow: { onNoEvidence: oneOf(random, ["hold", "continue"] as const) } };
+}
+
+export const randomCommit = (random: Random, world: World): Step => ({
+  do: "commit",
+  change: world.hasFlow && random() < 0.5 ? "lossy" : newChange(random),
+  policy: policyFor(random, world),
+});
 
 /** Up to the first change under a random policy: in one fleet or two, which are new or have had a successful rollout. */
 export function openingSteps(random: Random, world: World): Step[] {
@@ -75,8 +88,9 @@ export function openingSteps(random: Random, world: World): Step[] {
   const isShared = random() < (past.at(-1)?.do === "wait" ? 0.8 : 0.25);
   return [
     ...past,
+    ...(world.hasFlow ? [{ do: "wait", minutes: 11 } as const] : []),
     ...trouble,
-    { do: "commit", change: newChange(random), policy: randomPolicy(random), ...(isShared && { isShared }) },
+    { do: "commit", change: newChange(random), policy: policyFor(random, world), ...(isShared && { isShared }) },
   ];
 }
 
@@ -104,7 +118,7 @@ function stepIn(random: Random, world: World, fleet: string, hasReverted: boolea
   const commit = (change: Change): Step => ({
     do: "commit",
     change,
-    ...((change === "policy" || random() < 0.2) && { policy: randomPolicy(random) }),
+    ...((change === "policy" || random() < 0.2) && { policy: policyFor(random, world) }),
   });
   return weighted<() => Step>(random, [
     [isRunning && !isStopped ? 2 : 5, () => commit(newChange(random))],

@@ -38,6 +38,8 @@ export type Host = NewHost & {
   /** From the install marker of the active version. */
   previousVersion?: string;
   config: Config | null;
+  /** When its collector last started. */
+  startedMs: number;
   isConnected: boolean;
   isHealthy: boolean;
   /** Versions and configurations that it has run. */
@@ -87,18 +89,22 @@ function uidOf(text: string): string {
 /** `hasHandover`: updaters replace version and configuration together, which those of 0.1.0 cannot. */
 export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
   const list: Host[] = [];
+  /** Hosts that have only their updater. */
+  const bare: Host[] = [];
   const agents = new Map<string, Agent>();
   const inbox: { uid: string; offer: string | undefined; message: ServerToAgent }[] = [];
   const errors: unknown[] = [];
-  const delivery = createDelivery({
-    pool,
-    listener: NO_LISTENER,
-    registry: agents as unknown as Registry,
-    settings: { downloadTokenTtlMs: 0, agentBaseUrls: [], publicUrl: "http://myriarch.test" },
-    keys: [new Uint8Array(32)],
-    now: () => clock.tick(),
-    onError: (error) => void errors.push(error),
-  });
+  const startDelivery = () =>
+    createDelivery({
+      pool,
+      listener: NO_LISTENER,
+      registry: agents as unknown as Registry,
+      settings: { downloadTokenTtlMs: 0, agentBaseUrls: [], publicUrl: "http://myriarch.test" },
+      keys: [new Uint8Array(32)],
+      now: () => clock.tick(),
+      onError: (error) => void errors.push(error),
+    });
+  let delivery = startDelivery();
 
   async function report(uid: string, fields: Report): Promise<void> {
     Object.assign(agents.get(uid)?.record ?? {}, fields);
@@ -124,12 +130,18 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
       ...(hasHandover && { [BRAND.attributes.features]: BRAND.features.configHandover }),
       ...(host.updater !== "released" && { [BRAND.attributes.allowDowngrade]: String(host.updater === "permissive") }),
     };
-    const attributes = isUpdater ? ofUpdater : { site: host.site };
+    const isBare = bare.includes(host);
+    const ofBare = {
+      site: host.site,
+      [BRAND.attributes.distribution]: "otelcol-contrib",
+      [BRAND.attributes.collectorInstalled]: "false",
+    };
+    const attributes = isUpdater ? { ...ofUpdater, ...(isBare && ofBare) } : { site: host.site };
     const nothingReported = Object.fromEntries(Object.keys(COLUMNS).map((field) => [field, null]));
     const record = { ...nothingReported, kind, capabilities, attributes } as unknown as AgentRecord;
     agents.set(uid, { uid, record, connection: connectionOf(uid) });
     const identity = isUpdater
-      ? ["myriarch-updater", "", host.uid, "linked"]
+      ? ["myriarch-updater", "", ...(isBare ? [null, "none"] : [host.uid, "linked"])]
       : ["otelcol-contrib", host.version, null, "none"];
     await pool.query(
       `insert into agents (uid, kind, host_name, attributes, capabilities, service_name, version, collector_uid, link,
@@ -189,6 +201,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     if (receipt.version !== undefined) await reportUpdate(receipt, "succeeded");
     if (version !== host.version) host.previousVersion = host.version;
     Object.assign(host, { version, config, isHealthy: host.isHealthy || isChange });
+    if (isChange) host.startedMs = clock.ms();
     host.hasRun.add(version).add(configText(config));
     const applied = { remoteConfigHash: configHash, appliedConfigHash: configHash };
     await report(host.uid, {
@@ -201,25 +214,44 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
 
   return {
     list,
+    bare,
     answer,
     setHealthy,
+    /** The API loses its memory. */
+    restartDelivery: (): void => void (delivery = startDelivery()),
 
-    async add(name: string, installed: NewHost): Promise<Host> {
+    async add(name: string, installed: NewHost, isBare = false): Promise<Host> {
       const host: Host = {
         ...installed,
         name,
         uid: uidOf(name),
         updaterUid: uidOf(`${name}/updater`),
         config: null,
+        startedMs: clock.ms(),
         isConnected: true,
         isHealthy: true,
         hasRun: new Set([installed.version, configText(null)]),
         unanswered: undefined,
       };
-      list.push(host);
-      await enroll(host, "collector");
+      (isBare ? bare : list).push(host);
+      if (!isBare) await enroll(host, "collector");
       await enroll(host, "updater");
       return host;
+    },
+
+    /** The updater installs the first collector, which then connects. */
+    async install(receipt: Receipt): Promise<void> {
+      const { host, version = host.version } = receipt;
+      Object.assign(host, { version, startedMs: clock.ms(), hasRun: new Set([version, configText(null)]) });
+      list.push(...bare.splice(bare.indexOf(host), 1));
+      await enroll(host, "collector");
+      await pool.query("update agents set collector_uid = $2, link = 'linked' where uid = $1", [
+        host.updaterUid,
+        host.uid,
+      ]);
+      const attributes = agents.get(host.updaterUid)?.record.attributes;
+      await report(host.updaterUid, { attributes: { ...attributes, [BRAND.attributes.collectorInstalled]: "true" } });
+      await reportUpdate(receipt, "succeeded");
     },
 
     /** A host that goes offline forgets the offer that it has not answered. */
@@ -263,7 +295,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
       await Promise.all(due.map(({ recipient }) => delivery.wake(recipient)));
       if (errors.length > 0) throw errors[0];
       return inbox.splice(0).map(({ uid, offer: id, message }) => {
-        const host = list.find((one) => one.uid === uid || one.updaterUid === uid);
+        const host = [...list, ...bare].find((one) => one.uid === uid || one.updaterUid === uid);
         const offer = offers.find((one) => one.id === id);
         if (host === undefined || offer === undefined) throw new Error(`a message to ${uid} has no host or no offer`);
         return { host, offer, ...contentOf(message) };

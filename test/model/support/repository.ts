@@ -5,7 +5,7 @@ import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { applicable, validateRevision } from "../../../src/domain/gitops/validate.ts";
 
 /** Releases that have a verified archive. Hosts are installed with the first. */
-export const VERSIONS = Array.from({ length: 20 }, (_, i) => `0.${160 + i}.0`);
+export const VERSIONS = Array.from({ length: 40 }, (_, i) => `0.${160 + i}.0`);
 export const INSTALLED = "0.160.0";
 
 export type Config = { batch: number; sampling: number };
@@ -23,6 +23,8 @@ export type Policy = {
   hasWindow?: boolean;
   /** `wait` pauses the rollout when a host stays offline. Default: `skip`. */
   offline?: "skip" | "wait";
+  /** The check needs a world with `hasFlow`. */
+  dataFlow?: { onNoEvidence?: "hold" | "continue" };
 };
 export type Fleet = Config & {
   fleet: string;
@@ -55,6 +57,10 @@ export const withChange = (fleets: readonly Fleet[], name: string, change: Parti
     ...(one.follows === name && { follows: change.fleet ?? name }),
     ...(one.fleet === name && change),
   }));
+
+/** A collector with a batch size from this one up is healthy, and delivers nothing. */
+export const LOSSY_BATCH = 900;
+export const isLossy = (config: Config | null): boolean => config !== null && config.batch >= LOSSY_BATCH;
 
 export const SOAK_MINUTES = 30;
 /** How long a wave waits for an offline host, and a target for progress. */

@@ -5,6 +5,7 @@ import { createOracle } from "../oracle/oracle.ts";
 import { stateOf, stateText } from "../oracle/state.ts";
 import { Violation } from "../oracle/violation.ts";
 import type { Database } from "./database.ts";
+import { nextEpisode } from "./episodes.ts";
 import { nextStep, oneOf, openingSteps } from "./generate.ts";
 import { nameOf } from "./screen.ts";
 import { Player, type Step } from "./steps.ts";
@@ -24,15 +25,21 @@ const RANDOM_STEPS = 10;
 export function runSeed(database: Database, seed: number): Promise<Run> {
   // The generator's first numbers are close to each other for seeds that are.
   const random = seededChance(Math.imul(seed ^ (seed << 13), 0x9e3779b1));
+  const hasEpisodes = seed % 3 === 0;
   const options = {
     hosts: ["a", "b", "c", "a", "c"].slice(0, oneOf(random, [3, 4, 4, 5])),
     updater: oneOf(random, ["current", "current", "released", "permissive"] as const),
     hasHandover: random() < 0.6,
+    hasFlow: hasEpisodes && random() < 0.6,
   };
   return run(database, options, function* (world) {
     yield* openingSteps(random, world);
     let hasReverted = false;
     for (let i = 0; i < RANDOM_STEPS; i += 1) {
+      if (hasEpisodes && i % 3 === 0 && i < RANDOM_STEPS - 1) {
+        yield* nextEpisode(random, world);
+        continue;
+      }
       const step = nextStep(random, world, hasReverted);
       if (step.do === "commit") hasReverted = step.change === "revert";
       yield step;
@@ -52,6 +59,7 @@ async function run(database: Database, options: WorldOptions, stepsOf: (world: W
       const { host, offer } = event.receipt;
       result.log.push(`    ${host.name} <- ${stateText(event.receipt)} (${nameOf(offer)}, ${offer.direction})`);
     }
+    if (event.is === "install") result.log.push(`    ${event.host.name} <- ${event.version} (first install)`);
     if (event.is === "control") result.log.push(`    ${event.control} ${nameOf(event.rollout)}`);
     oracle.note(event);
   };
@@ -118,7 +126,15 @@ export async function shrink(database: Database, failed: Run): Promise<Run> {
   return best;
 }
 
-const POLICY_OPTIONS = ["maxConcurrent", "tolerates", "onThreshold", "onNewChange", "hasWindow", "offline"] as const;
+const POLICY_OPTIONS = [
+  "maxConcurrent",
+  "tolerates",
+  "onThreshold",
+  "onNewChange",
+  "hasWindow",
+  "offline",
+  "dataFlow",
+] as const;
 const SIMPLIFICATIONS: ((step: Step) => Step[] | undefined)[] = [
   () => [],
   (step) => (step.do === "commit" && step.policy ? [{ ...step, policy: { ...step.policy, waves: [] } }] : undefined),

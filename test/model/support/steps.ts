@@ -6,7 +6,7 @@ import { isSameState, stateOf, stateText } from "../oracle/state.ts";
 import { Violation } from "../oracle/violation.ts";
 import { Author, type Change, type Move } from "./commits.ts";
 import type { Behavior, Host } from "./hosts.ts";
-import { EDGE, fleetOf, INSTALLED, isInWindow, withChange, type Fleet, type Policy } from "./repository.ts";
+import { EDGE, fleetOf, INSTALLED, isInWindow, isLossy, withChange, type Fleet, type Policy } from "./repository.ts";
 import { isHeld, isOpen, nameOf } from "./screen.ts";
 import type { World } from "./world.ts";
 
@@ -28,7 +28,9 @@ export type Step = { fleet?: number } & (
   | { do: "join"; behavior: Behavior; isCurrent: boolean; site: string }
   | { do: "host"; name: string; event: HostEvent }
   | { do: "wait"; minutes: number }
-  | { do: "unrevoke" | "restart" | "explain" | "converge" }
+  | { do: "enroll"; site: string }
+  | { do: "scale to zero"; isDeleted: boolean }
+  | { do: "unrevoke" | "restart" | "restart server" | "reconnect" | "explain" | "converge" }
 );
 
 const MAX_ROUNDS = 30;
@@ -83,6 +85,17 @@ export class Player {
         return world.wait(step.minutes);
       case "restart":
         return world.restart();
+      case "restart server":
+        return world.restartServer();
+      case "enroll":
+        return void (await world.enroll(step.site));
+      case "scale to zero":
+        return this.#scaleToZero(world.hostsOf(fleet.fleet), step.isDeleted);
+      case "reconnect":
+        return world.setConnected(
+          world.hostsOf(fleet.fleet).filter(({ isConnected }) => !isConnected),
+          true,
+        );
       case "explain":
         return this.#checkAdvice();
       case "converge":
@@ -139,6 +152,12 @@ export class Player {
       throw new Violation(9, "a vanished host cannot be deleted", host.name);
   }
 
+  async #scaleToZero(hosts: readonly Host[], isDeleted: boolean): Promise<void> {
+    await this.#world.terminate(hosts.filter(({ isConnected }) => isConnected));
+    for (const host of isDeleted ? hosts : [])
+      if (!(await this.#world.delete(host))) throw new Violation(9, "a vanished host cannot be deleted", host.name);
+  }
+
   async #checkAdvice(): Promise<void> {
     for (const host of this.#world.hosts)
       for (const { todo, control, rollout, outcome } of await this.#world.tryAdvice(host)) {
@@ -155,6 +174,8 @@ export class Player {
     for (const event of events) for (const host of world.hosts) await this.#playHost(host, event);
     if (world.isFrozen) await world.unfreeze();
     await this.play({ do: "unrevoke" });
+    for (const [fleet, spec] of world.git.fleets.entries())
+      if (isLossy(spec)) await this.play({ do: "commit", change: "configuration", fleet });
     // A host that is ahead needs `allowDowngrade`, unless a revert or a rollback returns it.
     const behind = (): Host[] =>
       world.hosts.filter((host) => {

@@ -16,6 +16,7 @@ import type { Database } from "./database.ts";
 import { createHosts, type Behavior, type Host, type NewHost, type Receipt, type Updater } from "./hosts.ts";
 import { EDGE, fleetOf, INSTALLED, objectsOf, withChange, type Fleet, type Git } from "./repository.ts";
 import { nameOf, readScreen, type Screen, type ShownRollout } from "./screen.ts";
+import { reportFlow } from "./traffic.ts";
 import { startWorkflows } from "./workflows.ts";
 
 export type Event =
@@ -28,10 +29,18 @@ export type Event =
   | { is: "receipt"; receipt: Receipt }
   | { is: "answer"; receipt: Receipt; isRefused: boolean }
   | { is: "regression"; host: Host }
-  | { is: "rest"; notRolledBack: Map<string, number | undefined> };
+  | { is: "install"; host: Host; version: string }
+  | { is: "flow"; hosts: Host[]; minutes: number }
+  | { is: "server restart"; hosts: Host[] }
+  | { is: "rest"; notRolledBack: Map<string, number | undefined>; bareHosts: readonly Host[] };
 export type Advice = { todo: string; control: ControlName; rollout: string; outcome: Applied["outcome"] };
-/** `hosts`: their number, all at site `a`, or the site of each. */
-export type WorldOptions = { hosts: number | readonly string[]; hasHandover?: boolean; updater?: Updater };
+/** `hosts`: their number, all at site `a`, or the site of each. `hasFlow`: hosts report their data flow while time passes. */
+export type WorldOptions = {
+  hosts: number | readonly string[];
+  hasHandover?: boolean;
+  updater?: Updater;
+  hasFlow?: boolean;
+};
 type ControlOptions = {
   by?: string;
   reason?: string;
@@ -60,6 +69,7 @@ export class World {
   readonly revoked = new Set<string>();
   /** The paths that the workflows have taken, such as "a wave was parked". */
   readonly paths = new Set<string>();
+  readonly hasFlow: boolean;
   readonly #updater: Updater;
   readonly #database;
   readonly #hosts;
@@ -70,7 +80,8 @@ export class World {
   /** When the freeze of each fleet ends; null stands for all fleets. */
   readonly #freezes = new Map<string | null, number>();
 
-  private constructor(database: Database, { hasHandover = true, updater = "current" }: WorldOptions) {
+  private constructor(database: Database, { hasHandover = true, updater = "current", hasFlow = false }: WorldOptions) {
+    this.hasFlow = hasFlow;
     this.#updater = updater;
     this.#database = database;
     this.#hosts = createHosts(database.pool, this.clock, hasHandover);
@@ -235,6 +246,13 @@ export class World {
     return host;
   }
 
+  /** A host that has only its updater. It is one of `hosts` once it has had its first install. */
+  async enroll(site = "a"): Promise<Host> {
+    const host = await this.#add({ site }, true);
+    await this.#rest();
+    return host;
+  }
+
   /** The host reports another value of its attribute `site`. */
   async setSite(host: Host, site: string): Promise<void> {
     await this.#hosts.setSite(host, site);
@@ -295,9 +313,18 @@ export class World {
     return isDeleted;
   }
 
+  /** While a host awaits the verdict on its data flow, time passes minute by minute. */
   async wait(minutes: number): Promise<void> {
-    this.clock.advance(minutes * MINUTE_MS);
+    const isChecking = this.rollouts.some(({ targets }) => targets.some(({ phase }) => phase === "health_wait"));
+    const step = this.hasFlow && isChecking ? Math.min(1, minutes) : minutes;
+    const fromMs = this.clock.ms();
+    this.clock.advance(step * MINUTE_MS);
+    if (this.hasFlow) {
+      const hosts = await reportFlow(this.#database.pool, this.hosts, fromMs, this.clock.ms());
+      this.observe({ is: "flow", hosts, minutes: step });
+    }
     await this.#rest();
+    if (step < minutes) await this.wait(minutes - step);
   }
 
   /** The worker loses its memory and Temporal its workflows. */
@@ -306,9 +333,18 @@ export class World {
     await this.#rest();
   }
 
-  async #add(installed: Partial<NewHost>): Promise<Host> {
+  /** As `restart`, and every host has lost its connection. `setConnected` brings hosts back. */
+  async restartServer(): Promise<void> {
+    const hosts = this.hosts.filter(({ isConnected }) => isConnected);
+    for (const host of hosts) await this.#hosts.setConnected(host, false);
+    this.#hosts.restartDelivery();
+    this.observe({ is: "server restart", hosts });
+    await this.restart();
+  }
+
+  async #add(installed: Partial<NewHost>, isBare = false): Promise<Host> {
     const usual = { version: INSTALLED, behavior: "ok", site: "a", updater: this.#updater } as const;
-    const host = await this.#hosts.add(`h${this.everyHost.length + 1}`, { ...usual, ...installed });
+    const host = await this.#hosts.add(`h${this.everyHost.length + 1}`, { ...usual, ...installed }, isBare);
     this.everyHost.push(host);
     return host;
   }
@@ -348,7 +384,7 @@ export class World {
     const notRolledBack = new Map<string, number | undefined>();
     for (const one of this.rollouts)
       if (one.state === "rolled_back") notRolledBack.set(nameOf(one), await this.notRolledBack(one));
-    this.observe({ is: "rest", notRolledBack });
+    this.observe({ is: "rest", notRolledBack, bareHosts: this.#hosts.bare });
   }
 
   /** Returns whether anything changed. */
@@ -358,7 +394,12 @@ export class World {
     this.#screen = await readScreen(this.#database.pool);
     this.observe({ is: "screen", rollouts: this.#screen.rollouts });
     const receipts = await this.#hosts.receive(this.#screen.offers);
-    await this.#deliver(receipts);
+    const installs = receipts.filter(({ host }) => this.#hosts.bare.includes(host));
+    await this.#deliver(receipts.filter((one) => !installs.includes(one)));
+    for (const receipt of installs) {
+      this.observe({ is: "install", host: receipt.host, version: receipt.version ?? "" });
+      await this.#hosts.install(receipt);
+    }
     return receipts.length > 0 || this.#screen.text !== before;
   }
 

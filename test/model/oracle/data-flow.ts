@@ -1,0 +1,79 @@
+/** Guarantee 10: under a policy with `dataFlow`, a host that stops delivering is reverted and fails, and no other host does. */
+import type { Host, Receipt } from "../support/hosts.ts";
+import { isLossy } from "../support/repository.ts";
+import { nameOf, type ShownRollout } from "../support/screen.ts";
+import type { Event } from "../support/world.ts";
+import type { Context } from "./context.ts";
+import { Violation } from "./violation.ts";
+
+/** A host that delivered until it applied this offer. `minutes`: how long it has reported since. */
+type Loss = { offer: Receipt["offer"]; minutes: number };
+
+/** Reports of this length are a baseline, and decide a check. */
+const CLEAR_MINUTES = 4;
+
+export class DataFlow {
+  readonly #context: Context;
+  /** Hosts with enough reports, up to now, of a configuration that delivers. */
+  readonly #delivering = new Set<Host>();
+  readonly #losses = new Map<Host, Loss>();
+  readonly #hasLost = new Set<string>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  note(event: Event): void {
+    if (event.is === "flow") this.#noteReports(event.hosts, event.minutes);
+    if (event.is === "answer" && !event.isRefused) this.#noteApplied(event.receipt);
+    if (event.is === "screen") for (const rollout of event.rollouts) this.#checkBlame(rollout);
+    if (event.is === "rest") for (const [host, loss] of this.#losses) this.#checkLoss(host, loss);
+  }
+
+  #noteReports(hosts: readonly Host[], minutes: number): void {
+    for (const host of this.#delivering) if (!hosts.includes(host)) this.#delivering.delete(host);
+    for (const host of hosts) if (minutes >= CLEAR_MINUTES && !isLossy(host.config)) this.#delivering.add(host);
+    for (const [host, loss] of this.#losses)
+      if (hosts.includes(host)) loss.minutes += minutes;
+      else this.#losses.delete(host);
+  }
+
+  #noteApplied({ host, offer, config }: Receipt): void {
+    const { history, members, reached } = this.#context;
+    const wasDelivering = this.#delivering.delete(host);
+    if (isLossy(host.config)) this.#hasLost.add(host.name);
+    if (config === undefined) return;
+    if (this.#losses.delete(host) && offer.direction === "take_back")
+      reached.add(`${offer.n === 0 ? "catch-up" : "a rollout"} reverted a host that lost data`);
+    const rollout = history.find(offer);
+    const { policy } = rollout?.commit ?? members.fleet(offer.fleet)?.spec ?? {};
+    const isChecked = policy?.dataFlow !== undefined && offer.direction === "forward" && rollout?.isRevert === false;
+    if (wasDelivering && isChecked && isLossy(config)) this.#losses.set(host, { offer, minutes: 0 });
+  }
+
+  #checkBlame(rollout: ShownRollout): void {
+    for (const { host, failureClass, phase } of rollout.targets) {
+      if (failureClass === "data_flow" && !this.#hasLost.has(host))
+        throw new Violation(
+          10,
+          "a host that always delivered failed its data flow check",
+          `${host} in ${nameOf(rollout)}`,
+        );
+      if (phase === "succeeded" && this.#context.history.find(rollout)?.commit.policy.dataFlow !== undefined)
+        this.#context.reached.add("a host passed its data flow check");
+    }
+  }
+
+  #checkLoss(host: Host, { offer, minutes }: Loss): void {
+    const { world, members } = this.#context;
+    const rollout = world.rollouts.find((one) => nameOf(one) === nameOf(offer));
+    const target = rollout?.targets.find((one) => one.host === host.name);
+    const where = `${host.name} in ${nameOf(offer)}`;
+    // The check never delays a rollback or a successor, and ends when the host leaves.
+    const isOver = rollout?.ending === "rollback" || rollout?.ending === "supersede" || !world.hosts.includes(host);
+    if (isOver || members.of(host).fleet?.spec.fleet !== offer.fleet) this.#losses.delete(host);
+    else if (target?.phase === "succeeded") throw new Violation(10, "a host that lost its data succeeded", where);
+    else if (minutes >= CLEAR_MINUTES && host.unanswered === undefined)
+      throw new Violation(10, "a host that lost its data was not reverted", where);
+  }
+}

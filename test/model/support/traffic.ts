@@ -1,0 +1,37 @@
+/** Every configured host receives even traffic, and reports its flow as its updater would. */
+import type { FlowSummary } from "../../../src/domain/flow/summary.ts";
+import type { Pool } from "../../../src/store/database.ts";
+import { storeFlowReports, type ReceivedFlow } from "../../../src/store/flow/flow-reports.ts";
+import type { Host } from "./hosts.ts";
+import { isLossy } from "./repository.ts";
+
+const WINDOW_MS = 30_000;
+const SPANS_PER_WINDOW = 3_000;
+/** After a long wait, only its last minutes are reported. They are enough for a baseline and for a verdict. */
+const MOST_WINDOWS = 8;
+
+/** Reports the windows between these two times in which each collector ran. Returns the hosts that reported. */
+export async function reportFlow(pool: Pool, hosts: readonly Host[], fromMs: number, toMs: number): Promise<Host[]> {
+  const reporting = hosts.filter(({ isConnected, config }) => isConnected && config !== null);
+  const windows = Math.min(MOST_WINDOWS, Math.floor((toMs - fromMs) / WINDOW_MS));
+  const reports: ReceivedFlow[] = [];
+  for (let atMs = toMs - (windows - 1) * WINDOW_MS; atMs <= toMs; atMs += WINDOW_MS)
+    for (const host of reporting) reports.push({ host: host.uid, atMs, report: summaryOf(host, atMs) });
+  await storeFlowReports(pool, reports);
+  return windows === 0 ? [] : reporting;
+}
+
+function summaryOf({ config, startedMs }: Host, atMs: number): FlowSummary {
+  const sent = isLossy(config) ? 0 : SPANS_PER_WINDOW;
+  const signal = "traces";
+  return {
+    run: String(startedMs),
+    uptimeMs: atMs - startedMs,
+    windowMs: WINDOW_MS,
+    receivers: [{ id: "otlp", signal, accepted: SPANS_PER_WINDOW, refused: 0 }],
+    processors: [],
+    exporters: [{ id: "debug", signal, sent, failed: SPANS_PER_WINDOW - sent, queueSize: 0, queueCapacity: 0 }],
+    memoryBytes: null,
+    restarts: 0,
+  };
+}
