@@ -16,7 +16,7 @@ import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db } from "../../store/database.ts";
 import { readChoices } from "../../store/fleet/choices.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
-import { notePaused } from "../../store/notify/notify-rollout.ts";
+import { noteOverdue, notePaused } from "../../store/notify/notify-rollout.ts";
 import { forgetFollowers, lockFollowers, readFollowers, type FollowerState } from "../../store/promotion/followers.ts";
 import {
   NO_HOSTS,
@@ -54,7 +54,7 @@ export function createPromotions(deps: PromotionDeps): FollowPromotions {
     if (commit !== applied.commit) applied = await readApplied(pool);
     const { watched, soakEndsMs } = await checkAll(deps, applied, beat);
     const healthMs = watched.length === 0 ? Infinity : now().getTime() + HEALTH_INTERVALS * fingerprintMs;
-    // A fingerprint of other fleets says nothing about these.
+    // The fingerprint covered the fleets that were watched before, so it is useless if that set has changed.
     const isComparable = isDeepStrictEqual(watched, last.watched);
     last = { print: isComparable ? print : "", dueMs: Math.min(healthMs, ...soakEndsMs), watched };
   };
@@ -153,6 +153,7 @@ async function decideOne(tx: Db, context: Context, follower: FleetStanding): Pro
     isCurrent: isDesired && leader.isCompared,
     differingSetting: state?.comparison.differingSetting ?? null,
     soak: state?.soak ?? { changeFromMs: null, releases: [] },
+    backlog: state?.backlog ?? null,
   });
 }
 
@@ -182,6 +183,7 @@ const NOTIFIED: ReadonlySet<PromotionStatus> = new Set(["leader_stopped", "versi
 
 async function record(tx: Db, row: RolloutRow, next: Promotion | null, now: Date): Promise<void> {
   await setPromotion(tx, row, next, { now, isDue: true });
+  if (next?.overdueSinceMs !== undefined) await noteOverdue(tx, row, next.reason, next.overdueSinceMs, now);
   if (next?.status === row.promotion?.status && next !== null) return;
   if (next !== null && NOTIFIED.has(next.status))
     await notePaused(tx, row, `waiting for promotion: ${next.reason}`, now);

@@ -1,5 +1,6 @@
-/** Updates what one follower knows of its leader: the pinned settings and the soak clock. */
+/** Updates what one follower knows of its leader: the pinned settings, the soak clock and the backlog. */
 import { isDeepStrictEqual } from "node:util";
+import { advanceBacklog } from "../../domain/promotion/backlog.ts";
 import { whyNotIncluded } from "../../domain/promotion/decide-promotion.ts";
 import { isSettled, stopOf, type FleetStanding, type Release } from "../../domain/promotion/leader.ts";
 import { differingSetting, pinSettings } from "../../domain/promotion/pins.ts";
@@ -13,7 +14,7 @@ import { readSettings } from "../../store/rollout/rollout-change.ts";
 type Seen = Omit<Observation, "hasChange"> & {
   follower: FleetStanding;
   /** Undefined: the follower's desired state has no rollout yet, or none any more. */
-  rollout: { release: Release | null } | undefined;
+  rollout: { release: Release | null; hasStarted: boolean } | undefined;
 };
 
 /** Call it only when both fleets are planned for the applied commit. */
@@ -24,7 +25,13 @@ export async function observeLeader(db: Db, before: FollowerState | undefined, s
   const hasChange = rollout !== undefined && whyNotIncluded({ ...comparison, rollout, leader, soak }) === undefined;
   const isSameChange = before?.comparison.key === follower.changeKey;
   const earlier = before === undefined ? null : { ...before.soak, ...(!isSameChange && { changeFromMs: null }) };
-  const state = { leader: leader.name, comparison, soak: advanceSoak(earlier, { ...seen, hasChange }) };
+  const isLeaderReplaced = earlier?.leaderKey !== leader.changeKey && earlier?.changeFromMs === null;
+  const backlog = advanceBacklog(before?.backlog ?? null, {
+    ...seen,
+    hasStarted: rollout?.hasStarted === true,
+    isRestarted: !isSameChange || isLeaderReplaced,
+  });
+  const state = { leader: leader.name, comparison, soak: advanceSoak(earlier, { ...seen, hasChange }), backlog };
   if (!isDeepStrictEqual(state, before)) await writeFollower(db, follower.name, state);
   return state;
 }

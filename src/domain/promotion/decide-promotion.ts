@@ -9,6 +9,7 @@
 import { lengthText } from "../explain/explain-time.ts";
 import { plural } from "../plural.ts";
 import { compareVersions } from "../update/version.ts";
+import { isOverdue, overdueText, type Backlog } from "./backlog.ts";
 import type { Follows } from "./follows.ts";
 import { isSettled, stopOf, type FleetStanding, type LeaderStop, type Release } from "./leader.ts";
 import { unchecked, type Promotion } from "./promotion.ts";
@@ -32,6 +33,7 @@ export type PromotionFacts = {
   differingSetting: string | null;
   health: LeaderHealth;
   soak: Pick<Soak, "changeFromMs" | "releases">;
+  backlog?: Backlog | null;
   nowMs: number;
 };
 type Wait = Pick<Promotion, "status" | "reason"> & { untilMs?: number };
@@ -57,7 +59,15 @@ export function decidePromotion(stored: Promotion | null, facts: PromotionFacts)
   if (before.passedWith !== null && !isWithdrawn(facts)) return promoted(before.passedWith);
   if (!facts.isCurrent) return before.passedWith === null ? before : blank;
   const wait = whyNotIncluded(facts) ?? whyNotSoaked(facts);
-  return wait === undefined ? promoted(leader.newest?.n ?? 0) : { ...blank, ...wait };
+  return wait === undefined ? promoted(leader.newest?.n ?? 0) : withBacklog({ ...blank, ...wait }, facts);
+}
+
+/** These two waits would end by themselves, but not while the commits continue. */
+function withBacklog(promotion: Promotion, { backlog = null, follows, nowMs }: PromotionFacts): Promotion {
+  const isOrdinary = promotion.status === "soaking" || promotion.status === "leader_rolling_out";
+  if (!isOrdinary || backlog === null || !isOverdue(backlog, follows, nowMs)) return promotion;
+  const reason = `${promotion.reason}; ${overdueText(backlog, follows)}`;
+  return { ...promotion, reason, overdueSinceMs: backlog.sinceMs };
 }
 
 /** Further up the chain only a stop of the same commit or version counts: the leader may have had no part in it. */

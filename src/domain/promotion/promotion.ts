@@ -25,6 +25,8 @@ export type Promotion = {
   /** The leader's newest rollout when the soak ended. Null: it has not ended. */
   passedWith: number | null;
   override: HoldEntry | null;
+  /** Set while newer changes keep restarting the wait: when the first of them began to wait. */
+  overdueSinceMs?: number;
 };
 
 /** Null: the rollout does not wait. */
@@ -65,7 +67,7 @@ export const firstHold = (leader: string, at: string): Holds => ({
 });
 
 /** Accepts what the rollout waits for now, including the stops that the operator has seen. */
-export const overridden = (before: Promotion, override: HoldEntry): Promotion => ({
+export const overridden = ({ overdueSinceMs: _over, ...before }: Promotion, override: HoldEntry): Promotion => ({
   ...before,
   status: "overridden",
   reason: `${override.by} skipped the wait for fleet ${before.leader}: ${override.reason}`,

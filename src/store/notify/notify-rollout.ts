@@ -72,6 +72,12 @@ export async function notePaused(tx: Db, { fleet, n }: Name, reason: string, at:
   });
 }
 
+/** Newer changes keep restarting a follower's wait. Sent once for that whole wait, which spans many rollouts. */
+export async function noteOverdue(tx: Db, { fleet, n }: Name, why: string, sinceMs: number, at: Date): Promise<void> {
+  const data = { fleet, n, reason: `waiting for promotion: ${why}` };
+  await noteNotification(tx, { key: `promotion_overdue:${fleet}:${sinceMs}`, kind: "rollout_paused", at, data });
+}
+
 /** A superseded rollout sends no notification; its successor does. */
 const ENDS = {
   succeeded: "rollout_succeeded",

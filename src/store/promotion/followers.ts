@@ -1,4 +1,5 @@
 /** What each follower has observed of its leader. */
+import type { Backlog } from "../../domain/promotion/backlog.ts";
 import type { Pin } from "../../domain/promotion/pins.ts";
 import type { Soak } from "../../domain/promotion/soak.ts";
 import type { Db } from "../database.ts";
@@ -6,7 +7,8 @@ import { jsonb } from "../jsonb.ts";
 
 /** `key` and `leaderKey`: the changes of the two fleets that were compared. */
 export type Comparison = { key: string | null; leaderKey: string | null; pins: Pin[]; differingSetting: string | null };
-export type FollowerState = { leader: string; comparison: Comparison; soak: Soak };
+/** Release 0.3.0 stored no `backlog`. */
+export type FollowerState = { leader: string; comparison: Comparison; soak: Soak; backlog?: Backlog | null };
 
 /** Call it first in its transaction. One check runs at a time, and sees one moment of the database after the last one. */
 export async function lockFollowers(tx: Db): Promise<void> {
