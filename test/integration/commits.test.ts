@@ -7,6 +7,7 @@ import { countByCommit } from "../../src/store/fleet/applied-configs.ts";
 import { eventually } from "../support/eventually.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { createToken } from "../support/fleet-tokens.ts";
+import { mentioning } from "../support/mentioning.ts";
 import { createCommitWorld, GATED, only, shared, type CommitWorld } from "../support/worlds/commit-world.ts";
 
 let w: CommitWorld;
@@ -61,7 +62,8 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     const head = await w.apply({ "README.md": "3" });
     await w.reaches("a/1", "waiting_approval");
     expect(await resultOf(irrelevant)).toBe("0 no_change");
-    expect(await resultOf(samePush, "0")).toBe("18 rolling_out");
+    expect(await wait(samePush)).toMatchObject({ result: "0 no_change", message: mentioning(skipped.slice(0, 7)) });
+    expect(await resultOf(samePush, "0", "--since", irrelevant)).toBe("18 rolling_out");
     expect(await wait(skipped.slice(0, 8), "0")).toMatchObject({
       result: "18 rolling_out",
       commit: skipped,
@@ -87,7 +89,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     const fix = await w.apply(only("a", {}));
     for (const one of [invalid, skipped])
       expect(await wait(one)).toMatchObject({ result: "14 invalid", appliedAs: fix });
-    for (const one of [valid, fix]) expect(await resultOf(one)).toBe("0 rolled_out");
+    expect([await resultOf(valid), await resultOf(fix)]).toEqual(["0 rolled_out", "0 no_change"]);
 
     const undone = await push(only("a", { sampling_initial: 7 }));
     const revert = await w.apply(only("a", {}));
@@ -200,7 +202,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     );
     expect([await resultOf(commit, "0"), await resultOf(head, "0")]).toEqual(["18 unknown", "18 pending"]);
     await w.sync();
-    expect([await resultOf(commit), await resultOf(head)]).toEqual(["0 rolled_out", "0 rolled_out"]);
+    expect([await resultOf(commit), await resultOf(head)]).toEqual(["0 rolled_out", "0 no_change"]);
   });
 
   it("waits for the bake of a version that every host runs already", async () => {
@@ -215,6 +217,7 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
   it.each([
     "wait --commit HEAD",
     "wait --commit abcdef0 --timeout soon",
+    "wait --commit abcdef0 --since HEAD",
     "pause",
     "abort a/1 --commit abcdef0",
     "rollback --commit abcdef0 --to 1",
@@ -291,10 +294,10 @@ describe("controls by commit", { timeout: 300_000 }, () => {
     expect(await resultOf(later, "0")).toBe("11 stopped");
 
     // a/3 was planned at the head, which changes only b.
-    expect(await stop("abort", other)).toEqual([0, "none", "pause"]);
+    expect(await stop("abort", other)).toEqual([0, "none"]);
     await run("resume", w.fleet("a/3"));
     await w.reaches("a/3", "succeeded");
-    expect(await stop("rollback", other)).toEqual([0, "rollback", "none"]);
+    expect(await stop("rollback", other)).toEqual([0, "rollback"]);
     await w.reaches("b/1", "rolled_back");
     expect([await resultOf(later), await w.hostsWith("detailed")]).toEqual(["0 rolled_out", ["a1", "a2"]]);
   });
@@ -347,5 +350,107 @@ describe("controls by commit", { timeout: 300_000 }, () => {
     expect((await wait(commit, "0")).fleets.map(({ state }) => state)).toEqual(["paused", "rolling_out"]);
     expect(await stop("abort", commit)).toEqual([0, "abort", "abort"]);
     expect(await resultOf(commit)).toBe("11 stopped");
+  });
+});
+
+describe("commits of two teams in one poll", { timeout: 300_000 }, () => {
+  const DETAILED = { verbosity: "detailed" };
+  const fleetsOf = async (commit: string) => (await wait(commit, "0")).fleets.map(({ fleet }) => fleet.at(-1));
+  async function commitOn(branch: string, from: string, files: Record<string, string>): Promise<string> {
+    await git("checkout", "-qB", branch, from);
+    await w.repository.write(files);
+    await git("commit", "-qam", branch);
+    return git("rev-parse", "HEAD");
+  }
+  async function merge(branch: string, subject: string): Promise<string> {
+    await git("merge", "-q", "--no-ff", "-m", subject, branch);
+    return git("rev-parse", "HEAD");
+  }
+
+  it("rolls back and waits for only the fleets that the commit itself changed", async () => {
+    await w.begin({ a: { policy: GATED }, b: {} });
+    const first = await push(only("a", DETAILED));
+    const second = await w.apply(only("b", DETAILED));
+    await w.reaches("a/1", "waiting_approval");
+    await w.reaches("b/1", "succeeded");
+    expect([await fleetsOf(first), await fleetsOf(second)]).toEqual([["a"], ["b"]]);
+    expect(await stop("pause", second)).toEqual([0, "none"]);
+    expect(await stop("rollback", second, "--dry-run")).toEqual([0, "rollback"]);
+    await w.reaches("a/1", "waiting_approval");
+
+    expect(await stop("abort", first)).toEqual([0, "abort"]);
+    expect([await resultOf(first), await resultOf(second)]).toEqual(["11 stopped", "0 rolled_out"]);
+    expect(await stop("rollback", second)).toEqual([0, "rollback"]);
+    await w.reaches("b/1", "rolled_back");
+    await w.reaches("a/1", "aborted");
+    expect(await w.hostsWith("detailed")).toEqual([expect.stringMatching(/^a/)]);
+  });
+
+  it("stops nothing for a head that changes no host, and names the commits that came with it", async () => {
+    await w.begin({ a: { policy: GATED } });
+    const cause = await push(only("a", DETAILED));
+    const head = await w.apply({ "README.md": "head" });
+    await w.reaches("a/1", "waiting_approval");
+    const { code, out } = await w.myrctl("rollback", "--commit", head, ...REASON, "--json");
+    expect([code, JSON.parse(out)]).toMatchObject([1, { fleets: [], message: mentioning(cause.slice(0, 7)) }]);
+    await w.reaches("a/1", "waiting_approval");
+  });
+
+  it("counts a shared blueprint for the fleets whose rendering it changes, and names them after a rollback", async () => {
+    await w.begin({ a: {}, b: {}, c: {} });
+    expect(await resultOf(await w.apply(only("c", { verbosity: "basic" })))).toBe("0 rolled_out");
+    const common = await push(LOUD);
+    const later = await w.apply({
+      ...only("b", { sampling_initial: 7 }),
+      ...only("c", { verbosity: "basic", sampling_initial: 7 }),
+    });
+    for (const one of [common, later]) expect(await resultOf(one)).toBe("0 rolled_out");
+    expect([await fleetsOf(common), await fleetsOf(later)].map(String)).toEqual(["a,b", "b,c"]);
+    expect(await run("rollback", w.fleet("a"), ...REASON)).toContain(`--commit ${common.slice(0, 12)}`);
+  });
+
+  it("holds only the fleets of a head that was stopped before the poll", async () => {
+    await w.begin({ a: {}, b: {} });
+    await push(only("a", DETAILED));
+    expect(await stop("abort", await push(only("b", DETAILED)))).toEqual([0]);
+    await w.sync();
+    await w.reaches("b/1", "paused");
+    expect(await w.reaches("a/1", "succeeded")).toEqual({ holds: {} });
+  });
+
+  it("gives a merge the changes that it brings to the branch", async () => {
+    const base = await w.begin({ a: {}, b: {} });
+    await commitOn("team-a", base, only("a", DETAILED));
+    const ofB = await commitOn("team-b", base, only("b", DETAILED));
+    await git("checkout", "-q", "main");
+    const merges = [await merge("team-a", "Merge pull request #1"), await merge("team-b", "Merge pull request #2")];
+    const head = await forcePush();
+    expect(await Promise.all([...merges, ofB].map(fleetsOf))).toEqual([["a"], ["b"], ["b"]]);
+
+    // After `git pull`, the branch is the second parent.
+    await w.apply(only("a", { sampling_initial: 7 }));
+    await commitOn("local", head, only("b", { sampling_initial: 7 }));
+    const pulled = await merge("main", "Merge branch 'main' of example.com:fleets");
+    await git("checkout", "-qB", "main");
+    await forcePush();
+    expect(await fleetsOf(pulled)).toEqual(["b"]);
+  });
+
+  it("refuses to abort or roll back, and says why, if the commit's own change is unknown", async () => {
+    const base = await w.begin({ a: { policy: GATED }, b: { policy: GATED } });
+    await push(only("a", DETAILED));
+    await commitOn("local", base, only("b", DETAILED));
+    const pulled = await merge("main", "Merge branch 'main' of example.com:fleets");
+    await git("checkout", "-qB", "main");
+    await forcePush();
+    for (const name of ["a/1", "b/1"]) await w.reaches(name, "waiting_approval");
+    expect(await stop("rollback", pulled)).toEqual([1, "refused", "refused"]);
+
+    const invalid = await push({ ...only("a", { sampling_initial: 7 }), "b.yaml": "kind: [" });
+    const fix = await w.apply(only("b", { sampling_initial: 7 }));
+    for (const name of ["a/2", "b/2"]) await w.reaches(name, "waiting_approval");
+    expect((await wait(fix, "0")).message).toEqual(mentioning(invalid.slice(0, 7)));
+    expect(await stop("abort", fix)).toEqual([1, "refused", "refused"]);
+    expect(await stop("pause", fix)).toEqual([0, "pause", "pause"]);
   });
 });

@@ -10,7 +10,7 @@ import {
   stopOf,
   type FleetStop,
 } from "../../store/commit/commit-stops.ts";
-import { NO_COMMIT, readBases, readKnown } from "../../store/commit/find-commit.ts";
+import { NO_COMMIT, readBase, readKnown } from "../../store/commit/find-commit.ts";
 import { readGraph } from "../../store/commit/git-history.ts";
 import type { Db } from "../../store/database.ts";
 import { readGitopsState } from "../../store/gitops/gitops.ts";
@@ -48,10 +48,10 @@ function unlessGitFailed(error: unknown): false {
 async function comparisonOf(db: Db, commit: string, head: string): Promise<Compared> {
   const applied = (await readGitopsState(db)).appliedCommit ?? NO_COMMIT;
   const known = await readKnown(db, commit);
-  const found = known?.content === "valid" && commit !== head ? await readBases(db, known) : undefined;
-  return found?.isComplete === true && found.bases.length > 0
-    ? { commit, bases: found.bases, head }
-    : { commit: head, bases: [applied], head };
+  // The head is valid, or it would not be applied.
+  const isValid = known !== undefined && (known.content === "valid" || commit === head);
+  const base = isValid ? (await readBase(db, known)).base : null;
+  return base === null ? { commit: head, base: applied, head } : { commit, base, head };
 }
 
 /** The caller has locked the sync state, so no stop is added after this. */

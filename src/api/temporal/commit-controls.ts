@@ -1,11 +1,14 @@
 /** Pauses, aborts or rolls back a commit in every fleet that it changes, including fleets that have not started. */
 import { setTimeout as delay } from "node:timers/promises";
-import { shortId, type CommitControl } from "../../domain/commit/commit-state.ts";
+import type { CommitControl } from "../../domain/commit/commit-state.ts";
 import { nameOf } from "../../domain/commit/fleet-progress.ts";
+import { companionsText, doubtText } from "../../domain/commit/own-change.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import type { CommitControlAnswer } from "../../domain/rest/commit.ts";
 import type { StopCause } from "../../domain/rollout/plan/stops.ts";
+import { plural } from "../../domain/plural.ts";
+import { readCompanions } from "../../store/commit/find-commit.ts";
 import { traceCommit, type Traced } from "../../store/commit/commit-status.ts";
 import { addWaitingStop, holdFleet, stopOf, WAITING_DAYS } from "../../store/commit/commit-stops.ts";
 import { describeRollback, readSteps, type FleetStep } from "../../store/commit/stop-steps.ts";
@@ -43,10 +46,10 @@ async function traceWhile(pool: Pool, commit: string, isEarly: (traced: Traced) 
 }
 
 export async function controlCommit(deps: CommitDeps, call: CommitCall): Promise<Answer> {
-  const traced = await traceWhile(deps.pool, call.commit, ({ isReading, effect }) => isReading && effect === undefined);
+  const traced = await traceWhile(deps.pool, call.commit, ({ isReading }) => isReading);
   if (traced.effect !== undefined) return controlApplied(deps, call, traced);
   const { commit, appliedAs, message } = traced.status;
-  if (appliedAs !== null) throw conflict(call, `${message} Use commit ${shortId(appliedAs)}, or set a freeze`);
+  if (appliedAs !== null) throw conflict(call, `${message} Stop each rollout by its name, or set a freeze`);
   call.require([null]);
   if (call.control === "rollback")
     throw conflict(call, "the server has not applied this commit; use abort to keep it from starting");
@@ -73,11 +76,11 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
   // A host may have got the change while its rollout was being aborted.
   const isDue = ({ fleet, action }: FleetStep, before = outcomes.get(fleet)?.action): boolean =>
     before === undefined || before === "refused" || (before === "abort" && action === "rollback");
-  let traced = first;
+  let [traced, unrelated] = [first, 0];
   for (let pass = 0; pass < PASSES; pass += 1) {
     const seen = pass === 0 ? first : await traceWhile(deps.pool, first.status.commit, ({ isReading }) => isReading);
-    traced = seen;
-    const steps = await readSteps(deps.pool, seen, call.control);
+    const { steps, ...left } = await readSteps(deps.pool, seen, call.control);
+    [traced, unrelated] = [seen, left.unrelated];
     // A team can stop a shared commit in its own fleets.
     if (!steps.some(({ fleet }) => isWithin(call.limit, fleet))) call.require(steps.map(({ fleet }) => fleet));
     const due = steps.filter((step) => isDue(step));
@@ -92,8 +95,18 @@ async function controlApplied(deps: CommitDeps, call: CommitCall, first: Traced)
   }
   const fleets = [...outcomes.values()];
   const missed = fleets.filter(({ action }) => action === "refused").length;
-  const message = traced.isReading ? UNCERTAIN : summaryOf(call, fleets.length, missed);
-  return { commit: first.status.commit, complete: missed === 0 && !traced.isReading, message, fleets };
+  const notes = await notesOf(deps.pool, traced, unrelated);
+  const message = traced.isReading ? UNCERTAIN : [summaryOf(call, fleets.length, missed), ...notes].join(" ").trim();
+  // The user probably took the ID from one of those rollouts, and must not believe that it has stopped.
+  const isMistaken = fleets.length === 0 && unrelated > 0;
+  return { commit: first.status.commit, complete: missed === 0 && !traced.isReading && !isMistaken, message, fleets };
+}
+
+async function notesOf(pool: Pool, { status, effect }: Traced, unrelated: number): Promise<string[]> {
+  const doubts = effect?.doubt == null ? [] : [doubtText(effect.doubt)];
+  if (unrelated === 0) return doubts;
+  const left = `It leaves out ${plural(unrelated, "rollout")} that other commits caused, although planned at this one.`;
+  return [...doubts, left, companionsText(await readCompanions(pool, status))];
 }
 
 function summaryOf({ control }: CommitCall, fleets: number, missed: number): string {

@@ -9,10 +9,10 @@ import { withKey, type ControlOptions } from "./send-control.ts";
 
 export const COMMIT_OPTION = ["--commit <sha>", "Act on every fleet that this commit changes, started or not"] as const;
 
-export function commitId(text: string): string {
+export function commitId(text: string, flag = "--commit"): string {
   if (COMMIT_ID.test(text)) return text;
   throw new UsageError(
-    `invalid --commit "${plain(text)}": use at least 7 characters of the ID that git rev-parse prints`,
+    `invalid ${flag} "${plain(text)}": use at least 7 characters of the ID that git rev-parse prints`,
   );
 }
 

@@ -11,7 +11,7 @@ import { UsageError } from "../usage-error.ts";
 import { commitId } from "./commit-control.ts";
 
 type Status = Schemas["CommitStatus"];
-type Options = { commit: string; timeout: string; allowOffline?: boolean; failOnPause?: boolean };
+type Options = { commit: string; since?: string; timeout: string; allowOffline?: boolean; failOnPause?: boolean };
 
 /** 11 and 13 mean the same as for `rollouts watch`. */
 const EXIT: Partial<Record<Status["state"], number>> = {
@@ -44,6 +44,7 @@ export function addWait(program: Command, context: Context): void {
     .summary("Wait until a commit is rolled out")
     .description("Wait until a commit is rolled out to every fleet that it changes. Progress goes to standard error.")
     .requiredOption("--commit <sha>", "Commit ID; the server need not have fetched it yet")
+    .option("--since <sha>", "Include all changes after this commit, such as the head before a push")
     .option("--timeout <duration>", "Give up after this time; 0 checks once", "30m")
     .option("--allow-offline", "Succeed even if offline hosts lack the change")
     .option("--fail-on-pause", "Stop waiting when a rollout is paused")
@@ -54,7 +55,8 @@ export function addWait(program: Command, context: Context): void {
 }
 
 async function wait(context: Context, options: Options, signal: AbortSignal): Promise<number> {
-  const params = { path: { commit: commitId(options.commit) } };
+  const query = options.since === undefined ? {} : { since: commitId(options.since, "--since") };
+  const params = { path: { commit: commitId(options.commit) }, query };
   const timeoutMs = parseDuration(options.timeout);
   if (timeoutMs === undefined)
     throw new UsageError(`invalid --timeout ${plain(options.timeout)}: use a duration such as 90s or 2h`);

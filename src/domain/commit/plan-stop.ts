@@ -23,13 +23,12 @@ export function planStop(control: CommitControl, facts: StopFacts, refusals: Rea
   return { action: control, rollout: open, message: "stops new offers" };
 }
 
-/** For a rollout that shows the commit's ID but carries another change. The user may mean it, and a pause is easy to undo. */
-export function planUnrelated(control: CommitControl, rollout: Carrier): Step {
-  const message = "planned at this commit, but for another change";
-  const isOpen = !isFinalState(rollout.state) && !isStopped(rollout);
-  const isLeft = control === "rollback" ? rollout.ending !== "rollback" : control === "abort" && isOpen;
-  const advice = isLeft ? `; to include it, run myrctl ${control} ${nameOf(rollout)}` : "";
-  return { action: isOpen ? "pause" : "none", rollout, message: message + advice };
+/** For a fleet that another commit may have changed. A pause is easy to undo, so it goes ahead. */
+export function planInDoubt(step: Step): Step {
+  if (step.action !== "abort" && step.action !== "rollback") return step;
+  const command = `myrctl ${step.action} ${nameOf(step.rollout)} --reason TEXT`;
+  const message = `another commit may have changed this fleet; to include it, run ${command}`;
+  return { action: "refused", rollout: step.rollout, message };
 }
 
 function planRollback({ carriers, hosts }: StopFacts, refusals: ReadonlyMap<Carrier, string>): Step | undefined {
@@ -37,7 +36,11 @@ function planRollback({ carriers, hosts }: StopFacts, refusals: ReadonlyMap<Carr
   const succeeded = carriers.find(({ state }) => state === "succeeded");
   const rollout = succeeded ?? carriers.findLast((one) => !refusals.has(one) || one.ending === "rollback");
   if (rollout !== undefined && !refusals.has(rollout))
-    return { action: "rollback", rollout, message: "also undoes any later rollouts of the fleet" };
+    return {
+      action: "rollback",
+      rollout,
+      message: "also undoes other commits in this rollout, and any later rollouts of the fleet",
+    };
   const named = rollout ?? carriers.at(-1);
   const message = (named && refusals.get(named)) ?? "no rollout brought the change; revert it in Git";
   if (rollout?.ending !== "rollback")

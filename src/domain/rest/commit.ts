@@ -7,6 +7,14 @@ export const commitParams = z.object({
   commit: z.string().regex(COMMIT_ID).describe("A commit ID, or at least its first 7 characters."),
 });
 
+export const commitQuery = z.object({
+  since: z
+    .string()
+    .regex(COMMIT_ID)
+    .optional()
+    .describe("Cover all changes after this commit, such as those of a whole push. Default: the commit's own change."),
+});
+
 const state = z.enum(COMMIT_STATES);
 const hosts = z
   .object({
@@ -43,7 +51,11 @@ export const commitControlBody = z.strictObject({
 });
 export const commitControlAnswer = z.object({
   commit: z.string(),
-  complete: z.boolean().describe("False if a fleet refused the control, or the caller has no right to it."),
+  complete: z
+    .boolean()
+    .describe(
+      "False if a fleet refused the control, the caller has no right to it, or the commit changes nothing but rollouts show its ID.",
+    ),
   message: z.string(),
   fleets: z.array(
     z.object({

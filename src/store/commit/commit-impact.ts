@@ -1,6 +1,6 @@
 /** The hosts that a commit changes, by fleet, and what the head of the branch has kept of that change. */
-import type { Choice, Choices } from "../../domain/choice/choice.ts";
-import { combineFates, hasAny, type Fate } from "../../domain/commit/fate.ts";
+import type { Choice } from "../../domain/choice/choice.ts";
+import { hasAny, type Fate } from "../../domain/commit/fate.ts";
 import { inputsOf } from "../../domain/commit/fleet-inputs.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import { compareObjects } from "../../domain/gitops/change.ts";
@@ -19,21 +19,23 @@ export type ChangedHost = {
   fate: Fate;
   /** Its configuration does not render, so it cannot get the change. */
   isBroken: boolean;
-  /** The positions of the bases that it differs from. */
-  bases: number[];
+  /** False: it is listed only because the commit fails to repair it. */
+  isChanged: boolean;
   /** Whether a state has the whole change, by `stateKey`. */
   known: Map<string, boolean>;
 };
 export type Impact = {
   fleets: Map<string, ChangedHost[]>;
+  /** Whether the commit edits the fleet or one of its blueprints. For a fleet without hosts, nothing more is known. */
+  isTouched(fleet: string): boolean;
   fateIn(host: ChangedHost, state: states.HostState): Fate;
   /** Whether `commit` gives any host of the fleet a part of the change. */
   isIn(commit: string, fleet: string): Promise<boolean>;
   /** The change in the form that the planner's stops have. */
   changeOf(fleet: string): Promise<RolloutChange>;
 };
-/** The first base is the commit's parent. `head` is the commit that is applied, or about to be. */
-export type Compared = { commit: string; bases: readonly string[]; head: string };
+/** `base` is the state before the commit. `head` is the commit that is applied, or about to be. */
+export type Compared = { commit: string; base: string; head: string };
 
 export const stateKey = ({ version, config }: Pick<states.HostState, "version" | "config">): string =>
   `${version ?? ""} ${config ?? ""}`;
@@ -53,7 +55,10 @@ export async function readImpact(pool: Pool, compared: Compared): Promise<Impact
   const { rows } = await pool.query<{ hosts: number; sum: string | null }>(
     `select count(*)::int as hosts, sum(hashtext(a.uid || ${DESIRED}))::text as sum from ${COLLECTORS}`,
   );
-  const entry = { key: compared.commit, keep: Math.max(2, Math.min(16, KEPT_HOSTS / (rows[0]?.hosts ?? 1))) };
+  const entry = {
+    key: `${compared.commit} ${compared.base}`,
+    keep: Math.max(2, Math.min(16, KEPT_HOSTS / (rows[0]?.hosts ?? 1))),
+  };
   const examined = await recentHosts(pool, { ...entry, version: JSON.stringify(compared) }, async () => new Map());
   return recent(pool, { ...entry, version: JSON.stringify([compared, rows]) }, () =>
     computeImpact(pool, compared, examined),
@@ -68,20 +73,20 @@ async function readDesired(db: Db): Promise<Map<string, string>> {
   return new Map(rows.map(({ uid, desired }) => [uid, desired]));
 }
 
-async function computeImpact(db: Db, { commit, bases, head }: Compared, examined: Examined): Promise<Impact> {
+async function computeImpact(db: Db, { commit, base, head }: Compared, examined: Examined): Promise<Impact> {
   const desired = await readDesired(db);
   for (const uid of examined.keys()) if (!desired.has(uid)) examined.delete(uid);
   const objects = await readObjects(db, commit);
   const load = async (other: string): Promise<Objects> => shareBlueprints(await readObjects(db, other), [objects]);
-  const earlier = await Promise.all(bases.map(load));
-  const touched = new Set(earlier.flatMap((one) => Object.values(compareObjects(one.objects, objects.objects)).flat()));
+  const earlier = await load(base);
+  const touched = new Set(Object.values(compareObjects(earlier.objects, objects.objects)).flat());
   const agents = touched.size > 0 ? await readPlanAgents(db) : [];
   const choices = await readChoices(db);
   const renderer = async (other: string) => states.rendererOf(await load(other), agents, choices);
   const after = states.rendererOf(objects, agents, choices);
-  const before = await Promise.all(
-    earlier.map(async (one) => states.rendererOf(one, agents, await choicesBefore(db, commit, one, choices))),
-  );
+  const dropped = (await readDropped(db, commit, earlier)).filter(({ fleet }) => touched.has(`Fleet/${fleet}`));
+  const choicesBefore = new Map([...choices, ...dropped.map((one) => [one.fleet, one] as const)]);
+  const before = states.rendererOf(earlier, agents, choicesBefore);
   const compare = states.createCompare();
   const isTouched = (fleet: string): boolean => inputsOf(objects, fleet).some((input) => touched.has(input));
   const renderers = { before, after, now: head === commit ? after : await renderer(head), compare };
@@ -93,10 +98,11 @@ async function computeImpact(db: Db, { commit, bases, head }: Compared, examined
     return host;
   });
   const fateIn: Impact["fateIn"] = (host, state) =>
-    combineFates(statesBefore(host, before).map((was) => compare(was, after(host.agent), state)));
+    host.isChanged ? compare(before(host.agent), after(host.agent), state) : "kept";
   const carried = new Map<string, boolean>();
   return {
     fleets,
+    isTouched,
     fateIn,
     isIn: async (other, fleet) => {
       const key = `${other} ${fleet}`;
@@ -104,7 +110,7 @@ async function computeImpact(db: Db, { commit, bases, head }: Compared, examined
       if (isFound || carried.has(key)) return isFound;
       const render = await renderer(other);
       await states.eachInTurn(fleets.get(fleet) ?? [], (host) => {
-        isFound ||= host.bases.length > 0 && hasAny(fateIn(host, render(host.agent)));
+        isFound ||= host.isChanged && hasAny(fateIn(host, render(host.agent)));
       });
       carried.set(key, isFound);
       return isFound;
@@ -113,22 +119,21 @@ async function computeImpact(db: Db, { commit, bases, head }: Compared, examined
   };
 }
 
-/** Adds the version choices that were dropped when the commit was applied. */
-async function choicesBefore(db: Db, commit: string, base: Objects, choices: Choices): Promise<Choices> {
+/** The version choices that were dropped in the poll that applied the commit. */
+async function readDropped(db: Db, commit: string, base: Objects): Promise<Choice[]> {
   const { rows } = await db.query<{ fleet: string; version: string }>(
     `select chosen_for as fleet, version from dropped_choices
       where commit in ($1, (select applied_as from git_commits where commit = $1))`,
     [commit],
   );
-  const dropped = rows.map(({ fleet, version }) => {
+  return rows.map(({ fleet, version }) => {
     const distribution = findObject(base, "Fleet", fleet)?.spec.version?.distribution ?? "";
-    return [fleet, { id: "", fleet, distribution, version, by: "", reason: "", at: "", defaultThen: "" }] as const;
+    return { id: "", fleet, distribution, version, by: "", reason: "", at: "", defaultThen: "" };
   });
-  return new Map<string, Choice>([...choices, ...dropped]);
 }
 
-type Renderers = { before: states.Render[]; after: states.Render; now: states.Render; compare: states.Compare };
-type Candidate = ChangedHost & { /** It differs from the parent. */ isOwn: boolean; hasLeft: boolean };
+type Renderers = { before: states.Render; after: states.Render; now: states.Render; compare: states.Compare };
+type Candidate = ChangedHost & { hasLeft: boolean };
 
 async function findChanged(
   agents: readonly PlanAgent[],
@@ -141,15 +146,13 @@ async function findChanged(
     const host = replaced.has(agent.uid) ? undefined : examineHost(agent);
     if (host !== undefined) found.push(host);
   });
-  // The revert of a commit that merely arrived together with this one is not this one's result.
-  const hosts = found.some(({ isOwn }) => isOwn) ? found.filter(({ isOwn, fate }) => isOwn || hasAny(fate)) : found;
   return new Map(
-    [...Map.groupBy(hosts, ({ fleet }) => fleet)].flatMap(([fleet, all]) => {
+    [...Map.groupBy(found, ({ fleet }) => fleet)].flatMap(([fleet, all]) => {
       const staying = all.filter(({ hasLeft }) => !hasLeft);
       // A commit that fails to repair a configuration must not pass as one that needs no rollout.
       const isMeant = isTouched(fleet);
       const counted = [staying, all].find((some) =>
-        some.some(({ bases, isBroken }) => bases.length > 0 || (isBroken && isMeant)),
+        some.some(({ isChanged, isBroken }) => isChanged || (isBroken && isMeant)),
       );
       return counted === undefined ? [] : [[fleet, counted] as const];
     }),
@@ -159,27 +162,22 @@ async function findChanged(
 function examine(agent: PlanAgent, { before, after, now, compare }: Renderers): Candidate | undefined {
   const is = after(agent);
   const isBroken = is.config === null;
-  const all = before.map((render, at) => ({ at, was: render(agent) })).filter(({ was }) => states.differs(was, is));
-  if (is.fleet === null || (all.length === 0 && !isBroken)) return undefined;
+  const was = before(agent);
+  const isChanged = states.differs(was, is);
+  if (is.fleet === null || (!isChanged && !isBroken)) return undefined;
   const desired = now === after ? is : now(agent);
-  const fateOf = (some: typeof all): Fate => combineFates(some.map(({ was }) => compare(was, is, desired)));
-  const isOwn = all[0]?.at === 0;
-  const bases = isOwn && fateOf(all) !== "kept" ? all.slice(0, 1) : all;
-  const fate = fateOf(bases);
+  const fate = isChanged ? compare(was, is, desired) : "kept";
   const fleet = (hasAny(fate) ? desired.fleet : null) ?? is.fleet;
   const keyOf = ({ version, config }: states.HostState): string =>
     stateKey({ version: version ?? agent.version, config });
   const known = new Map([
-    ...bases.flatMap(({ was }) => (was.config === is.config ? [] : [[keyOf(was), false] as const])),
+    ...(was.config === is.config ? [] : [[keyOf(was), false] as const]),
     [keyOf(is), true],
     ...(fate === "kept" ? [[keyOf(desired), true] as const] : []),
   ]);
-  const host = { agent, fleet, fate, known, isOwn, hasLeft: fleet !== desired.fleet };
-  return { ...host, isBroken: isBroken && desired.config === null, bases: bases.map(({ at }) => at) };
+  const hasLeft = fleet !== desired.fleet;
+  return { agent, fleet, fate, known, isChanged, hasLeft, isBroken: isBroken && desired.config === null };
 }
-
-const statesBefore = ({ agent, bases }: ChangedHost, before: readonly states.Render[]): states.HostState[] =>
-  bases.flatMap((at) => before[at]?.(agent) ?? []);
 
 /** As many as the planner compares. */
 const MAX_DIFFERENCES = 20;
@@ -187,18 +185,16 @@ const MAX_DIFFERENCES = 20;
 async function changeOf(hosts: readonly ChangedHost[], { before, after }: Renderers): Promise<RolloutChange> {
   let version: string | null = null;
   const configs = new Map<string, RolloutChange["configs"][number]>();
-  await states.eachInTurn(hosts, (host) => {
-    const { agent } = host;
-    const is = after(agent);
-    for (const was of statesBefore(host, before)) {
-      if (states.changesVersion(was, is)) version = is.version;
-      if (is.config === null || is.config === was.config) continue;
-      const key = states.differenceKey(was, is);
-      if (!configs.has(key) && configs.size < MAX_DIFFERENCES)
-        configs.set(key, { hosts: [], changes: states.settingChanges(was, is) });
-      const examples = configs.get(key)?.hosts;
-      if (examples !== undefined && examples.length < 5) examples.push(agent.uid);
-    }
+  await states.eachInTurn(hosts, ({ agent, isChanged }) => {
+    if (!isChanged) return;
+    const [was, is] = [before(agent), after(agent)];
+    if (states.changesVersion(was, is)) version = is.version;
+    if (is.config === null || is.config === was.config) return;
+    const key = states.differenceKey(was, is);
+    if (!configs.has(key) && configs.size < MAX_DIFFERENCES)
+      configs.set(key, { hosts: [], changes: states.settingChanges(was, is) });
+    const examples = configs.get(key)?.hosts;
+    if (examples !== undefined && examples.length < 5) examples.push(agent.uid);
   });
   return { version, configs: [...configs.values()] };
 }

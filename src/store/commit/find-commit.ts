@@ -1,4 +1,5 @@
-/** Finds a commit among the snapshots and the stored history, and the commits to compare it with. */
+/** Finds a commit among the snapshots and the stored history, and the commit to compare it with. */
+import { DOUBTS, mainlineOf } from "../../domain/commit/own-change.ts";
 import { failure } from "../../domain/errors.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import type { Objects } from "../../domain/gitops/snapshot.ts";
@@ -8,8 +9,7 @@ export type KnownCommit = {
   commit: string;
   author: string;
   subject: string;
-  /** Its first parent. */
-  parent: string | null;
+  parents: string[];
   onBranch: boolean;
   isInHistory: boolean;
   content: "valid" | "invalid" | "unread" | "gone";
@@ -25,7 +25,7 @@ export async function readKnown(db: Db, commit: string | null): Promise<KnownCom
   if (commit === null) return undefined;
   const { rows } = await db.query<KnownCommit>(
     `select $1 as commit, coalesce(s.author, c.author) as author, coalesce(s.subject, c.subject) as subject,
-        c.parents[1] as parent, coalesce(c.on_branch, true) as "onBranch", c.commit is not null as "isInHistory",
+        coalesce(c.parents, '{}') as parents, coalesce(c.on_branch, true) as "onBranch", c.commit is not null as "isInHistory",
         case when s.commit is not null or t.objects is not null then 'valid' when t.error is not null then 'invalid'
           when c.is_read then 'gone' else 'unread' end as content,
         t.error, coalesce(s.commit, c.applied_as) as "appliedAs", a.generation::float8 as arrival,
@@ -53,29 +53,48 @@ export async function findCommit(db: Db, prefix: string): Promise<KnownCommit | 
 
 /** The nearest first-parent ancestor that is not invalid. */
 export async function readParent(db: Db, known: KnownCommit): Promise<KnownCommit | undefined> {
-  const parent = await readKnown(db, known.parent);
+  const parent = await readKnown(db, known.parents[0] ?? null);
   return parent?.content === "invalid" ? readParent(db, parent) : parent;
 }
 
 /** Stands for the state before the first snapshot. */
 export const NO_COMMIT = "";
 
-/**
- * A commit's change is its difference from each of these: its parent, the last ancestor that arrived before it, and the
- * snapshot that it replaced. Usually they are one commit. The second covers a push of several commits, and the third a
- * force push. `isComplete` is false until the sync has read them.
- */
-export async function readBases(db: Db, known: KnownCommit): Promise<{ bases: string[]; isComplete: boolean }> {
-  const parent = await readParent(db, known);
-  let fork = parent;
-  while (fork !== undefined && fork.appliedAs === known.appliedAs) fork = await readParent(db, fork);
+export type Base = {
+  /** Null: it is not retained. */
+  base: string | null;
+  /** Why the difference from `base` may include the changes of other commits. */
+  doubt: string | null;
+  /** False until the sync has read the base. */
+  isComplete: boolean;
+};
+
+/** The state that a commit changes. `since` names it instead, to cover all commits of a push. */
+export async function readBase(db: Db, known: KnownCommit, since?: string): Promise<Base> {
   const replaced = known.arrival === 1 ? NO_COMMIT : known.previous;
-  const ancestors = [parent, fork].flatMap((one) => (one?.content === "valid" ? one.commit : []));
-  const hasReplaced = replaced !== null && (known.appliedAs === known.commit || fork?.content !== "valid");
-  return {
-    bases: [...new Set([...ancestors, ...(hasReplaced ? [replaced] : [])])],
-    isComplete: parent?.content !== "unread" && fork?.content !== "unread",
-  };
+  const wholePoll = (doubt: string, isComplete = true): Base => ({ base: replaced, doubt, isComplete });
+  if (since === undefined && known.isInHistory && known.parents.length === 0)
+    return { base: replaced ?? NO_COMMIT, doubt: null, isComplete: true };
+  const parents = since === undefined ? known.parents.map((one) => readKnown(db, one)) : [findCommit(db, since)];
+  const { parent, doubt } = mainlineOf(known, await Promise.all(parents));
+  if (parent === undefined) return wholePoll(doubt);
+  if (parent.content === "valid") return { base: parent.commit, doubt: null, isComplete: true };
+  const valid = parent.content === "invalid" ? await readParent(db, parent) : parent;
+  return valid?.content === "valid"
+    ? { base: valid.commit, doubt: DOUBTS.invalid(parent.commit), isComplete: true }
+    : wholePoll(DOUBTS.history, valid?.content !== "unread");
+}
+
+/** The other commits that one poll applied together with this one. Newest first. */
+export async function readCompanions(
+  db: Db,
+  { commit, appliedAs }: Pick<KnownCommit, "commit" | "appliedAs">,
+): Promise<string[]> {
+  const { rows } = await db.query<{ commit: string }>(
+    "select commit from git_commits where applied_as = $2 and commit <> $1 order by seq desc",
+    [commit, appliedAs],
+  );
+  return rows.map((row) => row.commit);
 }
 
 /** The objects of a valid commit. Throws `not_found` if retention has deleted them. */

@@ -50,7 +50,7 @@ async function factsOf(
   reported: ReadonlyMap<string, HostRow>,
 ): Promise<FleetFacts> {
   const changed = impact.fleets.get(row.fleet) ?? [];
-  const fate = combineFates(changed.flatMap((host) => (host.bases.length > 0 ? host.fate : [])));
+  const fate = combineFates(changed.flatMap((host) => (host.isChanged ? host.fate : [])));
   const hosts = changed.flatMap(({ agent, known, isBroken }) => {
     const host = reported.get(agent.uid);
     return host === undefined ? [] : { ...host, isBroken, hasChange: !isBroken && known.get(stateKey(host)) === true };
@@ -149,7 +149,7 @@ async function learnStates(
     const bodies = new Map(rows.map(({ hash, body }) => [hash, body]));
     for (const { host, runs } of chunk) {
       const state = { ...runs, fleet: host.fleet, bytes: bodies.get(runs.config ?? "") };
-      host.known.set(stateKey(runs), host.bases.length > 0 && impact.fateIn(host, state) === "kept");
+      host.known.set(stateKey(runs), host.isChanged && impact.fateIn(host, state) === "kept");
     }
   }
 }

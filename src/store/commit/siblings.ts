@@ -11,11 +11,13 @@ const MAX_COMMITS = 10;
 export async function readSiblings(pool: Pool, { fleet, n }: RolloutName): Promise<SiblingFleet[]> {
   // A rollout also carries the commits of those that it superseded or waited for. Those that only changed other fleets go last.
   const { rows } = await pool.query<{ commit: string }>(
-    `select s.commit from rollouts r join snapshots own on own.commit = r.commit
+    `select coalesce(c.commit, s.commit) as commit from rollouts r join snapshots own on own.commit = r.commit
          left join snapshots good on good.commit = r.baseline->>'commit'
          join snapshots s on s.generation between least(good.generation + 1, own.generation) and own.generation
+         left join git_commits c on c.applied_as = s.commit
       where r.fleet = $1 and r.n = $2 and s.change is distinct from '{"added": [], "changed": [], "removed": []}'
-      order by exists (select from rollouts o where o.fleet = $1 and o.commit = s.commit) desc, s.generation desc limit ${MAX_COMMITS}`,
+      order by exists (select from rollouts o where o.fleet = $1 and o.commit = s.commit) desc, s.generation desc,
+        c.seq desc limit ${MAX_COMMITS}`,
     [fleet, n],
   );
   const isOwn = ({ carriers }: FleetFacts): boolean => carriers.some((one) => one.fleet === fleet && one.n === n);

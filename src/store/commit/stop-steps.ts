@@ -1,7 +1,7 @@
 /** Reads what the control of a commit has to do in each fleet. */
 import type { CommitControl } from "../../domain/commit/commit-state.ts";
 import { countHosts, nameOf } from "../../domain/commit/fleet-progress.ts";
-import { planStop, planUnrelated, type Carrier, type Step, type StopFacts } from "../../domain/commit/plan-stop.ts";
+import { planInDoubt, planStop, type Carrier, type Step, type StopFacts } from "../../domain/commit/plan-stop.ts";
 import { plural } from "../../domain/plural.ts";
 import { checkControl } from "../../domain/rollout/check-control.ts";
 import { indexTransaction, type Db, type Pool } from "../database.ts";
@@ -12,29 +12,34 @@ import type { Traced } from "./commit-status.ts";
 
 export type FleetStep = Step & Pick<StopFacts, "fleet" | "nextN">;
 
-export async function readSteps(db: Db, { status, effect }: Traced, control: CommitControl): Promise<FleetStep[]> {
+/** `unrelated`: the number of rollouts that show the commit's ID, but carry only the changes of other commits. */
+export type Steps = { steps: FleetStep[]; unrelated: number };
+
+export async function readSteps(db: Db, { status, effect }: Traced, control: CommitControl): Promise<Steps> {
   const changed = effect?.fleets ?? [];
+  const others = await readOtherRollouts(db, status.appliedAs, changed);
+  const hostless = others.filter(({ fleet, hasHosts }) => !hasHosts && effect?.impact.isTouched(fleet) === true);
+  const all = [...changed, ...hostless.map(factsOf)];
+  // With a single fleet, there is no other one to stop by mistake.
+  const isInDoubt = effect?.doubt != null && all.length > 1;
   const steps: FleetStep[] = [];
-  const namesakes = await readNamesakes(db, status.commit, changed);
-  // A commit that changes nothing can only stand for these rollouts. Without hosts, its effect on a fleet is unknown.
-  const unrelated = namesakes.filter(({ hasHosts }) => hasHosts && changed.length > 0);
-  for (const facts of [...changed, ...namesakes.filter((one) => !unrelated.includes(one)).map(factsOf)]) {
-    const refusals = await readRefusals(db, control === "rollback" ? facts.carriers : []);
-    steps.push({ fleet: facts.fleet, nextN: facts.nextN, ...planStop(control, facts, refusals) });
+  for (const facts of all) {
+    const step = planStop(control, facts, await readRefusals(db, control === "rollback" ? facts.carriers : []));
+    steps.push({ fleet: facts.fleet, nextN: facts.nextN, ...(isInDoubt ? planInDoubt(step) : step) });
   }
-  return [...steps, ...unrelated.map((one) => ({ fleet: one.fleet, nextN: 0, ...planUnrelated(control, one) }))];
+  return { steps, unrelated: status.commit === status.appliedAs ? others.length - hostless.length : 0 };
 }
 
-type Namesake = Carrier & { hasHosts: boolean };
+type OtherRollout = Carrier & { hasHosts: boolean };
 
-/** A rollout shows the head at which it was planned, even if an earlier commit caused it. Users stop what they see. */
-async function readNamesakes(db: Db, commit: string, changed: readonly StopFacts[]): Promise<Namesake[]> {
-  const { rows } = await db.query<Namesake>(
+/** The rollouts that were planned at `head`, in fleets where the commit changes no host. */
+async function readOtherRollouts(db: Db, head: string | null, changed: readonly StopFacts[]): Promise<OtherRollout[]> {
+  const { rows } = await db.query<OtherRollout>(
     `select distinct on (fleet) fleet, n, state, ending, holds, undone_by is not null as "isUndone",
         exists (select from wanted w where w.fleet = r.fleet) as "hasHosts" from rollouts r
       where commit = $1 and n > 0 and chosen_by is null and not is_revert and state <> 'superseded' and fleet <> all($2)
       order by fleet, n desc`,
-    [commit, changed.flatMap(({ fleet, carriers }) => [fleet, ...carriers.map((one) => one.fleet)])],
+    [head, changed.flatMap(({ fleet, carriers }) => [fleet, ...carriers.map((one) => one.fleet)])],
   );
   return rows;
 }

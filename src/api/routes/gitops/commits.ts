@@ -27,10 +27,14 @@ export const commitRoutes =
         summary: "Get the status of a commit across fleets",
         description: "A commit that the server has not fetched has the state `unknown`.",
         params: rest.commitParams,
+        querystring: rest.commitQuery,
         response: { ...problems, 200: rest.commitStatus },
       },
       handler: async (request) => {
-        const status = withVisible(request, await readCommitStatus(deps.pool, request.params.commit));
+        const status = withVisible(
+          request,
+          await readCommitStatus(deps.pool, request.params.commit, request.query.since),
+        );
         if (visibleFleets(request) === null || status.fleets.length > 0) return status;
         // The subject and the validation error may be about another team's fleet.
         const message =
