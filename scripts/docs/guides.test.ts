@@ -14,7 +14,7 @@ const read = (path: string): string => readFileSync(join(root, path), "utf8");
 test("the table of controls has exactly those of the code", () => {
   const sections = read("docs/guides/rollouts.md").split(/^## /m);
   const section = sections.find((text) => text.startsWith("Controls\n")) ?? "";
-  const rows = Array.from(section.matchAll(/^\| `(\w+)` \|/gm), ([, name = ""]) => name);
+  const rows = Array.from(section.matchAll(/^\| `([\w-]+)` \|/gm), ([, name = ""]) => name);
   expect(rows.toSorted()).toEqual([...CONTROLS].toSorted());
 });
 

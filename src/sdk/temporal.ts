@@ -9,7 +9,7 @@ export const workflowIds = {
   catchUp: (fleet: string): string => `catch-up/${fleet}`,
 } as const;
 
-const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback"] as const;
+const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback", "skip-window"] as const;
 export type Control = (typeof CONTROLS)[number];
 export type ControlRequest = {
   /** Audited as a claim, because the server cannot authenticate the sender. */

@@ -54,7 +54,7 @@ export const SEARCH_ATTRIBUTES = [
 export type ControlRequest = { by?: string; reason?: string; wave?: string; request?: string };
 export type ControlAnswer = { changed: boolean; state: string; message: string };
 
-export const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback", "promote"] as const;
+export const CONTROLS = ["pause", "resume", "abort", "approve", "retry", "rollback", "promote", "skip-window"] as const;
 export type Control = (typeof CONTROLS)[number];
 
 /** Signals for automation: a signal cannot answer, so one that does not fit is ignored and audited. */
@@ -66,6 +66,7 @@ export const controlSignals = {
   retry: defineSignal<[ControlRequest?]>("retry"),
   rollback: defineSignal<[ControlRequest?]>("rollback"),
   promote: defineSignal<[ControlRequest?]>("promote"),
+  "skip-window": defineSignal<[ControlRequest?]>("skip-window"),
 } as const;
 
 /** Updates: the same names and payload, validated synchronously and answered. The API sends these. */
@@ -77,6 +78,7 @@ export const controlUpdates = {
   retry: defineUpdate<ControlAnswer, [ControlRequest]>("retry"),
   rollback: defineUpdate<ControlAnswer, [ControlRequest]>("rollback"),
   promote: defineUpdate<ControlAnswer, [ControlRequest]>("promote"),
+  "skip-window": defineUpdate<ControlAnswer, [ControlRequest]>("skip-window"),
 } as const;
 
 /** Wakes a singleton: new delivery, snapshot, agent, generation. Coalesced by the receiver. */

@@ -1,12 +1,11 @@
 /**
  * Maintenance windows on the real engine. Hosts, database and Temporal share one clock, so the tests move the window
- * instead: `windowNow` for a policy, and `moveWindow` for an existing rollout.
+ * instead: `windowNow` for a policy, and `moveWindow` to commit another one.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { explainedRollout, explainRow } from "../../src/api/views/show-target.ts";
-import { CHANNELS } from "../../src/domain/channels.ts";
 import { DAYS } from "../../src/domain/rollout/window/windows.ts";
-import { notify } from "../../src/store/database.ts";
+import { listAudit } from "../../src/store/auth/audit-read.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
 import { mentioning } from "../support/mentioning.ts";
@@ -32,16 +31,12 @@ const withWindow = (window: ReturnType<typeof windowNow>, more: object = {}) => 
   ...more,
 });
 
-async function moveWindow(n: number, window: ReturnType<typeof windowNow>): Promise<void> {
-  await world.pool.query(
-    "update rollouts set policy = jsonb_set(policy, '{windows}', $3) where fleet = $1 and n = $2",
-    [world.fleet, n, JSON.stringify([window])],
-  );
-  await notify(world.pool, CHANNELS.rollouts, `${world.fleet}/${n}`);
-  await world.client.workflow
-    .getHandle(`rollout/${world.fleet}/${n}`)
-    .signal("refresh", { cause: "the test moved the window" });
+let committed: Record<string, unknown> = {};
+function commit(policy: Record<string, unknown>): Promise<unknown> {
+  committed = policy;
+  return world.commit("0.161.0", policy);
 }
+const moveWindow = (window: ReturnType<typeof windowNow>) => commit({ ...committed, maintenanceWindows: [window] });
 const addHosts = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);
 };
@@ -57,13 +52,17 @@ const explained = async (n: number, hostName: string) => {
   if (target === undefined) throw new Error(`no target ${hostName}`);
   return explainRow(target, explainedRollout(await world.rollout(n)), new Date());
 };
+const audited = async (action: string) =>
+  (await listAudit(world.pool, { action, before: undefined, limit: 10 })).filter(
+    ({ object }) => object === `rollout/${world.fleet}/1`,
+  );
 const changes = async (): Promise<number> =>
   (await world.pool.query("select from rollouts where fleet = $1 and kind = 'change'", [world.fleet])).rowCount ?? 0;
 
 describe("outside its windows a rollout", () => {
   test("starts no host until the next one opens, and shows that time", async () => {
     await addHosts(2);
-    await world.commit("0.161.0", withWindow(CLOSED()));
+    await commit(withWindow(CLOSED()));
     const waiting = await world.state(1, "waiting_window");
     expect(waiting.startedAt).toBeNull();
     expect(waiting.reason).toMatchInlineSnapshot(`"outside all maintenance windows"`);
@@ -72,17 +71,17 @@ describe("outside its windows a rollout", () => {
     expect(await explained(1, "h0")).toMatchObject({
       what: mentioning(waiting.reason ?? "a reason"),
       waitsFor: "server",
-      todo: null,
+      todo: mentioning(`skip-window ${world.fleet}/1`),
     });
     expect(world.hosts.sent.filter(({ kind }) => kind === "package")).toEqual([]);
-    await moveWindow(1, OPEN());
+    await moveWindow(OPEN());
     await world.state(1, "succeeded");
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 2 });
   });
 
   test("ends as superseded when a newer change comes, and that one has its own windows", async () => {
     await addHosts(2);
-    await world.commit("0.161.0", withWindow(CLOSED()));
+    await commit(withWindow(CLOSED()));
     await world.state(1, "waiting_window");
     await world.commit("0.162.0", withWindow(OPEN()));
     await world.state(1, "superseded");
@@ -90,25 +89,49 @@ describe("outside its windows a rollout", () => {
     expect(await world.hosts.versions()).toEqual({ "0.162.0": 2 });
   });
 
-  test("keeps the windows that it was planned with: a later policy is for later rollouts", async () => {
+  test("starts when Git widens the window, which is audited", async () => {
     await addHosts(1);
-    await world.commit("0.161.0", withWindow(CLOSED()));
-    const before = await world.state(1, "waiting_window");
-    await world.commit("0.161.0", withWindow(OPEN()));
-    await world.hosts.add("joins");
-    await world.until("it was planned again", async () => (await world.targets(1)).length === 2);
-    expect(await world.rollout(1)).toMatchObject({ state: "waiting_window", policy: before.policy });
+    await commit(withWindow(CLOSED()));
+    await world.state(1, "waiting_window");
+    await commit(withWindow(windowNow(-120, 300)));
+    await world.state(1, "succeeded");
     expect(await changes()).toBe(1);
+    expect(await audited("rollout.windows_changed")).toMatchObject([{ principal: "system" }]);
+  });
+
+  test("starts when an operator skips the window with a reason", async () => {
+    await addHosts(2);
+    await commit(withWindow(CLOSED()));
+    await world.state(1, "waiting_window");
+    await expect(world.control("skip-window")).rejects.toMatchObject({ code: "reason_required" });
+    await world.control("skip-window", { reason: "CVE" });
+    await world.state(1, "succeeded");
+    expect(await world.hosts.versions()).toEqual({ "0.161.0": 2 });
+    expect(await audited("rollout.skip-window")).toMatchObject([
+      { outcome: "accepted", detail: { reason: "CVE" } },
+      { outcome: "refused" },
+    ]);
+  });
+
+  test.each(["a signal", "Git"])("continues a wave that its window interrupted, through %s", async (way) => {
+    await addHosts(2);
+    for (const host of world.hosts.list) host.script = "unsent";
+    await commit(withWindow(OPEN(), { targetTimeout: "300s" }));
+    await world.state(1, "running");
+    await commit(withWindow(CLOSED(), { targetTimeout: "300s" }));
+    await world.state(1, "waiting_window");
+    for (const host of world.hosts.list) host.script = "ok";
+    if (way === "Git") await world.commit("0.161.0", { targetTimeout: "300s" });
+    else await world.client.workflow.getHandle(`rollout/${world.fleet}/1`).signal("skip-window", { reason: "CVE" });
+    await world.state(1, "succeeded");
+    expect(await world.hosts.versions()).toEqual({ "0.161.0": 2 });
   });
 
   test("can still be rolled back at once", async () => {
     await addHosts(2);
-    await world.commit(
-      "0.161.0",
-      withWindow(OPEN(), { waves: [{ name: "canary", upTo: 1, approval: "none", bake: "1h" }] }),
-    );
+    await commit(withWindow(OPEN(), { waves: [{ name: "canary", upTo: 1, approval: "none", bake: "1h" }] }));
     await world.state(1, "baking");
-    await moveWindow(1, CLOSED());
+    await moveWindow(CLOSED());
     await world.control("rollback", { reason: "slow" });
     await world.state(1, "rolled_back");
     expect(await world.hosts.versions()).toEqual({ "0.160.0": 2 });
@@ -132,9 +155,9 @@ describe("a window that closes while a wave runs", () => {
   test("lets hosts in flight finish, and leaves the rest for the next window [V45]", async () => {
     await addHosts(3);
     for (const host of world.hosts.list) host.script = { stopsAt: "installing" };
-    await world.commit("0.161.0", withWindow(OPEN(), { maxConcurrent: 1, targetTimeout: "300s" }));
+    await commit(withWindow(OPEN(), { maxConcurrent: 1, targetTimeout: "300s" }));
     await inPhase(1, "installing", 1);
-    await moveWindow(1, CLOSED());
+    await moveWindow(CLOSED());
     const waiting = await world.state(1, "waiting_window");
     expect(waiting.reason).toMatchInlineSnapshot(`"the maintenance window has closed; hosts in progress finish"`);
     const packages = () => world.hosts.sent.filter(({ kind }) => kind === "package");
@@ -148,7 +171,7 @@ describe("a window that closes while a wave runs", () => {
     expect(reason).toMatchInlineSnapshot(`"outside all maintenance windows"`);
     expect(packages().length).toBe(1);
     for (const host of world.hosts.list) host.script = "ok";
-    await moveWindow(1, OPEN());
+    await moveWindow(OPEN());
     await world.state(1, "succeeded");
     expect(await world.hosts.versions()).toEqual({ "0.161.0": 3 });
   });
@@ -156,9 +179,9 @@ describe("a window that closes while a wave runs", () => {
   test("withdraws an unsent offer, and sends it in the next window [V45]", async () => {
     await world.hosts.add("h0");
     world.hosts.script("h0", "unsent");
-    await world.commit("0.161.0", withWindow(OPEN(), { targetTimeout: "300s" }));
+    await commit(withWindow(OPEN(), { targetTimeout: "300s" }));
     await inPhase(1, "offered", 1);
-    await moveWindow(1, CLOSED());
+    await moveWindow(CLOSED());
     await world.state(1, "waiting_window");
     expect(await phases(1)).toEqual({ h0: "pending" });
     const offers = await world.pool.query<{ why: string | null }>(
@@ -173,7 +196,7 @@ describe("a window that closes while a wave runs", () => {
       ]
     `);
     world.hosts.script("h0", "ok");
-    await moveWindow(1, OPEN());
+    await moveWindow(OPEN());
     await world.state(1, "succeeded");
     expect((await world.targets(1))[0]?.attempts.length).toBe(1);
   });
@@ -184,11 +207,11 @@ test("a host that returns outside the windows waits for one, and then catches up
   await world.hosts.add("away");
   await world.hosts.set("away", { connected: false });
   const policy = { offline: { action: "skip", after: "1s" } };
-  await world.commit("0.161.0", withWindow(OPEN(), policy));
+  await commit(withWindow(OPEN(), policy));
   await world.state(1, "succeeded");
   expect(await phases(1)).toEqual({ h0: "succeeded", away: "pending" });
   const closed = CLOSED();
-  await world.commit("0.161.0", withWindow(closed, policy));
+  await commit(withWindow(closed, policy));
   await world.until("its catch-up has the new windows", async () => {
     const row = await world.rollout(0);
     return row.policy.windows[0]?.start === closed.start;
@@ -201,7 +224,7 @@ test("a host that returns outside the windows waits for one, and then catches up
   expect(await explained(0, "away")).toMatchObject({ waitsFor: "server" });
   expect(await world.hosts.versions()).toEqual({ "0.160.0": 1, "0.161.0": 1 });
   // Git gives a catch-up its policy as long as it stands
-  await world.commit("0.161.0", withWindow(OPEN(), policy));
+  await commit(withWindow(OPEN(), policy));
   await world.until("it has caught up", async () => (await world.hosts.versions())["0.161.0"] === 2);
   expect(await changes()).toBe(1);
 });
@@ -211,18 +234,17 @@ describe("finishInWindow", () => {
 
   test("a wave does not start if a host would not finish in the window, and the estimate is shown", async () => {
     await addHosts(1);
-    await world.commit("0.161.0", withWindow(windowNow(-600, 4), finish));
+    await commit(withWindow(windowNow(-600, 4), finish));
     const waiting = await world.state(1, "waiting_window");
     expect(waiting.reason).toEqual(mentioning("5 min", "assumed"));
     expect((await explained(1, "h0")).what).toContain(waiting.reason);
-    await moveWindow(1, windowNow(-600, 60));
+    await moveWindow(windowNow(-600, 60));
     await world.state(1, "succeeded");
   });
 
   test("mid-rollout, measured host durations can keep further hosts from starting [V45]", async () => {
     await addHosts(3);
-    await world.commit(
-      "0.161.0",
+    await commit(
       withWindow(windowNow(-600, 60), {
         ...finish,
         waves: [
@@ -237,14 +259,13 @@ describe("finishInWindow", () => {
     const waiting = await world.state(1, "waiting_window");
     expect(waiting.reason).toEqual(mentioning("2 h", "90th percentile of 1"));
     expect(Object.values(await phases(1)).toSorted()).toEqual(["pending", "pending", "succeeded"]);
-    await moveWindow(1, windowNow(-600, 180));
+    await moveWindow(windowNow(-600, 180));
     await world.state(1, "succeeded");
   });
 
   test("the rollout pauses if no window is long enough, and resume uses the initial estimate [V45]", async () => {
     await addHosts(2);
-    await world.commit(
-      "0.161.0",
+    await commit(
       withWindow(windowNow(-60, 60), {
         ...finish,
         waves: [

@@ -12,6 +12,7 @@ const SEEDS = process.env["MODEL_SEEDS"] ?? CI_SEEDS;
 const MANY = 500;
 const SITUATIONS = [
   ...["pause", "resume", "abort", "approve", "retry", "rollback", "promote"].map((control) => `control ${control}`),
+  "control skip-window",
   ...["baking", "waiting_approval", "waiting_window", "rolled_back", "superseded"].map((state) => `state ${state}`),
   ...["selector", "priority", "label", "attribute", "split", "merge", "delete", "unassign", "undo"].map(
     (how) => `move ${how}`,

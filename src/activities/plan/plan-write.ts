@@ -27,6 +27,7 @@ import {
 import { readRestoreHolds } from "../../store/restore.ts";
 import { endHealthWaits } from "../../store/rollback/continue-rollback.ts";
 import { recordReturns } from "../../store/rollback/record-returns.ts";
+import { followWindows } from "../../store/rollout/follow-windows.ts";
 import { settleHosts } from "../../store/rollout/host-history.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
@@ -65,11 +66,8 @@ export async function writePlans(
   );
   await tellHolds(tx, decisions);
   await closeDrops(tx, settledDrops(planned));
-  await followPolicies(
-    tx,
-    planned.map(({ work: { fleet, policy } }) => ({ fleet: fleet.name, policy })),
-    now,
-  );
+  const policies = planned.map(({ work: { fleet, policy } }) => ({ fleet: fleet.name, policy }));
+  await followPolicies(tx, policies, now);
   for (const one of planned) await writeStragglers(tx, one, context);
   const rollouts = planned.flatMap((one) => rolloutOf(one, commit));
   entries.push(...(await createRollouts(tx, rollouts, now)));
@@ -86,6 +84,8 @@ export async function writePlans(
       });
     superseded.push(`${name}/${action.n}`);
   }
+  // After the supersedes, so that a commit that also replaces the change does not release the old one.
+  entries.push(...(await followWindows(tx, policies, now)));
   await recordReturns(
     tx,
     planned.flatMap(({ decided }) => decided.returned),

@@ -123,6 +123,7 @@ export async function showDetail(
       it.ending === null && { updatedOffline: (await readTroubles(pool, it))?.offline ?? 0 }),
     checksDataFlow: it.policy.dataFlow !== undefined,
     window,
+    ...(it.windowSkip !== null && { windowSkip: it.windowSkip }),
     promotion: it.promotion && showPromotion(it.promotion),
     freezes: showFreezes(frozen?.freezes ?? [], now),
     ...sumFacts(byWave),
@@ -264,6 +265,6 @@ const sumOf = ({ counts }: WaveView): number => Object.values(counts).reduce((su
 
 /** A finished rollout has no next window. */
 async function readWindow(pool: Pool, it: RolloutDetail, now: Date): Promise<Detail["window"]> {
-  if (isFinalState(it.state)) return null;
+  if (isFinalState(it.state) || it.windowSkip !== null) return null;
   return showWindowTimes(showWindow(it.policy, await readMeasured(pool, it), now.getTime()));
 }

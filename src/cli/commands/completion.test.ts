@@ -39,7 +39,7 @@ test.each([
 
 test("every completion has a help line", async () => {
   const { out } = await myrctl(["__complete", "--", ""]);
-  for (const line of out.trimEnd().split("\n")) expect(line).toMatch(/^[a-z]+\t\S/);
+  for (const line of out.trimEnd().split("\n")) expect(line).toMatch(/^[a-z-]+\t\S/);
 });
 
 test("bash hands over the words up to the cursor, and takes the candidates", async () => {

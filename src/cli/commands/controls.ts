@@ -1,4 +1,4 @@
-/** `myrctl approve|pause|resume|retry|rollback|abort|promote`, and the same below `rollouts`. */
+/** `myrctl approve|pause|resume|retry|rollback|abort|promote|skip-window`, and the same below `rollouts`. */
 import { Option, type Command } from "commander";
 import { CONTROL_NAMES, type ControlName } from "../../domain/rest/rollout.ts";
 import type { Context } from "../command.ts";
@@ -44,6 +44,7 @@ const HELP: Record<ControlName, string> = {
   rollback: "Roll updated hosts back to the last known good state",
   abort: "Abort a rollout; updated hosts keep the change",
   promote: "Skip a rollout's wait for the fleet that it follows",
+  "skip-window": "Let a rollout run outside its maintenance windows",
 };
 const REASON_HELP: Partial<Record<ControlName, string>> = {
   resume:
@@ -51,6 +52,7 @@ const REASON_HELP: Partial<Record<ControlName, string>> = {
   rollback: "Reason, recorded in the audit log (required)",
   abort: "Reason, recorded in the audit log (required)",
   promote: "Reason, recorded in the audit log (required)",
+  "skip-window": "Reason, recorded in the audit log (required)",
 };
 /** Details that do not fit in the list of commands. */
 const DETAILS: Partial<Record<ControlName, string>> = {
@@ -58,6 +60,7 @@ const DETAILS: Partial<Record<ControlName, string>> = {
   retry:
     "If a rollback has failed on some hosts, this repeats the rollback. After any other rollback, it rolls the change out again.",
   promote: "This covers one rollout. A new stop in the leading fleet holds the rollout again.",
+  "skip-window": "This covers one rollout, and lifts no freeze. The next rollout and the catch-up keep their windows.",
   rollback:
     "With a fleet, this undoes the newest change that reached a host. With a rollout, it undoes that rollout and all later ones. It prints a preview first, and does not ask for confirmation.",
   abort:

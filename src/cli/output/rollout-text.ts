@@ -25,7 +25,7 @@ export function rolloutText(it: Detail, targets: Targets | undefined, fit?: Fit)
     ["Promoted", promotedText(it)],
     ["Frozen", it.freezes.flatMap((one) => [freezeLine(one), `To lift the freeze, ${one.lift}`])],
     [it.finishedAt === null ? "Ending" : "Ended", it.ending && it.endedBy && `${it.ending} ${byText(it.endedBy)}`],
-    ["Window", it.window && windowText(it.window)],
+    ["Window", it.windowSkip ? `skipped ${byText(it.windowSkip)}` : it.window && windowText(it.window)],
     ["Hosts", countsText(it)],
     ["Version", it.version ?? "unchanged (configuration only)"],
     ["Chosen", it.chosen && byText(it.chosen)],

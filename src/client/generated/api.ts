@@ -3227,7 +3227,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Approve, pause, resume, retry, roll back, abort or promote a rollout
+         * Approve, pause, resume, retry, roll back, abort or promote a rollout, or skip its windows
          * @description Responds after the workflow accepts the control, or rejects it (409 with the reason). If no worker is available, pause, abort and rollback return 202 and new offers are already stopped; other controls return 503 `control_unanswered`. It is safe to retry with the same Idempotency-Key.
          */
         post: {
@@ -3240,11 +3240,11 @@ export interface paths {
                 path: {
                     fleet: string;
                     n: number;
-                    control: "approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote";
+                    control: "approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote" | "skip-window";
                 };
                 cookie?: never;
             };
-            /** @description `reason` is required for abort, rollback and promote, and for resume after a failure threshold or a wave without a healthy host. */
+            /** @description `reason` is required for abort, rollback, promote and skip-window, and for resume after a failure threshold or a wave without a healthy host. */
             requestBody: {
                 content: {
                     "application/json": {
@@ -3403,7 +3403,10 @@ export interface paths {
          */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description Cover all changes after this commit, such as those of a whole push. Default: the commit's own change. */
+                    since?: string;
+                };
                 header?: never;
                 path: {
                     /** @description A commit ID, or at least its first 7 characters. */
@@ -19952,6 +19955,12 @@ export interface components {
                 /** @description With `finishInWindow`: the expected duration per host. A host starts only if it can finish in the window. */
                 hostTakesMs: number | null;
             } | null;
+            /** @description Who let the rollout ignore its maintenance windows, and why. `window` is null then. */
+            windowSkip?: {
+                at: string;
+                by: string;
+                reason: string;
+            };
             /** @description The result of the last promotion check. Null if the rollout needs no promotion or has not been checked. */
             promotion: {
                 /** @description The fleet that this rollout's fleet follows. */
@@ -20223,7 +20232,7 @@ export interface components {
             }[];
             controls: {
                 /** @enum {string} */
-                name: "approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote";
+                name: "approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote" | "skip-window";
                 allowed: boolean;
                 code: string | null;
                 /** @description Why the control is not available now. */
@@ -20242,9 +20251,9 @@ export interface components {
             /** @description Controls to use now. The rollout accepts each of them. */
             advice: {
                 /** @description The ways on, if the rollout waits for an operator. */
-                controls: ("approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote")[];
+                controls: ("approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote" | "skip-window")[];
                 /** @description The control that the state calls for. Null if there is none. */
-                primary: ("approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote") | null;
+                primary: ("approve" | "pause" | "resume" | "retry" | "rollback" | "abort" | "promote" | "skip-window") | null;
             };
             /** @description Targets that did not reach the desired state, grouped by cause, most severe first. */
             groups: {
@@ -20716,7 +20725,7 @@ export interface components {
         };
         CommitControlAnswer: {
             commit: string;
-            /** @description False if a fleet refused the control, or the caller has no right to it. */
+            /** @description False if a fleet refused the control, the caller has no right to it, or the commit changes nothing but rollouts show its ID. */
             complete: boolean;
             message: string;
             fleets: {

@@ -94,6 +94,11 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
     "Its waves, approvals and windows still apply, and a new stop in that fleet holds it again.",
     counted(counts.pending, "host is pending.", "hosts are pending."),
   ],
+  "skip-window": ({ counts }) => [
+    CONTROL_EFFECTS["skip-window"],
+    "Freezes, pauses, approvals and bakes still apply.",
+    counted(counts.pending, "host is pending.", "hosts are pending."),
+  ],
   abort: (facts, { kind, ending }) => (ending === "rollback" ? abortRollback(facts) : abortForward(facts, kind)),
 };
 

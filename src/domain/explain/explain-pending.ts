@@ -157,10 +157,13 @@ const hasBegun = (state: WaveState): boolean => state === "running" || state ===
 
 function waiting({ rollout, host }: Situation, what: string, waitsFor: "person" | "server"): Explained {
   const next = rollout.next ?? { what: "the rollout continues", atMs: null };
-  const todo =
-    waitsFor === "person" && rollout.may("approve")
-      ? `approve the wave: myrctl rollouts approve ${rollout.fleet}/${rollout.n}`
+  const name = `${rollout.fleet}/${rollout.n}`;
+  const skip =
+    rollout.state === "waiting_window" && rollout.may("skip-window")
+      ? `if the change cannot wait, myrctl rollouts skip-window ${name} --reason TEXT`
       : null;
+  const todo =
+    waitsFor === "person" && rollout.may("approve") ? `approve the wave: myrctl rollouts approve ${name}` : skip;
   return { what: `${what}${awayNote(host)}`, next, waitsFor, todo };
 }
 

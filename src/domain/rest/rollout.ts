@@ -27,7 +27,16 @@ import { targetFlow, waveFlow } from "./rollout-flow.ts";
 import { windowShown } from "./window.ts";
 import { unresolvedReferences } from "./diagnostics.ts";
 
-export const CONTROL_NAMES = ["approve", "pause", "resume", "retry", "rollback", "abort", "promote"] as const;
+export const CONTROL_NAMES = [
+  "approve",
+  "pause",
+  "resume",
+  "retry",
+  "rollback",
+  "abort",
+  "promote",
+  "skip-window",
+] as const;
 export type ControlName = (typeof CONTROL_NAMES)[number];
 
 const phase = z.enum(PHASES);
@@ -168,6 +177,9 @@ export const rolloutDetail = rolloutSummary.extend({
     .describe("Updated hosts that are offline now. Absent once the rollout is ending."),
   checksDataFlow: z.boolean().describe("True if the rollout's policy has `dataFlow`."),
   window: windowShown,
+  windowSkip: hold
+    .exactOptional()
+    .describe("Who let the rollout ignore its maintenance windows, and why. `window` is null then."),
   promotion: rolloutPromotion,
   freezes: z.array(freeze).describe("Active freezes that stop this rollout's new offers."),
   ...numbers,
@@ -298,7 +310,7 @@ export const controlBody = z
   })
   .nullish()
   .describe(
-    "`reason` is required for abort, rollback and promote, and for resume after a failure threshold or a wave without a healthy host.",
+    "`reason` is required for abort, rollback, promote and skip-window, and for resume after a failure threshold or a wave without a healthy host.",
   );
 export const controlAnswer = z.object({
   changed: z.boolean(),

@@ -47,7 +47,7 @@ type Rule = {
   name: string;
   blocks: readonly Intent[];
   /** `override`: a resume with a reason. */
-  liftedBy: "resume" | "override" | "retry" | "promote" | "unrevoke" | "unfreeze" | "server";
+  liftedBy: "resume" | "override" | "retry" | "promote" | "skip-window" | "unrevoke" | "unfreeze" | "server";
   /** `change`: later rollouts that carry the change, in whichever fleet its hosts are. `successor`: also the next fix. */
   inheritedBy: "successor" | "change" | "hosts" | "none";
 };
@@ -82,7 +82,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   wave: rule("not reached by its rollout yet", CHANGES, "server", "none"),
   blocked: rule("blocked", CHANGES, "retry", "none"),
   freeze: rule("frozen", [...UPDATES, "resync"], "unfreeze", "hosts"),
-  window: rule("outside the maintenance windows", UPDATES, "server", "none"),
+  window: rule("outside the maintenance windows", UPDATES, "skip-window", "none"),
 };
 
 /** The blockers that stop this intent. Empty: it may be sent. */

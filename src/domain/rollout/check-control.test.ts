@@ -22,7 +22,7 @@ const judge = (
   more: { wave?: string; reason?: string; principal?: string; via?: ControlVia } = {},
 ): Verdict["do"] => checkControl(at, { control, principal: "ada", via: "api", ...more }).do;
 
-type Row = Record<Exclude<ControlName, "promote">, Verdict["do"]>;
+type Row = Record<Exclude<ControlName, "promote" | "skip-window">, Verdict["do"]>;
 /** Every control in every kind of state. A new control does not compile until its column is here. */
 const TABLE: Record<string, [ControlView, Row]> = {
   running: [

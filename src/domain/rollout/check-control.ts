@@ -10,7 +10,7 @@ import type { Approval } from "./policy.ts";
 
 /** `api`: an authenticated person. The others are messages to Temporal, whose sender is not authenticated. */
 export type ControlVia = "api" | "signal" | "update" | "cancel";
-export type ControlName = "pause" | "resume" | "abort" | "approve" | "retry" | "rollback" | "promote";
+export type ControlName = "pause" | "resume" | "abort" | "approve" | "retry" | "rollback" | "promote" | "skip-window";
 /** `isOidc`: given in a session that the identity provider opened. Release 0.1.0 did not record it. */
 export type ApprovalEntry = { principal: string; at: string; reason: string; isOidc?: true };
 /** How the caller signed in, and whether `auth.oidc.requiredForTwoPerson` is on. */
@@ -48,6 +48,8 @@ export type ControlView = {
   isOvertaken?: boolean;
   /** Newer rollouts have left nothing of its change on any host. */
   isReplaced?: boolean;
+  /** Whether its maintenance windows apply. Absent: it has none. */
+  windows?: "apply" | "skipped";
 };
 export type RequestedControl = {
   control: ControlName;
@@ -170,7 +172,18 @@ const CHECKS: Record<ControlName, Check> = {
     return checkRollback(view);
   },
   promote: checkPromote,
+  "skip-window": checkSkipWindow,
 };
+
+/** Like an approval, it is also accepted in advance: in an open window, a pause or a freeze. */
+function checkSkipWindow({ kind, ending, windows }: ControlView, { reason = "" }: RequestedControl): Verdict {
+  if (kind === "catch_up")
+    return conflict("a catch-up never ends, so it cannot skip its maintenance windows; change them in Git");
+  if (ending !== null) return conflict(ENDING[ending]);
+  if (windows === undefined) return nothing("the rollout has no maintenance windows");
+  if (windows === "skipped") return nothing("the rollout already skips its maintenance windows");
+  return reason.trim() === "" ? { do: "refuse", code: "reason_required", because: "skipping the windows" } : APPLY;
+}
 
 function checkPromote({ holds: { promotion }, ending }: ControlView, { reason = "", via }: RequestedControl): Verdict {
   if (ending !== null) return conflict(ENDING[ending]);
@@ -228,6 +241,7 @@ export const needsReason = (control: ControlName, holds: Holds): boolean =>
   control === "abort" ||
   control === "rollback" ||
   control === "promote" ||
+  control === "skip-window" ||
   (control === "resume" && needsReasonToResume(holds));
 
 /** The first sentence of each control's effect. */
@@ -239,4 +253,5 @@ export const CONTROL_EFFECTS: Record<ControlName, string> = {
   retry: "Retries hosts that did not succeed, with a new health wait.",
   rollback: "Returns hosts to the last known good state, newest wave first.",
   promote: "Lets this rollout continue without waiting for the fleet that it follows.",
+  "skip-window": "Lets this rollout update hosts outside its maintenance windows.",
 };

@@ -1,6 +1,6 @@
 /** The controls of a rollout: whether each is allowed, why not, and what it would do. */
 import { affectedHosts, describeEffect, type AffectedHosts, type EffectFacts } from "../explain/describe-effect.ts";
-import type { Holds } from "./holds.ts";
+import type { HoldEntry, Holds } from "./holds.ts";
 import {
   CONTROL_EFFECTS,
   isApproved,
@@ -12,7 +12,7 @@ import {
   type SignIn,
 } from "./check-control.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
-import type { Approval } from "./policy.ts";
+import type { Approval, FrozenPolicy } from "./policy.ts";
 
 type Rollout = {
   kind: "change" | "catch_up";
@@ -21,6 +21,8 @@ type Rollout = {
   ending: Ending | null;
   approvals: Record<string, ApprovalEntry[]>;
   chosenBy?: string | null;
+  policy?: Pick<FrozenPolicy, "windows">;
+  windowSkip?: HoldEntry | null;
 };
 type Wave = { k: number; name: string; approval: Approval; state: WaveState };
 export type ControlFacts = Pick<
@@ -39,7 +41,7 @@ export type ControlFacts = Pick<
 >;
 
 export function controlViewOf(rollout: Rollout, waves: readonly Wave[], facts: ControlFacts): ControlView {
-  const { kind, state, holds, ending, approvals, chosenBy = null } = rollout;
+  const { kind, state, holds, ending, approvals, chosenBy = null, policy, windowSkip = null } = rollout;
   const of = (wave: Wave): ApprovalEntry[] => approvals[String(wave.k)] ?? [];
   const waiting = waves.find((wave) => wave.state === "waiting_approval" && !isApproved(wave.approval, of(wave)));
   const passed = waves.filter((wave) => wave.state !== "pending" && wave.state !== "cancelled" && wave !== waiting);
@@ -50,6 +52,7 @@ export function controlViewOf(rollout: Rollout, waves: readonly Wave[], facts: C
     ending,
     waiting: waiting === undefined ? null : { name: waiting.name, approval: waiting.approval, approvals: of(waiting) },
     ...(chosenBy === null ? {} : { chosenBy }),
+    ...(policy !== undefined && policy.windows.length > 0 && { windows: windowSkip === null ? "apply" : "skipped" }),
     passed: passed.map((wave) => wave.name),
     ...facts,
   };
@@ -67,10 +70,14 @@ export type ControlButton = {
   hosts: AffectedHosts;
 };
 
-/** `promote` is listed only while there is a promotion to skip. */
-const shownControls = ({ holds, state }: ControlView): ControlName[] =>
+/** These are listed only while there is something to skip. */
+const SKIPS: Partial<Record<ControlName, (view: ControlView) => boolean>> = {
+  promote: ({ holds }) => holds.promotion !== undefined,
+  "skip-window": ({ kind, windows }) => kind === "change" && windows === "apply",
+};
+const shownControls = (view: ControlView): ControlName[] =>
   (Object.keys(CONTROL_EFFECTS) as ControlName[]).filter(
-    (name) => name !== "promote" || (holds.promotion !== undefined && !isFinalState(state)),
+    (name) => SKIPS[name] === undefined || (SKIPS[name](view) && !isFinalState(view.state)),
   );
 
 /** All controls for the web UI and myrctl, checked as if `principal` sent them to the API. */

@@ -1,6 +1,6 @@
 /**
  * The policy as a plan freezes it: plain numbers, every default filled in, the last wave added. A later commit to the
- * policy changes later rollouts only.
+ * policy changes later rollouts only, except for the maintenance windows, which follow Git.
  */
 import { durationMs } from "../gitops/duration.ts";
 import type { RolloutPolicy } from "../gitops/kinds.ts";

@@ -24,6 +24,7 @@ import { mayRepeatRollback } from "../rollback/failed-returns.ts";
 import { overrideHoldingChecks, refreshChecks, resetChecks } from "./analysis.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
 import { acceptDrops, refreshFlowPolicy } from "../flow/accept-drops.ts";
+import { resetWindows } from "./follow-windows.ts";
 import { jsonb } from "../jsonb.ts";
 import { acceptOfflineHosts } from "./host-watches.ts";
 import { readTurnover } from "./refill-wave.ts";
@@ -195,7 +196,10 @@ const EFFECTS: Record<ControlName, Effect> = {
     // Retrying a host while the rollout runs forgives no failure.
     const isStopped = isHeld(withoutHold(row.holds, "promotion")) || isFinalState(row.state) || row.kind === "catch_up";
     await setHolds(tx, row, clearedHolds(row.holds), isStopped ? now : undefined);
-    if (isFinalState(row.state)) await reopen(tx, row, now);
+    if (isFinalState(row.state)) {
+      await reopen(tx, row, now);
+      await resetWindows(tx, row, now);
+    }
     await refreshFlowPolicy(tx, row);
     await refreshChecks(tx, row);
     await retryTargets(tx, row, now);
@@ -211,6 +215,10 @@ const EFFECTS: Record<ControlName, Effect> = {
   promote: async (tx, row, call, now) => {
     const promotion = row.promotion && overridden(row.promotion, entryOf(call, now));
     if (promotion !== null) await setPromotion(tx, row, promotion, { now, isDue: false });
+  },
+  "skip-window": async (tx, { fleet, n }, call, now) => {
+    const skip = jsonb(entryOf(call, now));
+    await tx.query("update rollouts set window_skip = $3 where fleet = $1 and n = $2", [fleet, n, skip]);
   },
 };
 

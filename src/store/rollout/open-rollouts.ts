@@ -75,7 +75,7 @@ export async function orphanedRollouts(db: Db, fleets: readonly string[]): Promi
   return rows;
 }
 
-/** Rollouts that a rollback ended while their workflows were waiting. */
+/** Rollouts that changed while their workflows were waiting, such as through a rollback or other windows in Git. */
 export async function rolloutsNeedingSignal(db: Db): Promise<RolloutName[]> {
   return (await db.query<RolloutName>("select fleet, n from rollouts where needs_signal")).rows;
 }

@@ -69,6 +69,8 @@ export type RolloutRow = {
   chosenReason: string | null;
   chosenAt: Date | null;
   policy: FrozenPolicy;
+  /** Who let this run ignore its maintenance windows, and why. */
+  windowSkip: HoldEntry | null;
   /** Approvals by wave number. */
   approvals: Record<string, ApprovalEntry[]>;
   /** It returns hosts to the last known good state. */
@@ -185,7 +187,7 @@ export type TargetView = {
 const ROLLOUT = `r.fleet, r.n, r.kind, r.wanted_key as "wantedKey", r.commit, r.distribution, r.version, r.rev::float8 as rev, r.state, r.state_at as "stateAt", r.reason,
   case when r.next_what is null then null else jsonb_build_object('what', r.next_what) end as next, r.next_at as "nextAt",
   r.holds, r.ending, r.ended_by as "endedBy", r.chosen_by as "chosenBy", r.chosen_reason as "chosenReason", r.chosen_at as "chosenAt",
-  r.policy, r.approvals, r.is_revert as "isRevert", r.attrition,
+  r.policy, r.window_skip as "windowSkip", r.approvals, r.is_revert as "isRevert", r.attrition,
   exists (select from fleets where name = r.fleet and forget_after_ms is not null) as "isEphemeral", r.promotion, r.run, r.size, r.wave, (select v.name from waves v where (v.fleet, v.n, v.k) = (r.fleet, r.n, r.wave)) as "waveName",
   (select count(*)::int from waves v where (v.fleet, v.n) = (r.fleet, r.n)) as "waveCount", r.prepared_at as "preparedAt", r.executor_problem as "executorProblem", nullif(r.failures_from, '-infinity') as "failuresFrom", r.artifacts,
   r.created_at as "createdAt", r.started_at as "startedAt", r.finished_at as "finishedAt"`;

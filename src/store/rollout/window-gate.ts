@@ -36,13 +36,14 @@ export async function readMeasured(db: Db, { fleet, n, policy }: Row): Promise<M
   return rows[0] ?? NOTHING_MEASURED;
 }
 
-/** Closed by a freeze of the fleet or by the windows of the rollout's policy. Neither stops a revert. */
+const OPEN: WindowGate = { open: true, untilMs: null };
+
+/** Closed by a freeze of the fleet, or by the rollout's windows unless it skips them. Neither stops a revert. */
 export async function readWindowGate(db: Db, row: RolloutRow, now: Date): Promise<WindowGate> {
   const frozen = await readFrozen(db, row, now);
+  if (frozen === null && row.windowSkip !== null) return OPEN;
   const gate = frozen ? frozenGate(frozen) : evaluateWindow(row.policy, await readMeasured(db, row), now.getTime());
-  return !gate.open && allows(gateBlockers(gate), intentOf(row, { direction: "forward" }))
-    ? { open: true, untilMs: null }
-    : gate;
+  return !gate.open && allows(gateBlockers(gate), intentOf(row, { direction: "forward" })) ? OPEN : gate;
 }
 
 /** The freeze that stops this rollout's new offers. Null also when it has ended or goes back. */

@@ -19,6 +19,8 @@ export class Messages {
   readonly #attempts = new Map<string, { before: State; first: Receipt }>();
   /** Untried first configurations in flight. */
   #trials: Receipt[] = [];
+  /** The rollouts that a user has released from their windows, until they end. */
+  readonly #skipsWindow = new Set<string>();
 
   constructor(context: Context, gates: readonly Gate[]) {
     this.#context = context;
@@ -28,7 +30,9 @@ export class Messages {
   note(event: Event): void {
     if (event.is === "receipt") this.#check(event.receipt);
     if (event.is === "answer") this.#trials = this.#trials.filter(({ host }) => host !== event.receipt.host);
+    if (event.is === "control" && event.control === "skip-window") this.#skipsWindow.add(nameOf(event.rollout));
     if (event.is !== "screen") return;
+    for (const one of event.rollouts) if (!isOpen(one)) this.#skipsWindow.delete(nameOf(one));
     const inFlight = event.rollouts.flatMap(({ n, targets }) => (n === 0 ? targets.filter(isInFlight) : []));
     this.#trials = this.#trials.filter(({ host }) => inFlight.some((one) => one.host === host.name));
   }
@@ -165,14 +169,15 @@ export class Messages {
       !acceptsVersion(after, good.version)
     )
       throw new Violation(12, "a fix made the good version unreachable", what);
-    this.#checkTime(host, rollout.commit, "a rollout", what);
+    // Windows are those that Git has now, not those of the rollout's commit.
+    this.#checkTime(host, rollout.fleet.spec, "a rollout", what, this.#skipsWindow.has(nameOf(rollout.shown)));
     for (const gate of this.#gates) gate.check(rollout, receipt);
   }
 
-  #checkTime(host: Host, { policy }: Fleet, sender: string, what: string): void {
+  #checkTime(host: Host, { policy }: Fleet, sender: string, what: string, skipsWindow = false): void {
     const { members, world } = this.#context;
     if (members.isFrozen(host)) throw new Violation("freeze", `${sender} sent during a freeze`, what);
-    if (policy.hasWindow === true && !isInWindow(world.clock.ms()))
+    if (policy.hasWindow === true && !skipsWindow && !isInWindow(world.clock.ms()))
       throw new Violation("window", `${sender} sent outside its window`, what);
   }
 }

@@ -132,6 +132,7 @@ function stepIn(random: Random, world: World, fleet: string, hasReverted: boolea
     [world.rollouts.filter(({ n }) => n > 0).length > 1 ? 2 : 0, () => ({ do: "rollback", on: "older" })],
     [1.5, () => ({ do: "roll back fleet", ...(random() < 0.4 && { to: oneOf(random, [0, 1]) }) })],
     [newest?.holds.promotion ? 4 : 0, () => ({ do: "promote" })],
+    [newest?.state === "waiting_window" ? 2 : 0, () => ({ do: "skip-window" })],
     [newest?.holds.promotion ? 8 : 0, () => ({ do: "wait", minutes: 35 })],
     [1, () => ({ do: "revoke", version: oneOf(random, ["desired", "desired", "good"] as const) })],
     [world.revoked.size > 0 ? 2 : 0, () => ({ do: "unrevoke" })],

@@ -106,6 +106,7 @@ export class Player {
       case "approve":
       case "retry":
       case "promote":
+      case "skip-window":
       case "rollback":
         return this.#control(fleet, step);
     }

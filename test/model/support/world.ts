@@ -56,6 +56,7 @@ const ADVISED: [ControlName, RegExp][] = [
   ["resume", /\bresume\b(?! alone)/],
   ["abort", /\babort\b/],
   ["approve", /\bapprove\b/],
+  ["skip-window", /\bskip-window\b/],
 ];
 
 export class World {

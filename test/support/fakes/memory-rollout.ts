@@ -148,6 +148,9 @@ export function createMemoryRollout(options: Options): MemoryRollout {
       row.ending = "rollback";
     },
     promote: () => void (row.holds = withoutHold(row.holds, "promotion")),
+    "skip-window": () => {
+      throw new Error("this rollout has no windows, so the control must not apply");
+    },
   };
   const end = (outcome: FinalState): void => void (row.state = outcome);
 

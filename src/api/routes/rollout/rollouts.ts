@@ -139,7 +139,7 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     config: { idempotency: "own" },
     schema: {
       tags,
-      summary: "Approve, pause, resume, retry, roll back, abort or promote a rollout",
+      summary: "Approve, pause, resume, retry, roll back, abort or promote a rollout, or skip its windows",
       description:
         "Responds after the workflow accepts the control, or rejects it (409 with the reason). If no worker " +
         "is available, pause, abort and rollback return 202 and new offers are already stopped; other controls return " +

@@ -9,6 +9,7 @@ export const CONTROL_LABELS: Record<ControlName, string> = {
   rollback: "Roll back",
   abort: "Abort",
   promote: "Promote",
+  "skip-window": "Skip window",
 };
 
 export const UNDO_HINTS: Record<ControlName, string> = {
@@ -19,6 +20,7 @@ export const UNDO_HINTS: Record<ControlName, string> = {
   rollback: "Rolled back hosts get the change again only after a retry or a new commit.",
   abort: "A retry needs every approval again.",
   promote: "The next rollout waits for promotion again.",
+  "skip-window": "You can pause at any time. The next rollout and the catch-up wait for a window again.",
 };
 
 /** Without counts, which the preview gives. */

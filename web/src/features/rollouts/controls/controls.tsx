@@ -30,7 +30,9 @@ export function Controls({ rollout, hasShortcut = false }: { rollout: Rollout; h
   const pause = find("pause");
   // Pause stays one click away while the rollout can continue without the user.
   const showsPause = pause?.allowed === true && rollout.holds.threshold === undefined;
-  const buttons = [...new Set([primary, showsPause ? pause : undefined])].filter((it) => it !== undefined);
+  // Waiting stays the default, so this is never the primary control. It would not end a wait for a freeze.
+  const skip = rollout.state === "waiting_window" && rollout.freezes.length === 0 ? find("skip-window") : undefined;
+  const buttons = [...new Set([primary, showsPause ? pause : undefined, skip])].filter((it) => it !== undefined);
   const items = rollout.controls
     .filter((control) => !buttons.includes(control))
     .map((control) => ({
