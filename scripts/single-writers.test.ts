@@ -21,6 +21,26 @@ const RULES = [
     ],
     files: ["src/store/attempts/write-attempts.ts"],
   },
+  {
+    rule: "inserts offers",
+    pattern: /\b(insert|merge)\s+into\s+"?offers\b/i,
+    examples: ["with opened as (insert into offers (host)"],
+    files: ["src/store/offer/offers.ts"],
+  },
+  {
+    rule: "opens an offer",
+    pattern:
+      /import \{[^}]*\b(openOffers|openWithdrawals|openFirstInstalls)\b|import \* as \w+ from "[^"]*\/offers\.ts"/,
+    examples: ['import { closeOffers, openOffers as open } from "../offer/offers.ts"'],
+    files: [
+      // After `admit`.
+      "src/activities/rollout/open-offers.ts",
+      // For hosts without a collector. `admit` decides before the offer is sent.
+      "src/store/agent/first-installs.ts",
+      // The second part, the revert or the withdrawal of an attempt that was admitted.
+      "src/store/rollout/attempts.ts",
+    ],
+  },
 ];
 
 test.each(RULES)("no other module $rule", ({ pattern, examples, files }) => {

@@ -6,6 +6,7 @@ import Fastify from "fastify";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
 import { EXCHANGE_PATH } from "../../src/domain/agents/host-credential.ts";
+import { mayLeave } from "../../src/domain/agents/offer-gate.ts";
 import { SPECS, type GitObject } from "../../src/domain/gitops/kinds.ts";
 import { obtainCredential, type CredentialRequest } from "../../src/updater/credential/obtain.ts";
 import { probeServer } from "../../src/updater/enroll/probe-server.ts";
@@ -28,7 +29,7 @@ import {
   type Transport,
 } from "../support/worlds/opamp.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../support/worlds/rollout-world.ts";
-import { lockOpenOffer } from "../../src/store/offer/offers-delivery.ts";
+import { lockOpenOffer, gateOf } from "../../src/store/offer/offers-delivery.ts";
 import { readAgent } from "../../src/store/agent/agent-list.ts";
 
 let keys: Uint8Array[] = TEST_KEYS;
@@ -436,9 +437,13 @@ it("keeps the hosts of a limited token, its credentials and its successor out of
   );
 
   // A worker without limits would open such an offer for a host whose token excludes the fleet.
-  expect(await lockOpenOffer(world.pool, member.uid)).toMatchObject({ fleet: "shop-eu" });
+  const mayBeSent = async () => {
+    const offer = await lockOpenOffer(world.pool, member.uid);
+    return offer && mayLeave(gateOf(offer));
+  };
+  expect(await mayBeSent()).toBe(true);
   await world.pool.query("update enrollment_tokens set fleets = '{web}' where id = $1", [inside.id]);
-  expect(await lockOpenOffer(world.pool, member.uid)).toBeUndefined();
+  expect(await mayBeSent()).toBe(false);
 });
 
 it("creates API tokens with fleet roles, and never ignores a limit", async () => {

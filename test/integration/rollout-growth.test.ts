@@ -4,10 +4,13 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { advanceAttempts } from "../../src/activities/rollout/advance-attempts.ts";
-import { blocker } from "../../src/domain/rollout/blockers.ts";
+import { blocker, type Intent } from "../../src/domain/rollout/blockers.ts";
+import { findAdmittedHosts } from "../../src/store/admission/admitted-hosts.ts";
+import { readQueueFacts } from "../../src/store/admission/queue-facts.ts";
 import { transaction, type Pool } from "../../src/store/database.ts";
 import { lockOpenOffers, markAllSent } from "../../src/store/offer/offers-delivery.ts";
 import { applyControl } from "../../src/store/rollout/controls.ts";
+import type { WaveScope } from "../../src/store/rollout/counts.ts";
 import { findOutdatedWatches, readUnwellHosts } from "../../src/store/rollout/host-watches.ts";
 import { openRollouts, unwatchedRollouts } from "../../src/store/rollout/open-rollouts.ts";
 import { endRolloutRow } from "../../src/store/rollout/rollout-end.ts";
@@ -15,7 +18,7 @@ import { changeRollout } from "../../src/store/rollout/rollout-state.ts";
 import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
 import { readEvidence } from "../../src/store/rollout/evidence.ts";
 import { continueRollback } from "../../src/store/rollback/continue-rollback.ts";
-import { assignWave, countReady, countWave, readCandidates, readUnassigned } from "../../src/store/rollout/targets.ts";
+import { assignWave, countWave, readCandidates, readUnassigned } from "../../src/store/rollout/targets.ts";
 import { readMembers } from "../../src/store/rollout/wave-hosts.ts";
 import { withdrawUnsentOffers } from "../../src/store/offer/withdraw-offers.ts";
 import { readWaveFacts } from "../../src/store/views/rollout-facts.ts";
@@ -60,11 +63,27 @@ afterAll(async () => {
   await database.drop();
 });
 
+async function findOffers(at: WaveScope, intent: Intent, now: Date): Promise<void> {
+  const found = await getRollout(pool, fleet, at.n);
+  if (found === undefined) throw new Error("the rollout is missing");
+  const row = { ...found, policy: { ...found.policy, failureDomain: "site" } };
+  const queue = await readQueueFacts(pool, row, at.direction, { cap: HOSTS, inFlight: 0, trials: 0 }, now);
+  for (const isOrdered of [false, true]) {
+    const search = { ...at, intents: [intent], limit: HOSTS, isOrdered };
+    const { hosts } = await findAdmittedHosts(pool, { row, blockers: [], queue, now }, search);
+    await readCandidates(
+      pool,
+      at,
+      hosts.map(({ host }) => host),
+    );
+  }
+}
+
 /** What the watcher, the planner and a page read while a wave runs. */
 async function look(n: number, now: Date): Promise<void> {
   await advanceAttempts(pool, fleet, n, now);
   await countWave(pool, { fleet, n, k: 0, direction: "forward" });
-  await countReady(pool, { fleet, n, k: 0, direction: "forward", now, limit: HOSTS, intents: ["forward"] });
+  await findOffers({ fleet, n, k: 0, direction: "forward" }, n === 0 ? "catch_up" : "forward", now);
   await readWaveFacts(pool, { fleet, n, failuresFrom: null, ending: null }, now);
   await openRollouts(pool, now);
   await findOutdatedWatches(pool, now);
@@ -128,7 +147,7 @@ async function goBackAndAbort(n: number, now: Date): Promise<void> {
   await plan(pool);
   const back = { fleet, n, k: null, direction: "back", now } as const;
   expect((await countWave(pool, back)).phases).toEqual({ pending: HOSTS });
-  await readCandidates(pool, { ...back, limit: HOSTS, intents: ["rollback"] });
+  await findOffers(back, "rollback", now);
   await applyControl(pool, { fleet, n, control: "abort", principal: "ada", via: "api", key: "2" }, now);
   await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, "aborted", null, now));
 }

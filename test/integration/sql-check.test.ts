@@ -20,11 +20,11 @@ const EXAMPLES: Examples = {
   "store/rollout/rollouts.ts": { lock: ["update", "share"] },
   "store/views/commit-of.ts": { subject: [{}] },
   "store/agent/agent-list.ts": { filter: [{}, { perHost: true }, ...VIEWS.map((view) => ({ view }))] },
-  "store/rollout/targets.ts": {
+  "store/admission/waiting-hosts.ts": {
     at: [
-      { n: 0, k: null, direction: "forward" },
-      { n: 1, k: 1, direction: "forward" },
-      { n: 1, k: null, direction: "back" },
+      { n: 0, k: null, direction: "forward", isOrdered: false },
+      { n: 1, k: 1, direction: "forward", isOrdered: true },
+      { n: 1, k: null, direction: "back", isOrdered: true },
     ],
   },
 };

@@ -13,9 +13,9 @@ import {
   tryLockFirstInstalls,
   writeFirstInstalls,
   type FirstInstallChanges,
-  type FirstOffer,
 } from "../../store/agent/first-installs.ts";
 import { readGitopsState, readSnapshot } from "../../store/gitops/gitops.ts";
+import type { FirstOffer } from "../../store/offer/offers.ts";
 import { readGoals, type HostArchive, type HostGoal } from "./first-install-goals.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
 import { startFetch } from "../start-workflows.ts";

@@ -1,5 +1,5 @@
 /** Keeps a workflow running for each open rollout, without asking Temporal about hundreds of them in every round. */
-import { allows, blockersOf } from "../../domain/rollout/blockers.ts";
+import { hasWorkUnderHold } from "../../domain/rollout/offer-queues.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction } from "../../store/database.ts";
 import {
@@ -39,7 +39,7 @@ export function createWorkflowKeeper(
     for (const rollout of open) {
       const { fleet, n, kind } = rollout;
       // A catch-up on hold sleeps until it is signaled.
-      const hasUnblocked = rollout.waiting.some((intent) => allows(blockersOf(rollout), intent));
+      const hasUnblocked = hasWorkUnderHold(rollout, rollout.waiting);
       if (kind === "catch_up" && (hasUnblocked || !isWoken(fleet, atMs))) await wakeCatchUp(client, fleet);
       else if (!trusted.has(rollout) && (await startRollout(client, rollout))) {
         started.push(`${fleet}/${n}`);

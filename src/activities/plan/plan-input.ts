@@ -255,6 +255,7 @@ function toPlanInput(
     state: row,
     version: wants?.version ?? null,
     hasProvenRun: row.baseline?.hasRun ?? false,
+    hasUnprovenChange: row.baseline?.hasUnprovenChange === true,
     proven: row.baseline === null ? null : states.of,
     order: (uid) => (domains.get(uid) ?? "") + hex(`${fleet.name}/${uid}`),
     keyOf: hex,
@@ -263,7 +264,7 @@ function toPlanInput(
 
 function toPlanHost(
   { agent, want, error, matches, missing, failureDomain }: Rendered,
-  { wanted, last, refused, failed, aborted, openIn, waiting }: HostHistory,
+  { wanted, last, refused, failed, aborted, openIn, waiting, isUnfit }: HostHistory,
   facts: Required<
     Pick<PlanHost, "isTarget" | "supersededBy" | "origin" | "hasArchive" | "isAdmitted" | "isNewcomer" | "freezes"> &
       Downgrades
@@ -291,6 +292,7 @@ function toPlanHost(
     aborted,
     openIn,
     waiting,
+    isUnfit,
     ...facts,
   };
 }

@@ -218,8 +218,11 @@ function decisionOf(one: PlannedFleet, { commit, now }: WriteContext): FleetDeci
   return [{ fleet: work.fleet.name, commit, choice, changeKey, isPlanned, isNew, hold, ...kept }];
 }
 
-function baselineOf({ work, row: { baseline }, decided: { good } }: PlannedFleet, commit: string): Baseline | null {
-  if (good === null) return baseline;
+function baselineOf(
+  { work, row: { baseline }, decided: { good, isUnproven } }: PlannedFleet,
+  commit: string,
+): Baseline | null {
+  if (good === null) return baseline !== null && isUnproven ? { ...baseline, hasUnprovenChange: true } : baseline;
   const renderVersion = work.wants?.version ?? null;
   const isSame = baseline?.commit === commit && baseline.renderVersion === renderVersion;
   return {

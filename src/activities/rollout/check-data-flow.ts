@@ -4,7 +4,7 @@ import { checkHost, lookbackMs, watchEveryMs } from "../../domain/rollout/flow/c
 import type { Control } from "../../domain/rollout/flow/controls.ts";
 import { figuresOf } from "../../domain/rollout/flow/figures.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/flow/flow-change.ts";
-import { endCheck } from "../../domain/rollout/flow/flow-check.ts";
+import { endCheck, isSettled } from "../../domain/rollout/flow/flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "../../domain/rollout/flow/flow-policy.ts";
 import { periodsOf } from "../../domain/rollout/flow/totals.ts";
 import { isFinalPhase } from "../../domain/rollout/phases.ts";
@@ -28,7 +28,7 @@ import {
 import { readFlowSamples } from "../../store/flow/flow-reports.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
-import { flowPolicyOf, MAX_CONTROLS, watchHosts } from "./start-flow-checks.ts";
+import { MAX_CONTROLS, watchHosts } from "./start-flow-checks.ts";
 
 export type FlowPass = {
   /** Hosts whose attempt must be evaluated again. */
@@ -46,13 +46,13 @@ const TICK_MS = 500;
 
 export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, maxChunks = Infinity): Promise<FlowPass> {
   const pass: FlowPass = { changed: [], hasNews: false, nextMs: null };
-  if (flowPolicyOf(known) === undefined) return pass;
+  if (known.policy.dataFlow === undefined) return pass;
   for (let chunks = 0; ; chunks += 1) {
     pass.nextMs = await nextCheckMs(pool, known);
     if (pass.nextMs === null || pass.nextMs > now.getTime() || chunks >= maxChunks) return pass;
     // A resume may have changed the policy.
     const row = await readRollout(pool, known.fleet, known.n);
-    const policy = row && flowPolicyOf(row);
+    const policy = row?.policy.dataFlow;
     const due = await readDueChecks(pool, known, now, CHUNK);
     if (row === undefined || policy === undefined || due.length === 0) return pass;
     const batch = await runChecks(
@@ -103,6 +103,7 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
       nowMs - forMs,
     );
     for (const { from, change } of group) {
+      const { accepted } = from.check;
       const { isWatched, nextMs, ...result } = checkHost({
         check: from.check,
         baseline: from.baseline,
@@ -112,8 +113,8 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
         dueMs: from.dueAt.getTime(),
         samples: samples.get(from.host) ?? [],
         controls: controlsFor(from.host, controls),
-        isWaived: waveOf(scope, from)?.waivedGates.includes("data_flow") === true,
-        policy,
+        isWaived: accepted?.isWaived === true || waveOf(scope, from)?.waivedGates.includes("data_flow") === true,
+        policy: { ...policy, allowances: [...policy.allowances, ...(accepted?.allowances ?? [])] },
         nowMs,
       });
       batch.results.push({ ...result, from, change, nextMs: onTick(nextMs) });
@@ -149,6 +150,8 @@ function stageOf(due: DueCheck, scope: Scope): "over" | "waiting" | "running" {
   if (row.ending === "rollback" || row.ending === "supersede" || direction === "back" || !isMember) return "over";
   if (phase === "pending" || (isFinalPhase(phase) && phase !== "succeeded")) return "over";
   if (phase === "succeeded" && (row.ending !== null || row.finishedAt !== null)) return "over";
+  // A catch-up never ends, so it watches a host only while its verdict is open and nothing else has changed it.
+  if (phase === "succeeded" && row.kind === "catch_up" && (isSettled(check.state) || due.isOvertaken)) return "over";
   // After a retry, its wave has to start again.
   if (phase === "succeeded" && !["running", "baking", "ended"].includes(waveOf(scope, due)?.state ?? ""))
     return "waiting";

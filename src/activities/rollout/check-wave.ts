@@ -1,21 +1,27 @@
 /** One check of a wave: is it over, must a decision be carried out, or can offers be opened? */
+import type { QueueFacts } from "../../domain/rollout/admission/admit.ts";
 import { blockersOf } from "../../domain/rollout/blockers.ts";
+import { reportEveryMs } from "../../domain/rollout/flow/flow-policy.ts";
 import { heldBy, type Holds } from "../../domain/rollout/holds.ts";
 import { offerQueues } from "../../domain/rollout/offer-queues.ts";
 import { hasInFlight, isFinalState, type Direction, type Phase } from "../../domain/rollout/phases.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
+import { findAdmittedHosts } from "../../store/admission/admitted-hosts.ts";
+import { readQueueFacts } from "../../store/admission/queue-facts.ts";
+import { readNextDueMs } from "../../store/admission/waiting-hosts.ts";
 import { indexTransaction, transaction, type Db, type Pool } from "../../store/database.ts";
+import { endFlowRound } from "../../store/flow/catch-up-flow.ts";
 import { countByPhase } from "../../store/rollout/counts.ts";
-import { lastOfferAt } from "../../store/rollout/last-offer.ts";
 import { noteArtifacts } from "../../store/rollout/needed-artifacts.ts";
 import { changeRollout, endRound } from "../../store/rollout/rollout-state.ts";
 import { continueRollback } from "../../store/rollback/continue-rollback.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { readSlots } from "../../store/rollout/slots.ts";
-import { countReady, countWave, readOpenDomain, type WaveCounts } from "../../store/rollout/targets.ts";
+import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { readWindowGate } from "../../store/rollout/window-gate.ts";
 import { advanceAnalysis, type DueCheck } from "../analysis/analysis-gate.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
+import { watchHosts } from "./start-flow-checks.ts";
 import { advanceWave, readDecision, type Decided } from "./wave-decisions.ts";
 
 export type WatchInput = {
@@ -117,11 +123,13 @@ async function hasForwardInFlight(db: Db, { fleet, n }: RolloutRow): Promise<boo
 
 /** Returns whether nothing is left to watch. */
 async function carryOut(pool: RolloutDeps["pool"], row: RolloutRow, decided: Decided, now: Date): Promise<boolean> {
-  const { wave } = decided;
+  const { wave, decision } = decided;
   if (wave !== undefined) return advanceWave(pool, row, wave.k, now);
   // A rollback also returns the hosts that are still on their way forward.
   if (row.kind === "change") return row.ending !== "rollback" || !(await hasForwardInFlight(pool, row));
+  if (decision.do !== "end") return advanceWave(pool, row, 0, now);
   await endRound(pool, row, now);
+  await endFlowRound(pool, row);
   // No host that can get an offer still needs an archive.
   await transaction(pool, (tx) => noteArtifacts(tx, row, null, now));
   return true;
@@ -149,31 +157,33 @@ type Free = { can: boolean; nextMs: number | null; lacksHosts?: boolean; room?: 
 async function freeSlots(
   pool: Pool,
   row: RolloutRow,
-  { fleet, n, k, direction }: WatchInput,
+  at: WatchInput,
   { phases }: WaveCounts,
   gate: WindowGate,
   now: Date,
 ): Promise<Free> {
   const free: Free = { can: false, nextMs: gate.open ? gate.untilMs : gate.opensMs };
   if (phases.pending === undefined) return free;
-  const slots = await readSlots(pool, row);
-  for (const { intents, room, takesSlots } of offerQueues(row, direction, blockersOf(row, gate), slots)) {
-    const spacingMs = takesSlots ? row.policy.spacingMs : 0;
-    const spacedMs = spacingMs > 0 ? ((await lastOfferAt(pool, fleet, n))?.getTime() ?? -spacingMs) + spacingMs : 0;
-    if (now.getTime() < spacedMs) return { ...free, nextMs: soonest(free.nextMs, spacedMs) };
+  const { failureDomain, spacingMs, dataFlow } = row.policy;
+  const [slots, blockers] = [await readSlots(pool, row), blockersOf(row, gate)];
+  let queue: QueueFacts | undefined;
+  for (const { intents, room, takesSlots } of offerQueues(row, at.direction, blockers, slots)) {
+    queue ??= await readQueueFacts(pool, row, at.direction, slots, now);
     // Fewer slots are enough when they take all that are ready.
     const isBatch = !takesSlots || spacingMs > 0 || room >= Math.ceil(slots.cap / 10);
-    const asked = { fleet, n, k, direction, now, limit: isBatch ? 1 : room + 1, intents };
-    const { count, nextBeforeMs } = await indexTransaction(pool, (tx) => countReady(tx, asked));
-    if (
-      count > 0 &&
-      takesSlots &&
-      row.policy.failureDomain !== undefined &&
-      (await indexTransaction(pool, (tx) => readOpenDomain(tx, asked))) === undefined
-    )
-      return { ...free, lacksHosts: true };
-    if (count > 0) return { ...free, can: count <= room, room };
-    free.nextMs = soonest(free.nextMs, nextBeforeMs);
+    const search = {
+      ...at,
+      intents,
+      limit: isBatch ? 1 : room + 1,
+      isOrdered: failureDomain !== undefined || at.direction === "back",
+    };
+    const setting = { row, blockers, queue, now };
+    const { hosts, adopted, waits } = await indexTransaction(pool, (tx) => findAdmittedHosts(tx, setting, search));
+    const unmeasured = waits.flatMap(({ host, code }) => (code === "baseline" ? host : []));
+    if (dataFlow !== undefined) await watchHosts(pool, unmeasured, reportEveryMs(dataFlow));
+    if (hosts.length + adopted.length > 0) return { ...free, can: !waits.some(({ code }) => code === "slot"), room };
+    for (const { untilMs } of waits) free.nextMs = soonest(free.nextMs, untilMs);
+    free.nextMs = soonest(free.nextMs, await readNextDueMs(pool, at, now));
     free.lacksHosts = true;
   }
   return free;

@@ -1,15 +1,18 @@
-/** Opens offers for the hosts that are ready, in bounded batches, under the rollout's lock. */
+/** Opens offers for the hosts that `admit` admits, in bounded batches, under the rollout's lock. */
 import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { carrierOf, UPDATER, type CarrierKind, type FleetExecutor } from "../../domain/executor/executors.ts";
-import { goalOf, openingOf, partsOf, CONFIG_STATUS, type Goal } from "../../domain/rollout/attempt/attempt-facts.ts";
-import { acceptsHandover, isPaired, isStaleHalf } from "../../domain/rollout/attempt/config-handover.ts";
+import { admit, type AdmissionFacts, type QueueFacts } from "../../domain/rollout/admission/admit.ts";
+import { canInstall, planOffer, type OfferSetting } from "../../domain/rollout/admission/plan-offer.ts";
+import { openingOf } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { failure } from "../../domain/errors.ts";
-import { allows, blockersOf, intentOf, type Blocker } from "../../domain/rollout/blockers.ts";
-import { refuseOffer } from "../../domain/rollout/attempt/check-offer.ts";
+import { allows, blockersOf, intentOf, type Blocker, CHECKED_INTENTS } from "../../domain/rollout/blockers.ts";
 import { offerQueues } from "../../domain/rollout/offer-queues.ts";
 import { isFinalState, type Direction, type Part } from "../../domain/rollout/phases.ts";
 import { fallbackConfigOf } from "../../domain/rollout/attempt/revert.ts";
-import { stepBackOf, type StepBack } from "../../domain/rollout/way-back.ts";
+import type { StepBack } from "../../domain/rollout/way-back.ts";
+import { findAdmittedHosts } from "../../store/admission/admitted-hosts.ts";
+import { readQueueFacts } from "../../store/admission/queue-facts.ts";
+import { changeAttempts } from "../../store/attempts/write-attempts.ts";
 import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
 import { beginMarkedRollback } from "../../store/rollback/begin-rollback.ts";
 import type { Db } from "../../store/database.ts";
@@ -24,7 +27,6 @@ import {
   cancelPending,
   postpone,
   readCandidates,
-  readOpenDomain,
   splitFirstConfigs,
   type Begin,
   type Cancellation,
@@ -35,7 +37,6 @@ import { readWindowGate } from "../../store/rollout/window-gate.ts";
 import type { ExecutorGate } from "../executor/executor-gate.ts";
 import { startFlowChecks } from "./start-flow-checks.ts";
 import { timingsOf } from "./timings.ts";
-import { readUpdatedHostsGate } from "./wave-gates.ts";
 
 export type OfferScope = { fleet: string; n: number; k: number | null; direction: Direction };
 export type Offered = { opened: number; cancelled: number };
@@ -60,17 +61,12 @@ export async function offerBatch(
       await takeUpFinishedHosts(tx, row, now);
     }
     const blockers = blockersOf(row, await readWindowGate(tx, row, now));
-    const read: Candidate[] = [];
-    for (const { intents, room, takesSlots } of offerQueues(row, at.direction, blockers, await readSlots(tx, row))) {
-      const most = Math.min(limit - read.length, takesSlots && row.policy.spacingMs > 0 ? 1 : room);
-      const asked = { ...at, now, limit: most, intents };
-      const domain = takesSlots && row.policy.failureDomain !== undefined ? await readOpenDomain(tx, asked) : null;
-      if (domain !== undefined) read.push(...(await readCandidates(tx, asked, domain)));
-    }
-    if (read.length === 0 || (await awaitsUpdatedHosts(tx, row, at, now))) return false;
+    const admitted = await admitFromQueues(tx, row, at, { blockers, limit, now });
+    const read = await readCandidates(tx, at, [...admitted.keys()]);
+    if (read.length === 0) return false;
     const { executor, carrier, isNews } = await chooseCarrier(tx, at, read, whyUnusable);
-    const candidates = await separateFirstConfigs(tx, row, read, carrier, blockers);
-    const sorted = sortOut(row, at.direction, candidates, carrier);
+    const setting = { direction: at.direction, distribution: row.distribution, carrier };
+    const sorted = sortOut(await separateFirstConfigs(tx, row, read, setting, blockers), admitted, setting);
     offered.cancelled = await cancelPending(tx, at.fleet, at.n, sorted.cancel, now);
     const { begun, impossible } = await begin(tx, row, at.direction, sorted.begin, executor, now);
     await postpone(tx, at.fleet, at.n, [...sorted.later, ...impossible], new Date(now.getTime() + postponeMs));
@@ -80,12 +76,27 @@ export async function offerBatch(
   return offered;
 }
 
-const awaitsUpdatedHosts = async (db: Db, row: RolloutRow, { k, direction }: OfferScope, now: Date): Promise<boolean> =>
-  row.kind === "change" &&
-  !row.isRevert &&
-  direction === "forward" &&
-  k !== null &&
-  (await readUpdatedHostsGate(db, row, now)).is !== "pass";
+/** The hosts that may get an offer if their builds fit it, with the facts that admitted them. */
+async function admitFromQueues(
+  tx: Db,
+  row: RolloutRow,
+  at: OfferScope,
+  { blockers, limit, now }: { blockers: readonly Blocker[]; limit: number; now: Date },
+): Promise<Map<string, AdmissionFacts>> {
+  const admitted = new Map<string, AdmissionFacts>();
+  const slots = await readSlots(tx, row);
+  let queue: QueueFacts | undefined;
+  for (const { intents, room } of offerQueues(row, at.direction, blockers, slots)) {
+    const search = { ...at, intents, limit: Math.min(limit - admitted.size, room), isOrdered: true };
+    if (search.limit === 0) break;
+    queue ??= await readQueueFacts(tx, row, at.direction, slots, now);
+    const found = await findAdmittedHosts(tx, { row, blockers, queue, now }, search);
+    await changeAttempts(tx, row, found.adopted, { is: "adopted" }, now);
+    for (const { host, facts } of found.hosts) admitted.set(host, facts);
+    ({ queue } = found);
+  }
+  return admitted;
+}
 
 /**
  * A first configuration goes with its version where that can be offered now, and otherwise alone: the next plan brings the
@@ -95,16 +106,16 @@ async function separateFirstConfigs(
   tx: Db,
   row: RolloutRow,
   candidates: readonly Candidate[],
-  carrier: CarrierKind,
+  setting: OfferSetting,
   blockers: readonly Blocker[],
 ): Promise<Candidate[]> {
   const split = { alone: [] as string[], waiting: [] as string[] };
   const offerable = candidates.flatMap((candidate): Candidate[] => {
     const { intent } = candidate;
     const ofVersion = intentOf(row, { direction: "forward", intent, part: "package" });
-    if (intent === null || intent === ofVersion || !movesVersion(candidate)) return [candidate];
+    if (!candidate.isFirstConfig || intent === "first_install" || !movesVersion(candidate)) return [candidate];
     const isAllowed = allows(blockers, ofVersion);
-    if (isAllowed && IS_READY[carrier](candidate) && refusalOf(row, "forward", candidate, carrier) === undefined)
+    if (isAllowed && canInstall(candidate, setting.carrier) && planOffer(candidate, setting).refusal === undefined)
       return [candidate];
     const isAlone = (candidate.missing ?? []).length === 0;
     split[isAlone ? "alone" : "waiting"].push(candidate.host);
@@ -140,69 +151,22 @@ type Sorted = {
   later: string[];
 };
 
-/** What a version needs before it is offered. Without a usable executor it waits, and the rollout says why. */
-const IS_READY: Record<CarrierKind, (candidate: Candidate) => boolean> = {
-  updater: ({ artifactState, updaterConnected }) => artifactState === "verified" && updaterConnected,
-  job: ({ artifactState }) => artifactState === "verified",
-  none: () => false,
-};
-
 function sortOut(
-  row: RolloutRow,
-  direction: Direction,
   candidates: readonly Candidate[],
-  carrier: CarrierKind,
+  admitted: ReadonlyMap<string, AdmissionFacts>,
+  setting: OfferSetting,
 ): Sorted {
   const sorted: Sorted = { begin: [], cancel: [], later: [] };
-  for (const read of candidates) {
-    const stepBack = carrier === "updater" ? stepBackOf(read, read.target.toVersion) : undefined;
-    const target = { ...read.target, ...stepBack };
-    const goal = goalOf(target, direction);
-    const candidate = { ...read, target: { ...target, paired: isPaired(goal, read.updaterFeatures, carrier) } };
-    const refusal = refusalOf(row, direction, stepBack === undefined ? candidate : read, carrier);
-    const part = nextPart(candidate, direction, goal);
-    if (refusal !== undefined) sorted.cancel.push({ host: candidate.host, ...refusal });
-    else if (part === "package" && !IS_READY[carrier](candidate)) sorted.later.push(candidate.host);
-    else sorted.begin.push({ candidate, part, stepBack });
+  for (const candidate of candidates) {
+    const facts = admitted.get(candidate.host);
+    if (facts === undefined) continue;
+    const offer = planOffer(candidate, setting);
+    const admission = admit({ ...facts, offer });
+    if (admission.is === "refused") sorted.cancel.push({ host: candidate.host, ...admission });
+    else if (admission.is === "waits") sorted.later.push(candidate.host);
+    else sorted.begin.push({ ...offer, candidate: { ...candidate, target: offer.target } });
   }
   return sorted;
-}
-
-function refusalOf(
-  row: RolloutRow,
-  direction: Direction,
-  candidate: Candidate,
-  carrier: CarrierKind,
-): Omit<Cancellation, "host"> | undefined {
-  const goal = goalOf(candidate.target, direction);
-  if (direction === "forward" && !candidate.isMember)
-    return { code: "moved", message: "the host moved to another fleet" };
-  if (direction === "forward" && acceptsHandover(candidate.updaterFeatures) && isStaleHalf(candidate.target, candidate))
-    return { code: "host_changed", message: "" };
-  const refusal = refuseOffer(candidate, goal, row.distribution, carrier);
-  if (refusal !== undefined) return refusal;
-  if (nextPart(candidate, direction, goal) !== "package") return undefined;
-  if (candidate.artifactState === "failed")
-    return {
-      code: "artifact_incomplete",
-      message: `the archive of ${goal.version ?? ""} for this platform is unavailable`,
-    };
-  if (direction === "back" && candidate.artifactState === null)
-    return {
-      code: "no_way_back",
-      message: `the server has no signed archive of ${goal.version ?? "an unknown version"}`,
-    };
-  return undefined;
-}
-
-/** The first part of the change that the host lacks. Null: it is at the desired state. */
-function nextPart(candidate: Candidate, direction: Direction, goal: Goal): Part | null {
-  const isAt: Record<Part, boolean> = {
-    package: goal.version === null || candidate.version === goal.version,
-    config:
-      goal.config === null || (candidate.config === goal.config && candidate.configStatus === CONFIG_STATUS.applied),
-  };
-  return partsOf(candidate.target, direction).find((part) => !isAt[part]) ?? null;
 }
 
 async function begin(
@@ -222,11 +186,12 @@ async function begin(
   if (begun.some(({ fallback }) => fallback === BASE_CONFIG.hash))
     await putConfigs(tx, new Map([[BASE_CONFIG.hash, Buffer.from(BASE_CONFIG.body)]]));
   await beginAttempts(tx, row.fleet, row.n, begun, now, deadlines(row, now));
-  // The data flow check never delays a return to a good state.
   const checked = begins.flatMap(({ candidate: { host, intent }, stepBack }) =>
-    failed.has(host) || intent === "rollback" || stepBack !== undefined ? [] : host,
+    failed.has(host) || stepBack !== undefined || !CHECKED_INTENTS.includes(intentOf(row, { direction, intent }))
+      ? []
+      : host,
   );
-  if (direction === "forward") await startFlowChecks(tx, row, checked, now);
+  await startFlowChecks(tx, row, checked, now);
   return { begun: begun.length, impossible: [...failed] };
 }
 

@@ -2,8 +2,9 @@
 import { BASELINE_MS, baselineOf, type Baseline } from "../../domain/rollout/flow/baseline.ts";
 import { chooseBaseline } from "../../domain/rollout/flow/choose-baseline.ts";
 import { startCheck } from "../../domain/rollout/flow/flow-check.ts";
-import { reportEveryMs, type FlowPolicy } from "../../domain/rollout/flow/flow-policy.ts";
+import { reportEveryMs } from "../../domain/rollout/flow/flow-policy.ts";
 import type { Db } from "../../store/database.ts";
+import { readAccepted } from "../../store/flow/catch-up-flow.ts";
 import { insertChecks, readHostPasts } from "../../store/flow/flow-checks.ts";
 import { dropControls, findControls, insertControls, type WaveName } from "../../store/flow/flow-controls.ts";
 import { readFlowSamples, readLatestFlow } from "../../store/flow/flow-reports.ts";
@@ -12,26 +13,23 @@ import type { RolloutRow } from "../../store/rollout/rollouts.ts";
 
 export const MAX_CONTROLS = 10;
 
-/** Undefined: the rollout is not checked. Catch-up only applies what has passed, and a revert's policy has no check. */
-export const flowPolicyOf = ({ kind, policy }: RolloutRow): FlowPolicy | undefined =>
-  kind === "change" ? policy.dataFlow : undefined;
-
 export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): Promise<void> =>
   watchFlow(db, hosts, { forMs: 60_000, everyMs });
 
 /** Call it in the transaction that began these forward attempts. */
 export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly string[], now: Date): Promise<void> {
-  const policy = flowPolicyOf(row);
+  const policy = row.policy.dataFlow;
   if (policy === undefined || hosts.length === 0) return;
   const nowMs = now.getTime();
   const history = await readFlowSamples(tx, hosts, nowMs - BASELINE_MS);
   const latest = await readLatestFlow(tx, hosts);
   const pasts = await readHostPasts(tx, row.fleet, hosts);
+  const accepted = row.kind === "catch_up" ? await readAccepted(tx, row, hosts) : undefined;
   const checks = hosts.map((host) => {
     const past = pasts.get(host);
     const fresh = baselineOf(history.get(host) ?? [], nowMs, past?.unchangedFromMs ?? -Infinity);
     const baseline = past && chooseBaseline(fresh, past, nowMs);
-    return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host)) };
+    return { host, baseline: baseline ?? null, check: startCheck(baseline, latest.get(host), accepted?.get(host)) };
   });
   await insertChecks(tx, row, checks, now);
   if (row.wave === null) return;

@@ -6,6 +6,7 @@ import { withoutHold, type Hold, type HoldEntry, type Lack } from "../../domain/
 import { hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
+import { readCatchUpFlowGate } from "../../store/flow/catch-up-flow.ts";
 import { beginGrace, endGrace, extendBake, readEvidence } from "../../store/rollout/evidence.ts";
 import { notePaused } from "../../store/notify/notify-rollout.ts";
 import { readTurnover, refillWave } from "../../store/rollout/refill-wave.ts";
@@ -51,7 +52,9 @@ export async function readDecision(
     phases,
     offline,
     holds: row.holds,
-    ...(wave === undefined ? { gates: {} } : await readGates(db, { row, waves, wave, isWorking, now })),
+    ...(wave === undefined
+      ? { gates: isCatchUp ? { data_flow: await readCatchUpFlowGate(db, row) } : {} }
+      : await readGates(db, { row, waves, wave, isWorking, now })),
     policy: offlinePolicyOf(row),
     startedMs: ((wave === undefined ? row.failuresFrom : wave.waitsFrom) ?? now).getTime(),
     nowMs: now.getTime(),
@@ -78,6 +81,8 @@ export async function advanceWave(pool: Pool, name: RolloutName, k: number, now:
       if (isFinalState(row.state) || row.ending !== null || (await checkRegressions(tx, row, now))) return;
       const counts = await countWave(tx, { ...name, k, direction: "forward" });
       const decided = await readDecision(tx, row, k, counts, now);
+      // A catch-up's wave never ends. Its next check ends the round.
+      if (decided.wave === undefined && decided.decision.do === "end") return;
       await carryOut(tx, row, k, decided, now);
       hasEnded = decided.decision.do === "end";
     }),

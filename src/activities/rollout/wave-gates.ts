@@ -2,17 +2,13 @@
 import { FLOW_TIMING } from "../../domain/flow/summary.ts";
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
 import { analysisVerdict } from "../../domain/rollout/analysis/progress.ts";
-import { decideAttrition, hasStreak } from "../../domain/rollout/attrition.ts";
 import { strictest, type GateVerdict, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
 import { decideFlowGate, decideOnDoubts } from "../../domain/rollout/flow/wave-flow.ts";
-import { decideHostGate } from "../../domain/rollout/host-watch.ts";
 import type { Db } from "../../store/database.ts";
 import { nextCheckMs } from "../../store/flow/flow-checks.ts";
 import { readDoubts, readGateFacts } from "../../store/flow/wave-flow.ts";
-import { countRemaining } from "../../store/rollout/departed-targets.ts";
-import { readUnwellHosts } from "../../store/rollout/host-watches.ts";
-import { readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
-import { flowPolicyOf } from "./start-flow-checks.ts";
+import type { RolloutRow, WaveRow } from "../../store/rollout/rollouts.ts";
+import { readUpdatedHostsGate } from "../../store/rollout/updated-hosts-gate.ts";
 
 export type GateContext = {
   row: RolloutRow;
@@ -35,31 +31,6 @@ export async function readGates(db: Db, context: GateContext): Promise<Pick<Wave
   };
 }
 
-/** No further host gets the change unless this passes. */
-export async function readUpdatedHostsGate(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
-  const verdicts = (await readUnwellHosts(db, row, now)).map((it) =>
-    decideHostGate(it, row.policy.threshold, now.getTime()),
-  );
-  const waves = row.policy.waves.some(({ analysis }) => analysis !== undefined)
-    ? await readWaves(db, row.fleet, row.n)
-    : [];
-  // After a retry, the checks of an ended wave must pass again.
-  const isMeasuring = waves.some(
-    ({ state, analysis }) => state === "ended" && analysisVerdict(analysis ?? [], now.getTime()).is !== "pass",
-  );
-  return strictest([
-    ...verdicts,
-    await readAttritionGate(db, row),
-    isMeasuring ? { is: "wait", untilMs: null } : { is: "pass" },
-  ]);
-}
-
-async function readAttritionGate(db: Db, row: RolloutRow): Promise<GateVerdict> {
-  const { attrition } = row;
-  if (attrition === null) return { is: "pass" };
-  return decideAttrition(attrition, hasStreak(attrition) ? await countRemaining(db, row, attrition.streak) : 0);
-}
-
 /** Between waves: whether the evidence from the ended ones still stands. */
 export async function readStanding(
   db: Db,
@@ -78,7 +49,7 @@ export async function readStanding(
 }
 
 async function readFlowGate(db: Db, { row, wave, isWorking, now }: GateContext): Promise<GateVerdict> {
-  const policy = flowPolicyOf(row);
+  const policy = row.policy.dataFlow;
   if (policy === undefined) return { is: "pass" };
   const doubts = await readDoubts(db, row);
   const standing = strictest(doubts.map((it) => decideOnDoubts(it, row.policy.threshold)));

@@ -117,6 +117,8 @@ describe("what an offer becomes on the wire", () => {
     isSecondPart: false,
     intent: "forward",
     isUnresolved: false,
+    awaitsRestoreCheck: false,
+    isExcludedByToken: false,
     ...more,
   });
 

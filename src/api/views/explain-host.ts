@@ -45,7 +45,7 @@ import {
 import { readHasImageVersion, readSnapshotOf } from "../../store/fleet/desired-state.ts";
 import { explainAgent, healthOf, stallOf, stateOf } from "./explain-agent.ts";
 import { firstInstallOf } from "./show-first-install.ts";
-import { currentOf, explainRow, readExplainedRollout, showNext } from "./show-target.ts";
+import { currentOf, explainRow, readExplainedRollout, showNext, withAdmissions } from "./show-target.ts";
 
 /** The summary sentence, the origins of the version and the configuration, and the individual reasons. */
 export async function explainWhole(
@@ -145,8 +145,9 @@ function hostFacts(agent: AgentDetailView, target: HostTarget | null, held: Host
 
 async function readTarget(pool: Pool, at: HostAttempt, host: string, now: Date): Promise<HostTarget | null> {
   const rollout = await getRollout(pool, at.fleet, at.n);
-  const row = (await listTargets(pool, at.fleet, at.n, { host }))[0];
-  if (rollout === undefined || row === undefined) return null;
+  if (rollout === undefined) return null;
+  const [row] = await withAdmissions(pool, rollout, await listTargets(pool, at.fleet, at.n, { host }), now);
+  if (row === undefined) return null;
   const { phase, direction, code } = currentOf(row);
   // An undone rollout takes no control, so its advice would be refused.
   if (rollout.control.undoneBy != null && isFinalPhase(phase)) return null;

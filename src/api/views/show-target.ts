@@ -5,9 +5,11 @@ import type { attempt, target, targetDetail } from "../../domain/rest/rollout.ts
 import { withRefusal } from "../../domain/explain/explain-refused-target.ts";
 import type { Explained, ExplainRollout } from "../../domain/explain/explain-situation.ts";
 import { explainTarget } from "../../domain/explain/explain-target.ts";
+import type { Admission } from "../../domain/rollout/admission/admit.ts";
+import { readAdmissions } from "../../store/admission/admitted-hosts.ts";
 import type { Db } from "../../store/database.ts";
 import { adviseControls, mayOf } from "../../domain/explain/advise-controls.ts";
-import type { AttemptView, RolloutDetail, TargetView } from "../../store/rollout/rollouts.ts";
+import type { AttemptView, RolloutDetail, TargetView, RolloutRow } from "../../store/rollout/rollouts.ts";
 import type { TargetOffer } from "../../store/views/target-offers.ts";
 import { readRolloutFreeze } from "../../store/rollout/window-gate.ts";
 
@@ -35,11 +37,26 @@ export const readExplainedRollout = async (db: Db, it: RolloutDetail, now: Date)
   frozen: await readRolloutFreeze(db, it, now),
 });
 
+type ShownTarget = TargetView & { admission?: Admission | undefined };
+
+/** Adds the engine's own answer to why each host has no offer yet. */
+export async function withAdmissions(
+  db: Db,
+  rollout: RolloutRow,
+  targets: readonly TargetView[],
+  now: Date,
+): Promise<ShownTarget[]> {
+  const waiting = targets.flatMap((it) => (["pending", "offered"].includes(currentOf(it).phase) ? it.host : []));
+  const admissions = await readAdmissions(db, rollout, waiting, now);
+  return targets.map((it) => ({ ...it, admission: admissions.get(it.host) }));
+}
+
 /** The target in sentences. Its last attempt is the current one. */
-export function explainRow(it: TargetView, rollout: ExplainRollout, now: Date): Explained {
+export function explainRow(it: ShownTarget, rollout: ExplainRollout, now: Date): Explained {
   const current = currentOf(it);
   const stepBack = current.offeredAt === null ? null : (current.stepBack ?? null);
   const explained = explainTarget({
+    admission: it.admission,
     target: { ...it, ...stepBack },
     attempt: {
       ...current,
@@ -79,7 +96,7 @@ export function currentOf({ host, attempts }: TargetView): AttemptView {
 export const showNext = (next: Explained["next"]) =>
   next && { what: next.what, at: next.atMs === null ? null : new Date(next.atMs).toISOString() };
 
-export function showTarget(it: TargetView, rollout: ExplainRollout, now: Date): z.output<typeof target> {
+export function showTarget(it: ShownTarget, rollout: ExplainRollout, now: Date): z.output<typeof target> {
   const current = currentOf(it);
   const { what, next, waitsFor, todo } = withRefusal(explainRow(it, rollout, now), it.hostName, it.access);
   return {
@@ -101,12 +118,13 @@ export function showTarget(it: TargetView, rollout: ExplainRollout, now: Date): 
     waitsFor,
     todo,
     ...(it.flow != null && { dataFlow: it.flow }),
+    ...(it.admission?.is === "waits" && { waitCode: it.admission.code }),
     attempts: it.attempts.map(showAttempt),
   };
 }
 
 export const showTargetDetail = (
-  it: TargetView,
+  it: ShownTarget,
   offers: readonly TargetOffer[],
   rollout: ExplainRollout,
   now: Date,

@@ -224,10 +224,13 @@ describe("the gate of an offer", () => {
     take_back: [true, true, true, true, true],
     withdraw: [true, true, true, true, true],
   };
+  const CLEAR = { awaitsRestoreCheck: false, isExcludedByToken: false };
   it.each(Object.entries(TABLE) as [OfferDirection, boolean[]][])("%s", (direction, expected) => {
     const leaves = (blockers: Blocker[]) =>
       mayLeave({
+        ...CLEAR,
         direction,
+        intent: intentOf({ kind: "change" }, { direction }),
         blockedBy: blocking(blockers, intentOf({ kind: "change" }, { direction })),
         sentBefore: false,
       });
@@ -237,9 +240,18 @@ describe("the gate of an offer", () => {
     expect([...cells, leaves(blockersOf({ holds: {}, ending: "rollback" }))]).toEqual(expected);
     expect(leaves([blocker("window", "fleet")])).toBe(direction !== "forward");
   });
-  const blocked = { direction: "forward", blockedBy: [blocker("operator", "rollout")], sentBefore: false } as const;
+  const blocked = {
+    ...CLEAR,
+    intent: "forward",
+    direction: "forward",
+    blockedBy: [blocker("operator", "rollout")],
+    sentBefore: false,
+  } as const;
   it("the second part of a change passes every blocker", () => {
     expect(mayLeave({ ...blocked, isSecondPart: true })).toBe(true);
+  });
+  it.each(Object.keys(CLEAR))("not even a revert is sent if %s", (fact) => {
+    expect(mayLeave({ ...blocked, direction: "take_back", [fact]: true })).toBe(false);
   });
   it("an offer that was sent before may be repeated", () => {
     expect(mayLeave({ ...blocked, sentBefore: true })).toBe(true);

@@ -27,6 +27,7 @@ export function explainPending(at: Situation): Explained {
     ofUpdater(at) ??
     ofBackoff(at) ??
     ofArtifact(at) ??
+    ofAdmission(at) ??
     ofNewHost(at) ??
     ofSlot(at)
   );
@@ -235,6 +236,20 @@ function ofArtifact({ host, rollout: { artifacts = null } }: Situation): Cause {
     next: { what: note?.next ?? "the archive becomes available on a depot", atMs: null },
     waitsFor: "server",
     todo: "run `myrctl depots status` to find unreachable depots; if the release was uploaded, upload it again",
+  };
+}
+
+/** The waits that the causes above do not describe in more detail. */
+export function ofAdmission({ admission }: Situation): Cause {
+  if (admission?.is !== "waits" || admission.code === "slot") return undefined;
+  return {
+    what: admission.message,
+    next: {
+      what: `the host gets the offer${admission.untilMs === null ? " after that" : " at the latest"}`,
+      atMs: admission.untilMs,
+    },
+    waitsFor: "server",
+    todo: null,
   };
 }
 

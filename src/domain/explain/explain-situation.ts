@@ -2,6 +2,7 @@
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { BASE_CONFIG } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
+import type { Admission } from "../rollout/admission/admit.ts";
 import type { May } from "./advise-controls.ts";
 import type { Intent } from "../rollout/blockers.ts";
 import type { ControlName } from "../rollout/check-control.ts";
@@ -54,6 +55,8 @@ export type ShownHandover = {
   error: string;
 };
 export type Situation = {
+  /** The answer of `admit` for a host that has not been sent its offer. */
+  admission?: Admission | undefined;
   target: {
     hostName?: string;
     fromVersion: string | null;

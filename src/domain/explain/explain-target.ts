@@ -5,7 +5,7 @@
 import { describeHolds } from "../rollout/blockers.ts";
 import { isUndecided } from "../rollout/flow/flow-check.ts";
 import { describeEnd } from "./explain-end.ts";
-import { explainPending } from "./explain-pending.ts";
+import { explainPending, ofAdmission } from "./explain-pending.ts";
 import {
   configBeforeText,
   flowNote,
@@ -27,7 +27,8 @@ const OVERDUE_MS = 60_000;
 const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
   pending: explainPending,
   offered: (at) =>
-    at.attempt.part === "config"
+    ofAdmission(at) ??
+    (at.attempt.part === "config"
       ? flight(
           at,
           `${goalText(at, "config")} was offered; the collector has not responded yet`,
@@ -38,7 +39,7 @@ const EXPLAIN: Record<Phase, (at: Situation) => Explained> = {
           at,
           `${goalText(at, "package")} was offered; the host's updater has not started yet`,
           "the updater starts the download",
-        )),
+        ))),
   downloading: (at) =>
     flight(at, `the host is downloading ${goalText(at, "package")}`, "the host verifies the archive"),
   verifying: (at) =>

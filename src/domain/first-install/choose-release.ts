@@ -34,6 +34,8 @@ export type FleetFacts = {
   held: { n: number | null; because: string } | null;
   /** The fleet's last known good release. */
   lastGood: Release | null;
+  /** Git has changed the fleet while it had no host to prove the change. */
+  hasUnprovenChange?: boolean;
   /** The newest rollout of a change. */
   newest: ChangeFacts | null;
   /** Null: it has never run, or has ended. */
@@ -71,8 +73,12 @@ export function chooseRelease(fleet: FleetFacts): Chosen {
 
 const nothing = (state: Status["state"], message: string): Chosen => ({ release: null, stop: { state, message } });
 
-/** A change that needed no rollout, as in a fleet without hosts, counts as good: catch-up moves hosts to it too. */
-function lastKnownGood({ newest, changeKey, plannedKey, lastGood }: FleetFacts, desired: Release): Release | null {
+/** A change that needed no rollout counts as good, unless the fleet had no host to prove it. */
+function lastKnownGood(
+  { newest, changeKey, plannedKey, lastGood, hasUnprovenChange }: FleetFacts,
+  desired: Release,
+): Release | null {
+  if (hasUnprovenChange === true && lastGood?.distribution === desired.distribution) return lastGood;
   const isSettled =
     newest === null ||
     (newest.wantedKey === changeKey

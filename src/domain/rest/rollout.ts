@@ -258,6 +258,10 @@ export const target = z.object({
   next,
   waitsFor: z.enum(["host", "person", "server", "nobody"]),
   todo: z.string().nullable().describe("Suggested action for an operator. Null if none is needed."),
+  waitCode: z
+    .string()
+    .exactOptional()
+    .describe("Why the host gets no offer now, as a code. Later releases may add codes."),
   dataFlow: targetFlow.exactOptional(),
   attempts: z.array(attempt),
 });

@@ -1,6 +1,6 @@
 /**
- * The one rule for what may reach a host (docs/adr/0022). Whatever sends to a host asks `blocking`, and states,
- * explanations and controls show its answer. The table in docs/reference/blockers.md is tested against `RULES`.
+ * Which blockers stop which intents (docs/adr/0022). `admit` asks `blocking` for every offer, and states, explanations
+ * and controls show its answer. The table in docs/reference/blockers.md is tested against `RULES`.
  */
 import type { Frozen } from "./freeze.ts";
 import { heldBy, type Hold, type HoldEntry, type Holds } from "./holds.ts";
@@ -22,6 +22,8 @@ export const INTENTS = [
   "rollback",
 ] as const;
 export type Intent = (typeof INTENTS)[number];
+/** The gates check these. A new host has nothing to lose, and no gate delays a return to a good state. */
+export const CHECKED_INTENTS: readonly Intent[] = ["forward", "catch_up"];
 
 export type BlockerKind =
   | Hold
@@ -73,7 +75,7 @@ export const RULES: Record<BlockerKind, Rule> = {
   no_evidence: rule("missing evidence from updated hosts", CHANGES, "override", "change"),
   // The stops behind it are inherited themselves.
   earlier_stop: rule("includes a stopped change", CHANGES, "resume", "none"),
-  data_flow: rule("data flow not confirmed", CHANGES, "override", "change"),
+  data_flow: rule("data flow not confirmed", [...CHANGES, "catch_up"], "override", "change"),
   analysis: rule("analysis has not passed", CHANGES, "override", "change"),
   promotion: rule("waiting for promotion", CHANGES, "promote", "none"),
   abort: rule("aborted", INTENTS, "retry", "change"),

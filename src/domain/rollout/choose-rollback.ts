@@ -13,10 +13,21 @@ export type PastRollout = {
 };
 export type RollbackChoice = { rollout: { fleet: string; n: number } } | { because: string };
 
-/** `rollouts`: oldest first, with those under the fleet's former names. */
-export function chooseAmong(fleet: string, rollouts: readonly PastRollout[], to?: number): RollbackChoice {
+/** `rollouts`: oldest first, with those under the fleet's former names. `hasUnprovenChange`: see plan/unproven.ts. */
+export function chooseAmong(
+  fleet: string,
+  rollouts: readonly PastRollout[],
+  to?: number,
+  hasUnprovenChange = false,
+): RollbackChoice {
   const isReached = (one: PastRollout): boolean => !one.isUndone && (one.hasBegun || one.ending === "rollback");
-  if (to === undefined) return choose(rollouts.findLast(isReached), `no rollout of fleet ${fleet} has changed a host`);
+  const last = rollouts.findLast(isReached);
+  // Undoing the last success would overshoot the state that the fleet ran before its newest change.
+  if (to === undefined && hasUnprovenChange && last?.state === "succeeded")
+    return {
+      because: `the newest change of fleet ${fleet} has reached no host, so revert it in Git; to undo the rollout before it, run myrctl rollback ${last.fleet}/${last.n} --reason TEXT`,
+    };
+  if (to === undefined) return choose(last, `no rollout of fleet ${fleet} has changed a host`);
   const own = rollouts.filter((one) => one.fleet === fleet);
   const good = own.find(({ n }) => n === to);
   if (to > 0 && good?.state !== "succeeded")

@@ -69,7 +69,7 @@ export const hasWork = ({ phases, offline }: Pick<WaveFacts, "phases" | "offline
   (phases.pending ?? 0) > offline || hasInFlight(phases);
 
 export function decideWave(facts: WaveFacts): WaveDecision {
-  if (facts.wave === null) return decideByHosts(facts);
+  if (facts.wave === null && !facts.isCatchUp) return decideByHosts(facts);
   const change = changeGateHold(facts);
   if (change !== undefined) return change;
   const decision = decideByTurnover(facts) ?? decideByHosts(facts);

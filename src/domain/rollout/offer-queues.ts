@@ -1,9 +1,9 @@
 /** How many offers a rollout may open now, and for which intents. */
 import { takeUp, type Share } from "../gitops/share.ts";
-import { allows, intentOf, type Blocker, type Intent } from "./blockers.ts";
+import { allows, blockersOf, type Blockable, intentOf, type Blocker, type Intent } from "./blockers.ts";
 import type { Direction, Ending } from "./phases.ts";
 
-/** These attempts restart no collector that Myriarch has configured, so they take no `maxConcurrent` slot. */
+/** These attempts restart no collector that carries traffic, so they take no `maxConcurrent` slot. */
 export const NEW_HOST_INTENTS: readonly Intent[] = ["first_config", "first_install", "first_trial"];
 
 /** `inFlight`: attempts that take a slot. `trials`: hosts that are trying a first configuration for the others. */
@@ -38,3 +38,7 @@ export function offerQueues(
 
 /** Offers that are opened in one transaction. A pause waits for at most one of them. */
 export const OFFER_BATCH = 500;
+
+/** Whether a catch-up on hold has work: hosts that the hold does not block, or data flow checks that may lift it. */
+export const hasWorkUnderHold = (catchUp: Blockable, waiting: readonly Intent[]): boolean =>
+  catchUp.holds.data_flow !== undefined || waiting.some((intent) => allows(blockersOf(catchUp), intent));

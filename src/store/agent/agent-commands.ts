@@ -6,7 +6,7 @@ import { resyncConfig, type ResyncFacts } from "../../domain/agents/resync.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
 import { readHostBlockers } from "./host-blockers.ts";
-import { awaitingRestoreCheck } from "../restore-check/outage.ts";
+import { isAwaitingRestoreCheck } from "../restore-check/outage.ts";
 
 export type CommandKind = "restart" | "resync";
 export type CommandAnswer = "sent" | "not_connected" | "not_supported";
@@ -28,7 +28,7 @@ type Resync = Pick<TakenCommand, "config" | "body"> & Pick<CommandTarget, "missi
 const NO_RESYNC: Resync = { config: null, body: null, missing: null };
 
 async function readResync(db: Db, uid: string, now: Date): Promise<Resync> {
-  if ((await awaitingRestoreCheck(db, [uid])).has(uid)) return NO_RESYNC;
+  if (await isAwaitingRestoreCheck(db, uid)) return NO_RESYNC;
   const facts = await db.query<ResyncFacts>(
     `select case when coalesce(w.version = a.version, true) then encode(w.config_hash, 'hex') end as desired,
         (w.config_hash in (a.sent_config_hash, a.remote_config_hash, a.applied_config_hash, a.failed_config_hash)

@@ -57,6 +57,8 @@ export type AgentRecord = {
   componentsHash: Buffer | null;
   /** In the health report of a collector; null: not known. */
   pipelines: string[] | null;
+  /** Its effective configuration has a pipeline that receives data. */
+  receivesData?: boolean;
   collectorUid: string | null;
   updateAttempt: unknown;
   packageStatus: unknown;
@@ -73,7 +75,7 @@ const COLUMNS = `uid, kind, kind_reason as "kindReason", credential, credential_
   remote_config_status as "remoteConfigStatus", remote_config_error as "remoteConfigError",
   applied_config_hash as "appliedConfigHash", failed_config_hash as "failedConfigHash",
   failed_config_error as "failedConfigError", failed_config_at as "failedConfigAt", components_hash as "componentsHash",
-  pipelines, startup_identity as "startupIdentity", host_credential as "hostCredential",
+  pipelines, receives_data as "receivesData", startup_identity as "startupIdentity", host_credential as "hostCredential",
   collector_uid as "collectorUid", update_attempt as "updateAttempt", package_status as "packageStatus", replica`;
 
 /** The rows of these agents that exist. `self` is the replica that asks. */
@@ -144,6 +146,7 @@ const WRITTEN: readonly Column[] = [
   ["failed_config_at", "timestamptz", ({ record }) => record.failedConfigAt],
   ["components_hash", "bytea", ({ record }) => record.componentsHash],
   ["pipelines", "text", ({ record }) => json(record.pipelines)],
+  ["receives_data", "boolean", ({ record }) => record.receivesData === true],
   ["collector_uid", "uuid", ({ record }) => record.collectorUid],
   ["update_attempt", "jsonb", ({ record }) => json(record.updateAttempt)],
   ["package_status", "jsonb", ({ record }) => json(record.packageStatus)],

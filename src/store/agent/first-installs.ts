@@ -8,6 +8,7 @@ import type { InstallFailure, Status } from "../../domain/first-install/state.ts
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
+import { openFirstInstalls, type FirstOffer } from "../offer/offers.ts";
 
 export type FirstInstallRow = Status & {
   updater: string;
@@ -95,6 +96,7 @@ export async function readFleetFacts(db: Db, names: readonly string[]): Promise<
   const { rows } = await db.query<FleetRows>(
     `select f.name, f.seen_commit as "seenCommit", f.seen_choice::text as "seenChoice", f.change_key as "changeKey",
          f.planned_key as "plannedKey", f.held, (select restore_hold is not null from installation) as "isRestoring",
+         (f.baseline ? 'hasUnprovenChange') is true as "hasUnprovenChange",
          (select jsonb_build_object('holds', r.holds, 'ending', r.ending) from rollouts r
            where r.fleet = f.name and r.n = 0 and r.finished_at is null) as "catchUp",
          (select jsonb_build_object('distribution', o#>>'{spec,version,distribution}', 'version', f.baseline->>'version')
@@ -116,7 +118,6 @@ export async function readFleetFacts(db: Db, names: readonly string[]): Promise<
   return new Map(rows.map((row) => [row.name, row]));
 }
 
-export type FirstOffer = { updater: string; fleet: string; version: string; artifact: string; packagesHash: string };
 export type FirstInstallChanges = {
   rows: FirstInstallRow[];
   /** Updaters whose collector has connected. */
@@ -146,16 +147,7 @@ export async function writeFirstInstalls(tx: Db, changes: FirstInstallChanges, n
       where o.host = c.updater and o.n is null and o.closed_at is null`,
     [jsonb(closed), now],
   );
-  await tx.query(
-    `with opened as (
-       insert into offers (host, recipient, kind, direction, fleet, version, artifact, packages_hash, opened_at)
-       select r.updater, r.updater, 'package', 'forward', r.fleet, r.version, r.artifact, decode(r."packagesHash", 'hex'), $2
-         from jsonb_to_recordset($1) as r(updater uuid, fleet text, version text, artifact uuid, "packagesHash" text)
-           join first_installs f using (updater)
-       on conflict do nothing returning recipient)
-     select pg_notify($3, recipient::text) from opened`,
-    [jsonb(opened), now, CHANNELS.offers],
-  );
+  await openFirstInstalls(tx, opened, now);
   await notify(tx, CHANNELS.agents);
 }
 

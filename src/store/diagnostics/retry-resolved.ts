@@ -32,7 +32,7 @@ async function readResolved(db: Db, fleet: string | null): Promise<Refused[]> {
          cross join lateral (select report from agents u join reference_reports on updater = u.uid
            where u.collector_uid = a.host and u.link = 'linked' and u.connected and ${HAS_DIAGNOSTICS} limit 1) r
       where a.n = 0 and a.failure_class = 'unresolved_reference' and not a.is_replaced and a.finished_at is not null
-        and a.intent in ('first_config', 'first_trial') and ($1::text is null or a.fleet = $1) and ${MAY_RETRY}
+        and t.first_config and ($1::text is null or a.fleet = $1) and ${MAY_RETRY}
         and (select remote_config_hash is distinct from t.to_config_hash from agents where uid = a.host)
         and (select bool_or(b.offered_at > a.finished_at and b.failure_class is distinct from 'unresolved_reference')
           from attempts b where b.host = a.host) is not true

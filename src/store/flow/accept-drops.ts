@@ -31,8 +31,14 @@ const largest = (allowances: readonly Allowance[]): Allowance[] => [
 /** Allows the drops for the rest of the rollout. Returns the hosts that were reverted for them. */
 export async function acceptDrops(tx: Db, row: RolloutRow): Promise<string[]> {
   const { allowances, hosts } = await readDrops(tx, row);
-  if (row.policy.dataFlow !== undefined && hosts.length > 0)
-    await setFlowPolicy(tx, row, row.policy.dataFlow, allowances);
+  if (row.policy.dataFlow === undefined || hosts.length === 0) return hosts;
+  // The next plan would overwrite a catch-up's policy.
+  if (row.kind === "catch_up")
+    await tx.query("update rollouts set accepted_drops = accepted_drops || $2::jsonb where fleet = $1 and n = 0", [
+      row.fleet,
+      jsonb(allowances),
+    ]);
+  else await setFlowPolicy(tx, row, row.policy.dataFlow, allowances);
   return hosts;
 }
 

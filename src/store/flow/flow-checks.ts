@@ -10,6 +10,7 @@ import type { Direction, Phase } from "../../domain/rollout/phases.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
+import { hasAttemptInFlight } from "../rollout/counts.ts";
 import type { RolloutName } from "../rollout/rollouts.ts";
 import { toArray } from "./figure-arrays.ts";
 
@@ -77,9 +78,10 @@ export async function readHostPasts(db: Db, fleet: string, hosts: readonly strin
         (select extract(epoch from max(finished_at)) * 1000 from attempts where host = c.uid and offered_at is not null)::float8 as "unchangedFromMs",
         (select jsonb_build_object('state', f.state, 'baseline', f.baseline,
              'hadAllowances', (select policy->'dataFlow'->'allowances' <> '[]' from rollouts where (fleet, n) = (f.fleet, f.n)),
-             'isSettled', exists (select from rollouts where fleet in ($1, f.fleet) and n > 0 and state = 'succeeded' and finished_at > f.offered_at))
+             'isSettled', f.n = 0 and f.state in ('passed', 'no_evidence')
+              or exists (select from rollouts where fleet in ($1, f.fleet) and n > 0 and state = 'succeeded' and finished_at > f.offered_at))
            from flow_checks f where f.host = c.uid order by f.offered_at desc limit 1) as earlier
-       from unnest($2::uuid[]) as u(uid) cross join lateral (select * from agents where uid = u.uid offset 0) c`,
+       from agents c where c.uid = any($2::uuid[])`,
     [fleet, hosts],
   );
   return new Map(rows.map((row) => [row.host, row]));
@@ -110,6 +112,8 @@ export type DueCheck = {
   direction: Direction;
   since: Date;
   isMember: boolean;
+  /** Of a catch-up: the host has been offered something else since. */
+  isOvertaken: boolean;
 };
 
 export async function readDueChecks(db: Db, { fleet, n }: RolloutName, now: Date, limit: number): Promise<DueCheck[]> {
@@ -117,7 +121,8 @@ export async function readDueChecks(db: Db, { fleet, n }: RolloutName, now: Date
     `select f.host, f.wave, f.offered_at as "offeredAt", f.due_at as "dueAt", f.baseline, f.status as check, f.change, a.phase,
         case when f.change is null then encode(coalesce((select to_config_hash from targets where (fleet, n, host) = ($1, $2, f.host)),
           (select remote_config_hash from agents where uid = f.host)), 'hex') end as config,
-        a.direction, a.since, exists (select from wanted w where w.host = f.host and w.fleet = f.fleet offset 0) as "isMember"
+        a.direction, a.since, (select fleet = f.fleet from wanted where host = f.host) is true as "isMember",
+        case when $2 = 0 then (select max(offered_at) from attempts where host = f.host) > f.offered_at end is true as "isOvertaken"
        from (select * from flow_checks where fleet = $1 and n = $2 and due_at <= $3 order by due_at limit $4) f ${CURRENT_ATTEMPT}`,
     [fleet, n, now, limit],
   );
@@ -208,8 +213,8 @@ export async function reopenRegressed(
           and (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
           and f.state = 'regressed' and a.direction = 'forward' and a.phase = 'succeeded'
           and exists (select from waves w where (w.fleet, w.n, w.k) = (f.fleet, f.n, f.wave) and w.state in ('running', 'baking', 'ended'))
-          and not exists (select from offers o where o.host = t.host and o.closed_at is null offset 0)
-          and not exists (select from attempts o where o.host = t.host and o.finished_at is null and o.phase <> 'pending' offset 0)
+          and (select true from offers where host = t.host and closed_at is null) is null
+          and not ${hasAttemptInFlight("t.host")}
         returning t.fleet, t.n, t.host, t.attempt, a.wave, a.part, a.paired, encode(a.fallback_config_hash, 'hex') as "fallbackConfig",
         (extract(epoch from a.offered_at) * 1000)::float8 as "offeredMs", f.status->>'says' as says`,
     [fleet, n, hosts],

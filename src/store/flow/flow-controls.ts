@@ -29,7 +29,7 @@ export async function readControls(db: Db, { fleet, n }: RolloutName): Promise<C
 export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number): Promise<ControlHost[]> {
   const { rows } = await db.query<ControlHost>(
     `select host, true as "isChanged", true as "isPeer", (status->>'fromMs')::float8 as "fromMs", baseline from flow_checks
-      where fleet = $1 and n = $2 and state in ('passed', 'suspect', 'backend') order by host limit $3`,
+      where fleet = $1 and n = $2 and (n > 0 or due_at is not null) and state in ('passed', 'suspect', 'backend') order by host limit $3`,
     [fleet, n, limit],
   );
   return rows;
@@ -64,13 +64,13 @@ export async function findControls(
     signals.flatMap(({ signal, exporters: all }) => all.map(({ id }) => JSON.stringify([id, signal]).slice(0, -1))),
   );
   const { rows } = await db.query<Candidate>(
-    `select w.host, coalesce(a.phase = 'succeeded' or t.was_changed, false) as "isChanged"
+    `select w.host, coalesce(a.phase = 'succeeded' or t.was_changed, $2 = 0) as "isChanged"
        from wanted w join flow_hosts h on h.host = w.host
          cross join lateral (select count(*) as shared from unnest($6::text[]) e where strpos(h.report, e) > 0) x
          left join targets t on (t.fleet, t.n, t.host) = ($1, $2, w.host)
          left join attempts a on (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
       where w.fleet = $1 and h.at > $4 and h.samples > 0
-        and (a.host is null or a.phase in ('pending', 'cancelled') or a.phase = 'succeeded' and a.wave < $3)
+        and (a.host is null or a.phase in ('pending', 'cancelled') or a.phase = 'succeeded' and (a.wave < $3 or $2 = 0))
         and w.host not in (select host from flow_controls where fleet = $1 and n = $2 and wave = $3)
       order by x.shared = 0, 2, x.shared desc, t.ord desc nulls first, w.host limit $5`,
     [

@@ -2,7 +2,7 @@
  * Reads and writes an executor job for the activity that runs it. Each write is conditional on the state that it was
  * decided from, so of two concurrent workers the second changes nothing. Lock order: rollout, then job.
  */
-import { mayLeave, type OfferDirection } from "../../domain/agents/offer-gate.ts";
+import { mayLeave, type OfferDirection, type GateFacts } from "../../domain/agents/offer-gate.ts";
 import type { AwxApi, JobKind, AwxJobRef } from "../../domain/executor/awx.ts";
 import type { ExecutorSpec } from "../../domain/executor/executors.ts";
 import { blocking, freezeBlockers, intentOf, type Intent } from "../../domain/rollout/blockers.ts";
@@ -13,8 +13,7 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { lockAgainstFreeze, readFrozen } from "../freeze/freezes.ts";
 import { jsonb } from "../jsonb.ts";
 import { readRollout } from "../rollout/rollouts.ts";
-import { sendingBlockers } from "./offers-delivery.ts";
-import { awaitingRestoreCheck } from "../restore-check/outage.ts";
+import { sendingBlockers, SENDING_FACTS } from "./offers-delivery.ts";
 
 export type Job = {
   id: string;
@@ -91,13 +90,20 @@ export async function readJob(db: Db, id: string): Promise<{ job: Job; targets: 
  */
 async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date): Promise<string[]> {
   await lockAgainstFreeze(tx);
-  if ((await awaitingRestoreCheck(tx, hosts)).size > 0) return [];
+
   const row = await readRollout(tx, job.fleet, job.n, "share");
   if (row === undefined) return [];
   const blockers = [...sendingBlockers(row), ...freezeBlockers(await readFrozen(tx, row, now))];
   const offers = await readJobOffers(tx, job, hosts);
+  // A job is launched once, so it waits for all its hosts.
+  if (offers.some(({ awaitsRestoreCheck }) => awaitsRestoreCheck)) return [];
   const allowed = offers.filter((offer) =>
-    mayLeave({ ...offer, sentBefore: false, blockedBy: blocking(blockers, intentOf(row, offer)) }),
+    mayLeave({
+      ...offer,
+      intent: intentOf(row, offer),
+      sentBefore: false,
+      blockedBy: blocking(blockers, intentOf(row, offer)),
+    }),
   );
   const { rows } = await tx.query<{ host: string }>(
     `update offers set sent_at = coalesce(sent_at, $3) where job = $1 and host = any($2::uuid[]) and closed_at is null
@@ -107,11 +113,15 @@ async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date
   return rows.map(({ host }) => host);
 }
 
-type JobOffer = { host: string; direction: OfferDirection; part: Part; intent: Intent | null };
+type JobOffer = { host: string; direction: OfferDirection; part: Part; intent: Intent | null } & Pick<
+  GateFacts,
+  "awaitsRestoreCheck" | "isExcludedByToken"
+>;
 
 async function readJobOffers(db: Db, job: Job, hosts: readonly string[]): Promise<JobOffer[]> {
   const { rows } = await db.query<JobOffer>(
-    `select o.host, o.direction, o.kind as part, a.intent from offers o left join attempts a using (fleet, n, host, attempt)
+    `select o.host, o.direction, o.kind as part, a.intent, ${SENDING_FACTS}
+       from offers o left join attempts a using (fleet, n, host, attempt)
       where o.job = $1 and o.host = any($2::uuid[]) and o.closed_at is null`,
     [job.id, hosts],
   );

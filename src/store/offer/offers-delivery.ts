@@ -6,6 +6,7 @@
 import { CHANNELS } from "../../domain/channels.ts";
 import type { GateFacts, OfferDirection } from "../../domain/agents/offer-gate.ts";
 import { installBlockers } from "../../domain/first-install/choose-release.ts";
+import type { AdmissionFacts } from "../../domain/rollout/admission/admit.ts";
 import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
 import {
   blocker,
@@ -24,6 +25,7 @@ import { changeAttempts } from "../attempts/write-attempts.ts";
 import { notify, type Db } from "../database.ts";
 import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
 import { withinLimit } from "../auth/fleet-limit.ts";
+import { awaitsRestoreCheck } from "../restore-check/outage.ts";
 
 export type OfferedArtifact = { id: string; fileName: string; sha256: Buffer; bundle: string };
 export type OpenOffer = {
@@ -51,7 +53,8 @@ export type OpenOffer = {
   blockedBy: Blocker[];
   /** The other part of this attempt was sent before: the host is between the two parts of its change. */
   isSecondPart: boolean;
-};
+} & SendingFacts;
+type SendingFacts = NonNullable<AdmissionFacts["sending"]>;
 
 type Row = Omit<OpenOffer, "artifact" | "body" | "blockedBy" | "intent"> & {
   /** Null: a first install. */
@@ -66,15 +69,19 @@ const IS_EXCLUDED = `exists (select from enrollment_tokens t where t.fleets is n
   and 'token:' || t.id::text = (select credential from agents where uid = o.recipient)
   and not ${withinLimit("t.fleets", "o.fleet")})`;
 
+/** `SendingFacts` of the offer `o`. An executor job is the recipient of an offer, but no agent. */
+export const SENDING_FACTS = `${IS_EXCLUDED} as "isExcludedByToken",
+  ${awaitsRestoreCheck("case when o.job is null then o.recipient else o.host end")} as "awaitsRestoreCheck"`;
+
 const selectOffers = (rollout: string, join: string): string =>
   `select o.id, o.host, o.recipient, o.kind, o.direction, o.fleet, o.n, o.version, o.config_hash as "configHash",
      o.packages_hash as "packagesHash", o.artifact as "artifactId", o.unresolved is not null as "isUnresolved",
-     o.sent_at as "sentAt", o.token_at as "tokenAt", ${rollout} as rollout,
+     o.sent_at as "sentAt", o.token_at as "tokenAt", ${rollout} as rollout, ${SENDING_FACTS},
      (select a.intent from attempts a where o.n = 0 and (a.fleet, a.n, a.host, a.attempt) = (o.fleet, o.n, o.host, o.attempt)) as intent,
      exists (select from offers e where e.fleet = o.fleet and e.n = o.n and e.host = o.host
        and e.attempt = o.attempt and e.kind <> o.kind and e.sent_at is not null) as "isSecondPart"
    from offers o ${join}
-   where o.recipient = any($1::uuid[]) and o.closed_at is null and not ${IS_EXCLUDED}`;
+   where o.recipient = any($1::uuid[]) and o.closed_at is null`;
 
 const ROLLOUT =
   "jsonb_build_object('kind', r.kind, 'holds', r.holds, 'ending', r.ending, 'isRevert', r.is_revert, 'state', r.state)";
@@ -169,10 +176,23 @@ async function readBodies(tx: Db, offers: readonly Row[]): Promise<Map<string | 
 export async function withOpenOffers(db: Db, recipients: readonly string[]): Promise<string[]> {
   const { rows } = await db.query<{ uid: string }>(
     `select uid from unnest($1::uuid[]) as r(uid)
-      where exists (select from offers where recipient = r.uid and closed_at is null offset 0)`,
+      where (select count(*) > 0 from offers where recipient = r.uid and closed_at is null)`,
     [recipients],
   );
   return rows.map(({ uid }) => uid);
+}
+
+export async function readUnsentOffers(
+  db: Db,
+  { fleet, n }: { fleet: string; n: number },
+  hosts: readonly string[],
+): Promise<({ host: string; direction: OfferDirection } & SendingFacts)[]> {
+  const { rows } = await db.query<{ host: string; direction: OfferDirection } & SendingFacts>(
+    `select o.host, o.direction, ${SENDING_FACTS} from offers o
+      where o.host = any($3::uuid[]) and o.closed_at is null and o.sent_at is null and (o.fleet, o.n) = ($1, $2)`,
+    [fleet, n, hosts],
+  );
+  return rows;
 }
 
 /** The facts that decide whether this offer may be sent. */

@@ -225,6 +225,24 @@ async function insertOffers(tx: Db, { fleet, n, now }: OfferScope, rows: readonl
   return new Set(inserted.rows.map((row) => row.host));
 }
 
+export type FirstOffer = { updater: string; fleet: string; version: string; artifact: string; packagesHash: string };
+
+/** These offers belong to no rollout, because a target is keyed by its collector. */
+export async function openFirstInstalls(tx: Db, offers: readonly FirstOffer[], now: Date): Promise<void> {
+  const { rows } = await tx.query<{ recipient: string }>(
+    `insert into offers (host, recipient, kind, direction, fleet, version, artifact, packages_hash, opened_at)
+     select r.updater, r.updater, 'package', 'forward', r.fleet, r.version, r.artifact, decode(r."packagesHash", 'hex'), $2
+       from jsonb_to_recordset($1) as r(updater uuid, fleet text, version text, artifact uuid, "packagesHash" text)
+         join first_installs f using (updater)
+     on conflict do nothing returning recipient`,
+    [jsonb(offers), now],
+  );
+  await wake(
+    tx,
+    rows.map(({ recipient }) => recipient),
+  );
+}
+
 async function wake(tx: Db, recipients: readonly string[]): Promise<void> {
   if (recipients.length > 0)
     await tx.query("select count(pg_notify($1, uid)) from unnest($2::text[]) as uid", [CHANNELS.offers, recipients]);

@@ -70,6 +70,7 @@ export type HostHistory = {
   failed: TriedChange | null;
   /** The change of the host's last catch-up, if a user aborted it. */
   aborted: TriedChange | null;
+  isUnfit: boolean;
 };
 export const NO_HISTORY: HostHistory = {
   wanted: null,
@@ -81,6 +82,7 @@ export const NO_HISTORY: HostHistory = {
   refused: null,
   failed: null,
   aborted: null,
+  isUnfit: false,
 };
 
 /** Refusals that only a change on the host ends. They are retried after a while, since not every change is visible. */
@@ -145,17 +147,18 @@ async function readOpen(db: Db, hosts: readonly string[]): Promise<Open[]> {
   return rows;
 }
 
-type Ended = { host: string } & Pick<HostHistory, "last" | "refused" | "failed" | "aborted">;
+type Ended = { host: string } & Pick<HostHistory, "last" | "refused" | "failed" | "aborted" | "isUnfit">;
 
 /** The attempt of each that ended last. */
 async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<Ended[]> {
   const { rows } = await db.query<
-    Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted", boolean>
+    Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted" | "isUnfit", boolean>
   >(
     `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and (code not in ('incompatible', 'artifact_incomplete') or intent = 'rollback') is true and finished_at > $3
           and not (code = any($4) and exists (select from agents u where u.collector_uid = l.host and u.link = 'linked'))
           as "isRefused", n = 0 and phase in ('failed', 'rolled_back') as "isFailed",
-        n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted"
+        n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted",
+        n = 0 and failure_class in ('incompatible', 'unresolved_reference') as "isUnfit"
        from (select distinct on (a.host) a.host, a.n, a.intent, coalesce(a.code, '') as code, a.phase,
              coalesce(a.failure_class, '') as failure_class, a.finished_at,
              jsonb_build_object('fromVersion', t.from_version, 'fromConfig', encode(t.from_config_hash, 'hex'), 'phase', a.phase,
@@ -164,8 +167,9 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
           where a.host = any($1::uuid[]) and a.finished_at is not null order by a.host, a.finished_at desc) l`,
     [hosts, LASTING_REFUSALS, new Date(now.getTime() - REFUSED_MS), UPDATER_REFUSALS],
   );
-  return rows.map(({ host, last, isRefused, isFailed, isAborted }) => ({
+  return rows.map(({ host, last, isRefused, isFailed, isAborted, isUnfit }) => ({
     host,
+    isUnfit,
     last,
     refused: isRefused ? last : null,
     failed: isFailed ? last : null,

@@ -11,15 +11,14 @@ const WAIT = "least(now() - alive_at, interval '100 s')";
 /** An agent that returns within this time is still compared before it gets an offer. */
 const KEPT = "interval '15 min'";
 
-/** Returns the given agents to which nothing may be sent yet. */
-export async function awaitingRestoreCheck(db: Db, uids: readonly string[]): Promise<Set<string>> {
-  const { rows } = await db.query<{ uid: string }>(
-    `select r.uid from restore_check, unnest($1::uuid[]) as r(uid)
-      where ${IS_OUTAGE} or waits_until is not null or started_at is not null
-        and (select not b.is_compared from restore_baselines b where b.uid = r.uid)`,
-    [uids],
-  );
-  return new Set(rows.map(({ uid }) => uid));
+/** SQL: nothing may be sent to the agent with this UID yet. */
+export const awaitsRestoreCheck = (
+  uid: string,
+): string => `(select ${IS_OUTAGE} or waits_until is not null or started_at is not null
+  and (select not is_compared from restore_baselines where uid = ${uid}) from restore_check) is true`;
+
+export async function isAwaitingRestoreCheck(db: Db, uid: string): Promise<boolean> {
+  return (await db.query(`select where ${awaitsRestoreCheck("$1")}`, [uid])).rowCount === 1;
 }
 
 export type RestoreCheck = { id: string; isWaiting: boolean };

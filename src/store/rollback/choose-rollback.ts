@@ -2,7 +2,7 @@
 import { chooseAmong, type PastRollout, type RollbackChoice } from "../../domain/rollout/choose-rollback.ts";
 import type { Db } from "../database.ts";
 import { recallControl } from "../rollout/controls.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import { type RolloutName, readFleet } from "../rollout/rollouts.ts";
 
 export async function chooseRollback(db: Db, fleet: string, to?: number): Promise<RollbackChoice> {
   const { rows } = await db.query<PastRollout>(
@@ -12,7 +12,8 @@ export async function chooseRollback(db: Db, fleet: string, to?: number): Promis
       where f.name = $1 and r.n > 0 order by r.created_at, r.n`,
     [fleet],
   );
-  const choice = chooseAmong(fleet, rows, to);
+  const { baseline } = await readFleet(db, fleet);
+  const choice = chooseAmong(fleet, rows, to, baseline?.hasUnprovenChange === true);
   const good = rows.findLast(({ state }) => state === "succeeded");
   if (to !== undefined || good === undefined || !("rollout" in choice) || !(await isUndoing(db, choice.rollout, good)))
     return choice;

@@ -64,7 +64,12 @@ export async function endRolloutRow(
   if (row.kind === "catch_up" && outcome === "aborted")
     await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
   await proveNewest(tx, fleet);
-  if (outcome === "succeeded") await makeBaseline(tx, row);
+  if (outcome === "succeeded" && owner.baseline?.hasRun === true && (await hadNoHost(tx, row)))
+    await tx.query("update fleets set baseline = $2 where name = $1", [
+      fleet,
+      jsonb({ ...owner.baseline, hasUnprovenChange: true }),
+    ]);
+  else if (outcome === "succeeded") await makeBaseline(tx, row);
   const object = `rollout/${fleet}/${n}`;
   await appendAudit(
     tx,
@@ -112,6 +117,16 @@ export async function proveNewest(tx: Db, fleet: string): Promise<void> {
       where name = $1`,
     [fleet],
   );
+}
+
+/** A rollout without hosts ends when it is promoted or resumed, which proves nothing. */
+async function hadNoHost(db: Db, { fleet, n }: RolloutRow): Promise<boolean> {
+  const { rowCount } = await db.query(
+    `select where not exists (select from attempts where fleet = $1 and n = $2 and phase = 'succeeded')
+        and not exists (select from wanted w join agents c on c.uid = w.host join configs g on g.hash = c.remote_config_hash where w.fleet = $1)`,
+    [fleet, n],
+  );
+  return rowCount === 1;
 }
 
 /** A rollout of a version can succeed on hosts that have no configuration yet, which leaves that untried. */

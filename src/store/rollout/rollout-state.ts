@@ -3,12 +3,13 @@
  * itself (store/rollout/announce).
  */
 import { countHosts } from "../../domain/explain/rollout-status.ts";
-import { allows, blockersOf, type Intent } from "../../domain/rollout/blockers.ts";
+import { blockersOf, type Intent } from "../../domain/rollout/blockers.ts";
 import type { DecideView } from "../../domain/rollout/decide.ts";
 import { deriveState, type StateFacts } from "../../domain/rollout/derive-state.ts";
 import { describeWaveFlow, type WaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
 import { isHeld, type HoldEntry, type Holds } from "../../domain/rollout/holds.ts";
 import type { ControlView } from "../../domain/rollout/check-control.ts";
+import { hasWorkUnderHold } from "../../domain/rollout/offer-queues.ts";
 import type { Ending, PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
 import type { Gates } from "../../domain/rollout/policy.ts";
 import { evaluateReturns, evaluateThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
@@ -117,7 +118,7 @@ async function hasUnblocked(db: Db, row: RolloutRow): Promise<boolean> {
     `select ${WAITING_INTENTS} as intents from rollouts r where r.fleet = $1 and r.n = 0`,
     [row.fleet],
   );
-  return rows[0]?.intents.some((intent) => allows(blockersOf(row), intent)) === true;
+  return hasWorkUnderHold(row, rows[0]?.intents ?? []);
 }
 
 const viewOfWave = ({
@@ -275,10 +276,13 @@ export async function setWave(
   );
 }
 
-/** A host that fails on a known good state, was unhealthy before, or refuses a downgrade, is no reason to stop the others. */
+/**
+ * Of rollout `$2`. A host that fails on a known good state, was unhealthy before, refuses a downgrade, or was sent nothing by
+ * its catch-up is no reason to stop the others.
+ */
 export const COUNTS_AGAINST_CHANGE = `coalesce(intent, '') not in ('first_config', 'first_install', 'rollback')
   and failure_class is distinct from 'already_unhealthy'
-  and (intent, failure_class) is distinct from ('first_trial', 'unresolved_reference')
+  and ($2::int, failure_class) is distinct from (0, 'unresolved_reference')
   and (direction, failure_class) is distinct from ('back', 'policy_refused')`;
 
 /** Checks the failures of a wave and of its rollout against the policy. Call it with the rollout's row locked. */

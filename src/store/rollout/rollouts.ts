@@ -455,6 +455,8 @@ export type Baseline = {
   renderVersion: string | null;
   /** Some host has run the configuration. */
   hasRun: boolean;
+  /** Git has changed the fleet since, while it had no host to prove the change. */
+  hasUnprovenChange?: true;
 };
 /** The change that is not planned again until someone changes their mind. `n` null: no rollout, a version choice was dropped. */
 export type HeldChange = { n: number | null; wantedKey: string; because: string; at: string };

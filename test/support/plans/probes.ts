@@ -1,4 +1,5 @@
 /** Calls of the store whose plans depend on the size of a fleet, for the rows of `seedBusyFleet`. */
+import { readWaitingHosts } from "../../../src/store/admission/waiting-hosts.ts";
 import { loadAgents } from "../../../src/store/agent/agents.ts";
 import { readAbsences, readExpired, readReturned, recordDepartures } from "../../../src/store/agent/departures.ts";
 import { readDownloadables } from "../../../src/store/artifact/downloads.ts";
@@ -18,7 +19,7 @@ import {
   pruneForgottenTargets,
 } from "../../../src/store/history/prune-catch-ups.ts";
 import { pruneRollouts } from "../../../src/store/history/prune-rollouts.ts";
-import { withOpenOffers } from "../../../src/store/offer/offers-delivery.ts";
+import { withOpenOffers, readUnsentOffers } from "../../../src/store/offer/offers-delivery.ts";
 import { closeWithdrawals } from "../../../src/store/offer/offers.ts";
 import { withdrawUnsentOffers } from "../../../src/store/offer/withdraw-offers.ts";
 import { dataFlow } from "../../../src/domain/gitops/kinds/data-flow.ts";
@@ -27,7 +28,6 @@ import { blocker } from "../../../src/domain/rollout/blockers.ts";
 import { offerBatch } from "../../../src/activities/rollout/open-offers.ts";
 import { readEarlier } from "../../../src/store/plan/plan-history.ts";
 import { readFleetsOfTargets, readRollingHosts } from "../../../src/store/plan/plan-marks.ts";
-import { awaitingRestoreCheck } from "../../../src/store/restore-check/outage.ts";
 import { readLateMeasurements, readUpdatedHosts } from "../../../src/store/rollout/analysis.ts";
 import { readInFlight } from "../../../src/store/rollout/attempts.ts";
 import {
@@ -100,7 +100,9 @@ export const BATCH_PROBES: Record<string, Probe> = {
   withOpenOffers: (db, { batch }) => withOpenOffers(db, batch),
   closeWithdrawals: (db, { now }) => closeWithdrawals(db, now),
   readRollingHosts: (db, { batch }) => readRollingHosts(db, batch),
-  awaitingRestoreCheck: (db, { batch }) => awaitingRestoreCheck(db, batch),
+  readUnsentOffers: (db, { row, batch }) => readUnsentOffers(db, row, batch),
+  readWaitingHosts: (db, { row, batch, now }) =>
+    readWaitingHosts(db, { ...row, policy: { ...row.policy, dataFlow: DATA_FLOW } }, batch, now),
   readLateMeasurements: (db, { now }) => readLateMeasurements(db, now, BATCH),
   readInFlight: (db, { batch }) => readInFlight(db, FLEET, OPEN, batch),
   readEvidence: (db, { row }) => readEvidence(db, row, 0),

@@ -38,8 +38,7 @@ export async function miscounts(pool: Pool): Promise<string[]> {
 }
 
 const WAVES = `select a.wave, count(*) filter (where a.phase = 'pending' and not c.connected)::int as offline,
-    count(*) filter (where ${IS_FAILURE})::int as failures, count(a.regressed_at)::int as regressed,
-    count(*) filter (where a.direction = 'back' and a.phase = 'succeeded')::int as back,
+    count(*) filter (where ${IS_FAILURE})::int as failures,
     count(*) filter (where a.phase <> 'cancelled' and t.wave is not null and not t.joined)::int as taken,
     count(*) filter (where a.phase <> 'cancelled' and t.wave is null and not t.joined)::int as free,
     count(*) filter (where a.phase <> 'cancelled' and t.wave is null and t.joined)::int as "freeJoined",
@@ -48,7 +47,9 @@ const WAVES = `select a.wave, count(*) filter (where a.phase = 'pending' and not
     max(a.deadline_at) filter (where a.finished_at is null and a.phase <> 'pending') as "inFlightUntil"
   from ${CURRENT} left join agents c on c.uid = t.host where fleet = $1 and n = $2 group by 1 order by coalesce(a.wave, -1)`;
 
-const TOTALS = `select count(*)::int as total, count(*) filter (where ${IS_CHANGED}
+const TOTALS = `select count(*)::int as total, count(a.regressed_at)::int as regressed,
+    count(*) filter (where a.direction = 'back' and a.phase = 'succeeded')::int as back,
+    count(*) filter (where ${IS_CHANGED}
       and (a.direction = 'back' or (select state from rollouts where fleet = $1 and n = $2) <> 'rolled_back'))::int as updated,
     count(*) filter (where a.finished_at is not null and not (a.direction = 'forward' and a.phase = 'succeeded')
       and ${MAY_RETRY})::int as unsuccessful,
@@ -64,7 +65,10 @@ async function readBoth(pool: Pool, { fleet, n }: RolloutName): Promise<[read: u
   const { updated, unsuccessful } = rollout.control;
   const { inFlight } = await readSlots(pool, rollout);
   return [
-    [waves, [{ total: rollout.total, updated, unsuccessful, inFlight }]],
+    [
+      waves,
+      [{ total: rollout.total, regressed: rollout.regressed, back: rollout.back, updated, unsuccessful, inFlight }],
+    ],
     [(await pool.query(WAVES, [fleet, n])).rows, (await pool.query(TOTALS, [fleet, n])).rows],
   ];
 }

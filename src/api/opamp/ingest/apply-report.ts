@@ -7,6 +7,7 @@ import { identityOf } from "../../../domain/agents/build-identity.ts";
 import { classifyAgent, isOperatorBridge } from "../../../domain/agents/classify.ts";
 import { healthAfter, unhealthyComponents } from "../../../domain/agents/health-since.ts";
 import { pipelinesOf } from "../../../domain/agents/evaluate-health.ts";
+import { receivesData } from "../../../domain/agents/receives-data.ts";
 import { platformOf } from "../../../domain/artifact/asset.ts";
 import { BRAND, CONTRACT_DEFAULTS } from "../../../domain/brand.ts";
 import { isOutcome, readUpdateComponent, type UpdateAttempt } from "../../../domain/update/health-report.ts";
@@ -109,6 +110,10 @@ export function applyReport(record: AgentRecord, message: AgentToServer, now: Da
   if (health !== undefined) applyHealth(record, health, rawHealth, now);
   if (remoteConfigStatus !== undefined) applyConfigStatus(record, remoteConfigStatus, now);
   const otherComponents = availableComponents !== undefined && applyComponents(record, availableComponents.hash);
+  if (message.effectiveConfig !== undefined)
+    record.receivesData = [...message.effectiveConfig.configMap.values()].some(({ body }) =>
+      receivesData(Buffer.from(body).toString("latin1")),
+    );
   if (packageStatuses !== undefined) record.packageStatus = packageStatusOf(packageStatuses);
   const hasMore =
     identity || otherComponents || remoteConfigStatus !== undefined || message.effectiveConfig !== undefined;

@@ -42,7 +42,6 @@ import { noteSent } from "./note-sent.ts";
 import { configMessage, packageMessage, sendableOf, type Sendable } from "./offer-message.ts";
 import type { Registry } from "../ingest/registry.ts";
 import { checkReferences, type WakeLater } from "../diagnostics/check-references.ts";
-import { awaitingRestoreCheck } from "../../../store/restore-check/outage.ts";
 
 export type Delivery = {
   /**
@@ -132,10 +131,8 @@ type Parcel = { uid: string; offer: OpenOffer; what: Sendable; record: AgentReco
 async function deliverOpen(woken: readonly string[], deps: Deps, wakeLater: WakeLater): Promise<boolean> {
   const open = await withOpenOffers(deps.pool, woken);
   if (open.length === 0) return false;
-  const waiting = await awaitingRestoreCheck(deps.pool, open);
-  const uids = open.filter((uid) => !waiting.has(uid));
-  if (uids.length > 0) await deliver(uids, deps, wakeLater);
-  return uids.length > 0;
+  await deliver(open, deps, wakeLater);
+  return true;
 }
 
 async function deliver(uids: readonly string[], deps: Deps, wakeLater: WakeLater): Promise<void> {

@@ -16,7 +16,7 @@ import { principalOf, type Principal } from "../../auth/auth.ts";
 import { readCursor, writeCursor } from "../../http/cursor.ts";
 import type { RolloutControls } from "../../temporal/rollout-controls.ts";
 import { showDetail, showSummary, type TemporalLinks } from "../../views/show-rollout.ts";
-import { readExplainedRollout, showTarget, showTargetDetail } from "../../views/show-target.ts";
+import { readExplainedRollout, showTarget, showTargetDetail, withAdmissions } from "../../views/show-target.ts";
 import { visibleFleets } from "../../auth/authorize.ts";
 
 export type RolloutRouteDeps = {
@@ -96,12 +96,15 @@ const targetsRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     },
     handler: async (request) => {
       const { fleet, n } = request.params;
-      const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
+      const found = await must(deps.pool, request.params);
+      const rollout = await readExplainedRollout(deps.pool, found, deps.now());
       const { cursor, limit, ...filter } = request.query;
       const afterOrd = cursor === undefined ? undefined : Number(cursor);
       const rows = await listTargets(deps.pool, fleet, n, { ...filter, limit, afterOrd });
       const last = rows.at(-1);
-      const items = rows.map((row) => showTarget(row, rollout, deps.now()));
+      const items = (await withAdmissions(deps.pool, found, rows, deps.now())).map((row) =>
+        showTarget(row, rollout, deps.now()),
+      );
       return { items, next: rows.length === limit && last ? String(last.ord) : null };
     },
   });
@@ -119,7 +122,8 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     },
     handler: async (request) => {
       const { fleet, n, host } = request.params;
-      const rollout = await readExplainedRollout(deps.pool, await must(deps.pool, request.params), deps.now());
+      const row = await must(deps.pool, request.params);
+      const rollout = await readExplainedRollout(deps.pool, row, deps.now());
       const which = uid.safeParse(host).success ? { host } : { hostName: host };
       const [found, other] = await listTargets(deps.pool, fleet, n, { ...which, limit: 2 });
       if (found === undefined) throw failure("not_found", { what: `target ${host} of rollout ${fleet}/${n}` });
@@ -128,7 +132,8 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
           message: `${host} matches more than one target; use a UID, such as ${found.host} or ${other.host}`,
         });
       const offers = await readTargetOffers(deps.pool, fleet, n, found.host);
-      return showTargetDetail(found, offers, rollout, deps.now());
+      const [shown = found] = await withAdmissions(deps.pool, row, [found], deps.now());
+      return showTargetDetail(shown, offers, rollout, deps.now());
     },
   });
 

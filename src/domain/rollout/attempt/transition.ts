@@ -89,6 +89,8 @@ export type AttemptEvent =
   | { is: "assigned"; wave: number | null }
   /** A first configuration needs a version that cannot be offered now. */
   | { is: "needs_version" }
+  /** A host that was planned as new carries traffic, so it takes a slot. */
+  | { is: "adopted" }
   | { is: "host_moved"; message: string }
   /** The host left while it was being reverted, so waiting is pointless. */
   | { is: "host_left" }
@@ -133,6 +135,8 @@ export function transition(state: AttemptState, event: AttemptEvent, nowMs: numb
       return { wave: event.wave };
     case "needs_version":
       return when(!isFinalPhase(phase), { intent: state.intent === "first_config" ? "first_install" : null });
+    case "adopted":
+      return when(phase === "pending", { intent: null });
     case "host_moved": {
       const isJustWithdrawn = state.failureClass === "withdrawn" && state.finishedMs === nowMs;
       const applies = state.code !== "moved" && (!isFinalPhase(phase) || isJustWithdrawn);

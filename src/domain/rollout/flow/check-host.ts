@@ -8,7 +8,7 @@ import { isShared, pollControls, type Control } from "./controls.ts";
 import { SELECTION_WINDOW_MS } from "./delivery-probes.ts";
 import { figuresOf, type Figures } from "./figures.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
-import { BLIND_CHANGE, isUndecided, METRICS_OFF, NO_TRAFFIC, settle, type FlowCheck } from "./flow-check.ts";
+import { BLIND_CHANGE, isUndecided, METRICS_OFF, NO_TRAFFIC, settle, type FlowCheck, isSettled } from "./flow-check.ts";
 import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
 import { rateWindowMs } from "./intake-probes.ts";
 import { LONGEST_WAIT_MS, type Symptom } from "./probe.ts";
@@ -76,9 +76,10 @@ export function checkHost(facts: HostFacts): Checked {
   const started = startClocks(facts);
   const samples = samplesAfterChange(facts, started.fromMs ?? changedMs);
   const last = samples.at(-1);
-  const isSettled = started.state === "passed" || started.state === "no_evidence";
+
   const isLate =
-    started.isLate === true || (isSettled && nowMs - facts.offeredMs > Math.max(LATE_MS, 2 * waitMsOf(facts)));
+    started.isLate === true ||
+    (isSettled(started.state) && nowMs - facts.offeredMs > Math.max(LATE_MS, 2 * waitMsOf(facts)));
   const isDated = isLate || facts.offeredMs - (baseline.takenMs ?? nowMs) > CURRENT_FOR_MS;
   const compared = compare({ baseline, change, policy, isDated }, samples);
   const heard = [

@@ -7,7 +7,7 @@ export type EarlierCheck = {
   state: FlowState;
   baseline: Baseline | null;
 
-  /** A rollout of its fleet has succeeded since. */
+  /** A rollout of its fleet has succeeded since, or the check was that of a successful catch-up. */
   isSettled: boolean;
   /** Its rollout allowed a drop. */
   hadAllowances: boolean;

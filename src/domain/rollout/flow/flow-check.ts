@@ -1,5 +1,6 @@
 /** The stored state of one host's data flow check. */
 import { UNAVAILABLE_TEXT, type LatestFlow } from "../../flow/summary.ts";
+import type { Accepted } from "./accepted.ts";
 import type { Baseline } from "./baseline.ts";
 import type { Allowance } from "./flow-policy.ts";
 
@@ -23,6 +24,8 @@ export type FlowState = (typeof FLOW_STATES)[number];
 
 export const isUndecided = (state: FlowState): boolean => state === "checking" || state === "suspect";
 
+export const isSettled = (state: FlowState): boolean => state === "passed" || state === "no_evidence";
+
 export type FlowCheck = {
   state: FlowState;
   says: string;
@@ -40,6 +43,8 @@ export type FlowCheck = {
   heard?: string[];
   /** The host has run the change for a while without a doubt, so volumes are no longer compared. */
   isLate?: boolean;
+  /** Of a catch-up: what users accepted in the rollouts that the host missed. */
+  accepted?: Accepted;
 };
 
 export const NO_TRAFFIC = "no traffic before the change";
@@ -47,8 +52,12 @@ export const METRICS_OFF = "the change turned the collector's own metrics off";
 export const BLIND_CHANGE = "a changed exporter cannot be checked";
 
 /** The check as it starts with the offer. `latest` explains a missing baseline. */
-export function startCheck(baseline: Baseline | undefined, latest: LatestFlow | undefined): FlowCheck {
-  const check = { fromMs: null, waitsFromMs: null, sustainedMs: null, allowances: [] };
+export function startCheck(
+  baseline: Baseline | undefined,
+  latest: LatestFlow | undefined,
+  accepted?: Accepted,
+): FlowCheck {
+  const check = { fromMs: null, waitsFromMs: null, sustainedMs: null, allowances: [], ...(accepted && { accepted }) };
   if (baseline !== undefined && baseline.signals.length > 0) return { ...check, state: "checking", says: "" };
   return {
     ...check,

@@ -8,7 +8,7 @@ export type Stage =
   /** Its rollout succeeded, none was needed, or it is a revert. */
   | "good"
   | "rolling_out"
-  /** An older rollout has to end before it is planned. */
+  /** It is planned once an older rollout has ended, or a first host can prove it. */
   | "queued"
   /** Its rollout was aborted or has failed. */
   | "stopped"

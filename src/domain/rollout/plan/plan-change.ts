@@ -22,6 +22,7 @@ import {
   type PlanTarget,
 } from "./plan-target.ts";
 import { carriedOf, inheritedHolds, isChange, type Compared, type Stop } from "./stops.ts";
+import { lacksWitness, wantsUnproven } from "./unproven.ts";
 
 export type Change = {
   targets: PlanTarget[];
@@ -64,7 +65,9 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
     hosts.filter((host) => host.is.hasConfig && (!isRevert || wasChanged(host) || runsReverted(host))),
   );
   const isStopped = promotion !== null || stops.some((stop) => stop.isCarried === true && stop.configs.length > 0);
-  const changesConfig = changed.some(({ toConfig, backConfig }) => toConfig !== null || backConfig !== undefined);
+  const changesConfig =
+    changed.some(({ toConfig, backConfig }) => toConfig !== null || backConfig !== undefined) ||
+    (lacksWitness(input) && hosts.some((host) => wantsUnproven(input, host, "config")));
   const config = isStopped ? "stopped" : changesConfig ? "changed" : "unchanged";
   // A new host that first gets another configuration joins afterwards.
   const fleet: FleetGoal = { ...baseline, stage: "rolling_out", config };

@@ -68,6 +68,8 @@ export type PlanHost = Downgrades & {
   wayBack: string;
   /** Its last attempt towards exactly this state failed: only `retry` or a change tries again. */
   hasFailed: boolean;
+  /** Its last catch-up was not sent, because it lacks a component or a reference. */
+  isUnfit?: boolean;
   /** A catch-up change that was recently refused, and would be again. */
   refused?: TriedChange | null;
   /** What its last catch-up failed at. While a change is blocked, that is not the desired state. */

@@ -11,6 +11,7 @@ import { desiredOf, leftOutOf, planChange, type Change } from "./plan-change.ts"
 import { planStragglers } from "./plan-stragglers.ts";
 import { targetOf, type LeftOut, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 import { markStop, type Compared, type ReadSettings, type RolloutChange, type Stop } from "./stops.ts";
+import { canProveNow, lacksWitness, wantsUnproven, type ProofFacts } from "./unproven.ts";
 
 export type { LeftOut, PlanHost, PlanTarget, WantedState } from "./plan-target.ts";
 export type ActiveRollout = {
@@ -45,7 +46,7 @@ export type FleetState = {
 };
 /** A bake that was interrupted. `of` null: one that the last rollout had taken over itself. `hosts` have its configuration. */
 export type Bake = { until: string; of: RolloutChange | null; hosts: ReadonlySet<string> };
-export type PlanInput = {
+export type PlanInput = ProofFacts & {
   fleet: string;
   commit: string;
   /** The id of the active version choice. Null: the version comes from Git. */
@@ -53,15 +54,11 @@ export type PlanInput = {
   /** Git dropped the choice, and nothing was planned since: why. */
   dropped?: string | null;
   allowDowngrade: boolean;
-  hosts: readonly PlanHost[];
   state: FleetState;
   active: ActiveRollout | null;
   /** State of the newest rollout of kind `change`, and the change that it was for. */
   newest: NewestRollout | null;
-  /** The last known good state of a host; null without one. */
-  proven: ((uid: string) => WantedState | null) | null;
-  /** False: no host is known to have run its configuration. */
-  hasProvenRun?: boolean;
+
   /** The desired version. */
   version?: string | null;
   /** Stops that have not been lifted, oldest first. */
@@ -94,6 +91,8 @@ export type FleetPlan = {
   stage: Stage;
   /** The parts of the desired state that are known to be good from now on; null: the baseline stays. */
   good: { hasVersion: boolean; hasRun: boolean } | null;
+  /** The desired state needs no rollout now, but differs from the good one in ways that no host has proved. */
+  isUnproven: boolean;
   /** Why the change is blocked before any rollout: a dropped version choice would downgrade hosts. */
   hold: string | null;
   /** Targets that join the last wave of the active rollout. */
@@ -123,9 +122,13 @@ export function planFleet(read: PlanInput): FleetPlan {
   const action: FleetPlan["action"] =
     hold === null ? decideAction(input, changeKey, change) : { do: "nothing", because: hold };
   const settles = isNew && action.do === "nothing" && isFree && hold === null;
-  const stage =
+  const reached =
     hold !== null ? "choice_dropped" : isNew ? stageOfNew(action, settles) : stageOfPlanned(input, changeKey);
-  const config = configOf(input, stage, change);
+  const keepsGood = reached === "good" && isFree && action.do !== "create" && lacksWitness(input);
+  const isUnproven = keepsGood && (input.hasUnprovenChange === true || isNew || hasNewDefinition(input));
+  const isWaiting = isUnproven && input.hosts.some((host) => wantsUnproven(input, host));
+  const stage = isWaiting ? "queued" : reached;
+  const config = isWaiting ? "changed" : configOf(input, stage, change);
   const planned = action.do === "create" ? new Set(action.targets.map(({ host }) => host)) : undefined;
   const rest = planStragglers(input, {
     fleet: { ...baseline, stage, config },
@@ -141,7 +144,8 @@ export function planFleet(read: PlanInput): FleetPlan {
     changeKey,
     settles,
     stage,
-    good: goodOf(input, stage, action, config),
+    good: keepsGood ? null : goodOf(input, stage, action, config),
+    isUnproven,
     action: action.do === "create" ? { ...action, leftOut: withoutPlace(left, planned ?? new Set()) } : action,
     hold,
     // A rollout that is created now takes its joiners in the next plan.
@@ -149,6 +153,9 @@ export function planFleet(read: PlanInput): FleetPlan {
     leftOut: [...left, ...rest.leftOut.filter(({ host }) => !named.has(host))],
   };
 }
+
+const hasNewDefinition = ({ isRedefined, choice = null, state }: PlanInput): boolean =>
+  isRedefined === true || (state.seenChoice ?? null) !== choice;
 
 function historyOf(hosts: readonly PlanHost[], isGood: boolean): Pick<FleetPlan, "settled" | "returned"> {
   const idle = hosts.filter(({ origin = null, openIn }) => origin !== null && openIn !== "catch_up");
@@ -281,11 +288,13 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
     !isSame &&
     (input.follows != null || isBlocked) &&
     hosts.every(({ before }) => before === null) &&
-    (input.isRedefined === true || seenChoice !== choice);
+    hasNewDefinition(input);
   // A retry would have no canary, so the hosts that replaced the targets get a rollout of their own.
   const isDeserted = newest?.isDeserted === true && newest.wantedKey === state.changeKey && hosts.some(isBehind);
-  const isRenewed =
-    isChosenAgain(input) || input.isRenamed === true || isOrphaned || isUnseen || isDeserted || meetsStop;
+  const isProvable = !isBlocked && state.changeKey === state.plannedKey && canProveNow(input);
+  // These have the same commit and hosts as the last change, so their name must differ in another way.
+  const isRepeated = isOrphaned || isDeserted || meetsStop || isProvable || input.isRenamed === true;
+  const isRenewed = isRepeated || isChosenAgain(input) || isUnseen;
   if (state.changeKey !== null && !isRenewed && (isSame || !(revivesStop || isMoveUndone || hosts.some(differs))))
     return state.changeKey;
   const wanted = hosts
@@ -293,8 +302,7 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
     .toSorted()
     .join("\n");
   const chosen = choice !== null ? `choice ${choice}\n` : seenChoice === null ? "" : `after choice ${seenChoice}\n`;
-  const after =
-    isOrphaned || isDeserted || meetsStop || input.isRenamed === true ? `after ${state.changeKey ?? ""}\n` : "";
+  const after = isRepeated ? `after ${state.changeKey ?? ""}\n` : "";
   return keyOf(`${fleet}\n${commit}\n${chosen}${after}${wanted}`);
 }
 

@@ -1,0 +1,80 @@
+/** What a host would be offered next, and whether its build and the server's archives allow that. */
+import type { CarrierKind } from "../../executor/executors.ts";
+import type { ErrorCode } from "../../errors.ts";
+import { CONFIG_STATUS, goalOf, partsOf, type Goal, type TargetChange } from "../attempt/attempt-facts.ts";
+import { refuseOffer, type OfferHost } from "../attempt/check-offer.ts";
+import { acceptsHandover, isPaired, isStaleHalf } from "../attempt/config-handover.ts";
+import type { CancelCode } from "../attempt/transition.ts";
+import type { Direction, Part } from "../phases.ts";
+import { stepBackOf, type GoodVersion, type StepBack } from "../way-back.ts";
+
+export type OfferedHost = OfferHost & {
+  /** Null: the platform's artifact is not there yet, or its release was revoked. */
+  artifactState: "verified" | "fetching" | "failed" | null;
+  /** What the collector reports now. */
+  version: string;
+  config: string | null;
+  configStatus: number;
+  updaterConnected: boolean;
+  /** It is still in this fleet. */
+  isMember: boolean;
+  /** Null: no unfinished rollout has changed its version, or the server cannot return it. */
+  good: GoodVersion | null;
+  target: TargetChange;
+};
+/** `distribution`: the fleet's. `carrier`: the executor that would install a version. */
+export type OfferSetting = { direction: Direction; distribution: string | null; carrier: CarrierKind };
+export type Refusal = { code: ErrorCode | CancelCode; message: string };
+export type PlannedOffer = {
+  target: TargetChange;
+  /** Null: the host is at the desired state. */
+  part: Part | null;
+  stepBack: StepBack | undefined;
+  refusal: Refusal | undefined;
+  isReady: boolean;
+};
+
+export function planOffer(read: OfferedHost, setting: OfferSetting): PlannedOffer {
+  const { direction, carrier } = setting;
+  const stepBack = carrier === "updater" ? stepBackOf(read, read.target.toVersion) : undefined;
+  const change = { ...read.target, ...stepBack };
+  const goal = goalOf(change, direction);
+  const host = { ...read, target: { ...change, paired: isPaired(goal, read.updaterFeatures, carrier) } };
+  const part = nextPart(host, direction, goal);
+  const refusal = refusalOf(stepBack === undefined ? host : read, setting);
+  return { target: host.target, part, stepBack, refusal, isReady: part !== "package" || canInstall(host, carrier) };
+}
+
+/** What a version needs before it is offered. Without a usable executor it waits, and the rollout says why. */
+export const canInstall = ({ artifactState, updaterConnected }: OfferedHost, carrier: CarrierKind): boolean =>
+  artifactState === "verified" && (carrier === "job" || (carrier === "updater" && updaterConnected));
+
+function refusalOf(host: OfferedHost, { direction, distribution, carrier }: OfferSetting): Refusal | undefined {
+  const goal = goalOf(host.target, direction);
+  if (direction === "forward" && !host.isMember) return { code: "moved", message: "the host moved to another fleet" };
+  if (direction === "forward" && acceptsHandover(host.updaterFeatures) && isStaleHalf(host.target, host))
+    return { code: "host_changed", message: "" };
+  const refusal = refuseOffer(host, goal, distribution, carrier);
+  if (refusal !== undefined) return refusal;
+  if (nextPart(host, direction, goal) !== "package") return undefined;
+  if (host.artifactState === "failed")
+    return {
+      code: "artifact_incomplete",
+      message: `the archive of ${goal.version ?? ""} for this platform is unavailable`,
+    };
+  if (direction === "back" && host.artifactState === null)
+    return {
+      code: "no_way_back",
+      message: `the server has no signed archive of ${goal.version ?? "an unknown version"}`,
+    };
+  return undefined;
+}
+
+/** The first part of the change that the host lacks. */
+function nextPart(host: OfferedHost, direction: Direction, goal: Goal): Part | null {
+  const isAt: Record<Part, boolean> = {
+    package: goal.version === null || host.version === goal.version,
+    config: goal.config === null || (host.config === goal.config && host.configStatus === CONFIG_STATUS.applied),
+  };
+  return partsOf(host.target, direction).find((part) => !isAt[part]) ?? null;
+}

@@ -1,0 +1,19 @@
+/** A host that missed a rollout is checked as that rollout's hosts were in the end: what a user accepted there counts. */
+import type { Allowance } from "./flow-policy.ts";
+
+/** `isWaived`: a user has overridden the gate's doubts. */
+export type Accepted = { allowances: readonly Allowance[]; isWaived: boolean };
+export type AcceptingRollout = Accepted & { finishedMs: number };
+
+/** `updatedMs`: when the host's last successful update, and its rollout, ended. Null: it has had none, so it missed none. */
+export function acceptedFor(
+  updatedMs: number | null,
+  succeeded: readonly AcceptingRollout[],
+  byCatchUp: readonly Allowance[],
+): Accepted {
+  const missed = succeeded.filter(({ finishedMs }) => updatedMs !== null && finishedMs > updatedMs);
+  return {
+    allowances: [...byCatchUp, ...missed.flatMap(({ allowances }) => allowances)],
+    isWaived: missed.some(({ isWaived }) => isWaived),
+  };
+}

@@ -1,0 +1,40 @@
+/**
+ * A commit to a fleet without hosts needs no rollout, but nothing has proved it either. The last known good state stays, new
+ * hosts get that, and the first one that runs it starts the commit's rollout.
+ */
+import { targetOf, type PlanHost, type WantedState } from "./plan-target.ts";
+
+export type ProofFacts = {
+  hosts: readonly PlanHost[];
+  /** The last known good state of a host; null without one. */
+  proven: ((uid: string) => WantedState | null) | null;
+  /** False: no host is known to have run its configuration. */
+  hasProvenRun?: boolean;
+  /** The desired state changed while no host could prove it. */
+  hasUnprovenChange?: boolean;
+};
+
+const isConfigured = ({ is, openIn }: PlanHost): boolean => is.hasConfig && openIn !== "catch_up";
+
+/** The fleet has a good state to keep, and no host yet that could prove another. Hosts that cannot run it would wait forever. */
+export const lacksWitness = ({ hosts, proven, hasProvenRun = true }: ProofFacts): boolean =>
+  proven !== null &&
+  hasProvenRun &&
+  !hosts.some(isConfigured) &&
+  (hosts.length === 0 || hosts.some(({ isUnfit }) => isUnfit !== true));
+
+export function wantsUnproven({ proven }: ProofFacts, { uid, want }: PlanHost, part?: "config"): boolean {
+  const good = proven?.(uid) ?? null;
+  if (good?.config == null) return false;
+  return (
+    good.config !== want.config ||
+    (part === undefined && good.version !== null && (want.version ?? good.version) !== good.version)
+  );
+}
+
+/** A host runs the good state now, so the unproven change can be rolled out to it. */
+export const canProveNow = (facts: ProofFacts): boolean =>
+  facts.hasUnprovenChange === true &&
+  facts.hosts.some(
+    (host) => isConfigured(host) && targetOf(host, host.want) !== undefined && wantsUnproven(facts, host),
+  );

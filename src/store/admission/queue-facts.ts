@@ -1,0 +1,87 @@
+/** Reads what the other hosts of a rollout and its fleet mean for the next offer. */
+import type { QueueFacts } from "../../domain/rollout/admission/admit.ts";
+import { blocker, blockersOf } from "../../domain/rollout/blockers.ts";
+import type { GateVerdict } from "../../domain/rollout/decide-wave.ts";
+import type { Holds } from "../../domain/rollout/holds.ts";
+import { NEW_HOST_INTENTS, type Slots } from "../../domain/rollout/offer-queues.ts";
+import type { Direction, Ending } from "../../domain/rollout/phases.ts";
+import type { Db } from "../database.ts";
+import { readCatchUpFlowGate } from "../flow/catch-up-flow.ts";
+import { IN_FLIGHT_PHASES } from "../rollout/counts.ts";
+import { lastOfferAt } from "../rollout/last-offer.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import { readUpdatedHostsGate } from "../rollout/updated-hosts-gate.ts";
+
+const PASS: GateVerdict = { is: "pass" };
+
+/** Queries only for what the rollout's policy and direction need. */
+export async function readQueueFacts(
+  db: Db,
+  row: RolloutRow,
+  direction: Direction,
+  slots: Slots,
+  now: Date,
+): Promise<QueueFacts> {
+  const { spacingMs, failureDomain } = row.policy;
+  const last = spacingMs > 0 ? await lastOfferAt(db, row.fleet, row.n) : null;
+  const isChange = row.kind === "change" && direction === "forward";
+  return {
+    slots,
+    spacedMs: last == null ? 0 : last.getTime() + spacingMs,
+    busyDomains: failureDomain === undefined ? [] : await readBusyDomains(db, row, direction),
+    evidence: direction === "back" || row.isRevert ? PASS : await readEvidence(db, row, now),
+    ...(isChange ? await readCatchUp(db, row) : { catchUpBlockers: [], hasFirstTrial: false }),
+    returningWave: direction === "back" ? await readReturningWave(db, row) : null,
+  };
+}
+
+async function readEvidence(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
+  if (row.kind === "change") return readUpdatedHostsGate(db, row, now);
+  const verdict = await readCatchUpFlowGate(db, row);
+  // A check that is still running takes a slot, as in a wave.
+  return verdict.is === "hold" ? verdict : PASS;
+}
+
+/** A rollback does not wait for updates, which may be stuck. */
+async function readBusyDomains(db: Db, { fleet }: RolloutRow, direction: Direction): Promise<string[]> {
+  const { rows } = await db.query<{ domain: string }>(
+    `select distinct coalesce((select failure_domain from wanted where host = a.host), '') as domain from attempts a
+      where a.fleet = $1 and a.finished_at is null and a.phase in ${IN_FLIGHT_PHASES} and a.code is distinct from 'moved'
+        and coalesce(a.intent, '') <> all($3) and ($2 = 'forward' or a.direction = 'back')`,
+    [fleet, direction, NEW_HOST_INTENTS],
+  );
+  return rows.map(({ domain }) => domain);
+}
+
+async function readCatchUp(
+  db: Db,
+  { fleet }: RolloutRow,
+): Promise<Pick<QueueFacts, "catchUpBlockers" | "hasFirstTrial">> {
+  const { rows } = await db.query<{ holds: Holds; ending: Ending | null; hasFirstTrial: boolean }>(
+    `select holds, ending, exists (select from wanted w join agents c on c.uid = w.host
+          where w.fleet = $1 and w.left_code = 'awaiting_first_host' and c.connected) as "hasFirstTrial"
+       from rollouts where fleet = $1 and n = 0 and finished_at is null`,
+    [fleet],
+  );
+  const [catchUp] = rows;
+  return catchUp === undefined
+    ? { catchUpBlockers: [blocker("abort", "rollout")], hasFirstTrial: false }
+    : { catchUpBlockers: blockersOf({ ...catchUp, kind: "catch_up" }), hasFirstTrial: catchUp.hasFirstTrial };
+}
+
+/** Tries the waves from the newest, and stops at the first host that is returning or can. */
+async function readReturningWave(db: Db, { fleet, n }: RolloutRow): Promise<number | null> {
+  const { rows } = await db.query<{ wave: number }>(
+    `select wave from (select wave from attempt_counts
+          where fleet = $1 and n = $2 and direction = 'back' and wave is not null and (phase = 'pending' or phase in ${IN_FLIGHT_PHASES})
+          group by 1 having sum(count) > 0 order by 1 desc) w
+      where (select true from attempts a
+          where (a.fleet, a.n, a.wave) = ($1, $2, w.wave) and a.finished_at is null and a.direction = 'back'
+            and (select connected from agents where uid = a.host)
+            and (a.phase <> 'pending' or a.not_before is null and (select true from offers where host = a.host and closed_at is null) is null)
+          limit 1)
+      order by wave desc limit 1`,
+    [fleet, n],
+  );
+  return rows[0]?.wave ?? null;
+}
