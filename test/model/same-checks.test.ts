@@ -1,6 +1,8 @@
 /** A host is checked in the same way whatever brought its offer, and a state is good only where hosts have proved it. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { BRAND } from "../../src/domain/brand.ts";
 import { readAdmissions } from "../../src/store/admission/admitted-hosts.ts";
+import { addConnectionEvents } from "../../src/store/agent/agents.ts";
 import { readRollout } from "../../src/store/rollout/rollouts.ts";
 import { startDatabase, type Database } from "./support/database.ts";
 import { APPROVED, CHANGES, helpersOf, must, UNTIL_WINDOW_CLOSED } from "./support/examples.ts";
@@ -23,6 +25,70 @@ async function waitsOf(hosts: readonly Host[]): Promise<string[]> {
   const admissions = await readAdmissions(database.pool, row, uids, world.clock.tick());
   return [...admissions.values()].flatMap((it) => (it.is === "waits" ? it.code : []));
 }
+
+describe("hosts that were offline during a rollout, and deliver nothing with its change", () => {
+  /** They have been away for longer than their reports count, and have just reconnected. */
+  async function returnLate(): Promise<Host[]> {
+    world = await World.create(database, { hosts: 5, hasFlow: true });
+    await world.commit({ policy: { ...ONE_AT_A_TIME, dataFlow: {} } });
+    for (const minutes of [2, 2, 10]) await world.wait(minutes);
+    const late = world.hosts.slice(2);
+    for (const host of late) host.losesWith = 102;
+    await world.setConnected(late, false);
+    await world.commit({ batch: 102 });
+    await pass(25);
+    await world.wait(60);
+    expect([world.newest?.state, count({ batch: 102 })]).toEqual(["succeeded", 2]);
+    await database.pool.query("update agents set attributes = attributes || $1 where kind = 'updater'", [
+      { [BRAND.attributes.features]: [BRAND.features.configHandover, BRAND.features.dataFlow].join() },
+    ]);
+    await addConnectionEvents(
+      database.pool,
+      late.map(({ uid }) => ({ uid, at: world.clock.tick(), event: "connected", detail: "" })),
+    );
+    await world.setConnected(late, true);
+    return late;
+  }
+  async function pass(minutes: number): Promise<void> {
+    for (let minute = 0; minute < minutes; minute += 1) await world.wait(1);
+  }
+  const offered = (hosts: readonly Host[]): Host[] =>
+    hosts.filter((host) => world.receipts.some((it) => it.host === host && it.config?.batch === 102));
+
+  test("are measured first; the first is reverted, and the others keep their configuration", async () => {
+    const late = await returnLate();
+    expect(await waitsOf(late)).toEqual(["baseline", "baseline", "baseline"]);
+    await pass(15);
+    expect(world.catchUp?.holds).toHaveProperty("threshold");
+    expect([offered(late).length, count({ batch: 100 })]).toEqual([1, 3]);
+    const { rows } = await database.pool.query(
+      "select phase, failure_class from attempts where n = 0 and failure_class is not null",
+    );
+    expect(rows).toEqual([{ phase: "rolled_back", failure_class: "data_flow" }]);
+  });
+
+  test("all get the change once they deliver with it, and the catch-up becomes idle", async () => {
+    const late = await returnLate();
+    for (const host of late) host.losesWith = 0;
+    await pass(15);
+    expect([world.catchUp?.holds, count({ batch: 102 })]).toEqual([{}, 5]);
+    const { rows } = await database.pool.query("select state, due_at from flow_checks where n = 0");
+    expect(rows).toEqual(late.map(() => ({ state: "passed", due_at: null })));
+    expect((await database.pool.query("select from flow_controls where n = 0")).rowCount).toBe(0);
+  });
+
+  test("are not reverted during an outage that the others share, which holds the catch-up until it is over", async () => {
+    const late = await returnLate();
+    await pass(1);
+    expect(offered(late)).toHaveLength(1);
+    for (const host of world.hosts) host.losesWith = 102;
+    await pass(10);
+    expect([Object.keys(must(world.catchUp).holds), offered(late).length]).toEqual([["data_flow"], 1]);
+    for (const host of world.hosts) host.losesWith = 0;
+    await pass(15);
+    expect([world.catchUp?.holds, count({ batch: 102 })]).toEqual([{}, 5]);
+  });
+});
 
 describe.each(CHANGES)("a $part that was committed while the fleet had no hosts", ({ good, bad }) => {
   async function commitToEmptyFleet(): Promise<void> {

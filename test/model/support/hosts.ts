@@ -47,6 +47,8 @@ export type Host = NewHost & {
   /** The configurations that stop its collector, as if a file that they need was gone. */
   cannotRun?: ((config: Config) => boolean) | undefined;
   unanswered: Receipt | undefined;
+  /** A batch size with which only this host delivers nothing. */
+  losesWith?: number;
 };
 /** One message to a host. A part that it does not carry is undefined. */
 export type Receipt = {

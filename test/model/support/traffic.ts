@@ -21,8 +21,8 @@ export async function reportFlow(pool: Pool, hosts: readonly Host[], fromMs: num
   return windows === 0 ? [] : reporting;
 }
 
-function summaryOf({ config, startedMs }: Host, atMs: number): FlowSummary {
-  const sent = isLossy(config) ? 0 : SPANS_PER_WINDOW;
+function summaryOf({ config, startedMs, losesWith }: Host, atMs: number): FlowSummary {
+  const sent = isLossy(config) || config?.batch === losesWith ? 0 : SPANS_PER_WINDOW;
   const signal = "traces";
   return {
     run: String(startedMs),

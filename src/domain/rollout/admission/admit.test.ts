@@ -1,0 +1,125 @@
+import { expect, test } from "vitest";
+import { blocker } from "../blockers.ts";
+import {
+  admit,
+  afterOffer,
+  intentFor,
+  WAITS,
+  type AdmissionFacts,
+  type HostReadiness,
+  type QueueFacts,
+  type WaitCode,
+} from "./admit.ts";
+import type { PlannedOffer } from "./plan-offer.ts";
+
+const NOW = 10_000_000;
+const host: HostReadiness = {
+  isConnected: true,
+  wave: 0,
+  notBeforeMs: null,
+  isBusy: false,
+  isInstalling: false,
+  isArchiveLost: false,
+  dueFirst: null,
+  failureDomain: "a",
+  isAdopted: false,
+  needsUpdater: false,
+  isUpdaterConnected: true,
+  connectedMs: NOW - 1_000,
+  flow: null,
+};
+const queue: QueueFacts = {
+  slots: { cap: 2, inFlight: 1, trials: 0 },
+  spacedMs: 0,
+  busyDomains: ["a"],
+  evidence: { is: "pass" },
+  catchUpBlockers: [],
+  hasFirstTrial: false,
+  returningWave: null,
+};
+const offer: PlannedOffer = {
+  target: { fromVersion: "0.1.0", toVersion: "0.2.0", fromConfig: null, toConfig: null, unhealthyBefore: [] },
+  part: "package",
+  stepBack: undefined,
+  refusal: undefined,
+  isReady: true,
+};
+const READY: AdmissionFacts = { intent: "forward", blockers: [], nowMs: NOW, host, queue, offer };
+const unmeasured = { reportedMs: null, oldestMs: null, isUnavailable: false, windowMs: 60_000, maxWaitMs: 300_000 };
+
+const CAUSES: Record<WaitCode, Partial<AdmissionFacts>> = {
+  token_scope: { sending: { isExcludedByToken: true, awaitsRestoreCheck: false } },
+  restore_check: { sending: { isExcludedByToken: false, awaitsRestoreCheck: true } },
+  blocked: { blockers: [blocker("freeze", "fleet")] },
+  offline: { host: { ...host, isConnected: false } },
+  backoff: { host: { ...host, notBeforeMs: NOW + 1 } },
+  archive_lost: { host: { ...host, isArchiveLost: true } },
+  busy: { host: { ...host, isBusy: true } },
+  first_install: { host: { ...host, isInstalling: true } },
+  first_config: { host: { ...host, dueFirst: "first_config" } },
+  first_trial: { queue: { ...queue, hasFirstTrial: true } },
+  updated_hosts: { queue: { ...queue, evidence: { is: "wait", untilMs: null } } },
+  updater_start: { host: { ...host, isAdopted: true, needsUpdater: true, isUpdaterConnected: false } },
+  baseline: { host: { ...host, flow: unmeasured } },
+  newer_wave: { queue: { ...queue, returningWave: 1 } },
+  failure_domain: { queue: { ...queue, busyDomains: ["a", "b"] } },
+  slot: { queue: { ...queue, slots: { cap: 2, inFlight: 2, trials: 0 } } },
+  spacing: { queue: { ...queue, spacedMs: NOW + 1 } },
+  not_ready: { offer: { ...offer, isReady: false } },
+};
+const waitsOf = (change: Partial<AdmissionFacts>): string[] =>
+  Object.entries(CAUSES).flatMap(([code, cause]) =>
+    admit({ ...READY, ...cause, ...change }).is === "waits" ? code : [],
+  );
+
+test("a ready host is admitted", () => {
+  expect(admit(READY)).toEqual({ is: "admitted" });
+});
+
+test.each(Object.keys(WAITS) as WaitCode[])("a host waits with the code %s", (code) => {
+  expect(admit({ ...READY, ...CAUSES[code] })).toMatchObject({ is: "waits", code });
+});
+
+test("a catch-up waits for everything that a rollout waits for", () => {
+  expect(waitsOf({ intent: "catch_up" })).toEqual(waitsOf({ intent: "forward" }));
+});
+
+test("no gate, freeze or measurement delays a rollback, and a new host needs no slot either", () => {
+  const skipped = (intent: AdmissionFacts["intent"]) =>
+    Object.keys(WAITS).filter((code) => !waitsOf({ intent }).includes(code));
+  expect(skipped("rollback")).toEqual(["blocked", "updated_hosts", "baseline"]);
+  expect(skipped("first_config")).toEqual([
+    "blocked",
+    "updated_hosts",
+    "baseline",
+    "failure_domain",
+    "slot",
+    "spacing",
+  ]);
+});
+
+test("the waits for an updater and a baseline end after a grace period", () => {
+  const ending = Object.keys(WAITS).filter((code) => !waitsOf({ nowMs: NOW + 120_000 }).includes(code));
+  expect(ending).toEqual(["backoff", "updater_start", "baseline", "spacing"]);
+});
+
+test.each([
+  ["its metrics cannot be read", { reportedMs: NOW, isUnavailable: true }, "admitted"],
+  ["it has reported for 30 s", { reportedMs: NOW, oldestMs: NOW - 30_000 }, "admitted"],
+  ["it has reported for less", { reportedMs: NOW, oldestMs: NOW - 5_000 }, "waits"],
+  ["its reports are from before its absence", { reportedMs: NOW - 600_000, oldestMs: NOW - 900_000 }, "waits"],
+])("a host that has just connected, when %s", (_, flow, answer) => {
+  expect(admit({ ...READY, host: { ...host, flow: { ...unmeasured, ...flow } } }).is).toBe(answer);
+});
+
+test("a host is refused only when nothing else makes it wait", () => {
+  const refused = { ...offer, isReady: false, refusal: { code: "moved", message: "" } } as const;
+  expect(admit({ ...READY, offer: refused })).toMatchObject({ is: "refused", code: "moved" });
+  expect(admit({ ...READY, ...CAUSES.blocked, offer: refused }).is).toBe("waits");
+});
+
+test("each offer takes a slot, unless its host has nothing to lose", () => {
+  const slotsAfter = (isAdopted: boolean): number =>
+    afterOffer(queue, { ...READY, intent: intentFor("first_config", { isAdopted }) }, 0).slots.inFlight;
+  expect([slotsAfter(false), slotsAfter(true)]).toEqual([1, 2]);
+});
