@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { WAITS } from "../../src/domain/rollout/admission/admit.ts";
 import { INTENTS, RULES } from "../../src/domain/rollout/blockers.ts";
 
 test("the documented table of blockers is the engine's", () => {
@@ -13,4 +14,10 @@ test("the documented table of blockers is the engine's", () => {
       inheritedBy,
     ]),
   );
+});
+
+test("the documented waits are the engine's, in its order", () => {
+  const page = readFileSync(new URL("../../docs/reference/blockers.md", import.meta.url), "utf8");
+  const documented = [...page.matchAll(/^\| `(\w+)` \| [^|]+ \|$/gm)].map((row) => row[1]);
+  expect(documented).toEqual(Object.keys(WAITS));
 });
