@@ -136,6 +136,7 @@ test("a revert goes on past a host that cannot return, and retry returns it", as
   breakOn(failing, OLD.batch);
   await world.commit(OLD);
   expect([down(), count(OLD), world.newest?.state]).toEqual([[], 2, "succeeded"]);
+  expect(world.newest?.reason).toContain("did not restore 2 hosts");
   breakOn(failing);
   await accept("retry");
   expect(count(OLD)).toBe(4);

@@ -9,12 +9,15 @@ export type EndedRollout = Counted & {
   endedBy: HoldEntry | null;
   /** Hosts whose rollback failed or was cancelled. */
   notRolledBack: number;
+  isRevert?: boolean;
 };
 
 export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
   if (outcome === "failed") return `no host was updated successfully: ${hostsText(it)}`;
   // First, because lists cut the reason short.
-  const missed = it.notRolledBack === 0 ? "" : `the rollback did not restore ${plural(it.notRolledBack, "host")}; `;
+  const [what, count] =
+    it.isRevert === true ? ["revert", it.counts.failed + it.counts.rolled_back] : ["rollback", it.notRolledBack];
+  const missed = count === 0 ? "" : `the ${what} did not restore ${plural(count, "host")}; `;
   return `${missed}${whoEnded(it, outcome)}${hostsText(it)}`;
 }
 

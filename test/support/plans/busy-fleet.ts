@@ -59,7 +59,7 @@ export async function addHosts(url: string, pool: Pool, count: number): Promise<
   return added.map(({ uid }) => uid);
 }
 
-async function update(pool: Pool, n: number, hosts: number): Promise<void> {
+export async function update(pool: Pool, n: number, hosts: number): Promise<void> {
   const now = new Date();
   await offer(pool, n, hosts, now);
   await pool.query("update offers set sent_at = $1 where closed_at is null", [now]);

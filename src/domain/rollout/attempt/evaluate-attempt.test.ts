@@ -593,6 +593,25 @@ describe("exits during the health wait", () => {
 });
 
 describe("a rollback", () => {
+  const past = { version: "0.162.0", config: "bb", earlierConfigs: [], reverts: [] };
+  const waiting = { phase: "health_wait", direction: "back", part: "config", deadlineMs: NOW } as const;
+  const down = { configHash: "aa", healthy: false, healthySinceMs: null };
+  test.each([
+    ["is down", down, "bb"],
+    ["has an unhealthy component", { ...down, unhealthyComponents: ["exporter:otlp"] }, undefined],
+    ["is offline", { ...down, connected: false }, undefined],
+  ])("brings the change back only to a host without a collector: one that %s", (_name, collector, config) => {
+    const next = evaluateAttempt({ ...evidence({ target: CONFIG, attempt: waiting, collector }), past });
+    expect([next?.phase, next?.open?.config]).toEqual([config === undefined ? "failed" : "rolling_back", config]);
+  });
+  test("puts a host back on its version if the earlier one keeps exiting", () => {
+    const attempt = { phase: "health_wait", direction: "back", exitedPids: ["7"] } as const;
+    const collector = { healthy: false, lastError: "Agent process PID=8 exited unexpectedly" };
+    expect(evaluateAttempt({ ...evidence({ attempt, collector }), past })?.open).toMatchObject({
+      direction: "take_back",
+      version: "0.162.0",
+    });
+  });
   test("succeeds when the collector reports the previous version", () => {
     const back = { phase: "health_wait" as const, direction: "back" as const, healthFromMs: NOW - 10_000 };
     expect(evaluateAttempt(evidence({ attempt: back }))).toMatchObject({ phase: "succeeded" });
