@@ -1,16 +1,20 @@
 /**
  * This checkout starts on the standalone data folder of a release, in which a freeze, stops and holds block the fleets
- * (record/standalone-scenario.ts). The tests use only the API, `myrctl` and Git, and run in order on one installation.
+ * (record/standalone-scenario.ts). The tests act only through the API, `myrctl` and Git, and run in order on one
+ * installation.
  */
 import { randomUUID } from "node:crypto";
-import { join } from "node:path";
+import { readlink } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { editYaml, openDemoRepository } from "../../src/demo/stage/repository.ts";
 import { eventually } from "../support/eventually.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { answerTo, comparable, type Answer } from "./support/answers.ts";
+import { exchange, secretOf } from "./support/credentials.ts";
 import { INSTALLED_HOST, WAITING_HOST } from "./support/enrolled-host.ts";
-import { readJsonFixture, standaloneReleases } from "./support/releases.ts";
+import { DEPARTED_HOST, POD, podRoot } from "./support/pod.ts";
+import { isFormat3, readJsonFixture, standaloneReleases } from "./support/releases.ts";
 import {
   agentOn,
   agentsOf,
@@ -40,6 +44,7 @@ const RECORDED = {
 describe.each(standaloneReleases())("an upgrade of a standalone installation from %s", (release) => {
   const closers: (() => Promise<unknown>)[] = [];
   let it: Standalone;
+  let lastCommit = Promise.resolve();
 
   beforeAll(async () => void (it = await startRecordedStandalone(release, (close) => closers.push(close))));
   afterAll(async () => {
@@ -54,12 +59,18 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
       .filter((agent) => agent.kind === "collector" && agent.version === version)
       .map(({ hostName }) => hostName.replace(/-\d+$/, ""))
       .toSorted();
+  const onVolume = async (): Promise<string> =>
+    basename(await readlink(join(podRoot(it.path), "var/lib/myriarch/install/current")));
   async function commit(fleet: string, spec: object): Promise<void> {
-    const repository = await openDemoRepository(join(it.path, "git"));
-    await repository.commit(`Change ${fleet}`, async (work) => {
-      for (const [key, value] of Object.entries(spec))
-        await editYaml(join(work, `fleets/${fleet}.yaml`), ["spec", key], value);
+    // Concurrent tests share the work tree.
+    lastCommit = lastCommit.then(async () => {
+      const repository = await openDemoRepository(join(it.path, "git"));
+      await repository.commit(`Change ${fleet}`, async (work) => {
+        for (const [key, value] of Object.entries(spec))
+          await editYaml(join(work, `fleets/${fleet}.yaml`), ["spec", key], value);
+      });
     });
+    await lastCommit;
     await control(it, "gitops sync");
   }
   async function send(command: string, rollout: string): Promise<void> {
@@ -90,6 +101,49 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     const { actual, expected } = comparable(recorded, await answerTo(command, release, it.path, it.env));
     expect(actual).toEqual(expected);
   });
+
+  if (isFormat3(release)) {
+    test("limits the stored API tokens to their fleet roles", async () => {
+      const [team, oncall] = [await secretOf(it, "team"), await secretOf(it, "oncall")];
+      expect(await it.request("/api/v1/fleets", team)).toMatchObject({
+        body: { items: [{ name: "pods" }, { name: "steady" }] },
+      });
+      const freeze = (token: string, fleet: string) =>
+        it.request("/api/v1/freezes", token, { fleet, reason: "upgraded" });
+      const forbidden = { status: 403, body: { code: "forbidden" } };
+      expect(await it.request("/api/v1/fleets/frozen", team)).toMatchObject(forbidden);
+      expect(await it.request("/api/v1/fleets/frozen", oncall)).toMatchObject({ status: 200 });
+      expect(await freeze(oncall, "steady")).toMatchObject(forbidden);
+      expect(await freeze(oncall, "pods")).toMatchObject({ status: 200, body: { changed: true } });
+      await control(it, "unfreeze --fleet pods");
+    });
+
+    test("connects hosts with the credential that enroll wrote", async () => {
+      const { items } = await it.get<{ items: { id: string; usedBy: string[] }[] }>(
+        `/host-credentials?host=${WAITING_HOST}`,
+      );
+      expect(items.map(({ usedBy }) => usedBy.toSorted())).toEqual([[WAITING_HOST, INSTALLED_HOST]]);
+      expect(await it.get(`/agents/${(await agentOn(it, INSTALLED_HOST, "collector"))?.uid}`)).toMatchObject({
+        connected: true,
+        credential: { hostCredentialId: items[0]?.id },
+      });
+    });
+
+    test("keeps a token closed and a host revoked, and accepts the token's other host", async () => {
+      const [kept, stolen] = [await secretOf(it, "kept-1"), await secretOf(it, "stolen-1")];
+      expect(await exchange(it, "new-1")).toMatchObject({ body: { code: "token_closed" } });
+      expect(await exchange(it, "stolen-1", stolen)).toMatchObject({ body: { code: "token_closed" } });
+      expect(await exchange(it, "kept-1", kept)).toEqual({ status: 200, body: { secret: null, keepsIdentity: false } });
+    });
+
+    test("runs a pod from its volume, in the fleet of its limited token, and does not count a host that left", async () => {
+      const pods = (await agentsOf(it)).filter(({ hostName, kind }) => hostName === POD && kind === "collector");
+      expect(pods).toMatchObject([{ connected: true, version: "0.161.0", fleet: "pods" }]);
+      expect(await onVolume()).toBe("0.161.0");
+      expect(await agentOn(it, DEPARTED_HOST, "collector")).toMatchObject({ connected: false, fleet: "pods" });
+      expect(await it.get("/fleets/pods")).toMatchObject({ agents: 1, offline: 0 });
+    });
+  }
 
   test("changes no blocked host during a whole rollout to the host that got a first install", async () => {
     await commit("steady", { version: { target: "0.162.0" } });
@@ -137,6 +191,15 @@ describe.each(standaloneReleases())("an upgrade of a standalone installation fro
     ["earlier_stop", "resume", "aborted/3"],
     ["analysis", "retry", "analysis/2"],
   ])("lifts %s with %s", (_, command, rollout) => finish(command, rollout));
+
+  if (isFormat3(release))
+    test.concurrent("updates the pod's volume without waiting for the host that left, and then forgets that host", async () => {
+      await commit("pods", { version: { target: "0.162.0" } });
+      await untilStates(it, { "pods/2": "succeeded" });
+      expect(await onVolume()).toBe("0.162.0");
+      await commit("pods", { hosts: { ephemeral: true, forgetAfter: "1s" } });
+      await untilEqual(() => agentOn(it, DEPARTED_HOST, "collector"), undefined);
+    });
 
   test("leaves no host on the old version", async () => {
     expect(await running("0.161.0")).toEqual([]);

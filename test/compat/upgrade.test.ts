@@ -13,13 +13,14 @@ import { myrctl } from "../support/myrctl.ts";
 import { answerTo, comparable, type Answers } from "./support/answers.ts";
 import {
   OLD_HOST,
+  PARKED,
   quarantinedOn,
   startInstallation,
   UPGRADED_HOST,
   type Agent,
   type Installation,
 } from "./support/installation.ts";
-import { readJsonFixture, recordedReleases } from "./support/releases.ts";
+import { isFormat3, readJsonFixture, recordedReleases } from "./support/releases.ts";
 
 type Rollout = { fleet: string; n: number; kind: string; state: string };
 type Target = { hostName: string; phase: string; attempts: unknown[] };
@@ -28,11 +29,12 @@ type Run = { workflowId: string; runId: string; type: string };
 describe.each(recordedReleases())("an upgrade from %s", (release) => {
   const closers: (() => Promise<unknown>)[] = [];
   let it: Installation;
+  let startedAt: Date;
   /** The workflow runs that were open when the release stopped. */
   const openRuns: Run[] = [];
 
   beforeAll(async () => {
-    const startedAt = new Date();
+    startedAt = new Date();
     it = await startInstallation(release, (close) => closers.push(close));
     for await (const { workflowId, runId, type, startTime, closeTime } of it.temporal.workflow.list())
       if (startTime < startedAt && (closeTime ?? startedAt) >= startedAt) openRuns.push({ workflowId, runId, type });
@@ -110,6 +112,20 @@ describe.each(recordedReleases())("an upgrade from %s", (release) => {
       expect((await handle.describe()).status.name, workflowId).not.toBe("FAILED");
     }
   });
+
+  if (isFormat3(release))
+    test("wakes the workflows that were parked when the server died, in their original runs", async () => {
+      const parked = openRuns.filter(({ workflowId }) => PARKED.includes(workflowId));
+      expect(parked).toHaveLength(PARKED.length);
+      const hasWorked = async ({ workflowId, runId }: Run): Promise<boolean> => {
+        const { events } = await it.temporal.workflow.getHandle(workflowId, runId).fetchHistory();
+        return (events ?? []).some(
+          ({ eventTime, workflowTaskCompletedEventAttributes: completed }) =>
+            Boolean(completed) && Number(eventTime?.seconds) * 1_000 >= startedAt.getTime(),
+        );
+      };
+      await expect.poll(() => Promise.all(parked.map(hasWorked)), { interval: 500 }).toEqual([true, true, true]);
+    });
 
   const { online } = readJsonFixture(release, "answers.json.gz") as Answers;
   test.each(online.map((answer) => [answer.command, answer] as const))("answers %s", async (command, recorded) => {

@@ -5,6 +5,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
+import { recordHistory } from "../../src/demo/tour/record.ts";
 import { assetName } from "../../src/domain/artifact/asset.ts";
 import { ROLLBACK_FETCH } from "../../src/domain/artifact/rollback-fetch.ts";
 import { getRollout, listTargets } from "../../src/store/rollout/rollouts.ts";
@@ -67,8 +68,15 @@ const reaches = (fleet: string, facts: object) =>
   expect.poll(() => getRollout(world.pool, fleet, 1)).toMatchObject(facts);
 const waysBack = async (fleet: string, n = 1) =>
   Object.fromEntries((await listTargets(world.pool, fleet, n, {})).map((it) => [it.hostName, it.wayBack]));
-const resultOf = (version: string): Promise<unknown> =>
-  world.client.workflow.getHandle(WORKFLOW_IDS.rollbackFetch("otelcol-contrib", version, "linux_amd64")).result();
+const fetchOf = (version: string): string => WORKFLOW_IDS.rollbackFetch("otelcol-contrib", version, "linux_amd64");
+const resultOf = (version: string): Promise<unknown> => world.client.workflow.getHandle(fetchOf(version)).result();
+
+/** `RECORD_HISTORIES=<folder>` saves histories, for `test/workflow/replay.test.ts` to replay on later versions. */
+async function keep(name: string, workflowId: string): Promise<void> {
+  const folder = process.env["RECORD_HISTORIES"];
+  if (folder !== undefined)
+    await recordHistory(folder, name, await world.client.workflow.getHandle(workflowId).fetchHistory());
+}
 
 test("the first offer waits for the archive of the running version, and a late host gets its own fetched", async () => {
   const answer = await publishHanging("0.160.0");
@@ -77,11 +85,14 @@ test("the first offer waits for the archive of the running version, and a late h
   await reaches("edge", { state: "preparing", reason: mentioning("0.160.0", "linux_amd64") });
   expect(await waysBack("edge")).toEqual({ "0.160.0": "no_way_back" });
   expect(hosts.sent).toEqual([]);
+  await keep("rollout-preparing", WORKFLOW_IDS.rollout("edge", 1));
+  await keep("rollback-fetch-running", fetchOf("0.160.0"));
   answer(200);
   await expect.poll(() => hosts.sent.length).toBeGreaterThan(0);
   expect(await waysBack("edge")).toEqual({ "0.160.0": "yes" });
   stoppedMs = undefined;
   await reaches("edge", { state: "succeeded" });
+  await keep("rollback-fetch", fetchOf("0.160.0"));
 
   await world.publish("0.159.0");
   await hosts.add("late", "0.159.0", { script: { stopsAt: "installing" } });

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { historyFromJSON } from "@temporalio/common/lib/proto-utils.js";
 import { bundleWorkflowCode, DefaultLogger, type WorkflowBundleWithSourceMap } from "@temporalio/worker";
+import semver from "semver";
 import { beforeAll, describe, expect, test } from "vitest";
 import { BUNDLED } from "../../src/server/workflow-bundle.ts";
 import { observeWorkflows } from "../../src/telemetry/observe-worker.ts";
@@ -29,10 +30,13 @@ const STATES =
   rollout-waiting-approval rollout-waiting-window rollout-rolling-back rollout-aborted-while-paused
   rollout-superseded-while-waiting wave-canary wave-threshold wave-back wave-through-kills wave-mid-wave wave-paused
   wave-rolling-back wave-superseding`.split(/\s+/);
+const SINCE_0_3 = `reconcile-parked git-sync-parked artifact-replication-parked rollout-preparing rollback-fetch
+  rollback-fetch-running rollback-fetch-unavailable`.split(/\s+/);
 
 test.each(releases.map(({ name }) => name))("the histories of %s show every state [V29]", (release) => {
   const names = readdirSync(join(root, release)).map((name) => name.replace(/\.json$/, ""));
-  expect(STATES.filter((state) => !names.includes(state))).toEqual([]);
+  const states = semver.gte(release, "0.3.0") ? [...STATES, ...SINCE_0_3] : STATES;
+  expect(states.filter((state) => !names.includes(state))).toEqual([]);
 });
 
 test("there are histories to replay", () => {

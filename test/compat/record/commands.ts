@@ -1,6 +1,7 @@
 /** The command lines whose answers are recorded. */
 import { WAITING_HOST } from "../support/enrolled-host.ts";
 import { OLD_HOST, type Agent, type Get } from "../support/installation.ts";
+import { DEPARTED_HOST, POD } from "../support/pod.ts";
 
 const lines = (text: string): string[] => text.trim().split(/\n\s*/);
 const json = (text: string): string[] => lines(text).map((line) => `myrctl ${line} -o json`);
@@ -54,7 +55,13 @@ export const STANDALONE: readonly string[] = json(`
   describe rollout analysis/2
   rollouts targets data-flow/2
   agents list --without-collector
-  explain agent ${WAITING_HOST}`);
+  explain agent ${WAITING_HOST}
+  describe fleet pods
+  describe agent ${POD}
+  explain agent ${DEPARTED_HOST}
+  hosts versions
+  tokens list api
+  tokens list enrollment`);
 
 /** First reads, then changes that leave the three fleets as they are. No command names a row that expires. */
 export async function onlineCommands(get: Get): Promise<string[]> {

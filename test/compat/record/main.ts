@@ -12,6 +12,8 @@ import { readNames } from "../support/names.ts";
 import { fixturePath, RELEASES_FOLDER } from "../support/releases.ts";
 import { readSchemas } from "../support/schemas.ts";
 import { OFFLINE, onlineCommands } from "./commands.ts";
+import { killWhileParked } from "./parked.ts";
+import { recordPipelineTests } from "./pipeline-tests.ts";
 import {
   answersTo,
   beginRecording,
@@ -48,6 +50,7 @@ await recordUpdater();
 await recordInstallation();
 await recordAnswers();
 await recordStandalone();
+await recordPipelineTests();
 console.log(`Recorded ${fixturePath(release, "")}`);
 
 async function recordMigrations(): Promise<void> {
@@ -84,7 +87,7 @@ async function recordInstallation(): Promise<void> {
   try {
     await playScenario(stage);
     await Promise.all([stage.programs.get("sim")?.stop(), ...stage.hosts.map(({ updater }) => updater.stop())]);
-    await stage.programs.get("myriarchd")?.stop();
+    await killWhileParked(stage);
     await saveDatabase("database.sql.gz", stage.services.databaseUrl);
   } finally {
     await stage.stop();

@@ -5,7 +5,8 @@
  *   paused   #1 succeeded; #2 (0.162.0) is paused in the middle of a wave
  *   blocked  #1 succeeded; #2 (0.163.0) was rolled back by its host and aborted, so the fleet is blocked
  *
- * On the way, two updaters are killed, and their hosts are copied to `interrupted/` with the open journal.
+ * On the way, two updaters are killed, and their hosts are copied to `interrupted/` with the open journal. The server
+ * is killed last, while the planner, the Git sync and replication are parked (parked.ts).
  */
 import { cp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -23,6 +24,9 @@ const HOSTS = {
   paused: ["sim-0002", "sim-0003", "sim-0004", "sim-0005", "sim-0006"],
   blocked: [OLD_HOST],
 };
+export const named = (values: string[]): object => ({
+  matchExpressions: [{ key: "host.name", operator: "In", values }],
+});
 const SIMULATED = { matchExpressions: [{ key: "demo.real", operator: "DoesNotExist" }] };
 const POLICIES = {
   direct: { maxConcurrent: 5, failureThreshold: { wave: 0 }, onThreshold: "pause" },
@@ -127,9 +131,8 @@ async function keepInterrupted(stage: Stage, name: string): Promise<void> {
 }
 
 function writeFleet(work: string, name: keyof typeof HOSTS, target: string, rolloutPolicy: string): Promise<void> {
-  const selector = { matchExpressions: [{ key: "host.name", operator: "In", values: HOSTS[name] }] };
   return writeObject(work, "Fleet", `fleets/${name}`, {
-    selector,
+    selector: named(HOSTS[name]),
     blueprint: "plain",
     version: { target },
     rolloutPolicy,

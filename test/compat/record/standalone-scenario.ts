@@ -11,6 +11,8 @@
  *   data-flow    #2 has the hold `data_flow`: its canary has no traffic
  *   analysis     #2 has the hold `analysis`: its check failed
  *   steady       has no #2; one of its hosts got a first install
+ *
+ * access-scenario.ts adds credentials and an ephemeral fleet.
  */
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -28,12 +30,12 @@ import {
   untilStates,
   type Standalone,
 } from "../support/standalone.ts";
+import { playAccessScenario, type Commit } from "./access-scenario.ts";
 import { recordEnrollment } from "./enroll.ts";
-import { BLUEPRINT, writeObject } from "./scenario.ts";
+import { BLUEPRINT, named, writeObject } from "./scenario.ts";
 
 type Fleet = { simulated: number; others?: string[]; policy?: object; change: object };
 
-const named = (values: string[]) => ({ matchExpressions: [{ key: "host.name", operator: "In", values }] });
 const FAST = { maxConcurrent: 5, healthWait: "1s" };
 const UPGRADE = { version: { target: "0.162.0" } };
 const CANARY = { name: "canary", upTo: 1 };
@@ -80,7 +82,7 @@ export async function createRepository(folder: string): Promise<DemoRepository> 
 }
 
 export async function playStandaloneScenario(it: Standalone, repository: DemoRepository, onEnd: OnEnd): Promise<void> {
-  const commit = async (message: string, edit: (work: string) => Promise<void>): Promise<void> => {
+  const commit: Commit = async (message, edit) => {
     console.log(message);
     await repository.commit(message, edit);
     await control(it, `validate ${repository.work}`);
@@ -116,6 +118,7 @@ export async function playStandaloneScenario(it: Standalone, repository: DemoRep
     "data-flow/2": "paused data_flow",
     "analysis/2": "paused analysis",
   });
+  await playAccessScenario(it, commit, onEnd);
   await playFirstInstalls(it, onEnd);
 }
 

@@ -4,11 +4,12 @@ import { openDataFolder } from "../../../src/embedded/data-folder.ts";
 import { startPostgres } from "../../../src/embedded/postgres.ts";
 import { readFixture } from "./releases.ts";
 
-/** Makes the data folder's cluster from the dump. It runs until `stop`. */
+/** Makes the data folder's cluster from the dump, and then runs the SQL of `afterward`. It runs until `stop`. */
 export async function restoreDatabase(
   release: string,
   dataDir: string,
   dump = "database.sql.gz",
+  afterward = "",
 ): Promise<{ url: string; stop(): Promise<void> }> {
   const log = (): void => undefined;
   const folder = await openDataFolder(dataDir, log);
@@ -17,7 +18,7 @@ export async function restoreDatabase(
   const client = new pg.Client({ connectionString: postgres.url });
   try {
     await client.connect();
-    await client.query(readFixture(release, dump));
+    await client.query(readFixture(release, dump) + afterward);
     await client.end();
   } catch (error) {
     await client.end();

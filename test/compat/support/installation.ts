@@ -17,6 +17,8 @@ export const SIMULATED_HOSTS = 6;
 export const UPGRADED_HOST = "real-1";
 /** The only host of fleet `blocked`. It keeps the recorded updater and the recorded configuration. */
 export const OLD_HOST = "real-2";
+/** The IDs of the workflows that park their waits. */
+export const PARKED = ["reconcile", "git-sync", "artifact-replication"];
 
 export type Get = <T>(path: string) => Promise<T>;
 export type Installation = { path: string; stage: Stage; temporal: Client; get: Get };

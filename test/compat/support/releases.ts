@@ -3,13 +3,19 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
+import semver from "semver";
 
 export const RELEASES_FOLDER = fileURLToPath(new URL("../releases/", import.meta.url));
 
 export const recordedReleases = (): string[] => readdirSync(RELEASES_FOLDER);
 
+export const releasesSince = (first: string): string[] => recordedReleases().filter((it) => semver.gte(it, first));
+
 /** Release 0.1.0 has no standalone mode. */
-export const standaloneReleases = (): string[] => recordedReleases().filter((release) => release !== "0.1.0");
+export const standaloneReleases = (): string[] => releasesSince("0.2.0");
+
+/** Whether the recording has parked waits, host credentials, fleet roles and pods. */
+export const isFormat3 = (release: string): boolean => semver.gte(release, "0.3.0");
 
 export const fixturePath = (release: string, name: string): string => join(RELEASES_FOLDER, release, name);
 

@@ -15,6 +15,8 @@ import { unpackDataFolder } from "./data-folder.ts";
 import { restoreDatabase } from "./database.ts";
 import { INSTALLED_HOST, startEnrolledHost, WAITING_HOST } from "./enrolled-host.ts";
 import type { Agent, Get, OnEnd } from "./installation.ts";
+import { DEPARTED_HOST, startPod } from "./pod.ts";
+import { isFormat3 } from "./releases.ts";
 
 /** The canary of fleet `no-evidence`. It has a simulator of its own, named `offline`. */
 export const OFFLINE_HOST = "offline-0001";
@@ -22,20 +24,26 @@ export const OFFLINE_HOST = "offline-0001";
 type Rollout = { fleet: string; n: number; kind: string; state: string; holds: object };
 export type Host = Agent & { firstInstall?: { state: string } | null };
 
+export type Answered = { status: number; body: unknown };
+
 export type Standalone = {
   path: string;
   url: string;
   /** Connects `myrctl` to the installation. */
   env: NodeJS.ProcessEnv;
   get: Get;
+  /** Presents `secret` at a path of the server. A request with a body is a POST. */
+  request(route: string, secret: string, body?: object): Promise<Answered>;
 };
 
-/** Starts the recorded installation with no option but `--data`, and every host but the offline one. */
+/** Starts the recorded installation with no option but `--data`, and every host that was connected. */
 export async function startRecordedStandalone(release: string, onEnd: OnEnd): Promise<Standalone> {
   const folder = await unpackDataFolder(release, "standalone.tar.gz");
   onEnd(() => folder.remove());
   const { path, ports } = folder;
-  await (await restoreDatabase(release, join(path, "data"), "standalone.sql.gz")).stop();
+  // The recording ages, and a fleet keeps a host that has left for a year at most.
+  const afterward = isFormat3(release) ? "update public.departures set at = now()" : "";
+  await (await restoreDatabase(release, join(path, "data"), "standalone.sql.gz", afterward)).stop();
   await startProvider(Number(ports["provider"]), 1, onEnd);
   await startStandalone(path, [], onEnd);
   const it = await connectTo(path, Number(ports["server"]), onEnd);
@@ -43,9 +51,10 @@ export async function startRecordedStandalone(release: string, onEnd: OnEnd): Pr
     const updater = await startEnrolledHost(path, name, it.url);
     onEnd(() => updater.stop());
   });
-  await Promise.all([...hosts, startSimulator(it, "online", onEnd)]);
+  const pods = isFormat3(release) ? [startPod(path, it.url).then((pod) => onEnd(() => pod.stop()))] : [];
+  await Promise.all([...hosts, ...pods, startSimulator(it, "online", onEnd)]);
   // An agent that lost its identity would also stay in the list as disconnected.
-  await untilEqual(() => disconnectedHosts(it), [OFFLINE_HOST]);
+  await untilEqual(() => disconnectedHosts(it), [...(isFormat3(release) ? [DEPARTED_HOST] : []), OFFLINE_HOST]);
   return it;
 }
 
@@ -64,15 +73,27 @@ export async function startStandalone(path: string, flags: string[], onEnd: OnEn
 export async function connectTo(path: string, port: number, onEnd: OnEnd): Promise<Standalone> {
   const url = `https://127.0.0.1:${port}`;
   const [tokenFile, caFile] = [join(path, "data/secrets/admin-token"), join(path, "data/enroll/ca.pem")];
-  const headers = { authorization: `Bearer ${(await readFile(tokenFile, "utf8")).trim()}` };
+  const admin = (await readFile(tokenFile, "utf8")).trim();
   const dispatcher = new Dispatcher({ connect: { ca: await readFile(caFile) } });
   onEnd(() => dispatcher.close());
-  const get = async <T>(route: string): Promise<T> => {
-    const response = await fetch(`${url}/api/v1${route}`, { headers, dispatcher });
-    if (!response.ok) throw new Error(`GET ${route} answered ${response.status}: ${await response.text()}`);
-    return (await response.json()) as T;
+  const request: Standalone["request"] = async (route, secret, body) => {
+    const headers = { authorization: `Bearer ${secret}`, ...(body && { "content-type": "application/json" }) };
+    const post = body && { method: "POST", body: JSON.stringify(body) };
+    const response = await fetch(url + route, { headers, dispatcher, ...post });
+    return { status: response.status, body: await response.json() };
   };
-  return { path, url, get, env: { MYRIARCH_SERVER: url, MYRIARCH_TOKEN_FILE: tokenFile, MYRIARCH_CA_FILE: caFile } };
+  const get = async <T>(route: string): Promise<T> => {
+    const { status, body } = await request(`/api/v1${route}`, admin);
+    if (status !== 200) throw new Error(`GET ${route} answered ${status}: ${JSON.stringify(body)}`);
+    return body as T;
+  };
+  return {
+    path,
+    url,
+    get,
+    request,
+    env: { MYRIARCH_SERVER: url, MYRIARCH_TOKEN_FILE: tokenFile, MYRIARCH_CA_FILE: caFile },
+  };
 }
 
 /** An analysis provider that answers every query with `value`. The recorded check passes with 1. */
@@ -85,12 +106,12 @@ export async function startProvider(port: number, value: number, onEnd: OnEnd): 
 
 export async function startSimulator(
   { path, url }: Standalone,
-  name: "online" | "offline",
+  name: "online" | "offline" | "departed",
   onEnd: OnEnd,
 ): Promise<Program> {
   const args = [
     `--server=${url.replace("https", "wss")}`,
-    `--token-file=${path}/data/enroll/token`,
+    `--token-file=${path}/${name === "departed" ? "tokens/pods" : "data/enroll/token"}`,
     `--ca-file=${path}/data/enroll/ca.pem`,
     `--scenario=${path}/sim/${name}.yaml`,
     `--state=${path}/sim/${name}.json`,
@@ -100,10 +121,11 @@ export async function startSimulator(
   return simulator;
 }
 
-/** Runs a command of `myrctl` that must succeed. */
-export async function control({ env }: Standalone, command: string): Promise<void> {
-  const { code, err } = await myrctl(command.split(" "), env);
+/** Runs a command of `myrctl` that must succeed, and returns its output. */
+export async function control({ env }: Standalone, command: string): Promise<string> {
+  const { code, out, err } = await myrctl(command.split(" "), env);
   if (code !== 0) throw new Error(`myrctl ${command} exited with ${code}: ${err}`);
+  return out;
 }
 
 /** The state and the holds of each change, such as `{ "web/2": "paused analysis" }`. */
@@ -131,9 +153,8 @@ export const agentsOf = async ({ get }: Standalone): Promise<Host[]> =>
 export const agentOn = async (it: Standalone, host: string, kind: "collector" | "updater"): Promise<Host | undefined> =>
   (await agentsOf(it)).find((agent) => agent.hostName === host && agent.kind === kind);
 
-export const disconnectedHosts = async (it: Standalone): Promise<string[]> => [
-  ...new Set((await agentsOf(it)).filter(({ connected }) => !connected).map(({ hostName }) => hostName)),
-];
+export const disconnectedHosts = async (it: Standalone): Promise<string[]> =>
+  [...new Set((await agentsOf(it)).filter(({ connected }) => !connected).map(({ hostName }) => hostName))].toSorted();
 
 /** Like `expect.poll`, which the recorder cannot use. */
 export async function untilEqual<T>(read: () => Promise<T>, expected: T): Promise<void> {
