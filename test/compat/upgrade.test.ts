@@ -108,7 +108,10 @@ describe.each(recordedReleases())("an upgrade from %s", (release) => {
     );
     for (const { workflowId, runId } of openRuns) {
       const handle = it.temporal.workflow.getHandle(workflowId, runId);
-      await handle.query("__stack_trace"); // only a worker that has replayed the history can answer
+      // Only a worker that has replayed the history can answer. Temporal refuses queries while it retries a workflow task.
+      await expect
+        .poll(() => handle.query("__stack_trace"), { interval: 500, message: workflowId })
+        .toEqual(expect.any(String));
       expect((await handle.describe()).status.name, workflowId).not.toBe("FAILED");
     }
   });
