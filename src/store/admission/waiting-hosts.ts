@@ -21,9 +21,10 @@ const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.
   join agents c on lower(c.host_name) = lower(u.host_name) and c.credential = u.credential
   where o.n is null and o.closed_at is null`;
 
-const PENDING = `select t.host, t.ord, t.first_config, t.to_config_hash, a.intent, a.direction, a.wave, a.not_before,
+const ATTEMPTS = `select t.host, t.ord, t.first_config, t.to_config_hash, a.intent, a.direction, a.wave, a.not_before,
     case when t.to_version is null then null when a.direction = 'back' then t.from_version else t.to_version end as goal
-  from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2 and a.finished_at is null and a.phase = 'pending'`;
+  from attempts a ${ITS_TARGET} where a.fleet = $1 and a.n = $2`;
+const IS_PENDING = "a.finished_at is null and a.phase = 'pending'";
 
 /** The facts of the pending attempts `x`. `$3`: now. `$4`: the policy checks data flow. `$5`: it names a failure domain. */
 const factsOf = (pending: string): string => `
@@ -62,7 +63,7 @@ type Row = Omit<WaitingHost, "flow"> & { flow: Omit<BaselineFacts, "windowMs" | 
 /** The connected hosts that are due. `admit` would make the others wait, so they are not read. */
 export async function findWaitingHosts(db: Db, row: RolloutRow, at: Search, now: Date): Promise<WaitingHost[]> {
   // Each case has its own text, so that PostgreSQL can keep its plan, and the wave narrows the index scan.
-  const inScope = `${PENDING} and a.direction = $6 and ${at.k === null ? "$7::int is null" : "a.wave = $7"}
+  const inScope = `${ATTEMPTS} and ${IS_PENDING} and a.direction = $6 and ${at.k === null ? "$7::int is null" : "a.wave = $7"}
     and ${at.n > 0 ? "$8::text[] is not null" : "coalesce(a.intent, 'catch_up') = any($8)"}
     and coalesce(a.not_before <= $3, true)`;
   const order = at.isOrdered ? `order by ${orderOf(at)}` : "";
@@ -85,10 +86,11 @@ export async function readWaitingHosts(
   hosts: readonly string[],
   now: Date,
 ): Promise<WaitingHost[]> {
-  const { rows } = await db.query<Row>(factsOf(`${PENDING} and a.host = any($6::uuid[])`), [
-    ...parametersOf(row, now),
-    hosts,
-  ]);
+  // `is true` rules out the indexes of open attempts, which have every host of the rollout.
+  const { rows } = await db.query<Row>(
+    factsOf(`${ATTEMPTS} and a.host = any($6::uuid[]) and (${IS_PENDING}) is true`),
+    [...parametersOf(row, now), hosts],
+  );
   return rows.map((it) => withPolicy(it, row));
 }
 

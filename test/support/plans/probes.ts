@@ -1,5 +1,4 @@
 /** Calls of the store whose plans depend on the size of a fleet, for the rows of `seedBusyFleet`. */
-import { readWaitingHosts } from "../../../src/store/admission/waiting-hosts.ts";
 import { loadAgents } from "../../../src/store/agent/agents.ts";
 import { readAbsences, readExpired, readReturned, recordDepartures } from "../../../src/store/agent/departures.ts";
 import { readDownloadables } from "../../../src/store/artifact/downloads.ts";
@@ -46,7 +45,9 @@ import { markReversible, readRollbackBuilds } from "../../../src/store/rollout/r
 import { endRolloutRow } from "../../../src/store/rollout/rollout-end.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../../src/store/rollout/rollouts.ts";
 import { readSlots } from "../../../src/store/rollout/slots.ts";
-import { assignWave, countWave } from "../../../src/store/rollout/targets.ts";
+import { findWaitingHosts, readWaitingHosts } from "../../../src/store/admission/waiting-hosts.ts";
+import { applyControl } from "../../../src/store/rollout/controls.ts";
+import { assignWave, readCandidates } from "../../../src/store/rollout/targets.ts";
 import { readMembers } from "../../../src/store/rollout/wave-hosts.ts";
 import { changeAttempts } from "../../../src/store/attempts/write-attempts.ts";
 import { readNextWave } from "../../../src/store/views/next-wave.ts";
@@ -54,25 +55,28 @@ import { readOfflineUpdaters } from "../../../src/store/views/offline-updaters.t
 import { countUntouched } from "../../../src/store/views/untouched-hosts.ts";
 import { FLEET, OPEN, REPORT, VERSION } from "./busy-fleet.ts";
 
-/** `batch` and `offers` are a few hosts in flight, and their offers. */
-export type Scene = {
+/** `batch` and `offers` are a few hosts in flight, and their offers; `waiting` are a few pending hosts. */
+type Scene = {
   row: RolloutRow;
   wave: WaveRow;
   all: string[];
   batch: string[];
   offers: string[];
+  waiting: string[];
   artifact: string;
   now: Date;
 };
 /** `pool` stays in one transaction, which is rolled back. */
 export type Probe = (pool: Pool, scene: Scene) => Promise<unknown>;
 
-export const BATCH = 10;
+const BATCH = 10;
+const WAVE = { fleet: FLEET, n: OPEN, k: 0, direction: "forward" } as const;
 
 export async function readScene(db: Db): Promise<Scene> {
   const [row, [wave]] = [await readRollout(db, FLEET, OPEN), await readWaves(db, FLEET, OPEN)];
-  const { rows } = await db.query<Pick<Scene, "all" | "batch" | "offers" | "artifact">>(
-    `select array(select host from wanted) as all, array_agg(host) as batch, array_agg(id) as offers, (select id from artifacts) as artifact
+  const { rows } = await db.query<Pick<Scene, "all" | "batch" | "offers" | "waiting" | "artifact">>(
+    `select array(select host from wanted) as all, array_agg(host) as batch, array_agg(id) as offers, (select id from artifacts) as artifact,
+        array(select host from attempts where n = ${OPEN} and phase = 'pending' order by host limit ${BATCH}) as waiting
        from (select host, id from offers where closed_at is null order by host limit ${BATCH}) o`,
   );
   if (row === undefined || wave === undefined || rows[0] === undefined) throw new Error("the fleet is not seeded");
@@ -101,10 +105,13 @@ export const BATCH_PROBES: Record<string, Probe> = {
   closeWithdrawals: (db, { now }) => closeWithdrawals(db, now),
   readRollingHosts: (db, { batch }) => readRollingHosts(db, batch),
   readUnsentOffers: (db, { row, batch }) => readUnsentOffers(db, row, batch),
-  readWaitingHosts: (db, { row, batch, now }) =>
-    readWaitingHosts(db, { ...row, policy: { ...row.policy, dataFlow: DATA_FLOW } }, batch, now),
+  readWaitingHosts: (db, { row, waiting, now }) =>
+    readWaitingHosts(db, { ...row, policy: { ...row.policy, dataFlow: DATA_FLOW } }, waiting, now),
   readLateMeasurements: (db, { now }) => readLateMeasurements(db, now, BATCH),
   readInFlight: (db, { batch }) => readInFlight(db, FLEET, OPEN, batch),
+  readCandidates: (db, { row, batch }) => readCandidates(db, row, batch),
+  findWaitingHosts: (db, { row, now }) =>
+    findWaitingHosts(db, row, { ...WAVE, intents: ["forward"], limit: BATCH, isOrdered: false }, now),
   readEvidence: (db, { row }) => readEvidence(db, row, 0),
   readDowngrades: (db, { batch }) => readDowngrades(db, batch),
   readOrigins: (db, { batch }) => readOrigins(db, batch),
@@ -148,7 +155,7 @@ export const FLEET_PROBES: Record<string, Probe> = {
   withdrawUnsentOffers: (db, { row, now }) => withdrawUnsentOffers(db, row, [blocker("operator", "rollout")], now),
   offerBatch: async (db, { now }) => {
     const tx = await db.connect();
-    return offerBatch(tx, { fleet: FLEET, n: OPEN, k: 0, direction: "forward" }, BATCH, now, async () => null);
+    return offerBatch(tx, WAVE, BATCH, now, async () => null);
   },
   readEarlier: async (db, { row }) => {
     await db.query(`update rollouts set state = 'aborted' where n = ${OPEN}`);
@@ -178,8 +185,9 @@ export const FLEET_PROBES: Record<string, Probe> = {
   },
   endRolloutRow: (db, { now }) => endRolloutRow(db, FLEET, OPEN, "succeeded", "done", now),
   assignWave: (db, { all }) => assignWave(db, FLEET, OPEN, 0, all),
+  rollback: (db, { now }) =>
+    applyControl(db, { fleet: FLEET, n: OPEN, control: "rollback", principal: "ada", via: "api", key: "1" }, now),
   readSlots: (db, { row }) => readSlots(db, row),
-  countWave: (db) => countWave(db, { fleet: FLEET, n: OPEN, k: 1, direction: "forward" }),
   readMembers: (db, { row, now }) => readMembers(db, { ...row, isEphemeral: true }, now),
   readNextWave: (db, { row, now }) => readNextWave(db, row, now),
   readOfflineUpdaters: (db, { row }) => readOfflineUpdaters(db, row),
