@@ -36,6 +36,7 @@ const host = (over: Partial<HostFacts> = {}): HostFacts => ({
   linkReason: "same credential and host",
   target: null,
   held: null,
+  mayRetry: true,
   ...over,
 });
 
