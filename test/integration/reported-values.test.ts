@@ -335,7 +335,9 @@ test("a fleet whose planning throws is shown as broken while another rolls out, 
     labels: [fleet],
     value: 1,
   });
-  expect(await rowsOf("select from notifications where kind = 'fleet_broken' and data->>'fleet' = $1", fleet)).toBe(1);
+  await until("the second failure has notified", async () => {
+    return (await rowsOf("select from notifications where kind = 'fleet_broken' and data->>'fleet' = $1", fleet)) === 1;
+  });
   expect(logged.at(-1)).toMatchObject({ fleet });
 
   await repair();
