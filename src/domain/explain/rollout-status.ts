@@ -45,7 +45,7 @@ export function describeTotal(it: Counted & { total: number }, hasEnded: boolean
 
 /** Where the state alone would mislead. */
 export const SUBSTATES = ["waiting_for_promotion", "idle", "rollback_incomplete"] as const;
-export type Substate = (typeof SUBSTATES)[number];
+type Substate = (typeof SUBSTATES)[number];
 export type StatusFacts = Counted & {
   state: RolloutState;
   kind?: "change" | "catch_up";

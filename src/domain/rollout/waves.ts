@@ -74,7 +74,7 @@ export function dependsOnExpected(rule: WaveRule, members: readonly Member[]): b
 }
 
 /** A wave's wait for expected hosts, and when they are counted again. */
-export type StartWait = { sinceMs: number; recountMs: number };
+type StartWait = { sinceMs: number; recountMs: number };
 const RECOUNT_MS = 10_000;
 /** A count this late means that a pause or an outage has interrupted the wait. */
 const INTERRUPTED_MS = 60_000;
