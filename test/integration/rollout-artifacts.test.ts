@@ -109,6 +109,21 @@ async function finish(host: string): Promise<void> {
   await hosts.kick(host);
 }
 
+test("hosts on a platform without an archive are skipped, and the others are updated", async () => {
+  await given(1, 4);
+  await world.pool.query("update agents set os = 'aix', arch = 'ppc64' where host_name <> 'h0'");
+  await commit(CANARY);
+  await inState("succeeded", "failed", "paused");
+  const targets = await listTargets(world.pool, FLEET, 1, {});
+  const results = targets.map(({ hostName, attempts }) => `${hostName} ${attempts[0]?.code ?? attempts[0]?.phase}`);
+  expect(results.toSorted()).toEqual(["h0 succeeded", ...["h1", "h2", "h3"].map((it) => `${it} artifact_incomplete`)]);
+  // The catch-up tries each of them once, and then waits for the archive.
+  await world.until("the planner leaves them alone", async () => {
+    const { rowCount } = await world.pool.query("select from wanted where left_code = 'refused_before'");
+    return rowCount === 3;
+  });
+});
+
 test("with too few depots a rollout continues, shows degraded with copy counts, and notifies once [V39]", async () => {
   await given(1, 3, 3);
   const busy = await inTheMiddle(false);

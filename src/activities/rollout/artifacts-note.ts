@@ -1,4 +1,5 @@
 /** Keeps a running rollout's note about its artifacts current, without reading all of its targets for each check. */
+import { isAmong } from "../../domain/artifact/unpublished.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { transaction, type Pool } from "../../store/database.ts";
 import {
@@ -8,6 +9,7 @@ import {
   readNeeded,
   type Needed,
 } from "../../store/rollout/needed-artifacts.ts";
+import { readUnpublished } from "../../store/rollout/rollout-artifacts.ts";
 import { readRollout, type RolloutName, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 
@@ -28,7 +30,8 @@ const keyOf = ({ run, ending, version }: RolloutRow): string => `${run} ${ending
 
 /** The artifacts that the open targets need now. */
 export async function findNeeded(pool: Pool, row: RolloutRow, now: Date): Promise<readonly Needed[]> {
-  const needed = await readNeeded(pool, row);
+  const unpublished = await readUnpublished(pool, row);
+  const needed = (await readNeeded(pool, row)).filter((build) => !isAmong(unpublished, build));
   const readMs = now.getTime();
   const memory = memories.get(pool) ?? new Map<string, Known>();
   for (const [name, known] of memory) if (readMs - known.readMs > 2 * LONGEST_KEPT_MS) memory.delete(name);

@@ -6,7 +6,7 @@ import { transaction } from "../../store/database.ts";
 import { noteExecutorProblem, readExecutor } from "../../store/offer/executor-jobs.ts";
 import { readRevokedHolds } from "../../store/plan/plan-create.ts";
 import { evaluateArtifacts, noteArtifacts, type Needed } from "../../store/rollout/needed-artifacts.ts";
-import { hasFailedSince, missingArtifacts } from "../../store/rollout/rollout-artifacts.ts";
+import { hasFailedSince, missingArtifacts, fetchesCountFrom } from "../../store/rollout/rollout-artifacts.ts";
 import { changeRollout, setHolds } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { findNeeded, recallNeeded } from "./artifacts-note.ts";
@@ -27,7 +27,7 @@ export async function prepareArtifacts(deps: RolloutDeps, fleet: string, n: numb
   if (row.version === null || row.distribution === null || row.preparedAt !== null) return { state: "ready" };
   if (!(await isExecutorUsable(deps, row))) return { state: "waiting" };
   const { needed, readiness } = await checkNeeded(deps, row);
-  const since = row.failuresFrom !== null && row.failuresFrom > row.createdAt ? row.failuresFrom : row.createdAt;
+  const since = fetchesCountFrom(row);
   const isReady = readiness === undefined || readiness.ready;
   const awaited = await prepareRollbackArchives(deps, row, needed, since);
   const note = (isReady ? awaited : null) ?? (await evaluateArtifacts(deps.pool, needed, deps.minCopies));

@@ -154,7 +154,10 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
   const { rows } = await db.query<
     Pick<Ended, "host" | "last"> & Record<"isRefused" | "isFailed" | "isAborted" | "isUnfit", boolean>
   >(
-    `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and (code not in ('incompatible', 'artifact_incomplete') or intent = 'rollback') is true and finished_at > $3
+    `select host, last, n = 0 and phase = 'cancelled' and code = any($2) and finished_at > $3
+          and (code not in ('incompatible', 'artifact_incomplete') or intent = 'rollback' or code = 'artifact_incomplete' and (
+            select f.state = 'failed' from agents c join artifacts f on (f.distribution, f.os, f.arch) = (c.service_name, c.os, c.arch)
+             where c.uid = l.host and f.version = last->>'toVersion')) is true
           and not (code = any($4) and exists (select from agents u where u.collector_uid = l.host and u.link = 'linked'))
           as "isRefused", n = 0 and phase in ('failed', 'rolled_back') as "isFailed",
         n = 0 and phase = 'cancelled' and (code = 'aborted' or failure_class = 'withdrawn') as "isAborted",

@@ -1,6 +1,23 @@
 /** Which artifacts of rollouts have failed to be fetched, or have not been requested yet. */
 import { ARCHES, SYSTEMS, type ArtifactRef } from "../../domain/artifact/asset.ts";
 import type { Db } from "../database.ts";
+import type { RolloutRow } from "./rollouts.ts";
+
+/** An earlier failure to fetch an archive is tried once more. */
+export const fetchesCountFrom = ({ failuresFrom, createdAt }: RolloutRow): Date =>
+  failuresFrom !== null && failuresFrom > createdAt ? failuresFrom : createdAt;
+
+/** The archives of the rollout's version that it has asked the source for, and that the source lacks although it has others. */
+export async function readUnpublished(db: Db, row: RolloutRow): Promise<ArtifactRef[]> {
+  if (row.version === null) return [];
+  const { rows } = await db.query<ArtifactRef>(
+    `select distribution, version, os, arch from artifacts
+      where distribution = $1 and version = $2 and state = 'failed' and error_code = 'artifact_incomplete' and tried_at >= $3
+        and exists (select from artifacts where distribution = $1 and version = $2 and state in ('verified', 'fetching'))`,
+    [row.distribution, row.version, row.preparedAt === null ? fetchesCountFrom(row) : row.createdAt],
+  );
+  return rows;
+}
 
 /** Whether a fetch of this release has failed since then. */
 export async function hasFailedSince(

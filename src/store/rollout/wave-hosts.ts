@@ -1,5 +1,7 @@
 /** Chooses the hosts of a wave. The engine and the approver's preview share this code, so they cannot disagree. */
+import { isAmong } from "../../domain/artifact/unpublished.ts";
 import { carrierOf } from "../../domain/executor/executors.ts";
+import { lacksArchive } from "../../domain/rollout/admission/plan-offer.ts";
 import { goalOf } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { refuseOffer } from "../../domain/rollout/attempt/check-offer.ts";
 import { GRACE_MS } from "../../domain/rollout/host-watch.ts";
@@ -8,6 +10,7 @@ import { isPresent } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { readExecutor } from "../offer/executor-jobs.ts";
 import { IS_DOWN } from "./evidence.ts";
+import { readUnpublished } from "./rollout-artifacts.ts";
 import type { RolloutName, RolloutRow, WaveRow } from "./rollouts.ts";
 import { readUnassigned, type Cancellation } from "./targets.ts";
 
@@ -38,14 +41,20 @@ export async function readMembers(
 }
 
 /** Targets without a wave that cannot be offered, each with its cause. */
-export async function findRefused(db: Db, { fleet, n, distribution }: RolloutRow): Promise<Cancellation[]> {
+export async function findRefused(db: Db, row: RolloutRow): Promise<Cancellation[]> {
+  const { fleet, n, distribution } = row;
   const unassigned = await readUnassigned(db, fleet, n);
   const movesVersion = unassigned.some(({ target }) => target.toVersion !== null);
   const carrier = movesVersion ? carrierOf(await readExecutor(db, fleet, n)).kind : "updater";
+  const unpublished = movesVersion ? await readUnpublished(db, row) : [];
   return unassigned.flatMap((candidate): Cancellation[] => {
     if (!candidate.isMember)
       return [{ host: candidate.host, code: "moved", message: "the host moved to another fleet" }];
-    const refusal = refuseOffer(candidate, goalOf(candidate.target, "forward"), distribution, carrier);
+    const goal = goalOf(candidate.target, "forward");
+    const isUnpublished =
+      goal.version !== candidate.version && isAmong(unpublished, { ...candidate, version: goal.version });
+    const refusal =
+      refuseOffer(candidate, goal, distribution, carrier) ?? (isUnpublished ? lacksArchive(goal.version) : undefined);
     return refusal === undefined ? [] : [{ host: candidate.host, ...refusal }];
   });
 }

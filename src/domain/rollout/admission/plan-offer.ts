@@ -49,6 +49,11 @@ export function planOffer(read: OfferedHost, setting: OfferSetting): PlannedOffe
 export const canInstall = ({ artifactState, updaterConnected }: OfferedHost, carrier: CarrierKind): boolean =>
   artifactState === "verified" && (carrier === "job" || (carrier === "updater" && updaterConnected));
 
+export const lacksArchive = (version: string | null): Refusal => ({
+  code: "artifact_incomplete",
+  message: `the archive of ${version ?? ""} for this platform is unavailable`,
+});
+
 function refusalOf(host: OfferedHost, { direction, distribution, carrier }: OfferSetting): Refusal | undefined {
   const goal = goalOf(host.target, direction);
   if (direction === "forward" && !host.isMember) return { code: "moved", message: "the host moved to another fleet" };
@@ -57,11 +62,7 @@ function refusalOf(host: OfferedHost, { direction, distribution, carrier }: Offe
   const refusal = refuseOffer(host, goal, distribution, carrier);
   if (refusal !== undefined) return refusal;
   if (nextPart(host, direction, goal) !== "package") return undefined;
-  if (host.artifactState === "failed")
-    return {
-      code: "artifact_incomplete",
-      message: `the archive of ${goal.version ?? ""} for this platform is unavailable`,
-    };
+  if (host.artifactState === "failed") return lacksArchive(goal.version);
   if (direction === "back" && host.artifactState === null)
     return {
       code: "no_way_back",
