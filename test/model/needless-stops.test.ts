@@ -167,6 +167,16 @@ describe("the only canary goes offline during its bake", () => {
     expect([...standing(), await alarms()]).toEqual(["succeeded", [], 4, []]);
   });
 
+  test("a commit during the grace period takes the change to no further host", async () => {
+    await start(4);
+    await change(BAKED);
+    await world.setConnected(updated(), false);
+    const sent = world.receipts.length;
+    await world.commit({ sampling: 7 });
+    await pass(15);
+    expect([Object.keys(world.newest?.holds ?? {}), world.receipts.length]).toEqual([["earlier_stop"], sent]);
+  });
+
   test("the rollout pauses and notifies once the grace period is over", async () => {
     await start(4);
     await change(BAKED);

@@ -7,8 +7,16 @@ import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { insertTargets, type NewRollout } from "./plan-create.ts";
 import { readCatchUpHolds } from "../restore.ts";
-import { changeRollout } from "../rollout/rollout-state.ts";
-import { readRollout, type Baseline, type FleetRow, type HeldChange, type RolloutName } from "../rollout/rollouts.ts";
+import { changeRollout, setHolds } from "../rollout/rollout-state.ts";
+import {
+  readRollout,
+  type Baseline,
+  type FleetRow,
+  type HeldChange,
+  type RolloutName,
+  readWaves,
+  type WaveRow,
+} from "../rollout/rollouts.ts";
 import { tellStatistics } from "../statistics.ts";
 
 /**
@@ -141,6 +149,9 @@ export async function planCatchUp(tx: Db, it: CatchUpPlan, now: Date): Promise<v
   await changeRollout(tx, { fleet: it.fleet, n: 0 }, now);
 }
 
+const isInGrace = ({ state, graceSince }: WaveRow): boolean =>
+  graceSince !== null && (state === "running" || state === "baking");
+
 /**
  * Stops new offers. The next change is planned once the attempts in flight have finished. Returns the audit entries.
  */
@@ -157,7 +168,13 @@ export async function supersedeRollout(
     [fleet, n, jsonb({ at: now.toISOString(), by: "system", reason: because })],
   );
   if (rowCount === 0) return [];
-  await changeRollout(tx, { fleet, n }, now);
+  await changeRollout(tx, { fleet, n }, now, async (row) => {
+    // Otherwise each further commit would try the same change on one more host.
+    const waiting = (await readWaves(tx, fleet, n)).find(isInGrace);
+    if (waiting === undefined) return;
+    const reason = `wave ${waiting.name} had no updated host that was healthy and connected`;
+    await setHolds(tx, row, { no_evidence: { at: now.toISOString(), by: "system", reason }, ...row.holds });
+  });
   const object = `rollout/${fleet}/${n}`;
   return [{ principal: "system", action: "rollout.supersede", object, outcome: "accepted", detail: { because } }];
 }
