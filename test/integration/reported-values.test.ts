@@ -416,7 +416,7 @@ function twoFleets(odd: string, round: number): GitObject[] {
   );
   return [
     ...objectsFor(world.fleet, OLD, {}, {}, { sampling_initial: round }),
-    ...own.map((it) => ({ ...it, name: odd, metadata: { name: odd } }) as GitObject),
+    ...own.map((it) => ({ ...it, name: odd, metadata: { name: odd } })),
   ];
 }
 

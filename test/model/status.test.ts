@@ -58,7 +58,8 @@ test("a host that became unhealthy after its update is counted as failed, not as
   await world.setHealthy(must(updated()[0]), false);
   const { api, column, temporal } = await shown();
   expect([column("SUCCEEDED"), column("FAILED")]).toEqual([0, 1]);
-  expect([api.hosts, api.waves[0]?.hosts]).toMatchObject(Array(2).fill({ succeeded: 0, failed: 1, regressed: 1 }));
+  for (const hosts of [api.hosts, api.waves[0]?.hosts])
+    expect(hosts).toMatchObject({ succeeded: 0, failed: 1, regressed: 1 });
   expect(temporal).toContain(countsText(api));
   expect(api.advice.controls).toContain("rollback");
 });

@@ -175,7 +175,7 @@ export const OUTCOME_EXIT: Readonly<Record<FinalState, number>> = {
 export function outcomeText(it: Rollout): string {
   const { succeeded, restored: back, failed, cancelled } = countHosts(it);
   // A server of 0.1.0 does not send it.
-  const { notRolledBack = 0 }: Partial<Rollout> = it;
+  const notRolledBack = (it as Partial<Rollout>).notRolledBack ?? 0;
   const details = `. For details, run: myrctl describe rollout ${it.fleet}/${it.n}`;
   const head = `${it.fleet}/${it.n} ${it.state}`;
   if (notRolledBack > 0)

@@ -16,7 +16,9 @@ export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
   if (outcome === "failed") return `no host was updated successfully: ${hostsText(it)}`;
   // First, because lists cut the reason short.
   const [what, count] =
-    it.isRevert === true ? ["revert", it.counts.failed + it.counts.rolled_back] : ["rollback", it.notRolledBack];
+    it.isRevert === true
+      ? ["revert", (it.counts.failed ?? 0) + (it.counts.rolled_back ?? 0)]
+      : ["rollback", it.notRolledBack];
   const missed = count === 0 ? "" : `the ${what} did not restore ${plural(count, "host")}; `;
   return `${missed}${whoEnded(it, outcome)}${hostsText(it)}`;
 }

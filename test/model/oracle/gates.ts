@@ -31,12 +31,11 @@ export class Gates {
   /** Bakes that a newer commit interrupted. */
   #unfinished: { parts: Part[]; untilMs: number; of: Rollout }[] = [];
   readonly #world: World;
-  readonly #members: Context["members"];
+
   readonly #history: History;
   readonly #reached: Set<string>;
 
-  constructor({ world, members, history, reached }: Context) {
-    this.#members = members;
+  constructor({ world, history, reached }: Context) {
     this.#world = world;
     this.#history = history;
     this.#reached = reached;

@@ -9,7 +9,7 @@ import { runsConfig, type FleetGoal, type KnownGood, type Stage } from "./host-g
 import { HELD_STATES, type Ending } from "../phases.ts";
 import { desiredOf, leftOutOf, planChange, type Change } from "./plan-change.ts";
 import { planStragglers } from "./plan-stragglers.ts";
-import { targetOf, type LeftOut, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
+import { targetOf, type LeftOut, type PlanHost, type PlanTarget } from "./plan-target.ts";
 import { markStop, type Compared, type ReadSettings, type RolloutChange, type Stop } from "./stops.ts";
 import { canProveNow, lacksWitness, wantsUnproven, type ProofFacts } from "./unproven.ts";
 
