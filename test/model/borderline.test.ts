@@ -209,3 +209,24 @@ test("a first configuration that failed is not sent again together with a versio
   await world.setConnected(host, true);
   expect(world.receipts.slice(before)).toEqual([]);
 });
+
+describe("a fleet that lost its hosts after a version was stopped", () => {
+  beforeEach(async () => {
+    await world.commit({ version: "0.162.0", policy: ASKS_FIRST });
+    await accept("abort");
+    for (const host of world.hostsOf("edge")) await world.delete(host);
+  });
+
+  test("gives a new host no configuration that was committed since", async () => {
+    await world.commit(BAD);
+    expect([world.newest?.state, (await world.join()).config?.batch]).toEqual(["paused", 100]);
+  });
+
+  test("keeps the stop through a fix that its first new host proves", async () => {
+    await world.commit({ version: "0.161.0", policy: AT_ONCE });
+    const host = await world.join();
+    expect(host.version).toBe("0.161.0");
+    await world.commit({ version: "0.162.0" });
+    expect([world.newest?.state, host.version]).toEqual(["paused", "0.161.0"]);
+  });
+});

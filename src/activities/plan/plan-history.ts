@@ -66,6 +66,7 @@ export async function readFleetHistories(
     const mayChange =
       !isSeen ||
       row.changeKey !== row.plannedKey ||
+      row.baseline?.hasUnprovenChange === true ||
       received.length > 0 ||
       last.some(({ isDeserted, wantedKey }) => isDeserted && wantedKey === row.changeKey);
     const ofHosts = last.flatMap(({ earlierStops }) => earlierStops.filter(({ hosts }) => hosts !== undefined));

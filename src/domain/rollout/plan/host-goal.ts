@@ -143,7 +143,9 @@ function stateOf(fleet: FleetGoal, host: PlanHost): WantedState | null {
 
 /** What the unchanged hosts run. Null: only a stopped configuration is known. */
 function firstConfigOf({ stage, config, baseline, hasBaselineRun }: FleetGoal, host: PlanHost): string | null {
-  if (stage === "good" || config === "unchanged") return host.want.config;
+  if (stage === "good") return host.want.config;
+  // A rollout that was planned without hosts changes no configuration, although Git's may be a new one.
+  if (config === "unchanged") return (hasBaselineRun() ? baseline(host.uid)?.config : null) ?? host.want.config;
   const good = hasBaselineRun() || host.isNewcomer === true ? baseline(host.uid) : null;
   if (good !== null) return good.config;
   return config === "stopped" ? null : host.want.config;
