@@ -1,8 +1,6 @@
 /** A host is checked in the same way whatever brought its offer, and a state is good only where hosts have proved it. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { BRAND } from "../../src/domain/brand.ts";
 import { readAdmissions } from "../../src/store/admission/admitted-hosts.ts";
-import { addConnectionEvents } from "../../src/store/agent/agents.ts";
 import { readRollout } from "../../src/store/rollout/rollouts.ts";
 import { startDatabase, type Database } from "./support/database.ts";
 import { APPROVED, CHANGES, helpersOf, must, UNTIL_WINDOW_CLOSED } from "./support/examples.ts";
@@ -39,13 +37,6 @@ describe("hosts that were offline during a rollout, and deliver nothing with its
     await pass(25);
     await world.wait(60);
     expect([world.newest?.state, count({ batch: 102 })]).toEqual(["succeeded", 2]);
-    await database.pool.query("update agents set attributes = attributes || $1 where kind = 'updater'", [
-      { [BRAND.attributes.features]: [BRAND.features.configHandover, BRAND.features.dataFlow].join() },
-    ]);
-    await addConnectionEvents(
-      database.pool,
-      late.map(({ uid }) => ({ uid, at: world.clock.tick(), event: "connected", detail: "" })),
-    );
     await world.setConnected(late, true);
     return late;
   }
@@ -153,11 +144,8 @@ describe("hosts that carry traffic before their first configuration", () => {
     await world.commit({ policy });
     await world.wait(2);
     await accept("pause", { on: world.catchUp });
-    const hosts = [await world.join(installed), await world.join(installed), await world.join(installed)];
-    await database.pool.query("update agents set receives_data = true where uid = any($1)", [
-      hosts.map(({ uid }) => uid),
-    ]);
-    return hosts;
+    const join = (): Promise<Host> => world.join({ ...installed, isAdopted: true });
+    return [await join(), await join(), await join()];
   }
   const configured = (hosts: readonly Host[]): number => hosts.filter(({ config }) => config !== null).length;
 

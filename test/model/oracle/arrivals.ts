@@ -1,4 +1,5 @@
 /** Checks at rest that nothing is missing: first configurations, returns, reverts, catch-up, and a rollback's count. */
+import { MINUTE_MS } from "../support/clock.ts";
 import { acceptsVersion } from "../support/hosts.ts";
 import { configText, isInWindow } from "../support/repository.ts";
 import { isHeld, isInFlight, nameOf } from "../support/screen.ts";
@@ -8,6 +9,7 @@ import type { FleetRecord, HostRecord, Rollout } from "./records.ts";
 import { carries, isSameState, stateOf, stateText } from "./state.ts";
 import { Violation } from "./violation.ts";
 
+const BASELINE_MS = 2 * MINUTE_MS;
 const textOf = ({ host, good }: HostRecord): string => `${host.name} runs ${stateText(host)}, not ${stateText(good)}`;
 
 export class Arrivals {
@@ -45,6 +47,7 @@ export class Arrivals {
     const { world, members } = this.#context;
     const { host, fleet, good } = record;
     if (host.config !== null || fleet?.catchUp !== "free" || world.catchUpOf(fleet.spec.fleet)?.holds.operator) return;
+    if (host.isAdopted === true) return;
     // After a failed first configuration it is no longer new, and waits for its wave.
     if (world.receipts.some((one) => one.host === host && one.config === null)) return;
     const others = members.hostsOf(fleet);
@@ -84,6 +87,8 @@ export class Arrivals {
     if (fleet === undefined || !this.#mayCatchUp(fleet) || world.revoked.has(good.version) || !host.isHealthy) return;
     if (history.newestOf(fleet)?.shown.state !== "succeeded" || !history.isAtGood(fleet) || record.undone.length > 0)
       return;
+    // A host that has just connected is measured first.
+    if (fleet.spec.policy.dataFlow !== undefined && world.clock.ms() < host.connectedMs + BASELINE_MS) return;
     if (!isSameState(host, good) && host.version <= good.version)
       throw new Violation(4, "a host that is back was not updated", textOf(record));
   }

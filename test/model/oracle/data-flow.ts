@@ -39,7 +39,7 @@ export class DataFlow {
   }
 
   #noteApplied({ host, offer, config }: Receipt): void {
-    const { history, members, reached } = this.#context;
+    const { world, history, members, reached } = this.#context;
     const wasDelivering = this.#delivering.delete(host);
     if (isLossy(host.config)) this.#hasLost.add(host.name);
     if (config === undefined) return;
@@ -47,7 +47,11 @@ export class DataFlow {
       reached.add(`${offer.n === 0 ? "catch-up" : "a rollout"} reverted a host that lost data`);
     const rollout = history.find(offer);
     const { policy } = rollout?.commit ?? members.fleet(offer.fleet)?.spec ?? {};
-    const isChecked = policy?.dataFlow !== undefined && offer.direction === "forward" && rollout?.isRevert === false;
+    const target = world.rollouts
+      .find((one) => nameOf(one) === nameOf(offer))
+      ?.targets.find((one) => one.host === host.name);
+    const isReturn = offer.direction !== "forward" || rollout?.isRevert === true || target?.intent === "rollback";
+    const isChecked = policy?.dataFlow !== undefined && !isReturn;
     if (wasDelivering && isChecked && isLossy(config)) this.#losses.set(host, { offer, minutes: 0 });
   }
 

@@ -34,7 +34,8 @@ export class History {
 
   /** Git asks for the last known good state of every host in the fleet. */
   isAtGood(fleet: FleetRecord, desired = stateOf(fleet.spec)): boolean {
-    return this.#members.hostsOf(fleet).every(({ good }) => isSameState(good, desired));
+    const hosts = this.#members.hostsOf(fleet);
+    return (hosts.length > 0 ? hosts : [fleet]).every(({ good }) => isSameState(good, desired));
   }
 
   note(event: Event): void {
@@ -61,7 +62,10 @@ export class History {
 
   #noteCommit(id: string, git: Git): void {
     this.#commits.set(id, git);
-    for (const fleet of this.#members.fleets) if (this.isAtGood(fleet)) fleet.isPaused = false;
+    for (const fleet of this.#members.fleets) {
+      if (this.isAtGood(fleet)) fleet.isPaused = false;
+      if (this.#members.hostsOf(fleet).length === 0) fleet.unproven = stateOf(fleet.spec);
+    }
     for (const one of this.#members.hosts)
       if (one.fleet && isSameState(one.good, stateOf(one.fleet.spec)))
         Object.assign(one, { isKept: false, isReturning: true });
@@ -109,6 +113,7 @@ export class History {
   }
 
   #noteScreen(rollouts: readonly ShownRollout[]): void {
+    for (const one of this.#members.hosts) one.justReplaced = undefined;
     for (const shown of rollouts.filter(({ n }) => n > 0)) this.#noteRollout(shown);
     this.#endedBy = "automatic";
     this.#returns.note(rollouts);
@@ -119,8 +124,10 @@ export class History {
     const desired = stateOf(fleet.spec);
     const hosts = this.#members.hostsOf(fleet);
     const pasts = this.#pastsOf(fleet);
-    if (pasts.every(({ good }) => isSameState(good, desired)) || pasts.some((one) => one.stopOf(desired))) return;
     if (this.rollouts.some((one) => one.fleet === fleet && isOpen(one.shown))) return;
+    const isAtGood = pasts.every(({ good }) => isSameState(good, desired));
+    if (isAtGood && hosts.length > 0) fleet.commits = fleet.commits.slice(-1);
+    if (isAtGood || pasts.some((one) => one.stopOf(desired))) return;
     // The change was stopped, or its successor under a new name is planned one turn later.
     const last = this.newestOf(fleet);
     if (last && last.shown.state !== "succeeded" && isSameState(stateOf(last.commit), desired)) return;
@@ -175,7 +182,7 @@ export class History {
     const isVersionRevert =
       hosts.some(({ isChanged }) => isChanged) &&
       hosts.every(({ host, good }) => host.config === null && good.version === commit.version);
-    const isRevert = isVersionRevert || hosts.every(({ good }) => isSameState(good, stateOf(commit)));
+    const isRevert = isVersionRevert || this.isAtGood(fleet, stateOf(commit));
     // The reverted rollout can be paused after the commit, while its last hosts finish.
     if (isRevert) fleet.isPaused = false;
     const fresh = { ...shown, state: "preparing", ending: null, holds: {} } as const;
@@ -236,6 +243,11 @@ export class History {
 
   #prove(fleet: FleetRecord, by?: Rollout): void {
     const hosts = this.#members.hostsOf(fleet);
+    // A state is good only where hosts have proved it. A fleet's first one has nothing to replace.
+    const hasWitness =
+      hosts.some(({ host }) => host.config !== null) ||
+      by?.shown.targets.some(({ phase }) => phase === "succeeded") === true;
+    if (fleet.good.config !== null && !hasWitness) return;
     const { version, config } = stateOf(by?.commit ?? fleet.spec);
     // A rollout of a version can succeed before any host has answered its first configuration.
     const isTried = fleet.good.config !== null || hosts.some(({ host }) => host.config !== null);
@@ -244,7 +256,10 @@ export class History {
     fleet.commits = fleet.commits.slice(by === undefined ? -1 : fleet.commits.indexOf(by.git));
     fleet.isPaused = false;
     const isCovered = (one: HostRecord): boolean => by === undefined || one.isCoveredBy(by);
-    for (const one of hosts.filter(isCovered)) if (one.stopOf(good.state) === undefined) one.prove(good);
+    for (const one of hosts.filter((host) => isCovered(host) && host.stopOf(good.state) === undefined)) {
+      one.justReplaced = by && one.good;
+      one.prove(good);
+    }
   }
 
   #pastsOf(fleet: FleetRecord): (FleetRecord | HostRecord)[] {

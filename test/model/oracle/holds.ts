@@ -47,7 +47,11 @@ export class Holds {
     const { shown, commit, fleet } = rollout;
     const desired = stateOf(commit);
     const hosts = members.hostsOf(fleet);
-    const [stop] = [fleet, ...hosts].flatMap((one) => one.stopOf(desired, rollout) ?? []);
+    const [carried] = [fleet, ...hosts].flatMap((one) => one.stopOf(desired, rollout) ?? []);
+    // Without a host, no configuration can be rendered and compared.
+    const unknown =
+      hosts.length > 0 ? undefined : fleet.stops.find(({ part, of }) => of !== rollout && !("version" in part));
+    const stop = carried ?? unknown;
     const details = `${nameOf(shown)} is ${shown.state}: ${shown.reason}`;
     const hasInherited = "earlier_stop" in shown.holds || "operator" in shown.holds;
     if (stop !== undefined || fleet.isPaused) {

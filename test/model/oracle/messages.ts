@@ -67,9 +67,9 @@ export class Messages {
   }
 
   /** A host that skipped the good version, or whose good version has moved on, first returns to one that it ran. */
-  #isGood({ record, change }: Message): boolean {
-    const { host, good, goodStates } = record;
-    if (isPartOf(change, good)) return true;
+  #isGood({ receipt, record, change }: Message): boolean {
+    const { host, good, goodStates, justReplaced = good } = record;
+    if (isPartOf(change, good) || (receipt.offer.n === 0 && isPartOf(change, justReplaced))) return true;
     if (record.change.version === undefined || change.version === undefined) return false;
     const { version, ...rest } = change;
     const wasGood = (sent: Partial<State>): boolean => goodStates.some((state) => isPartOf(sent, state));
@@ -116,6 +116,14 @@ export class Messages {
       throw new Violation(3, "a new host did not get what the unchanged hosts run", what);
     if (record.good.config === null && !isSameConfig(config, record.fleet?.spec ?? null))
       throw new Violation(3, "a new host got an outdated configuration", what);
+    if (host.isAdopted === true && host.config === null && record.fleet !== undefined)
+      this.#checkTime(host, record.fleet.spec, "a first configuration for a host with traffic", what);
+    if (
+      record.fleet !== undefined &&
+      record.fleet.unproven !== undefined &&
+      !isSameState(record.good, record.fleet.unproven)
+    )
+      reached.add("a new host got the state from before an unproven commit");
     if (record.stops.length > 0) reached.add("a host joined after a stop");
     if (members.isFrozen(host)) reached.add("a first configuration passed a freeze");
     if (world.everyHost.some(({ hasRun }) => hasRun.has(configText(config)))) return;

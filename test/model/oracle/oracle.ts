@@ -4,6 +4,7 @@
  */
 import type { Event, World } from "../support/world.ts";
 import { Arrivals } from "./arrivals.ts";
+import { CatchUps } from "./catch-ups.ts";
 import type { Context } from "./context.ts";
 import { DataFlow } from "./data-flow.ts";
 import { Failures } from "./failures.ts";
@@ -32,6 +33,7 @@ export function createOracle(world: World): Oracle {
     new Holds(context),
     new Messages(context, gates),
     new Arrivals(context),
+    new CatchUps(context),
     new DataFlow(context),
     new Restarts(context),
     new FirstInstalls(context),

@@ -101,6 +101,8 @@ export class FleetRecord extends Past {
   catchUp: "free" | "paused" | "aborted" = "free";
   /** The commit of its last known good state, and all later ones. */
   commits: Git[] = [];
+  /** What Git last gave it while it had no host. */
+  unproven: State | undefined;
   /** As Git has it now, or had it last. */
   spec: Fleet;
 
@@ -127,6 +129,8 @@ export class HostRecord extends Past {
   readonly targetedAt = new Map<Rollout, number>();
   /** Rollbacks that had not returned it when a newer change reached it. They go on counting it. */
   readonly overtaken = new Set<Rollout>();
+  /** Its good state until a rollout succeeded in this turn. Catch-up may have opened an offer earlier in the turn. */
+  justReplaced: State | undefined;
   /** The values that rollbacks have undone since its last good state. */
   undone: { parts: Part[]; by: Rollout }[] = [];
 

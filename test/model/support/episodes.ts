@@ -1,6 +1,6 @@
-/** Runs of steps that belong together: a server restart, an empty fleet, a first install and a loss of data. */
+/** Runs of steps that belong together: a server restart, an empty fleet, a first install, an adoption and a loss of data. */
 import { SITES } from "./commits.ts";
-import { nextStep, oneOf, randomCommit, randomPolicy, type Random } from "./generate.ts";
+import { nextStep, oneOf, policyFor, randomCommit, randomPolicy, type Random } from "./generate.ts";
 import type { Step } from "./steps.ts";
 import type { World } from "./world.ts";
 
@@ -24,26 +24,50 @@ function* emptyFleet(random: Random, world: World): Iterable<Step> {
   const fleet = randomFleet(random, world);
   const hosts = world.hostsOf(world.git.fleets[fleet]?.fleet ?? "");
   const [site = "a"] = hosts.map((host) => host.site);
-  const isDeleted = random() < 0;
+  const isDeleted = random() < 0.5;
   yield { do: "scale to zero", fleet, isDeleted };
   for (let commits = oneOf(random, [1, 1, 2]); commits > 0; commits -= 1)
     yield { ...randomCommit(random, world), fleet };
   if (random() < 0.6) yield* [11, 65].map((minutes): Step => ({ do: "wait", minutes }));
   if (isDeleted) for (let i = 0; i < 3; i += 1) yield { do: "join", behavior: "ok", isCurrent: true, site };
   else yield { do: "reconnect", fleet };
-  yield { do: "wait", minutes: 11 };
+  // A data flow check needs a baseline first, and then its verdict.
+  yield* [5, 11].map((minutes): Step => ({ do: "wait", minutes }));
 }
 
 function* firstInstall(random: Random, world: World): Iterable<Step> {
   if (world.hosts.length < 7) yield { do: "enroll", site: oneOf(random, SITES) };
 }
 
+/** Running collectors enroll while the first of them still applies its configuration. */
+function* adopt(random: Random, world: World): Iterable<Step> {
+  if (world.hosts.length > 5) return;
+  const [site = "a"] = world.head.sites ?? SITES;
+  const name = `h${world.everyHost.length + 1}`;
+  yield { do: "commit", change: "policy", policy: { ...policyFor(random, world), maxConcurrent: 1 } };
+  for (const behavior of ["slow", "ok", "ok"] as const)
+    yield { do: "join", behavior, isCurrent: true, site, isAdopted: true };
+  if (world.hasFlow) yield { do: "wait", minutes: 5 };
+  yield { do: "host", name, event: oneOf(random, ["ok", "fails"] as const) };
+}
+
+const WAIT: Step = { do: "wait", minutes: 11 };
+
 function* loseData(random: Random, world: World): Iterable<Step> {
   const policy = { ...randomPolicy(random), dataFlow: {} };
-  yield { do: "wait", minutes: 11 };
-  yield { do: "commit", change: "lossy", policy, fleet: randomFleet(random, world) };
-  yield { do: "wait", minutes: 11 };
+  yield* [WAIT, { do: "commit", change: "lossy", policy, fleet: randomFleet(random, world) }, WAIT];
+}
+
+/** The configuration passes without a check while most hosts are offline, and reaches those by a catch-up with one. */
+function* loseDataLate(_random: Random, world: World): Iterable<Step> {
+  for (const { name } of world.hostsOf(world.head.fleet).slice(1)) yield { do: "host", name, event: "offline" };
+  yield* [{ do: "commit", change: "lossy", policy: { waves: [] } }, { do: "resume" }, WAIT];
+  yield { do: "commit", change: "policy", policy: { waves: [], maxConcurrent: 1, dataFlow: {} } };
+  yield* [{ do: "reconnect" }, WAIT, WAIT];
 }
 
 export const nextEpisode: Episode = (random, world) =>
-  oneOf(random, [restartServer, emptyFleet, firstInstall, ...(world.hasFlow ? [loseData] : [])])(random, world);
+  oneOf(random, [restartServer, emptyFleet, firstInstall, adopt, ...(world.hasFlow ? [loseData, loseDataLate] : [])])(
+    random,
+    world,
+  );

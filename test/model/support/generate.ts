@@ -48,7 +48,7 @@ const newChange = (random: Random): Change =>
   oneOf(random, ["version", "version", "configuration", "settings", "both"] as const);
 
 /** A policy with a data flow check, most of the time, in a world that reports its flow. */
-function policyFor(random: Random, world: World): Policy {
+export function policyFor(random: Random, world: World): Policy {
   const policy = randomPolicy(random);
   if (!world.hasFlow || random() < 0.2) return policy;
   return { ...policy, dataFlow: { onNoEvidence: oneOf(random, ["hold", "continue"] as const) } };

@@ -30,7 +30,8 @@ export type Behavior = "ok" | "fails" | "slow";
  * not report that setting. `image` has `container.versionSource: image`.
  */
 export type Updater = "current" | "released" | "permissive" | "image";
-export type NewHost = { version: string; behavior: Behavior; site: string; updater: Updater };
+/** `isAdopted`: its collector carries traffic already, with a configuration of its own. */
+export type NewHost = { version: string; behavior: Behavior; site: string; updater: Updater; isAdopted?: boolean };
 export type Host = NewHost & {
   name: string;
   uid: string;
@@ -40,6 +41,7 @@ export type Host = NewHost & {
   config: Config | null;
   /** When its collector last started. */
   startedMs: number;
+  connectedMs: number;
   isConnected: boolean;
   isHealthy: boolean;
   /** Versions and configurations that it has run. */
@@ -89,7 +91,8 @@ function uidOf(text: string): string {
 }
 
 /** `hasHandover`: updaters replace version and configuration together, which those of 0.1.0 cannot. */
-export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
+export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasFlow: boolean) {
+  const features = [hasHandover ? BRAND.features.configHandover : [], hasFlow ? BRAND.features.dataFlow : []].flat();
   const list: Host[] = [];
   /** Hosts that have only their updater. */
   const bare: Host[] = [];
@@ -129,7 +132,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     const capabilities = isUpdater ? UPDATER_CAPABILITIES : COLLECTOR_CAPABILITIES;
     const ofUpdater = {
       ...(host.updater === "image" && { [BRAND.attributes.versionSource]: "image" }),
-      ...(hasHandover && { [BRAND.attributes.features]: BRAND.features.configHandover }),
+      ...(features.length > 0 && { [BRAND.attributes.features]: features.join(",") }),
       ...(host.updater !== "released" && { [BRAND.attributes.allowDowngrade]: String(host.updater === "permissive") }),
     };
     const isBare = bare.includes(host);
@@ -147,9 +150,18 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
       : ["otelcol-contrib", host.version, null, "none"];
     await pool.query(
       `insert into agents (uid, kind, host_name, attributes, capabilities, service_name, version, collector_uid, link,
-         healthy_since, first_seen_at, last_seen_at, kind_reason, credential, os, arch, connected, healthy)
-       values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $10, $10, 'test', 'token:t', 'linux', 'amd64', true, true)`,
-      [uid, kind, host.name, attributes, capabilities, ...identity, clock.tick()],
+         healthy_since, first_seen_at, last_seen_at, kind_reason, credential, os, arch, connected, healthy, receives_data)
+       values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $10, $10, 'test', 'token:t', 'linux', 'amd64', true, true, $11)`,
+      [
+        uid,
+        kind,
+        host.name,
+        attributes,
+        capabilities,
+        ...identity,
+        clock.tick(),
+        !isUpdater && host.isAdopted === true,
+      ],
     );
   }
 
@@ -230,6 +242,7 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
         updaterUid: uidOf(`${name}/updater`),
         config: null,
         startedMs: clock.ms(),
+        connectedMs: clock.ms(),
         isConnected: true,
         isHealthy: true,
         hasRun: new Set([installed.version, configText(null)]),
@@ -244,7 +257,12 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
     /** The updater installs the first collector, which then connects. */
     async install(receipt: Receipt): Promise<void> {
       const { host, version = host.version } = receipt;
-      Object.assign(host, { version, startedMs: clock.ms(), hasRun: new Set([version, configText(null)]) });
+      Object.assign(host, {
+        version,
+        startedMs: clock.ms(),
+        connectedMs: clock.ms(),
+        hasRun: new Set([version, configText(null)]),
+      });
       list.push(...bare.splice(bare.indexOf(host), 1));
       await enroll(host, "collector");
       await pool.query("update agents set collector_uid = $2, link = 'linked' where uid = $1", [
@@ -258,7 +276,9 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean) {
 
     /** A host that goes offline forgets the offer that it has not answered. */
     async setConnected(host: Host, isConnected: boolean): Promise<void> {
-      Object.assign(host, { isConnected, unanswered: undefined });
+      Object.assign(host, { isConnected, unanswered: undefined, ...(isConnected && { connectedMs: clock.ms() }) });
+      if (isConnected && hasFlow)
+        await addConnectionEvents(pool, [{ uid: host.uid, at: clock.tick(), event: "connected", detail: "" }]);
       for (const uid of [host.uid, host.updaterUid]) {
         Object.assign(agents.get(uid) ?? {}, { connection: isConnected ? connectionOf(uid) : undefined });
         await report(uid, { connected: isConnected });

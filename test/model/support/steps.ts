@@ -25,7 +25,7 @@ export type Step = { fleet?: number } & (
   | { do: "roll back fleet"; to?: number }
   | { do: "revoke"; version: "desired" | "good" }
   | { do: "freeze" | "unfreeze"; scope: "fleet" | "all"; minutes?: number }
-  | { do: "join"; behavior: Behavior; isCurrent: boolean; site: string }
+  | { do: "join"; behavior: Behavior; isCurrent: boolean; site: string; isAdopted?: boolean }
   | { do: "host"; name: string; event: HostEvent }
   | { do: "wait"; minutes: number }
   | { do: "enroll"; site: string }
@@ -75,9 +75,9 @@ export class Player {
       case "unfreeze":
         return world.unfreeze(step.scope === "all" ? undefined : fleet.fleet);
       case "join": {
-        const { site, behavior } = step;
+        const { site, behavior, isAdopted = false } = step;
         const version = step.isCurrent ? this.#goodVersion(fleetOf(world.git, { name: "", site })) : INSTALLED;
-        return void (await world.join({ version, behavior, site }));
+        return void (await world.join({ version, behavior, site, isAdopted }));
       }
       case "host":
         return host && this.#playHost(host, step.event);

@@ -1,4 +1,4 @@
-/** Every configured host receives even traffic, and reports its flow as its updater would. */
+/** Every configured or adopted host receives even traffic, and reports its flow as its updater would. */
 import type { FlowSummary } from "../../../src/domain/flow/summary.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { storeFlowReports, type ReceivedFlow } from "../../../src/store/flow/flow-reports.ts";
@@ -12,7 +12,9 @@ const MOST_WINDOWS = 8;
 
 /** Reports the windows between these two times in which each collector ran. Returns the hosts that reported. */
 export async function reportFlow(pool: Pool, hosts: readonly Host[], fromMs: number, toMs: number): Promise<Host[]> {
-  const reporting = hosts.filter(({ isConnected, config }) => isConnected && config !== null);
+  const reporting = hosts.filter(
+    ({ isConnected, config, isAdopted }) => isConnected && (config !== null || isAdopted === true),
+  );
   const windows = Math.min(MOST_WINDOWS, Math.floor((toMs - fromMs) / WINDOW_MS));
   const reports: ReceivedFlow[] = [];
   for (let atMs = toMs - (windows - 1) * WINDOW_MS; atMs <= toMs; atMs += WINDOW_MS)

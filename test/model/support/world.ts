@@ -85,7 +85,7 @@ export class World {
     this.hasFlow = hasFlow;
     this.#updater = updater;
     this.#database = database;
-    this.#hosts = createHosts(database.pool, this.clock, hasHandover);
+    this.#hosts = createHosts(database.pool, this.clock, hasHandover, hasFlow);
     this.#workflows = startWorkflows(database.pool, database.newListener(), this.clock, this.paths);
   }
 
