@@ -8,7 +8,7 @@ export const isChecked = (direction: string, intent: Intent): boolean =>
   direction === "forward" && intent !== "revert" && intent !== "rollback";
 
 export type ReferenceFacts = AddedReferences & {
-  /** A container that waits for its first configuration. */
+  /** A container that serves nothing until it has its first configuration. */
   isNewContainer: boolean;
   /** The updater's latest report, which includes its answer. */
   report: ReferenceReport | null;

@@ -245,7 +245,7 @@ export function ofAdmission({ admission }: Situation): Cause {
   return {
     what: admission.message,
     next: {
-      what: `the host gets the offer${admission.untilMs === null ? " after that" : " at the latest"}`,
+      what: admission.untilMs === null ? "the host gets the offer after that" : "the server checks the host again",
       atMs: admission.untilMs,
     },
     waitsFor: "server",

@@ -1,6 +1,7 @@
 /** Finds the pending attempts of a rollout, with the facts that `admit` needs about each host. */
 import { BRAND } from "../../domain/brand.ts";
 import { FLOW_TIMING } from "../../domain/flow/summary.ts";
+import { decodeReport } from "../../domain/flow/wire.ts";
 import type { HostReadiness } from "../../domain/rollout/admission/admit.ts";
 import type { Intent } from "../../domain/rollout/blockers.ts";
 import { LONGEST_BASELINE_WAIT_MS, type BaselineFacts } from "../../domain/rollout/flow/await-baseline.ts";
@@ -20,6 +21,10 @@ const msOf = (time: string): string => `(extract(epoch from ${time}) * 1000)::fl
 const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.host
   join agents c on lower(c.host_name) = lower(u.host_name) and c.credential = u.credential
   where o.n is null and o.closed_at is null`;
+
+const REPORTS_EFFECTIVE_CONFIG = 0x4;
+/** Only then do flow reports decide whether a host has traffic. They may be those of the pod that it has replaced. */
+const HIDES_CONFIG = `c.capabilities & ${REPORTS_EFFECTIVE_CONFIG} = 0`;
 
 const ATTEMPTS = `select t.host, t.ord, t.first_config, t.to_config_hash, a.intent, a.direction, a.wave, a.not_before,
     case when t.to_version is null then null when a.direction = 'back' then t.from_version else t.to_version end as goal
@@ -44,9 +49,10 @@ const factsOf = (pending: string): string => `
       case when $4 and u.reports_flow and e.at > $3::timestamptz - interval '${LONGEST_BASELINE_WAIT_MS} ms' then jsonb_build_object(
         'reportedMs', (select ${msOf("at")} from flow_hosts where host = x.host),
         'isUnavailable', (select rates is null from flow_hosts where host = x.host) is true,
-        'oldestMs', (select ${msOf("min(at)")} from flow_samples where host = x.host and at > $3::timestamptz - interval '${BASELINE_MS} ms')) end as flow
+        'oldest', (select jsonb_build_object('atMs', ${msOf("at")}, 'report', report) from flow_samples
+          where host = x.host and at > $3::timestamptz - interval '${BASELINE_MS} ms' order by at limit 1)) end as flow
     from (${pending}) x join agents c on c.uid = x.host
-      cross join lateral (select x.first_config and (c.receives_data or (select delivery = 'delivering'
+      cross join lateral (select x.first_config and (c.receives_data or ${HIDES_CONFIG} and (select delivery = 'delivering'
         and at > $3::timestamptz - interval '${FLOW_TIMING.staleAfterMs} ms' from flow_hosts where host = x.host) is true) as is_adopted) s
       left join lateral (select connected,
             '${BRAND.features.dataFlow}' = any(string_to_array(attributes->>'${BRAND.attributes.features}', ',')) as reports_flow
@@ -58,7 +64,10 @@ const factsOf = (pending: string): string => `
 const orderOf = ({ direction }: WaveScope): string =>
   `x.intent is null, ${direction === "back" ? "x.wave desc nulls last, x.ord desc" : "x.ord"}`;
 
-type Row = Omit<WaitingHost, "flow"> & { flow: Omit<BaselineFacts, "windowMs" | "maxWaitMs"> | null };
+type Sample = { atMs: number; report: string };
+type Row = Omit<WaitingHost, "flow"> & {
+  flow: (Pick<BaselineFacts, "reportedMs" | "isUnavailable"> & { oldest: Sample | null }) | null;
+};
 
 /** The connected hosts that are due. `admit` would make the others wait, so they are not read. */
 export async function findWaitingHosts(db: Db, row: RolloutRow, at: Search, now: Date): Promise<WaitingHost[]> {
@@ -112,10 +121,14 @@ const parametersOf = ({ fleet, n, policy }: RolloutRow, now: Date): unknown[] =>
   policy.failureDomain !== undefined,
 ];
 
-const withPolicy = (it: Row, { policy: { dataFlow } }: RolloutRow): WaitingHost => ({
-  ...it,
-  flow:
-    it.flow === null || dataFlow === undefined
-      ? null
-      : { ...it.flow, windowMs: dataFlow.windowMs, maxWaitMs: dataFlow.maxWaitMs },
-});
+function withPolicy(it: Row, { policy: { dataFlow } }: RolloutRow): WaitingHost {
+  if (it.flow === null || dataFlow === undefined) return { ...it, flow: null };
+  const { oldest, ...latest } = it.flow;
+  const { windowMs, maxWaitMs } = dataFlow;
+  return { ...it, flow: { ...latest, oldestMs: oldest && startOf(oldest), windowMs, maxWaitMs } };
+}
+
+function startOf({ atMs, report }: Sample): number {
+  const decoded = decodeReport(report);
+  return decoded === undefined || "unavailable" in decoded ? atMs : atMs - decoded.windowMs;
+}

@@ -18,7 +18,8 @@ export async function readOfferReferences(db: Db, offers: readonly string[]): Pr
   const { rows } = await db.query<Omit<OfferReferences, "added"> & ConfigChange>(
     `select o.id as offer, o.host, o.recipient, u.uid as updater, o.kind = 'package' as restarts,
         encode(c.applied_config_hash, 'hex') as "fromConfig", encode(o.config_hash, 'hex') as "toConfig",
-        (c.applied_config_hash is null and u.attributes->>'${BRAND.attributes.installMethod}' = 'container') is true as "isNewContainer",
+        (c.applied_config_hash is null and not c.receives_data
+          and u.attributes->>'${BRAND.attributes.installMethod}' = 'container') is true as "isNewContainer",
         (select report from reference_reports where updater = u.uid) as report,
         (select jsonb_build_object('isAnswered', response is not null,
            'ageMs', extract(epoch from clock_timestamp() - requested_at) * 1000) from host_requests where id = o.id) as request

@@ -107,9 +107,15 @@ test.each([
   ["its metrics cannot be read", { reportedMs: NOW, isUnavailable: true }, "admitted"],
   ["it has reported for 30 s", { reportedMs: NOW, oldestMs: NOW - 30_000 }, "admitted"],
   ["it has reported for less", { reportedMs: NOW, oldestMs: NOW - 5_000 }, "waits"],
+  ["its only report covers its first seconds", { reportedMs: NOW - 50_000, oldestMs: NOW - 55_000 }, "waits"],
   ["its reports are from before its absence", { reportedMs: NOW - 600_000, oldestMs: NOW - 900_000 }, "waits"],
 ])("a host that has just connected, when %s", (_, flow, answer) => {
   expect(admit({ ...READY, host: { ...host, flow: { ...unmeasured, ...flow } } }).is).toBe(answer);
+});
+
+test("a host that has yet to report is asked about again when it can have been measured", () => {
+  const facts = { ...READY, host: { ...host, connectedMs: NOW, flow: unmeasured } };
+  expect(admit(facts)).toMatchObject({ code: "baseline", untilMs: NOW + 30_000 });
 });
 
 test("a host is refused only when nothing else makes it wait", () => {

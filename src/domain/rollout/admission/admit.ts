@@ -66,7 +66,7 @@ export type Admission = { is: "admitted" } | Wait | ({ is: "refused" } & Refusal
 
 type Rule = {
   message: string;
-  /** A number: the host waits until that time at the latest. */
+  /** A number: the host waits, and is checked again at that time. */
   applies: (facts: AdmissionFacts) => boolean | number;
   /** The hosts behind this one wait too. */
   stopsQueue?: true;
