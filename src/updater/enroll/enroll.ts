@@ -65,6 +65,11 @@ export async function enroll(request: EnrollRequest, context: EnrollContext): Pr
       "The updater uses a proxy. The supervisor needs it too, and enroll does not set it there, because the collector " +
         "would inherit it. See docs/operate/outbound-proxy.md.",
     );
+  if (plan.adoption !== undefined)
+    say(
+      "The collector keeps its own configuration until the server sends its fleet's. That can wait for a free slot, or for " +
+        "a variable that this host lacks (see --env). To check progress, run: myrctl explain agent HOST",
+    );
   if (plan.collectorVersion === undefined && plan.adoption === undefined)
     say(
       "A collector is installed once a fleet with a version selects this host. To check progress, run: myriarch-updater status",
