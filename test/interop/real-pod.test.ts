@@ -1,11 +1,8 @@
 /** Readiness, drain, fallback and identity of a container, with both real supervisors and the real collector. */
 import { execFileSync } from "node:child_process";
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
-import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
-import { pipeline } from "node:stream";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { BASE_CONFIG } from "../../src/domain/agents/base-config.ts";
 import { BRAND } from "../../src/domain/brand.ts";
@@ -16,6 +13,7 @@ import { buildArchive, buildCollector } from "../support/processes/go-peers.ts";
 import { skipPeers } from "../support/processes/peers.ts";
 import { RecordingOpamp } from "../support/processes/updater-process.ts";
 import { startInteropServer, type AgentRow, type InteropServer } from "../support/worlds/interop-server.ts";
+import { beginOutage } from "../support/worlds/outage.ts";
 import { accepts, Pod, receiving, type PodOptions } from "../support/worlds/pod.ts";
 
 const GENERATIONS = [
@@ -48,26 +46,6 @@ async function configure(name: string, body: string, status: number = STATUS.app
   const { hash, offer } = await server.offerConfig(uid, body, { host: uid });
   await agent(name, "collector", (row) => row.configHash === hash && row.configStatus === status);
   await server.closeOffer(offer);
-}
-
-/** A way to the server that works only after `end`. */
-async function beginOutage(kind: "is down" | "hangs"): Promise<{ origin: string; end: () => void }> {
-  let isOver = false;
-  const hanging: Socket[] = [];
-  const listener = createServer((socket) => {
-    if (isOver) pipeline(socket, connect(Number(new URL(server.url).port), "127.0.0.1"), socket, () => undefined);
-    else if (kind === "hangs") hanging.push(socket.on("error", () => undefined));
-    else socket.resetAndDestroy();
-  });
-  await once(listener.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void listener.close());
-  return {
-    origin: `ws://127.0.0.1:${(listener.address() as AddressInfo).port}`,
-    end: () => {
-      isOver = true;
-      for (const socket of hanging) socket.destroy();
-    },
-  };
 }
 
 describe.skipIf(skipPeers() !== undefined)("a pod", () => {
@@ -164,7 +142,7 @@ describe.skipIf(skipPeers() !== undefined)("a pod", () => {
 
     it(`runs the fallback from the image while the server ${outage}, and after a failed first configuration`, async () => {
       const [name, port] = [`fallback-${generation}`, await lowPort()];
-      const { origin, end } = await beginOutage(outage);
+      const { origin, end } = await beginOutage(outage, server.url);
       const settings = { "container.versionSource": "image" };
       const pod = await startPod({ name, image, origin, settings, fallback: receiving(port, "fallback") });
       const sender = pod.sendTo(port);
