@@ -13,7 +13,7 @@ const RULES = [
     rule: "writes attempts",
     // A table's name can also reach a statement from a list.
     pattern:
-      /\b(update|insert\s+into|delete\s+from|merge\s+into|truncate)\s+(only\s+)?"?attempts\b|\bof \[[^\]]*"attempts"/i,
+      /\b(update|insert\s+into|delete\s+from|merge\s+into|truncate)\s+(only\s+)?("attempts"|attempts\b(?!"))|\bof \[[^\]]*"attempts"/i,
     examples: [
       "UPDATE attempts a set",
       "with x as (insert into\n  attempts (n)",

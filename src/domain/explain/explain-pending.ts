@@ -1,6 +1,6 @@
 /** Why an attempt has not started: the first obstacle, in the order in which the engine checks them. */
 import { allows, describeHolds, freezeBlockers, holdsAgainst, intentOf, kindOfHold } from "../rollout/blockers.ts";
-import { needsReason } from "../rollout/check-control.ts";
+import { needsReason, type ControlName } from "../rollout/check-control.ts";
 import { NEW_HOST_INTENTS } from "../rollout/offer-queues.ts";
 import { BRING_BACK, retryOrCommit } from "./explain-advice.ts";
 import { goalText, type Explained, type ExplainRollout, type Situation } from "./explain-situation.ts";
@@ -105,10 +105,15 @@ function ofHold({ rollout, attempt, ...at }: Situation): Cause {
 function liftingOf(holds: readonly Hold[], { fleet, n, advised, ...rollout }: ExplainRollout): string {
   if (holds.includes("revoked"))
     return "choose another version in Git, or unrevoke the release; resume alone does not help";
-  const commands = advised.map(
-    (control) =>
-      `myrctl rollouts ${control} ${fleet}/${n}${needsReason(control, rollout.holds) ? " --reason TEXT" : ""}`,
-  );
+  const name = `${fleet}/${n}`;
+  const all: Partial<Record<ControlName, string>> = {
+    retry: `myrctl rollouts retry ${name}`,
+    resume: `myrctl rollouts resume ${name}${needsReason("resume", rollout.holds) ? " --reason TEXT" : ""}`,
+    abort: `myrctl rollouts abort ${name} --reason TEXT`,
+    rollback: `myrctl rollouts rollback ${name} --reason TEXT`,
+    promote: `myrctl rollouts promote ${name} --reason TEXT`,
+  };
+  const commands = advised.flatMap((control) => all[control] ?? []);
   const again = holds.includes("approval_timeout") && advised.includes("resume");
   return `${commands.join(", or ")}${again ? "; resume asks for the approval again" : ""}`;
 }

@@ -58,7 +58,7 @@ const hosts = z
     reverted: z.int().describe("The part of `failed` that is back in its previous state."),
     regressed: z.int().describe("The part of `failed` that became unhealthy after its update."),
   })
-  .describe("Targets by outcome, as myrctl and the web UI show them. Each is in exactly one of the first six counts.");
+  .describe("Targets by outcome, as the CLI and the web UI show them. Each is in exactly one of the first six counts.");
 const approval = z.enum(["none", "required", "two_person"]);
 const hold = z.object({ at: z.string(), by: z.string(), reason: z.string() });
 

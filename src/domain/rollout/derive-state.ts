@@ -34,6 +34,8 @@ export type StateFacts = {
     analysis?: readonly StartedCheck[] | null;
   }[];
   approvalTimeoutMs: number | null;
+  /** How long a wave waits for hosts that have just gone offline before it starts. */
+  startWaitMs?: number;
   /** Outside all maintenance windows: when the next one opens. Absent inside one. */
   closedUntilMs?: number | null;
   /** The same in words: why no host can start now, and when one can. */
@@ -66,7 +68,11 @@ export function deriveState(facts: StateFacts): Derived {
 function atWave(facts: StateFacts, { at, wave }: { at: string; wave: StateFacts["waves"][number] }): Derived {
   if (at === "approval") return waitingForApproval(facts, wave);
   if (wave.graceSinceMs != null && at !== "window")
-    return inGrace(wave, wave.graceSinceMs + GRACE_MS, at === "run_wave");
+    return inGrace(
+      wave,
+      wave.graceSinceMs + (at === "run_wave" ? GRACE_MS : (facts.startWaitMs ?? GRACE_MS)),
+      at === "run_wave",
+    );
   if (wave.state === "baking")
     return {
       state: "baking",

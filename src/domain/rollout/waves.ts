@@ -4,6 +4,7 @@
  */
 import { takeUp, type Share } from "../gitops/share.ts";
 import { GRACE_MS } from "./host-watch.ts";
+import type { FrozenPolicy } from "./policy.ts";
 
 export type WaveRule = { k: number; upTo: Share | null; selects: boolean; last: boolean };
 export type Member = {
@@ -79,10 +80,13 @@ const RECOUNT_MS = 10_000;
 /** A count this late means that a pause or an outage has interrupted the wait. */
 const INTERRUPTED_MS = 60_000;
 
+/** A wave never waits longer for hosts before its start than its policy waits for them afterwards. */
+export const startWaitMs = ({ afterMs }: FrozenPolicy["offline"]): number => Math.min(GRACE_MS, afterMs ?? GRACE_MS);
+
 /** Null: the wave has waited long enough. */
-export function continueWait(before: StartWait | null, nowMs: number): StartWait | null {
+export function continueWait(before: StartWait | null, nowMs: number, waitMs = GRACE_MS): StartWait | null {
   const sinceMs = before === null || nowMs - before.recountMs > INTERRUPTED_MS ? nowMs : before.sinceMs;
-  return nowMs - sinceMs >= GRACE_MS ? null : { sinceMs, recountMs: nowMs + RECOUNT_MS };
+  return nowMs - sinceMs >= waitMs ? null : { sinceMs, recountMs: nowMs + Math.min(RECOUNT_MS, waitMs) };
 }
 
 /** Connected hosts that replace those that have left a wave. It needs one host even if earlier waves cover its share. */

@@ -13,6 +13,7 @@ import { hasWorkUnderHold } from "../../domain/rollout/offer-queues.ts";
 import type { Ending, PhaseCounts, RolloutState, WaveState } from "../../domain/rollout/phases.ts";
 import type { Gates } from "../../domain/rollout/policy.ts";
 import { evaluateReturns, evaluateThreshold, type ThresholdVerdict } from "../../domain/rollout/threshold.ts";
+import { startWaitMs } from "../../domain/rollout/waves.ts";
 import type { WindowGate } from "../../domain/rollout/window/window-gate.ts";
 import { closedReason, openingText } from "../../domain/rollout/window/window-text.ts";
 import { jsonb } from "../jsonb.ts";
@@ -179,6 +180,7 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
     prepared: row.preparedAt !== null,
     waves: waves.map(toFacts),
     note: row.artifacts,
+    startWaitMs: startWaitMs(row.policy.offline),
     control: isHeld(holds) && row.finishedAt === null ? await readControlView(tx, row, waves) : undefined,
     nowMs: now.getTime(),
     troubles: row.kind === "change" ? await readTroubles(tx, row) : undefined,

@@ -5,7 +5,7 @@ import { lacksArchive } from "../../domain/rollout/admission/plan-offer.ts";
 import { goalOf } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { refuseOffer } from "../../domain/rollout/attempt/check-offer.ts";
 import { GRACE_MS } from "../../domain/rollout/host-watch.ts";
-import { continueWait, dependsOnExpected, pickWave, type Member } from "../../domain/rollout/waves.ts";
+import { continueWait, dependsOnExpected, pickWave, type Member, startWaitMs } from "../../domain/rollout/waves.ts";
 import { isPresent } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { readExecutor } from "../offer/executor-jobs.ts";
@@ -80,10 +80,10 @@ export async function chooseHosts(
 }
 
 /** Delays the wave's start for hosts that have just gone offline. Returns false once it has waited long enough. */
-export async function delayStart(tx: Db, { fleet, n }: RolloutName, wave: WaveRow, now: Date): Promise<boolean> {
+export async function delayStart(tx: Db, { fleet, n, policy }: RolloutRow, wave: WaveRow, now: Date): Promise<boolean> {
   const { k, graceSince, recountAt } = wave;
   const before = graceSince && recountAt && { sinceMs: graceSince.getTime(), recountMs: recountAt.getTime() };
-  const wait = continueWait(before, now.getTime());
+  const wait = continueWait(before, now.getTime(), startWaitMs(policy.offline));
   if (wait === null) return false;
   await tx.query("update waves set grace_since = $4, recount_at = $5 where fleet = $1 and n = $2 and k = $3", [
     fleet,

@@ -71,6 +71,7 @@ export const blankRecord = (
   failedConfigAt: null,
   componentsHash: null,
   pipelines: null,
+  receivesData: false,
   collectorUid: null,
   updateAttempt: null,
   packageStatus: null,
