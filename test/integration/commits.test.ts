@@ -386,6 +386,16 @@ describe("commits of two teams in one poll", { timeout: 300_000 }, () => {
     expect(await w.hostsWith("detailed")).toEqual([expect.stringMatching(/^a/)]);
   });
 
+  it("stays rolled out after a later commit replaces it, also if it was not the head of its poll", async () => {
+    await w.begin({ a: {} });
+    const first = await push(only("a", DETAILED));
+    await w.apply({ "README.md": "head" });
+    await w.reaches("a/1", "succeeded");
+    await w.apply(only("a", { verbosity: "basic" }));
+    await w.reaches("a/2", "succeeded");
+    expect(await resultOf(first)).toBe("0 rolled_out");
+  });
+
   it("stops nothing for a head that changes no host, and names the commits that came with it", async () => {
     await w.begin({ a: { policy: GATED } });
     const cause = await push(only("a", DETAILED));

@@ -168,6 +168,15 @@ describe("hosts that carry traffic before their first configuration", () => {
     expect(hosts.filter((host) => world.receipts.some((it) => it.host === host))).toHaveLength(1);
   });
 
+  test("continue once a fix has succeeded on the one that failed", async () => {
+    const hosts = await adopt(ONE_AT_A_TIME, { behavior: "fails" });
+    await accept("resume", { on: world.catchUp });
+    for (const host of hosts) host.behavior = "ok";
+    await world.commit({ batch: 103 });
+    for (let minute = 0; minute < 10; minute += 1) await world.wait(1);
+    expect([world.catchUp?.holds, count({ batch: 103 })]).toEqual([{}, 4]);
+  });
+
   test("wait for the maintenance window", async () => {
     const hosts = await adopt({ ...ONE_AT_A_TIME, hasWindow: true });
     await world.wait(UNTIL_WINDOW_CLOSED);

@@ -4,6 +4,7 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db } from "../../store/database.ts";
 import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
+import { resumeRepairedCatchUp } from "../../store/rollout/repaired-catch-up.ts";
 import {
   changeRollout,
   markPrepared,
@@ -14,7 +15,7 @@ import {
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { readControlView, readRollout, readWaves, type RolloutRow } from "../../store/rollout/rollouts.ts";
 import { prepareArtifacts, type Prepared } from "./prepare-artifacts.ts";
-import { pokeReconcile } from "../start-workflows.ts";
+import { pokeReconcile, wakeCatchUp } from "../start-workflows.ts";
 import { mustView, type RolloutDeps } from "./rollout-deps.ts";
 import { createChangeWaiter } from "../wait-for-change.ts";
 
@@ -88,6 +89,9 @@ export function createStepActivities(deps: RolloutDeps) {
           if (row !== undefined) await withdrawBeforeStop(tx, row, "aborted", now());
         });
       await transaction(pool, (tx) => endRolloutRow(tx, fleet, n, outcome, because, now()));
+      const hasSucceeded = (await readRollout(pool, fleet, n))?.state === "succeeded";
+      if (hasSucceeded && (await transaction(pool, (tx) => resumeRepairedCatchUp(tx, { fleet, n }, now()))))
+        await wakeCatchUp(deps.client, fleet);
       await pokeReconcile(deps.client, `rollout ${fleet}/${n} ended`);
       return load({ fleet, n });
     },

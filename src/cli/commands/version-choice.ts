@@ -103,7 +103,10 @@ export function fleetText(it: Fleet): string {
     ["Running", counts(it.runs) || "none"],
     ["Offered", counts(it.offered) || null],
     ["Last known good", it.proven.version ?? "no version yet"],
-    ["Agents", `${it.agents} (${it.onWanted} on the desired version, ${it.connected} connected)`],
+    [
+      "Agents",
+      `${it.agents} (${it.wants === null ? "" : `${it.onWanted} on the desired version, `}${it.connected} connected)`,
+    ],
     ["Rollout", it.rollout && `${it.name}/${it.rollout.n} ${it.rollout.state}: ${it.rollout.reason}`],
     ["Status", it.held?.sentence],
     [

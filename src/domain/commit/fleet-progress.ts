@@ -71,7 +71,7 @@ export type FleetFacts = {
   /** Of the change in the applied snapshot. */
   fate: Fate;
   carriers: FleetRollout[];
-  /** A rollout of exactly this commit, and whether it has updated all its targets. */
+  /** The rollout that was planned when this commit arrived, and whether it has updated all its targets. */
   own: { rollout: FleetRollout; isComplete: boolean } | undefined;
   hosts: CommitFleet["hosts"];
   /** `queued`: the desired state waits for its rollout. */
@@ -146,7 +146,8 @@ function verdictOfUnplanned({ plan, blockedBy, open }: FleetFacts): Verdict {
 
 function verdictOfHosts({ hosts: { total, updated, pending, offline, failed }, catchUp }: FleetFacts): Verdict {
   if (updated === total) return { state: "rolled_out", message: `${plural(total, "host")} updated` };
-  if (pending === 0) return { state: "incomplete", message: `not updated: ${failed} failed, ${offline} offline` };
+  if (pending === 0)
+    return { state: "incomplete", message: `not updated: ${failed} failed or skipped, ${offline} offline` };
   if (catchUp !== undefined && !isFinalState(catchUp.state)) return verdictOfRollout(catchUp);
   return { state: "rolling_out", message: `waiting for the catch-up of ${plural(pending, "host")}` };
 }

@@ -31,7 +31,7 @@ export function planInDoubt(step: Step): Step {
   return { action: "refused", rollout: step.rollout, message };
 }
 
-function planRollback({ carriers, hosts }: StopFacts, refusals: ReadonlyMap<Carrier, string>): Step | undefined {
+function planRollback({ carriers, hosts, fate }: StopFacts, refusals: ReadonlyMap<Carrier, string>): Step | undefined {
   // After a success, the change is part of the state that later rollouts would return to.
   const succeeded = carriers.find(({ state }) => state === "succeeded");
   const rollout = succeeded ?? carriers.findLast((one) => !refusals.has(one) || one.ending === "rollback");
@@ -43,8 +43,10 @@ function planRollback({ carriers, hosts }: StopFacts, refusals: ReadonlyMap<Carr
     };
   const named = rollout ?? carriers.at(-1);
   const message = (named && refusals.get(named)) ?? "no rollout brought the change; revert it in Git";
+  if (rollout?.ending !== "rollback" && hosts.updated > 0) return { action: "refused", rollout: named, message };
+  // The refusal says how to undo the later changes too.
   if (rollout?.ending !== "rollback")
-    return hosts.updated > 0 ? { action: "refused", rollout: named, message } : undefined;
+    return succeeded && fate === "replaced" ? { action: "none", rollout, message } : undefined;
   const isResumed = carriers.some(
     ({ state, ending, holds }) => !isFinalState(state) && ending === null && holds.earlier_stop === undefined,
   );

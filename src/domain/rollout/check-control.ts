@@ -119,7 +119,9 @@ function checkFinalRollback(view: ControlView, isWhole: boolean): Verdict {
 function checkFinalRetry({ kind, state, unsuccessful, isCurrent = true }: ControlView): Verdict {
   if (!isCurrent) return conflict("Git no longer specifies this change");
   const isBlocked = kind === "change" && state !== "succeeded";
-  return unsuccessful > 0 || isBlocked ? APPLY : conflict("all hosts were updated successfully");
+  return unsuccessful > 0 || isBlocked
+    ? APPLY
+    : conflict("no host has failed, or was skipped for a cause that a retry could change");
 }
 
 function checkRollback({ updated, isRevert = false }: ControlView): Verdict {
@@ -162,7 +164,9 @@ const CHECKS: Record<ControlName, Check> = {
       : nothing(
           holds.threshold === undefined
             ? "no host has failed"
-            : "no update has failed; a host that became unhealthy after its update is not retried, so resume or roll back",
+            : view.kind === "catch_up"
+              ? "the failed hosts have another desired state now, so resume instead"
+              : "no update has failed; a host that became unhealthy after its update is not retried, so resume or roll back",
         );
   },
   rollback: (view) => {

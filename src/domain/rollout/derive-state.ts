@@ -224,7 +224,7 @@ function rollingBack({ executorProblem = null, ...facts }: StateFacts): Derived 
     : {
         state: "rolling_back",
         reason: "returning updated hosts to the last known good state",
-        next: { what: "hosts report their progress", atMs: null },
+        next: { what: "hosts report their progress; offline hosts are awaited for at most 10 minutes", atMs: null },
       };
 }
 

@@ -61,7 +61,9 @@ async function factsOf(
   for (const one of carriersOf(rollouts, arrival, isMissing))
     if (await carries(impact, row.fleet, one, arrival)) carriers.push(one);
   const names = new Set<string | null>([...carriers.map(nameOf), `${row.fleet}/0`]);
-  const own = rollouts.findLast((one) => one.commit === commit && carriers.includes(one));
+  // Commits of one poll share the rollout of its head.
+  const isOwn = (one: RolloutRow): boolean => one.commit === commit || one.generation === arrival;
+  const own = rollouts.findLast((one) => isOwn(one) && carriers.includes(one));
   return {
     ...row,
     fate,
@@ -96,19 +98,19 @@ async function readFleets(db: Db, { impact, head }: Subject): Promise<FleetRow[]
 }
 
 /** Oldest first, including those under a fleet's former names. */
-async function readRollouts(db: Db, { impact, commit }: Subject): Promise<RolloutRow[]> {
+async function readRollouts(db: Db, { impact, commit, arrival }: Subject): Promise<RolloutRow[]> {
   const { rows } = await db.query<RolloutRow>(
     `select f.name as heir, r.fleet, r.n, r.commit, r.state, r.reason, r.holds, r.ending, b.commit as "baselineCommit",
         r.chosen_by is not null as "isChosen", (r.wanted_key = f.change_key) is true as "isCurrent",
         r.undone_by is not null as "isUndone",
         coalesce(s.generation, 0)::float8 as generation, coalesce(b.generation, 0)::float8 as "baselineGeneration",
-        case when r.commit = $2 and r.state = 'succeeded' then (select coalesce(sum(count), 0) = 0 from attempt_counts c
+        case when (r.commit = $2 or s.generation = $3::float8) and r.state = 'succeeded' then (select coalesce(sum(count), 0) = 0 from attempt_counts c
           where (c.fleet, c.n) = (r.fleet, r.n) and c.phase <> 'succeeded') else false end as "isComplete"
        from fleets f cross join jsonb_each_text(f.former_names || jsonb_build_object(f.name, f.next_n)) as x(name, last)
          join rollouts r on r.fleet = x.name and r.n <= x.last::int
          left join snapshots s on s.commit = r.commit left join snapshots b on b.commit = r.baseline->>'commit'
       where f.name = any($1) order by r.created_at, r.n`,
-    [[...impact.fleets.keys()], commit],
+    [[...impact.fleets.keys()], commit, arrival],
   );
   return rows;
 }

@@ -102,7 +102,7 @@ function keyOf({ record }: Agent): SetKey | undefined {
 function typesOf(components: ReadonlyMap<string, ComponentDetails>): Map<string, string[]> {
   return new Map(
     Array.from(components, ([section, { subComponentMap }]) => [
-      section.slice(0, MAX_NAME_CHARS),
+      storable(section),
       Array.from(subComponentMap.keys(), (type) => storable(type)).slice(0, MAX_COMPONENTS),
     ]),
   );

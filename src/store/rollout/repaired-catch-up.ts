@@ -1,0 +1,30 @@
+/** A catch-up that stopped for failed hosts continues once a later rollout has succeeded on every one of them. */
+import { withoutHold } from "../../domain/rollout/holds.ts";
+import { appendAudit } from "../auth/audit.ts";
+import type { Db } from "../database.ts";
+import { changeRollout, setHolds } from "./rollout-state.ts";
+import { readRollout, type RolloutName } from "./rollouts.ts";
+
+/** Returns whether it lifted the hold. */
+export async function resumeRepairedCatchUp(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<boolean> {
+  if ((await readRollout(tx, fleet, 0))?.holds.threshold === undefined) return false;
+  const done = { isLifted: false };
+  await changeRollout(tx, { fleet, n: 0 }, now, async (row) => {
+    const { rows } = await tx.query<{ isRepaired: boolean | null }>(
+      `select bool_and((select max(b.finished_at) filter (where b.phase = 'succeeded' and b.direction = 'forward') from attempts b
+            where (b.fleet, b.n, b.host) = ($1, $2, a.host)) > a.finished_at is true) as "isRepaired"
+         from attempts a where a.fleet = $1 and a.n = 0 and a.phase in ('failed', 'rolled_back') and a.finished_at > $3`,
+      [fleet, n, row.failuresFrom ?? "-infinity"],
+    );
+    if (row.finishedAt !== null || row.holds.threshold === undefined || rows[0]?.isRepaired !== true) return false;
+    await setHolds(tx, row, withoutHold(row.holds, "threshold"), now);
+    const detail = { reason: `rollout ${fleet}/${n} has succeeded on every host that had failed` };
+    await appendAudit(
+      tx,
+      { principal: "system", action: "rollout.resume", object: `rollout/${fleet}/0`, outcome: "accepted", detail },
+      now,
+    );
+    return (done.isLifted = true);
+  });
+  return done.isLifted;
+}
