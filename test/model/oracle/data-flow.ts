@@ -6,8 +6,11 @@ import type { Event } from "../support/world.ts";
 import type { Context } from "./context.ts";
 import { Violation } from "./violation.ts";
 
-/** A host that delivered until it applied this offer. `minutes`: how long it has reported since. */
-type Loss = { offer: Receipt["offer"]; minutes: number };
+/**
+ * A host that delivered until it applied this offer. `minutes`: how long it has reported since. `isShared`: a host of its
+ * fleet that is not being checked delivers nothing either.
+ */
+type Loss = { offer: Receipt["offer"]; minutes: number; isShared: boolean };
 
 /** Reports of this length are a baseline, and decide a check. */
 const CLEAR_MINUTES = 4;
@@ -36,6 +39,10 @@ export class DataFlow {
     for (const [host, loss] of this.#losses)
       if (hosts.includes(host)) loss.minutes += minutes;
       else this.#losses.delete(host);
+    const { world } = this.#context;
+    const failing = hosts.filter((host) => isLossy(host.config) && !this.#losses.has(host));
+    for (const loss of this.#losses.values())
+      loss.isShared ||= failing.some((host) => world.fleetOf(host)?.fleet === loss.offer.fleet);
   }
 
   #noteApplied({ host, offer, config }: Receipt): void {
@@ -52,7 +59,7 @@ export class DataFlow {
       ?.targets.find((one) => one.host === host.name);
     const isReturn = offer.direction !== "forward" || rollout?.isRevert === true || target?.intent === "rollback";
     const isChecked = policy?.dataFlow !== undefined && !isReturn;
-    if (wasDelivering && isChecked && isLossy(config)) this.#losses.set(host, { offer, minutes: 0 });
+    if (wasDelivering && isChecked && isLossy(config)) this.#losses.set(host, { offer, minutes: 0, isShared: false });
   }
 
   #checkBlame(rollout: ShownRollout): void {
@@ -68,14 +75,16 @@ export class DataFlow {
     }
   }
 
-  #checkLoss(host: Host, { offer, minutes }: Loss): void {
+  #checkLoss(host: Host, { offer, minutes, isShared }: Loss): void {
     const { world, members } = this.#context;
     const rollout = world.rollouts.find((one) => nameOf(one) === nameOf(offer));
     const target = rollout?.targets.find((one) => one.host === host.name);
     const where = `${host.name} in ${nameOf(offer)}`;
     // The check never delays a rollback or a successor, and ends when the host leaves.
     const isOver = rollout?.ending === "rollback" || rollout?.ending === "supersede" || !world.hosts.includes(host);
-    if (isOver || members.of(host).fleet?.spec.fleet !== offer.fleet) this.#losses.delete(host);
+    // A loss that control hosts share holds the rollout, and fails no host.
+    const isHeldForIt = isShared && rollout?.holds.data_flow !== undefined;
+    if (isOver || isHeldForIt || members.of(host).fleet?.spec.fleet !== offer.fleet) this.#losses.delete(host);
     else if (target?.phase === "succeeded") throw new Violation(10, "a host that lost its data succeeded", where);
     else if (minutes >= CLEAR_MINUTES && host.unanswered === undefined)
       throw new Violation(10, "a host that lost its data was not reverted", where);

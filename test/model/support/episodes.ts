@@ -60,10 +60,14 @@ function* loseData(random: Random, world: World): Iterable<Step> {
 
 /** The configuration passes without a check while most hosts are offline, and reaches those by a catch-up with one. */
 function* loseDataLate(_random: Random, world: World): Iterable<Step> {
-  for (const { name } of world.hostsOf(world.head.fleet).slice(1)) yield { do: "host", name, event: "offline" };
+  const [first, ...late] = world.hostsOf(world.head.fleet).map(({ name }) => name);
+  for (const name of late) yield { do: "host", name, event: "offline" };
   yield* [{ do: "commit", change: "lossy", policy: { waves: [] } }, { do: "resume" }, WAIT];
   yield { do: "commit", change: "policy", policy: { waves: [], maxConcurrent: 1, dataFlow: {} } };
-  yield* [{ do: "reconnect" }, WAIT, WAIT];
+  // As a control host, it would make the loss look like an outage of the backend.
+  if (first !== undefined) yield { do: "host", name: first, event: "offline" };
+  for (const name of late) yield { do: "host", name, event: "online" };
+  yield* [WAIT, WAIT];
 }
 
 export const nextEpisode: Episode = (random, world) =>
