@@ -26,7 +26,7 @@ async function waitsOf(hosts: readonly Host[]): Promise<string[]> {
 
 describe("hosts that were offline during a rollout, and deliver nothing with its change", () => {
   /** They have been away for longer than their reports count, and have just reconnected. */
-  async function returnLate(): Promise<Host[]> {
+  async function returnLate({ isLostEverywhere = false } = {}): Promise<Host[]> {
     world = await World.create(database, { hosts: 5, hasFlow: true });
     await world.commit({ policy: { ...ONE_AT_A_TIME, dataFlow: {} } });
     for (const minutes of [2, 2, 10]) await world.wait(minutes);
@@ -37,6 +37,10 @@ describe("hosts that were offline during a rollout, and deliver nothing with its
     await pass(25);
     await world.wait(60);
     expect([world.newest?.state, count({ batch: 102 })]).toEqual(["succeeded", 2]);
+    if (isLostEverywhere) {
+      for (const host of world.hosts) host.losesWith = 102;
+      await pass(5);
+    }
     await world.setConnected(late, true);
     return late;
   }
@@ -56,6 +60,12 @@ describe("hosts that were offline during a rollout, and deliver nothing with its
       "select phase, failure_class from attempts where n = 0 and failure_class is not null",
     );
     expect(rows).toEqual([{ phase: "rolled_back", failure_class: "data_flow" }]);
+  });
+
+  test("are protected in the same way if the updated hosts have stopped delivering with it too", async () => {
+    const late = await returnLate({ isLostEverywhere: true });
+    await pass(15);
+    expect([offered(late).length, count({ batch: 100 })]).toEqual([1, 3]);
   });
 
   test("all get the change once they deliver with it, and the catch-up becomes idle", async () => {

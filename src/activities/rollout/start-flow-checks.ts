@@ -1,5 +1,5 @@
 /** Freezes the baselines of hosts that were just offered a change, and of the control hosts for their wave. */
-import { BASELINE_MS, baselineOf, type Baseline } from "../../domain/rollout/flow/baseline.ts";
+import { BASELINE_MS, baselineOf, type Baseline, wasFailing } from "../../domain/rollout/flow/baseline.ts";
 import { chooseBaseline } from "../../domain/rollout/flow/choose-baseline.ts";
 import { startCheck } from "../../domain/rollout/flow/flow-check.ts";
 import { reportEveryMs } from "../../domain/rollout/flow/flow-policy.ts";
@@ -56,7 +56,9 @@ async function addControls(tx: Db, wave: WaveName, count: number, like: readonly
   );
   const controls = candidates.flatMap((candidate) => {
     const baseline = baselineOf(history.get(candidate.host) ?? [], fromMs);
-    return baseline === undefined || baseline.signals.length === 0 ? [] : [{ ...candidate, fromMs, baseline }];
+    if (baseline === undefined || baseline.signals.length === 0) return [];
+    // A host that runs the catch-up's state and fails already would make a loss look like an outage.
+    return wave.n === 0 && candidate.isChanged && wasFailing(baseline) ? [] : [{ ...candidate, fromMs, baseline }];
   });
   await insertControls(tx, wave, controls.slice(0, count));
 }

@@ -103,6 +103,9 @@ export function baselineOf(
   };
 }
 
+export const wasFailing = ({ signals }: Baseline): boolean =>
+  signals.some(({ exporters }) => exporters.some((it) => it.wasFailing));
+
 /** The items of a signal that entered the collector. */
 export function intakeOf(
   { signal, isDerived }: Pick<SignalBaseline, "signal" | "isDerived">,
