@@ -127,6 +127,22 @@ describe.each(CHANGES)("a $part that was committed while the fleet had no hosts"
     expect(await world.rollBackFleet("edge")).toBe(false);
   });
 
+  test("stays stopped when its rollout was aborted before any host came", async () => {
+    world = await World.create(database, { hosts: 1 });
+    await world.commit({ sampling: 2, policy: APPROVED });
+    await world.commit({ sampling: 3 });
+    await world.commit({ sampling: 4 });
+    expect(await world.rollBackFleet("edge")).toBe(true);
+    await world.delete(must(world.hosts[0]));
+    await world.commit({ ...bad, sampling: 3 });
+    await accept("abort");
+    await world.join();
+    await world.join();
+    expect([count(bad), Object.keys(must(world.newest).holds)]).toEqual([0, ["earlier_stop"]]);
+    await accept("resume");
+    expect(count(bad)).toBeGreaterThan(0);
+  });
+
   test("needs no rollout once Git has reverted it", async () => {
     await commitToEmptyFleet();
     await world.commit(good);

@@ -17,6 +17,8 @@ export type EarlierRollout = RolloutName & {
   isRevert: boolean;
   hasFailedOnHosts: boolean;
   earlierStops: Stop[];
+  /** False if it has succeeded, too. */
+  hasTargets: boolean;
   hasNewcomers: boolean;
   isDeserted: boolean;
   replacesConfig: boolean;
@@ -37,7 +39,7 @@ export async function readEarlier(db: Db, names: readonly RolloutName[]): Promis
         r.is_revert as "isRevert", r.earlier_stops as "earlierStops",
         r.state = 'failed' and (select sum(count) from attempt_counts c
           where (c.fleet, c.n) = (r.fleet, r.n) and c.phase in ('failed', 'rolled_back')) > 0 is true as "hasFailedOnHosts",
-        ${hasTarget("t.is_newcomer")} as "hasNewcomers",
+        ${hasTarget("true")} as "hasTargets", ${hasTarget("t.is_newcomer")} as "hasNewcomers",
         r.state in ('aborted', 'rolled_back') and not (${hasTarget("(select w.fleet = t.fleet from wanted w where w.host = t.host)")}) as "isDeserted",
         r.baseline is not null or ${hasTarget(`coalesce(t.back_config_hash, t.from_config_hash) is not null and ${changesPart("config_hash")}`)} as "replacesConfig",
         ${hasTarget(changesPart("config_hash"))} as "changesConfig",

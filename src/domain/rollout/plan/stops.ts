@@ -1,6 +1,6 @@
 /** A stop outlives its rollout: a later rollout that carries the stopped change starts paused (docs/guarantees.md). */
 import { kindOfHold, RULES, type BlockerKind } from "../blockers.ts";
-import { keepsAll, keptOf, restoresNone, type SettingChange, type Settings } from "./config-changes.ts";
+import { changesBetween, keepsAll, keptOf, restoresNone, type SettingChange, type Settings } from "./config-changes.ts";
 import { heldBy, type HoldEntry, type Holds } from "../holds.ts";
 import type { Ending, RolloutState } from "../phases.ts";
 import { ownGoodOf } from "./host-goal.ts";
@@ -56,8 +56,29 @@ export type Compared = {
   read: ReadSettings;
 };
 
+const UNKNOWN_SETTING = "?";
+
+/** A rollout without hosts has rendered nothing. Its stop covers whatever the first host would gain. */
+export const stopWithoutHosts = (cause: StopCause, rollout: string): Stop => ({
+  ...cause,
+  rollout,
+  version: null,
+  configs: [{ hosts: [], changes: [{ path: UNKNOWN_SETTING, was: null, is: "" }] }],
+});
+
+function withKnownSettings(stop: Stop, state: Compared): Stop {
+  const { hosts, version, configOf, goodOf, read } = state;
+  if (hosts.length === 0 || stop.configs[0]?.changes[0]?.path !== UNKNOWN_SETTING) return stop;
+  const configs = sampleOf(state).map((host) => ({
+    hosts: [host.uid],
+    changes: changesBetween(read(goodOf(host).config ?? ""), read(configOf(host) ?? "")),
+  }));
+  return { ...stop, version: hosts.some((host) => goodOf(host).version !== version) ? version : null, configs };
+}
+
 /** Splits a stop into the part that the state carries and the rest, so that a resume lifts only what the user saw. */
-export function markStop(stop: Stop, state: Compared): Stop[] {
+export function markStop(stored: Stop, state: Compared): Stop[] {
+  const stop = withKnownSettings(stored, state);
   const own = stop.hosts && new Set(stop.hosts);
   const hosts = own === undefined ? state.hosts : state.hosts.filter(({ uid }) => own.has(uid));
   if (own !== undefined && hosts.length === 0) return [{ ...stop, isCarried: false }];
