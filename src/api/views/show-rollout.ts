@@ -169,7 +169,7 @@ const showPromotion = ({ leader, status, reason, untilMs, override }: Promotion)
 
 function showWave(
   wave: WaveView,
-  { approvals, policy }: RolloutDetail,
+  { approvals, policy, ending, kind }: RolloutDetail,
   byWave: readonly WaveFacts[],
   expected: number,
 ): Detail["waves"][number] {
@@ -178,15 +178,18 @@ function showWave(
     wave.startedAt === null
       ? (wave.size ?? expected)
       : Math.min(wave.size ?? expected, sumOf(wave) - wave.counts.cancelled - facts.offline);
-  const until = wave.state === "waiting_approval" && wave.askedAt !== null ? policy.approvalTimeoutMs : null;
+  // The stored wave is cancelled only when the rollout has ended, which a rollback can take hours to do.
+  const state = ending !== null && wave.state === "waiting_approval" ? "cancelled" : wave.state;
+  const until = state === "waiting_approval" && wave.askedAt !== null ? policy.approvalTimeoutMs : null;
   return {
     k: wave.k,
     name: wave.name,
     approval: wave.approval,
     approvals: approvals[String(wave.k)] ?? [],
     bakeMs: wave.bakeMs,
-    state: wave.state,
-    size: wave.size,
+    state,
+    // Hosts keep joining a catch-up's only wave.
+    size: kind === "catch_up" && wave.size !== null ? sumOf(wave) : wave.size,
     expected,
     askedAt: wave.askedAt?.toISOString() ?? null,
     approvalUntil: until === null ? null : new Date((wave.askedAt?.getTime() ?? 0) + until).toISOString(),

@@ -55,8 +55,12 @@ export const describeCommitControl = (answer: Schemas["CommitControlAnswer"], is
 export const describeSiblings = (siblings: Schemas["ControlAnswer"]["siblings"] = []): string =>
   sections(
     ...[...new Set(siblings.map(({ commit }) => commit))].map((commit) => {
-      const names = siblings.filter((one) => one.commit === commit).map(({ fleet, state }) => `${fleet} (${state})`);
+      const others = siblings.filter((one) => one.commit === commit);
       const id = plain(commit.slice(0, 12));
+      // The server ran out of time, and lists every fleet that was planned in the same poll.
+      if (others.some(({ state }) => state === "unknown"))
+        return `Commit ${id} may also change ${plain(others.map(({ fleet }) => fleet).join(", "))}. To check, run:\n  myrctl rollback --commit ${id} --dry-run`;
+      const names = others.map(({ fleet, state }) => `${fleet} (${state})`);
       return `Commit ${id} also changes ${plain(names.join(", "))}. To roll it back everywhere, run:\n  myrctl rollback --commit ${id} --reason TEXT`;
     }),
   );

@@ -6,12 +6,14 @@ import { CommitStatusLink } from "./commit-link.tsx";
 
 export const SiblingFleets = ({ siblings = [] }: { siblings: readonly SiblingFleet[] | undefined }) =>
   [...new Set(siblings.map(({ commit }) => commit))].map((commit) => {
-    const fleets = siblings.filter((one) => one.commit === commit).map(({ fleet }) => fleet);
+    const others = siblings.filter((one) => one.commit === commit);
+    const fleets = others.map(({ fleet }) => fleet);
+    const changes = others.some(({ state }) => state === "unknown") ? "may also change" : "also changes";
     return (
       <Callout
         key={commit}
         tone="wait"
-        title={`Commit ${commit.slice(0, 7)} also changes ${plural(fleets.length, "other fleet")}`}
+        title={`Commit ${commit.slice(0, 7)} ${changes} ${plural(fleets.length, "other fleet")}`}
       >
         <p className="break">
           This rollback does not cover {fleets.join(", ")}.{" "}
