@@ -244,6 +244,8 @@ describe("a scenario", () => {
       const account = simulation.account();
       await simulation.stop();
       running.splice(0);
+      // The server's last write would deadlock with the deletion.
+      await expect.poll(async () => (await db.pool.query("select from agents where connected")).rowCount).toBe(0);
       await db.pool.query("delete from offers");
       await db.pool.query("delete from agents");
       return account.map(({ name, collector, updater, attempts }) => ({

@@ -4,7 +4,8 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
-import { reportOf, runSeed, shrink } from "./support/sequence.ts";
+import { reportOf, runSeed, runSteps, shrink } from "./support/sequence.ts";
+import type { Step } from "./support/steps.ts";
 
 const CI_SEEDS = "1-130,185,499,2336";
 const SEEDS = process.env["MODEL_SEEDS"] ?? CI_SEEDS;
@@ -47,7 +48,6 @@ const SITUATIONS = [
   "advice resume",
   "advice retry",
   "the fleet converged",
-  "a newer change overtook a rollback",
   "a host passed its data flow check",
   "a rollout reverted a host that lost data",
   "catch-up reverted a host that lost data",
@@ -55,13 +55,36 @@ const SITUATIONS = [
   "an adopted host waited for a slot",
   "a first install",
   "a first install during a change",
-  "a first install had to wait",
   "a new host got the state from before an unproven commit",
   "an approval came before hosts had reconnected",
   "a watcher refilled its slots",
   "a wave was parked",
   "a signal woke a parked wave",
 ];
+
+/** Random steps reach these too rarely. */
+const RARE: Record<string, Step[]> = {
+  "a newer change overtook a rollback": [
+    { do: "commit", change: "policy" },
+    { do: "commit", change: "configuration", policy: { waves: [{ name: "all", upTo: "100%", bake: "60m" }] } },
+    { do: "host", name: "h1", event: "offline" },
+    { do: "rollback" },
+    { do: "wait", minutes: 65 },
+    { do: "pause", on: "catch-up" },
+    { do: "host", name: "h1", event: "online" },
+    { do: "commit", change: "configuration", policy: { waves: [] } },
+    { do: "converge" },
+  ],
+  "a first install had to wait": [
+    { do: "commit", change: "policy" },
+    { do: "commit", change: "version" },
+    { do: "freeze", scope: "all" },
+    { do: "enroll", site: "a" },
+    { do: "wait", minutes: 11 },
+    { do: "unfreeze", scope: "all" },
+    { do: "converge" },
+  ],
+};
 
 let database: Database;
 beforeAll(async () => void (database = await startDatabase()));
@@ -75,6 +98,11 @@ function parseSeeds(text: string): number[] {
     return Array.from({ length }, (_, i) => Number(from) + i);
   });
 }
+
+test.each(Object.entries(RARE))("the guarantees hold when %s", async (situation, steps) => {
+  const run = await runSteps(database, steps);
+  expect([run.violation, run.reached.has(situation)], run.log.join("\n")).toEqual([undefined, true]);
+});
 
 const seeds = parseSeeds(SEEDS);
 
