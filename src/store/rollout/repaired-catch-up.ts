@@ -10,9 +10,12 @@ export async function resumeRepairedCatchUp(tx: Db, { fleet, n }: RolloutName, n
   if ((await readRollout(tx, fleet, 0))?.holds.threshold === undefined) return false;
   const done = { isLifted: false };
   await changeRollout(tx, { fleet, n: 0 }, now, async (row) => {
+    // A new version alone repairs nothing on a host whose catch-up had a configuration.
     const { rows } = await tx.query<{ isRepaired: boolean | null }>(
       `select bool_and((select max(b.finished_at) filter (where b.phase = 'succeeded' and b.direction = 'forward') from attempts b
-            where (b.fleet, b.n, b.host) = ($1, $2, a.host)) > a.finished_at is true) as "isRepaired"
+            where (b.fleet, b.n, b.host) = ($1, $2, a.host)) > a.finished_at is true
+          and ((select t.to_config_hash is not null from targets t where (t.fleet, t.n, t.host) = ($1, $2, a.host))
+            or (select t.to_config_hash is null from targets t where (t.fleet, t.n, t.host) = ($1, 0, a.host))) is true) as "isRepaired"
          from attempts a where a.fleet = $1 and a.n = 0 and a.phase in ('failed', 'rolled_back') and a.finished_at > $3`,
       [fleet, n, row.failuresFrom ?? "-infinity"],
     );
