@@ -3,6 +3,7 @@ import { plural } from "../../domain/plural.ts";
 import { describeHolds } from "../../domain/rollout/blockers.ts";
 import { decideWave, hasWork, type WaveDecision, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
 import { withoutHold, type Hold, type HoldEntry, type Lack } from "../../domain/rollout/holds.ts";
+import { ROLLBACK_WAIT_MS } from "../../domain/rollout/host-watch.ts";
 import { hasInFlight, isFinalState } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../../store/auth/audit.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
@@ -61,8 +62,6 @@ export async function readDecision(
   };
   return { decision: decideWave(facts), facts, wave };
 }
-
-const ROLLBACK_WAIT_MS = 10 * 60_000;
 
 /** Catch-up returns the hosts that a revert or a rollback misses, so an offline host must not delay the next change. */
 function offlinePolicyOf({ isRevert, ending, policy: { offline } }: RolloutRow): WaveFacts["policy"] {

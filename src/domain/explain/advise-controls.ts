@@ -1,4 +1,4 @@
-/** Which controls an operator is advised to use. Every channel takes them from here, and `checkControl` has the last word. */
+/** Which controls an operator is advised to use. Every channel takes them from here, and `checkControl` must accept each. */
 import { checkControl, type ControlName, type ControlView } from "../rollout/check-control.ts";
 import { heldBy, isHeld } from "../rollout/holds.ts";
 import { HELD_STATES, isFinalState, type RolloutState } from "../rollout/phases.ts";
@@ -12,10 +12,10 @@ export const mayOf =
   (control) =>
     checkControl(view, { control, principal: "", reason: "advised", via: "api" }).do === "apply";
 
-/** The ways on for a rollout that waits for an operator. Empty: it needs none. */
-export const adviseControls = (view: ControlView): ControlName[] => waysOn(view).filter(mayOf(view));
+/** The recommended controls for a rollout that waits for an operator. Empty: it needs none. */
+export const adviseControls = (view: ControlView): ControlName[] => candidatesOf(view).filter(mayOf(view));
 
-function waysOn({ state, holds, ending, waiting }: ControlView): ControlName[] {
+function candidatesOf({ state, holds, ending, waiting }: ControlView): ControlName[] {
   if (isFinalState(state)) return (HELD_STATES as readonly RolloutState[]).includes(state) ? ["retry"] : [];
   if (ending === "rollback")
     return holds.operator === undefined && holds.threshold === undefined ? [] : ["retry", "resume", "abort"];

@@ -33,13 +33,14 @@ export function decideReturn(change: UndoneChange, host: ReturnFacts): HostRetur
   const { runs } = host;
   // A host that its own attributes moved in returns like one that caught up.
   const caughtUp =
-    isAdopted(host) && !host.isNewcomer ? [...versions, ...(isIn(runs) ? [runs.config ?? ""] : [])] : host.caughtUp;
+    movedInWithoutUpdate(host) && !host.isNewcomer
+      ? [...versions, ...(isIn(runs) ? [runs.config ?? ""] : [])]
+      : host.caughtUp;
   const past = { ...host, hasSpread, caughtUp, joinedWith: host.isNew ? versions : [], keepsChange: () => isIn(runs) };
   return planReturn({ ...host, ...undoneOn(past) });
 }
 
-/** It moved in and needed no update. */
-export const isAdopted = ({ isMember, hasMoved, targets, caughtUp }: HostHistory): boolean =>
+export const movedInWithoutUpdate = ({ isMember, hasMoved, targets, caughtUp }: HostHistory): boolean =>
   isMember && hasMoved && targets.length + caughtUp.length === 0;
 
 /** A member that got the same change from another fleet's unfinished rollout is no target, but returns like one. */

@@ -9,7 +9,7 @@ import { mayFlowAgain } from "./flow/wave-flow.ts";
 import { isHeld, type Holds, type Lack } from "./holds.ts";
 import type { ApprovalEntry, ControlName } from "./check-control.ts";
 import { controlViewOf, type ControlFacts } from "./control-view.ts";
-import { describeTroubles, GRACE_MS, type HostTroubles } from "./host-watch.ts";
+import { describeTroubles, GRACE_MS, ROLLBACK_WAIT_MS, type HostTroubles } from "./host-watch.ts";
 import { isFinalState, type Ending, type RolloutState, type WaveState } from "./phases.ts";
 import type { Approval } from "./policy.ts";
 
@@ -224,7 +224,10 @@ function rollingBack({ executorProblem = null, ...facts }: StateFacts): Derived 
     : {
         state: "rolling_back",
         reason: "returning updated hosts to the last known good state",
-        next: { what: "hosts report their progress; offline hosts are awaited for at most 10 minutes", atMs: null },
+        next: {
+          what: `hosts report their progress; offline hosts are awaited for at most ${ROLLBACK_WAIT_MS / 60_000} minutes`,
+          atMs: null,
+        },
       };
 }
 

@@ -11,6 +11,8 @@ export type HostWatch = { condition: Condition; sinceMs: number; spellsMs: reado
 export const UNHEALTHY_FOR_MS = 60_000;
 /** How long a rollout waits for hosts before it pauses or goes on without them. Long enough for a reboot. */
 export const GRACE_MS = 300_000;
+/** The longest that a rollback waits for offline hosts. */
+export const ROLLBACK_WAIT_MS = 10 * 60_000;
 const SPELLS = { most: 2, withinMs: 3_600_000, apartMs: 20_000 };
 
 export function observeCondition(before: HostWatch | undefined, condition: Condition, nowMs: number): HostWatch {

@@ -8,14 +8,13 @@ import { LONGEST_BASELINE_WAIT_MS, type BaselineFacts } from "../../domain/rollo
 import { BASELINE_MS } from "../../domain/rollout/flow/baseline.ts";
 import type { Direction } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
+import { msOf } from "../epoch-ms.ts";
 import { ITS_TARGET, type WaveScope, hasAttemptInFlight } from "../rollout/counts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 
 export type WaitingHost = HostReadiness & { host: string; intent: Intent | null; direction: Direction };
 /** `isOrdered`: in the order of the offers, which costs a sort of the whole wave. */
 export type Search = WaveScope & { intents: readonly Intent[]; limit: number; isOrdered: boolean };
-
-const msOf = (time: string): string => `(extract(epoch from ${time}) * 1000)::float8`;
 
 /** Found by name, because the updater reports the collector's UID some seconds after the collector has connected. */
 const IN_FIRST_INSTALL = `select c.uid from offers o join agents u on u.uid = o.host

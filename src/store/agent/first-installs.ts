@@ -7,6 +7,7 @@ import type { UpdaterAgent } from "../../domain/first-install/match.ts";
 import type { InstallFailure, Status } from "../../domain/first-install/state.ts";
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import { notify, type Db } from "../database.ts";
+import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
 import { openFirstInstalls, type FirstOffer } from "../offer/offers.ts";
 
@@ -37,7 +38,6 @@ export async function tryLockFirstInstalls(tx: Db): Promise<boolean> {
 /** A bit of OpAMP's AgentCapabilities. */
 const ACCEPTS_PACKAGES = 0x8;
 const INSTALLED = `u.attributes->>'${BRAND.attributes.collectorInstalled}'`;
-const msOf = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::float8`;
 const agentColumns = (a: string): string =>
   `${a}.uid, ${a}.host_name as "hostName", ${a}.os, ${a}.arch, ${a}.service_name as "serviceName", ${a}.version,
    ${a}.credential, coalesce((select e.name from enrollment_tokens e where ${a}.credential = 'token:' || e.id::text), '')

@@ -11,6 +11,7 @@ import {
   type AttemptState,
 } from "../../domain/rollout/attempt/transition.ts";
 import type { Db } from "../database.ts";
+import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
 
 type RolloutName = { fleet: string; n: number };
@@ -85,8 +86,6 @@ export async function deleteAttemptsOf(db: Db, { fleet, n }: RolloutName, hosts?
   const which = hosts === undefined ? "$3::uuid[] is null" : "host = any($3::uuid[])";
   await db.query(`delete from attempts where fleet = $1 and n = $2 and ${which}`, [fleet, n, hosts ?? null]);
 }
-
-const msOf = (column: string): string => `floor(extract(epoch from ${column}) * 1000)::float8`;
 
 async function readCurrent(
   db: Db,

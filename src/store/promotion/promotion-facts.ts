@@ -7,11 +7,10 @@ import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { Holds } from "../../domain/rollout/holds.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
+import { msOf } from "../epoch-ms.ts";
 import { isStalled } from "../flow/flow-reports.ts";
 import { jsonb } from "../jsonb.ts";
 import type { RolloutName } from "../rollout/rollouts.ts";
-
-const ms = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::float8`;
 
 /** Changes with the applied commit, and with the plans, states and holds of these fleets. Ignores their hosts. */
 export async function promotionFingerprint(
@@ -42,7 +41,7 @@ export async function readStandings(db: Db, fleets: readonly string[]): Promise<
         coalesce((select holds from rollouts where fleet = x.name and n = 0 and finished_at is null), '{}') as "catchUpHolds",
         (select jsonb_build_object('n', r.n, 'wantedKey', r.wanted_key, 'commit', r.commit, 'state', r.state,
             'newVersion', nullif(r.version, r.baseline->>'version'), 'holds', r.holds, 'ending', r.ending,
-            'endedBy', r.ended_by, 'finishedMs', ${ms("r.finished_at")}, 'promotion', r.promotion)
+            'endedBy', r.ended_by, 'finishedMs', ${msOf("r.finished_at")}, 'promotion', r.promotion)
            from rollouts r where r.fleet = x.name and r.n > 0 order by r.n desc limit 1) as newest
        from unnest($1::text[]) as x(name) left join fleets f using (name)`,
     [fleets],
@@ -109,8 +108,8 @@ export async function readLeaderHealth(
           and (a.n is null or a.finished_at is not null))
      select fleet, count(*) filter (where is_healthy)::int as healthy, count(*) filter (where connected and not is_healthy)::int as unhealthy,
          count(*) filter (where is_missing)::int as missing,
-         ${ms("min(greatest(healthy_since, finished_at)) filter (where is_healthy)")} as "sinceMs",
-         coalesce(array_agg(${ms("healthy_since")} order by healthy_since desc)
+         ${msOf("min(greatest(healthy_since, finished_at)) filter (where is_healthy)")} as "sinceMs",
+         coalesce(array_agg(${msOf("healthy_since")} order by healthy_since desc)
            filter (where is_healthy and healthy_since > coalesce(finished_at, '-infinity')), '{}') as "restartsMs"
        from hosts group by fleet`,
     [Object.keys(versions), CONFIG_STATUS.applied, jsonb(versions)],
