@@ -108,7 +108,7 @@ describe.skipIf(skipPeers() !== undefined)("a rollback with real collectors", ()
   const rolloutIs = (state: string): Promise<unknown> =>
     eventually(state, async () => (await api.rollout("demo", 1).catch(() => undefined))?.state === state, WAIT_MS);
 
-  it("goes on past a host whose old configuration does not start, keeps its collector up, and can be retried", async () => {
+  it("continues past a host whose old configuration does not start, keeps its collector up, and can be retried", async () => {
     await once(intruder.listen(ports.get("blocked old"), "127.0.0.1"), "listening");
     await api.control("demo", 1, "rollback", { reason: "drops logs" });
     await rolloutIs("rolled_back");

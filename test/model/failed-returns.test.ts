@@ -127,7 +127,7 @@ test("a host that was offline and fails its late return is put back, and retry r
   expect([count(OLD), await notRolledBack()]).toEqual([3, 0]);
 });
 
-test("a revert goes on past a host that cannot return, and retry returns it", async () => {
+test("a revert continues past a host that cannot return, and retry returns it", async () => {
   world = await World.create(database, { hosts: 4 });
   await world.commit({});
   const waves = [{ name: "most", upTo: 3 }, ...APPROVED.waves.slice(1)];

@@ -151,7 +151,7 @@ describe("a scale-in", () => {
 });
 
 describe("the only canary goes offline during its bake", () => {
-  test("a reboot pauses nothing, notifies nobody, and does not count as bake time", async () => {
+  test("a reboot pauses nothing, sends no notification, and does not count as bake time", async () => {
     await start(4);
     await change(BAKED);
     const canary = must(updated()[0]);

@@ -21,7 +21,7 @@ export type Isolation = {
 };
 
 const MAX_ERROR_CHARS = 500;
-/** A single failure, such as a deadlock, is retried at once and notifies nobody. */
+/** A single failure, such as a deadlock, is retried at once and sends no notification. */
 const NOTIFY_AT_FAILURES = 2;
 
 export function createIsolation(

@@ -1,7 +1,7 @@
 /**
  * Plans fleets: assign, render, compare, decide and write, several fleets per transaction. Replicas that plan at
  * the same time wait on the fleets' row locks, and the later one finds the change already planned. A fleet whose plan
- * throws is stored as broken, and the others go on.
+ * throws is stored as broken, and the others are still planned.
  */
 import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";

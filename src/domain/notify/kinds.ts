@@ -85,7 +85,7 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   rollout_rolled_back: "a rollout was rolled back",
   rollout_aborted: "a rollout was aborted",
   change_held: "a change is blocked until you retry it or commit another; hosts differ from Git",
-  fleet_broken: "planning a fleet keeps failing, so it gets no new commit; other fleets go on",
+  fleet_broken: "planning a fleet keeps failing, so it gets no new commit; other fleets are not affected",
   freeze_started: "a person froze one fleet or all fleets",
   freeze_ended: "a freeze that a person set was lifted or expired",
   choice_dropped: "Git no longer allows a version that a user chose",

@@ -1,6 +1,6 @@
 /**
  * Commits can arrive so often that the leader never runs one state for a whole soak. Nothing has soaked then: an older
- * commit ran alone only until the next one, which may be its fix. So the follower keeps waiting, and users are told.
+ * commit ran alone only until the next one, which may be its fix. So the follower keeps waiting, and users are notified.
  */
 import { lengthText } from "../explain/explain-time.ts";
 import type { Follows } from "./follows.ts";

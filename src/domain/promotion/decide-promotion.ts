@@ -62,7 +62,7 @@ export function decidePromotion(stored: Promotion | null, facts: PromotionFacts)
   return wait === undefined ? promoted(leader.newest?.n ?? 0) : withBacklog({ ...blank, ...wait }, facts);
 }
 
-/** These two waits would end by themselves, but not while the commits continue. */
+/** These two waits would end automatically, but not while the commits continue. */
 function withBacklog(promotion: Promotion, { backlog = null, follows, nowMs }: PromotionFacts): Promotion {
   const isOrdinary = promotion.status === "soaking" || promotion.status === "leader_rolling_out";
   if (!isOrdinary || backlog === null || !isOverdue(backlog, follows, nowMs)) return promotion;

@@ -200,7 +200,7 @@ export const rolloutDetail = rolloutSummary.extend({
   controls: z.array(controlButton),
   advice: z
     .object({
-      controls: z.array(z.enum(CONTROL_NAMES)).describe("The ways on, if the rollout waits for an operator."),
+      controls: z.array(z.enum(CONTROL_NAMES)).describe("Recommended controls, if the rollout waits for an operator."),
       primary: z
         .enum(CONTROL_NAMES)
         .nullable()

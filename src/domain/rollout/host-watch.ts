@@ -9,7 +9,7 @@ export type HostWatch = { condition: Condition; sinceMs: number; spellsMs: reado
 
 /** A collector is unhealthy for a few seconds at each start. */
 export const UNHEALTHY_FOR_MS = 60_000;
-/** How long a rollout waits for hosts before it pauses or goes on without them. Long enough for a reboot. */
+/** How long a rollout waits for hosts before it pauses or continues without them. Long enough for a reboot. */
 export const GRACE_MS = 300_000;
 /** The longest that a rollback waits for offline hosts. */
 export const ROLLBACK_WAIT_MS = 10 * 60_000;

@@ -25,7 +25,7 @@ export function evaluateThreshold(threshold: Threshold, tallies: { wave: Tally; 
 const LEAST_FAILED_RETURNS = 3;
 
 /**
- * A rollback or a revert goes on past hosts that cannot return, because stopping leaves the others with the bad change. It
+ * A rollback or a revert continues past hosts that cannot return, because stopping leaves the others with the bad change. It
  * stops only if the earlier state itself looks broken. `working`: hosts that have returned, or are returning and have not failed.
  */
 export function evaluateReturns(threshold: Threshold, tally: Tally & { working: number }): ThresholdVerdict {

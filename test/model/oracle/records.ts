@@ -127,7 +127,7 @@ export class HostRecord extends Past {
   failure: { goal: Partial<State>; of: { fleet: string; n: number }; isReturn: boolean } | undefined;
   /** How many good states it had when it became a target of each rollout. */
   readonly targetedAt = new Map<Rollout, number>();
-  /** Rollbacks that had not returned it when a newer change reached it. They go on counting it. */
+  /** Rollbacks that had not returned it when a newer change reached it. They still count it. */
   readonly overtaken = new Set<Rollout>();
   /** Its good state until a rollout succeeded in this turn. Catch-up may have opened an offer earlier in the turn. */
   justReplaced: State | undefined;
