@@ -7,12 +7,15 @@ import { ownVersion } from "../../src/cli/own-files.ts";
 import { CLONE, hasLinuxTools, outputOf, PATIENCE_MS, startScript } from "../support/page-steps.ts";
 
 const ELF_AARCH64 = "183";
-const options = { skip: !hasLinuxTools("dpkg-deb", "rpmbuild"), timeout: 2 * PATIENCE_MS };
+/** It downloads Node.js twice and compresses it twice, beside other tiers. */
+const BUILD_MS = 3 * PATIENCE_MS;
+const options = { skip: !hasLinuxTools("dpkg-deb", "rpmbuild"), timeout: BUILD_MS + PATIENCE_MS };
 
 test("builds packages for arm64 and the Windows executable, with checksums", options, async () => {
   const cwd = await mkdtemp(join(tmpdir(), "myriarch-release-"));
   onTestFinished(() => rm(cwd, { recursive: true }));
-  const sh = async (script: string) => outputOf(await startScript({ cwd, logs: cwd, env: process.env }, "sh", script));
+  const sh = async (script: string) =>
+    outputOf(await startScript({ cwd, logs: cwd, env: process.env }, "sh", script), BUILD_MS);
   const build = `node '${CLONE}/scripts/launch.mjs' build-release dist --only`;
   await expect(sh(`${build} deb-arm`)).rejects.toThrow("deb-arm64");
 

@@ -14,7 +14,7 @@ import type { HostAccount } from "../../src/sim/account.ts";
 import { startSimulation, type Simulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";
 import { transaction } from "../../src/store/database.ts";
-import { createTestDatabase, type TestDatabase } from "../support/database.ts";
+import { createTestDatabase, deleteAgents, type TestDatabase } from "../support/database.ts";
 import { startLoadBalancer, type LoadBalancer } from "../support/fakes/load-balancer.ts";
 import { eventually } from "../support/eventually.ts";
 import { agentRowWhere } from "../support/rows/agent-rows.ts";
@@ -79,7 +79,7 @@ afterEach(async () => {
   await replicas?.stop();
   simulation = front = replicas = undefined;
   await db.pool.query("delete from offers");
-  await db.pool.query("delete from agents");
+  await deleteAgents(db.pool);
 });
 afterAll(() => db?.drop());
 

@@ -17,7 +17,7 @@ import type { HostAccount } from "../../src/sim/account.ts";
 import { parseFault } from "../../src/sim/fault.ts";
 import { parseScenario, type Scenario } from "../../src/sim/scenario.ts";
 import { startSimulation, type Simulation, type SimOptions } from "../../src/sim/run.ts";
-import { createTestDatabase, type TestDatabase } from "../support/database.ts";
+import { createTestDatabase, deleteAgents, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { silentLog, startOpamp, type OpampSetup } from "../support/worlds/opamp.ts";
 import { mentioning } from "../support/mentioning.ts";
@@ -70,7 +70,7 @@ beforeEach(async () => {
 afterEach(async () => {
   await Promise.all(running.splice(0).map((simulation) => simulation.stop()));
   await db.pool.query("delete from offers");
-  await db.pool.query("delete from agents");
+  await deleteAgents(db.pool);
   await rm(folder, { recursive: true });
 });
 afterAll(async () => {
@@ -244,10 +244,8 @@ describe("a scenario", () => {
       const account = simulation.account();
       await simulation.stop();
       running.splice(0);
-      // The server's last write would deadlock with the deletion.
-      await expect.poll(async () => (await db.pool.query("select from agents where connected")).rowCount).toBe(0);
       await db.pool.query("delete from offers");
-      await db.pool.query("delete from agents");
+      await deleteAgents(db.pool);
       return account.map(({ name, collector, updater, attempts }) => ({
         name,
         uids: [collector.uid, updater.uid],

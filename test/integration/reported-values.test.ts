@@ -23,6 +23,7 @@ import { startSimulation } from "../../src/sim/run.ts";
 import { parseScenario } from "../../src/sim/scenario.ts";
 import { missingArtifacts } from "../../src/store/rollout/rollout-artifacts.ts";
 import { readDatabaseMetrics } from "../../src/store/views/metrics.ts";
+import { deleteAgents } from "../support/database.ts";
 import { connectHost, connectRaw, oddHost, type OddHost } from "../support/fakes/odd-agents.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { mentioning } from "../support/mentioning.ts";
@@ -73,7 +74,7 @@ beforeAll(async () => {
 beforeEach(() => world.begin());
 afterEach(async () => {
   await Promise.all(closing.splice(0).map((close) => close()));
-  await world.pool.query("delete from agents");
+  await deleteAgents(world.pool);
   expect(errors.splice(0)).toEqual([]);
 });
 afterAll(async () => {

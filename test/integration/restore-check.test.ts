@@ -10,6 +10,7 @@ import { beginRestore, readCatchUpHolds, readSuspectHolds } from "../../src/stor
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { PATIENT, startDepots, TOKENS } from "../support/processes/depot-process.ts";
+import { POLICY } from "../support/rows/api-rows.ts";
 import { configOf } from "../support/worlds/depot.ts";
 import { description, health, newUid, silentLog, startAgent, startOpamp } from "../support/worlds/opamp.ts";
 import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
@@ -67,7 +68,7 @@ beforeEach(async () => {
   await db.pool.query(
     `insert into wanted (host, fleet, commit) select uid, left(host_name, 1), 'c' from agents;
      insert into rollouts (fleet, n, kind, wanted_key, commit, policy, state)
-       select distinct fleet, 1, 'change', 'k', 'c', '{"windows": []}'::jsonb, 'running' from wanted;
+       select distinct fleet, 1, 'change', 'k', 'c', '${JSON.stringify(POLICY)}'::jsonb, 'running' from wanted;
      insert into offers (host, recipient, kind, direction, fleet, n, attempt, config_hash)
        select host, host, 'config', 'forward', fleet, 1, 1, hash from wanted, configs;
      update agents set sent_config_hash = remote_config_hash;

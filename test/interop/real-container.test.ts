@@ -35,7 +35,8 @@ describe.skipIf(skipPeers() !== undefined || flags === undefined)("a container w
   it("takes its image's collector, is updated, is rolled back, ends cleanly, and keeps its version over a restart", async () => {
     await host.startContainer(OLD, flags ?? []);
     const { uid } = await host.runs(OLD);
-    expect(await host.version()).toBe(OLD);
+    // The collector starts from the image, while the volume is still being seeded.
+    await expect.poll(() => host.version()).toBe(OLD);
     await host.configure(host.config());
 
     expect(await offer(NEW)).toMatchObject({ from: OLD, status: "succeeded", error: "" });

@@ -7,6 +7,7 @@ import { readdir, readFile } from "node:fs/promises";
 import pg from "pg";
 import { openPool, type Pool } from "../../src/store/database.ts";
 import { migrate } from "../../src/store/migrate.ts";
+import { eventually } from "./eventually.ts";
 import { ownServices } from "./own-services.ts";
 
 export type TestDatabase = {
@@ -82,3 +83,14 @@ async function onServer(
     await client.end();
   }
 }
+
+/** Beside a running server, whose last writes lock the same rows in another order. It gives way before they would deadlock. */
+export async function deleteAgents(pool: Pool): Promise<void> {
+  await eventually("the agents are deleted", () =>
+    pool.query("select set_config('lock_timeout', '50ms', true); delete from agents").then(
+      () => true,
+      (error: { code?: string }) => (error.code === LOCK_NOT_AVAILABLE ? false : Promise.reject(error)),
+    ),
+  );
+}
+const LOCK_NOT_AVAILABLE = "55P03";

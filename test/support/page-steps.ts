@@ -62,8 +62,8 @@ export async function killGroup(child: Child): Promise<void> {
 }
 
 /** All that the child printed. Throws, with that text, unless it ends in time and with 0. */
-export async function outputOf(child: Child): Promise<string> {
-  const exit = await within(child.exited, PATIENCE_MS);
+export async function outputOf(child: Child, patienceMs = PATIENCE_MS): Promise<string> {
+  const exit = await within(child.exited, patienceMs);
   await killGroup(child);
   const output = logTail(child, Infinity);
   if (exit?.code !== 0) throw new Error(`${child.name}: ${JSON.stringify(exit ?? "did not end")}\n${output}`);

@@ -10,6 +10,7 @@ import type { UpdateAttempt } from "../../../src/domain/update/health-report.ts"
 import { notify, transaction, type Pool } from "../../../src/store/database.ts";
 import { createListener } from "../../../src/store/listen.ts";
 import { gateOf, lockOpenOffer, markSent, type OpenOffer } from "../../../src/store/offer/offers-delivery.ts";
+import { deleteAgents } from "../database.ts";
 
 /** Capabilities: status and remote configuration; status, packages and health of an updater. */
 const COLLECTOR_CAN = 0x2 | 0x1;
@@ -270,7 +271,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
     reset: async (next) => {
       for (const host of list) host.script = "silent";
       await Promise.allSettled(working);
-      await pool.query("delete from agents");
+      await deleteAgents(pool);
       list.length = 0;
       sent.length = 0;
       fleet = next;
