@@ -1,5 +1,5 @@
 /** Searches all objects by name. `/` focuses the field, arrows move through the results, and Escape closes them. */
-import { keepPreviousData, queryOptions, useQuery } from "@tanstack/react-query";
+import { queryOptions, useQuery } from "@tanstack/react-query";
 import { Search as SearchIcon } from "lucide-react";
 import { useDeferredValue, useEffect, useId, useRef, useState, type KeyboardEvent } from "react";
 import { Link, useLocation, useNavigate } from "react-router";
@@ -15,7 +15,6 @@ const DEBOUNCE_MS = 150;
 const readSearch = (text: string) =>
   queryOptions({
     queryKey: ["search", text],
-    placeholderData: keepPreviousData,
     staleTime: 0,
     queryFn: ({ signal }) => get<SearchResult>(`/search?${new URLSearchParams({ q: text })}`, signal),
   });
@@ -30,6 +29,8 @@ export function Search({ hasKey = false }: { hasKey?: boolean }) {
   const panel = useId();
   const term = useDebounced(useDeferredValue(text.trim()));
   const query = useQuery({ ...readSearch(term), enabled: term !== "" && isOpen });
+  // Results of a shorter text would be replaced under the focus, or be opened by mistake.
+  const current = term === text.trim() ? query.data : undefined;
   const field = (): HTMLInputElement | null => root.current?.querySelector("input") ?? null;
   useEffect(() => setIsOpen(false), [key]);
   useKey("/", () => (hasKey ? field()?.focus() : undefined));
@@ -44,7 +45,7 @@ export function Search({ hasKey = false }: { hasKey?: boolean }) {
       field()?.focus();
       setIsOpen(false);
     } else if (event.key === "Enter" && at === 0) {
-      const first = query.isPlaceholderData || term !== text.trim() ? undefined : query.data?.items[0];
+      const first = current?.items[0];
       if (first !== undefined) void navigate(linkOf(first));
       event.preventDefault();
     }
@@ -75,7 +76,7 @@ export function Search({ hasKey = false }: { hasKey?: boolean }) {
         }}
       />
       <div id={panel} className={isOpen && term !== "" ? css.panel : undefined} role="status">
-        {isOpen && term !== "" && <Results text={term} query={query} />}
+        {isOpen && term !== "" && <Results text={term} data={current} error={query.error} />}
       </div>
     </div>
   );
@@ -94,16 +95,16 @@ function useDebounced(value: string): string {
 const detailOf = ({ kind, detail }: SearchHit): string =>
   kind === "rollout" ? detail.replace(/^\w+/, labelOf) : detail;
 
-type Query = { data: SearchResult | undefined; error: Error | null; isPlaceholderData: boolean };
+type ResultsProps = { text: string; data: SearchResult | undefined; error: Error | null };
 
-function Results({ text, query: { data, error, isPlaceholderData } }: { text: string; query: Query }) {
+function Results({ text, data, error }: ResultsProps) {
   if (error !== null)
     return (
       <p>
         Search failed: {problemOf(error).message} ({problemOf(error).code}).
       </p>
     );
-  if (data === undefined || isPlaceholderData) return <p className="muted">Searching…</p>;
+  if (data === undefined) return <p className="muted">Searching…</p>;
   if (data.items.length === 0) return <p>No fleet, rollout, host, release, depot or commit matches “{text}”.</p>;
   return (
     <>
