@@ -257,6 +257,22 @@ describe.skipIf(noBrowser)(`the rollout pages (skipped without ${BROWSER})`, () 
     await page.unrouteAll();
   });
 
+  it("offers to skip the window that a rollout waits for, with a reason", async () => {
+    const window = { days: ["sat"], start: "02:00", end: "04:00", timezone: "UTC" };
+    await world.api.database.pool.query(
+      `update rollouts set state = 'waiting_window', reason = 'outside all maintenance windows', holds = '{}', policy = policy || $1
+        where fleet = 'edge-us'`,
+      [{ windows: [window] }],
+    );
+    world.api.answerControl(async () => ({ status: 200, answer: { changed: true, state: "running", message: "" } }));
+    const { page } = await open(PAUSED[0], "outside all maintenance windows");
+    await button(page.getByRole("group", { name: "Controls of edge-us #9" }), "Skip window").click();
+    await page.getByLabel("Reason").fill("CVE");
+    await button(page.getByRole("dialog"), "Skip window").click();
+    await actionResult(page, "Skip window", "accepted").waitFor();
+    expect(world.api.calls).toMatchObject([{ control: "skip-window", input: { reason: "CVE" } }]);
+  });
+
   it("shows no hold on the rollback of a revoked release", async () => {
     const entry = { at: new Date().toISOString(), by: "ben", reason: "bad build" };
     await world.api.database.pool.query(

@@ -128,6 +128,13 @@ describe("controls at the top", () => {
     expect([code, out]).toEqual([0, mentioning("demo/1", control, control === "abort" ? "being aborted" : "paused")]);
     expect(api.calls.at(-1)).toMatchObject({ control, input: { reason: "alarm" }, principal: "operator-owner" });
   });
+  it.each([
+    ["skip-window demo/1 --reason CVE", { control: "skip-window", input: { reason: "CVE" } }],
+    ["retry demo/1 --reapply", { control: "retry", input: { reapply: true } }],
+  ])("%s", async (command, call) => {
+    expect((await run(command)).code).toBe(0);
+    expect(api.calls.at(-1)).toMatchObject(call);
+  });
 });
 
 describe("errors say what to do", () => {

@@ -84,3 +84,12 @@ test("a hold for hosts that have left does not wait for healthy ones to become h
   const resume = api.controls.find(({ name }) => name === "resume");
   expect([api.reason, api.next?.what, resume?.effect].join(" ")).not.toMatch(/healthy|offline/);
 });
+
+test("during a rollback, only the hosts that wait for their return are pending", async () => {
+  await start();
+  await world.commit({ ...CHANGE, policy: APPROVED });
+  await world.setConnected(updated(), false);
+  await world.control("rollback");
+  const { api } = await shown();
+  expect([api.state, api.hosts]).toMatchObject(["rolling_back", { pending: 1, cancelled: 2 }]);
+});

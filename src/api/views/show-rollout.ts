@@ -100,7 +100,8 @@ export async function showDetail(
 ): Promise<Detail> {
   const [ends, noWayBack, byWave, window, slots, from, origin, frozen] = await Promise.all([
     readEnds(pool, it.fleet, it.n),
-    readNoWayBack(pool, it.fleet, it.n),
+    // A catch-up has no rollback.
+    it.kind === "catch_up" ? [] : readNoWayBack(pool, it.fleet, it.n),
     readWaveFacts(pool, it, now),
     readWindow(pool, it, now),
     readSlots(pool, it),

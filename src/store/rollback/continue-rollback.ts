@@ -3,9 +3,11 @@
  * of a large rollout. The queries only find candidates.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
 import { indexTransaction, type Db, type Pool } from "../database.ts";
 import { announce } from "../rollout/announce.ts";
+import { countByPhase } from "../rollout/counts.ts";
 import { readRollout, type RolloutName, type RolloutRow } from "../rollout/rollouts.ts";
 import { openReturns } from "./open-returns.ts";
 import { readReturns } from "./read-returns.ts";
@@ -52,6 +54,17 @@ async function decideInBatches(pool: Pool, name: RolloutName, now: Date): Promis
 export async function continueRollback(pool: Pool, name: RolloutName, now: Date): Promise<void> {
   await decideInBatches(pool, name, now);
   await indexTransaction(pool, (tx) => takeUpFinishedHosts(tx, name, now));
+  await indexTransaction(pool, (tx) => cancelUnstarted(tx, name, now));
+}
+
+/** They would count as pending beside the hosts that wait for their return. Thousands of rows would delay the first offers. */
+async function cancelUnstarted(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<void> {
+  if ((await countByPhase(tx, { fleet, n, k: null, direction: "forward" })).pending === undefined) return;
+  const row = await readRollout(tx, fleet, n, "update");
+  if (row?.ending !== "rollback" || row.finishedAt !== null) return;
+  const event: AttemptEvent = { is: "cancelled", code: "rolled_back", error: "", only: "pending" };
+  await changeAttempts(tx, row, "open", ({ direction }) => (direction === "forward" ? event : undefined), now);
+  await announce(tx, fleet, n, row.state);
 }
 
 /** Call it before a rollback ends, so that it counts every host that it leaves behind. */

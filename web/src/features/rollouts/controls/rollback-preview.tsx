@@ -24,7 +24,7 @@ const Outcome = ({ preview: { rollout, commit, undoes, groups, siblings } }: { p
   <>
     <p>
       Undoes <strong>{shownName(rollout ?? "")}</strong>.
-      {commit !== null && ` The last known good state before it is commit ${commit.slice(0, 7)}.`}
+      {commit !== null && ` The fleet's last known good state before it is commit ${commit.slice(0, 7)}.`}
       {groups.length === 0 && " No host has the change now."}
     </p>
     {undoes.length > 0 && (
