@@ -89,6 +89,10 @@ export const fleet = z.object({
     .object({ error: z.string(), since: time, triedAt: time, message: z.string(), todo: z.string() })
     .exactOptional()
     .describe("Present while planning the fleet fails. The server retries it, and plans other fleets as usual."),
+  pausedCatchUp: z
+    .object({ reason: z.string() })
+    .exactOptional()
+    .describe("Present while the fleet's catch-up, which is rollout 0, is paused."),
   proven: z.object({ version: z.string().nullable(), commit: z.string().nullable() }),
   rollout: z
     .object({

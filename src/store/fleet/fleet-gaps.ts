@@ -44,3 +44,11 @@ export async function countStalls(db: Db): Promise<Stalls[]> {
   );
   return rows;
 }
+
+/** The reason for each paused catch-up, by fleet. */
+export async function readPausedCatchUps(db: Db): Promise<Map<string, string>> {
+  const { rows } = await db.query<{ fleet: string; reason: string }>(
+    "select fleet, reason from rollouts where n = 0 and finished_at is null and state = 'paused'",
+  );
+  return new Map(rows.map(({ fleet, reason }) => [fleet, reason]));
+}

@@ -27,7 +27,13 @@ import {
   type NewestRollout,
   type OfferCounts,
 } from "../../../store/fleet/fleet-counts.ts";
-import { countGaps, countStalls, type FleetGap, type Stalls } from "../../../store/fleet/fleet-gaps.ts";
+import {
+  countGaps,
+  countStalls,
+  readPausedCatchUps,
+  type FleetGap,
+  type Stalls,
+} from "../../../store/fleet/fleet-gaps.ts";
 import { readChoices, readDropped } from "../../../store/fleet/choices.ts";
 import { sumFleetFlows, type FlowTotals } from "../../../store/flow/flow-views.ts";
 import { readSnapshot } from "../../../store/gitops/gitops.ts";
@@ -88,27 +94,43 @@ type Facts = {
   gaps: FleetGap[];
   stalls: Stalls[];
   broken: BrokenFleet[];
+  pausedCatchUps: Map<string, string>;
   configs: ConfigUse[];
   flows: Map<string, FlowTotals>;
 } & ChoiceFacts;
 
 async function readOverview(pool: Pool): Promise<z.output<typeof rest.fleets>> {
-  const [snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped, gaps, stalls, broken] =
-    await Promise.all([
-      readSnapshot(pool),
-      readFleets(pool),
-      countFleetHosts(pool),
-      countOpenOffers(pool),
-      newestRollouts(pool),
-      countLeftOut(pool),
-      countConfigs(pool),
-      sumFleetFlows(pool),
-      readChoices(pool),
-      readDropped(pool),
-      countGaps(pool),
-      countStalls(pool),
-      readBrokenFleets(pool),
-    ]);
+  const [
+    snapshot,
+    rows,
+    hosts,
+    offers,
+    newest,
+    left,
+    configs,
+    flows,
+    choices,
+    dropped,
+    gaps,
+    stalls,
+    broken,
+    pausedCatchUps,
+  ] = await Promise.all([
+    readSnapshot(pool),
+    readFleets(pool),
+    countFleetHosts(pool),
+    countOpenOffers(pool),
+    newestRollouts(pool),
+    countLeftOut(pool),
+    countConfigs(pool),
+    sumFleetFlows(pool),
+    readChoices(pool),
+    readDropped(pool),
+    countGaps(pool),
+    countStalls(pool),
+    readBrokenFleets(pool),
+    readPausedCatchUps(pool),
+  ]);
   return fleetViews({
     snapshot,
     rows,
@@ -123,6 +145,7 @@ async function readOverview(pool: Pool): Promise<z.output<typeof rest.fleets>> {
     gaps,
     stalls,
     broken,
+    pausedCatchUps,
   });
 }
 
@@ -159,6 +182,7 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
   const row = facts.rows.find((fleet) => fleet.name === name);
   const desired = object && desiredVersion(object, facts.choices.get(name));
   const choice = showChoice(name, object, facts);
+  const pause = facts.pausedCatchUps.get(name);
   const wants = desired === undefined ? null : { distribution: desired.distribution, version: desired.version };
   const runs = hosts.map(({ version, hosts: count }) => ({
     version: version === "" ? "unknown" : version,
@@ -188,6 +212,7 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
     leftOut: facts.left.filter(({ fleet }) => fleet === name).map(leftView),
     ...troubleView(name, facts),
     ...brokenView(facts.broken.find(({ fleet }) => fleet === name)),
+    ...(pause !== undefined && { pausedCatchUp: { reason: pause } }),
     runs,
     offered: packages.map(({ version, hosts: count }) => ({ version: version ?? "unknown", hosts: count })),
     configsOffered: sum(

@@ -140,9 +140,9 @@ function StatusCallout({ fleet }: { fleet: Fleet }) {
   const { name, held } = fleet;
   const { state, label, detail } = fleetStatus(fleet);
   if (state === "ok" || state === "none") return null;
-  const n = activeRollout(fleet)?.n ?? held?.n ?? null;
+  const n = activeRollout(fleet)?.n ?? held?.n ?? (state === "paused" ? 0 : null);
   const title =
-    held === null && fleet.broken === undefined && n !== null ? (
+    held === null && fleet.broken === undefined && n !== null && n > 0 ? (
       <>
         Rollout <RolloutLink fleet={name} n={n} />: {label}
       </>

@@ -25,6 +25,7 @@ test.each<[string, object, string]>([
   ["an active rollout", { rollout: PAUSED }, "paused"],
   ["a finished rollout", { rollout: { ...PAUSED, state: "succeeded" } }, "ok"],
   ["removed from Git", { source: null, wants: null }, "warning"],
+  ["a paused catch-up", { pausedCatchUp: { reason: "1 failure" } }, "paused"],
   ["no hosts", { agents: 0, connected: 0, healthy: 0, onWanted: 0 }, "none"],
   ["a render error", { renderErrors: 1 }, "error"],
   ["an unhealthy host", { healthy: 8 }, "unhealthy"],

@@ -29,6 +29,8 @@ export function fleetStatus(fleet: Fleet): FleetStatus {
   if (stall !== "") return status("error", "Not delivering", stall.trim());
   if (fleet.source === null)
     return status("warning", "Not in Git", "Git no longer defines this fleet. Its hosts stay unchanged.");
+  if (fleet.pausedCatchUp !== undefined)
+    return status("paused", "Catch-up paused", sentence(fleet.pausedCatchUp.reason));
   if (agents === 0) return status("none", "No hosts", "No collector belongs to this fleet.");
   if (renderErrors > 0)
     return status("error", "Render failed", `The configuration does not render for ${some(renderErrors)}.`);
