@@ -1,14 +1,19 @@
 /** Following and stopping a commit, with real Git, PostgreSQL and Temporal. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runMyrctl } from "../../src/cli/program.ts";
+import type { Schemas } from "../../src/client/client.ts";
 import type { CommitControlAnswer, CommitStatus } from "../../src/domain/rest/commit.ts";
+import { deleteAgent } from "../../src/store/agent/forget-agents.ts";
 import { readSiblingRollouts } from "../../src/store/commit/siblings.ts";
+import { transaction } from "../../src/store/database.ts";
 import { countByCommit } from "../../src/store/fleet/applied-configs.ts";
+import { readFleet } from "../../src/store/rollout/rollouts.ts";
 import { eventually } from "../support/eventually.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 import { createToken } from "../support/fleet-tokens.ts";
 import { mentioning } from "../support/mentioning.ts";
 import { createCommitWorld, GATED, only, shared, type CommitWorld } from "../support/worlds/commit-world.ts";
+import { object } from "../support/worlds/git-repository.ts";
 
 let w: CommitWorld;
 beforeAll(async () => {
@@ -462,5 +467,83 @@ describe("commits of two teams in one poll", { timeout: 300_000 }, () => {
     expect((await wait(fix, "0")).message).toEqual(mentioning(invalid.slice(0, 7)));
     expect(await stop("abort", fix)).toEqual([1, "refused", "refused"]);
     expect(await stop("pause", fix)).toEqual([0, "pause", "pause"]);
+  });
+});
+
+describe("a commit to a fleet without hosts", { timeout: 300_000 }, () => {
+  const DETAILED = only("a", { verbosity: "detailed" });
+  async function scaleToZero(): Promise<void> {
+    for (const n of [1, 2]) {
+      const { uid } = w.world.hosts.find(`${w.fleet("a")}${n}`);
+      await transaction(w.world.pool, (tx) => deleteAgent(tx, uid, true));
+    }
+  }
+  async function beginEmpty(): Promise<void> {
+    await w.begin({ a: {} });
+    expect(await resultOf(await w.apply(only("a", { verbosity: "basic" })))).toBe("0 rolled_out");
+    await scaleToZero();
+  }
+  const join = () => w.world.hosts.add(`${w.fleet("a")}3`, undefined, { attributes: { test: w.fleet("a") } });
+  const fleet = async () => JSON.parse(await run("describe", "fleet", w.fleet("a"), "--json")) as Schemas["Fleet"];
+
+  it.each(["before", "after"])("stays stopped when a host returns, if it is aborted %s it is applied", async (when) => {
+    await beginEmpty();
+    const commit = await push(DETAILED);
+    if (when === "before") expect(await stop("abort", commit)).toEqual([0]);
+    await w.sync();
+    if (when === "after") expect(await stop("abort", commit)).toEqual([0, "hold"]);
+    expect((await w.reaches("a/2", "paused")).holds).toHaveProperty("earlier_stop");
+    await join();
+    await expect.poll(() => w.hostsWith("basic")).toEqual(["a3"]);
+    expect([await w.hostsWith("detailed"), await resultOf(commit, "0")]).toEqual([[], "18 paused"]);
+    await run("resume", w.fleet("a/2"), ...REASON);
+    await expect.poll(() => w.hostsWith("detailed")).toEqual(["a3"]);
+  });
+
+  it("can be stopped while the first host is still getting the last known good state", async () => {
+    await beginEmpty();
+    await run("pause", w.fleet("a/0"), ...REASON);
+    expect((await fleet()).pausedCatchUp?.reason).toContain("drops spans");
+    expect(await run("describe", "fleet", w.fleet("a"))).toContain(w.fleet("a/0"));
+    const commit = await w.apply(DETAILED);
+    await expect.poll(async () => (await readFleet(w.world.pool, w.fleet("a"))).seenCommit).toBe(commit);
+    await join();
+    await w.until(commit, ({ fleets }) => fleets.length > 0);
+    expect(await stop("abort", commit)).toEqual([0, "hold"]);
+    await run("resume", w.fleet("a/0"), ...REASON);
+    await w.reaches("a/2", "paused");
+    await expect.poll(() => w.hostsWith("basic")).toEqual(["a3"]);
+    expect(await fleet()).not.toHaveProperty("pausedCatchUp");
+  });
+
+  it("has nothing to stop once Git has reverted it", async () => {
+    await beginEmpty();
+    const commit = await w.apply(DETAILED);
+    await w.apply(only("a", { verbosity: "basic" }));
+    expect(await stop("abort", commit)).toEqual([0]);
+  });
+
+  it("is rolled back if it ran before the hosts left", async () => {
+    await w.begin({ a: {} });
+    const commit = await w.apply(DETAILED);
+    await w.reaches("a/1", "succeeded");
+    await scaleToZero();
+    expect(await stop("rollback", commit)).toEqual([0, "rollback"]);
+    await w.reaches("a/1", "rolled_back");
+  });
+
+  it("reaches the next host in a rollout if it changes only the inventory", async () => {
+    await w.begin({ a: {} });
+    const spec = { extends: "base", parameters: { level: { type: "string", default: "basic" } } };
+    const config = { exporters: { debug: { verbosity: "{{ parameters.level }}" } } };
+    await w.apply({ "a.yaml": object("Blueprint", "a", JSON.stringify({ ...spec, config })) });
+    await w.reaches("a/1", "succeeded");
+    await scaleToZero();
+    const entries = [{ host: `${w.fleet("a")}3`, parameters: { level: "detailed" } }];
+    const commit = await w.apply({ "hosts.yaml": object("Inventory", "hosts", JSON.stringify({ entries })) });
+    await expect.poll(async () => (await readFleet(w.world.pool, w.fleet("a"))).seenCommit).toBe(commit);
+    await join();
+    await w.reaches("a/2", "succeeded");
+    expect(await w.hostsWith("detailed")).toEqual(["a3"]);
   });
 });

@@ -33,8 +33,11 @@ export async function prepareStops(deps: HistoryDeps, head: string, signal: Abor
   for (const { id, commit, cause } of due) {
     if (contained.has(commit)) prepared.arrived.push(id);
     const impact = await readImpact(pool, await comparisonOf(pool, commit, head));
-    for (const [fleet, hosts] of impact.fleets)
-      if (hosts.some(({ fate }) => hasAny(fate))) prepared.stops.push(await stopOf(impact, fleet, commit, cause));
+    const changed = [...impact.fleets].flatMap(([fleet, hosts]) =>
+      hosts.some(({ fate }) => hasAny(fate)) ? fleet : [],
+    );
+    for (const fleet of [...changed, ...impact.hostless])
+      prepared.stops.push(await stopOf(impact, fleet, commit, cause));
   }
   return prepared;
 }

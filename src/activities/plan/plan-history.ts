@@ -1,7 +1,13 @@
 /** What a plan takes over from earlier rollouts, also from those under a fleet's former name. */
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { Bake, NewestRollout, PlanInput } from "../../domain/rollout/plan/plan.ts";
-import { mergeStops, stopCauseOf, stopsOfHosts, stopWithoutHosts, type Stop } from "../../domain/rollout/plan/stops.ts";
+import {
+  CHANGE_WITHOUT_HOSTS,
+  mergeStops,
+  stopCauseOf,
+  stopsOfHosts,
+  type Stop,
+} from "../../domain/rollout/plan/stops.ts";
 import type { Db } from "../../store/database.ts";
 import { readBakingHosts, readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
@@ -161,7 +167,7 @@ async function readUnfinished(
     const cause = stopCauseOf(rollout);
     if (cause !== null && rollout.hasTargets) stops.push(...(await readStops(db, rollout, cause)));
     else if (cause !== null && rollout.ending !== null)
-      stops.push(stopWithoutHosts(cause, `${rollout.fleet}/${rollout.n}`));
+      stops.push({ ...cause, ...CHANGE_WITHOUT_HOSTS, rollout: `${rollout.fleet}/${rollout.n}` });
     if (bakeUntil === null && inheritedBakeUntil === null) continue;
     const { own, inherited } = await readBakingHosts(db, rollout);
     if (inheritedBakeUntil !== null)

@@ -1,6 +1,7 @@
 /** Reads all planner input for a set of fleets at once. The preview reads the same and writes nothing. */
 import { shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
-import { followsOf, isRedefined } from "../../domain/promotion/follows.ts";
+import { hasNewInventory, isRedefined } from "../../domain/commit/fleet-inputs.ts";
+import { followsOf } from "../../domain/promotion/follows.ts";
 import { ownGoodOf } from "../../domain/rollout/plan/host-goal.ts";
 import { needsAllowDowngrade, type Origin } from "../../domain/rollout/plan/plan-target.ts";
 import type { ActiveRollout, PlanHost, PlanInput } from "../../domain/rollout/plan/plan.ts";
@@ -168,7 +169,7 @@ async function readFleetInput(
   const settingsOf = await createSettingsReader(db, ownConfigsToCompare(stops, input.hosts), rendered);
   const leader = followsOf(work.fleet);
   const follows = leader && { fleet: leader.fleet, soakMs: leader.soakMs, at: context.now.toISOString() };
-  const plan = { ...input, settingsOf, follows, isRedefined: await readRedefined(db, row, input.hosts, context) };
+  const plan = { ...input, settingsOf, follows, ...(await readRedefined(db, row, input.hosts, context)) };
   return { work, row, plan, active, replaces, freezesFrom, covered, configs: states.configs, wantedOf };
 }
 
@@ -189,9 +190,10 @@ async function readRedefined(
   { seenCommit, name }: FleetRow,
   hosts: readonly PlanHost[],
   { commit, proven }: InputContext,
-): Promise<boolean> {
-  if (seenCommit === null || seenCommit === commit || hosts.some(({ before }) => before !== null)) return false;
-  return isRedefined(await proven(db, seenCommit), await proven(db, commit), name);
+): Promise<Pick<PlanInput, "isRedefined" | "hasNewInventory">> {
+  if (seenCommit === null || seenCommit === commit || hosts.some(({ before }) => before !== null)) return {};
+  const [seen, head] = [await proven(db, seenCommit), await proven(db, commit)];
+  return { isRedefined: isRedefined(seen, head, name), hasNewInventory: hasNewInventory(seen, head) };
 }
 
 function mustFind<T>(byFleet: ReadonlyMap<string, T>, name: string): T {

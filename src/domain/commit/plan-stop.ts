@@ -11,6 +11,17 @@ export type Step =
   | { action: CommitControl; rollout: Carrier; message: string }
   | { action: "hold" | "none" | "refused"; rollout: Carrier | undefined; message: string };
 
+/** `rollouts`: those since the commit arrived, oldest first. One that succeeded without hosts has brought the change nowhere. */
+export function carriersWithoutHosts(
+  rollouts: readonly (Carrier & { isCurrent: boolean })[],
+  isProven: boolean,
+): Carrier[] {
+  if (isProven) return rollouts.filter(({ state }) => state === "succeeded").slice(0, 1);
+  return rollouts
+    .slice(-1)
+    .filter(({ isCurrent, state }) => isCurrent && state !== "succeeded" && state !== "superseded");
+}
+
 /** `refusals`: for each carrier that cannot be rolled back, the reason. */
 export function planStop(control: CommitControl, facts: StopFacts, refusals: ReadonlyMap<Carrier, string>): Step {
   const { carriers } = facts;

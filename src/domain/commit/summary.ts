@@ -17,13 +17,18 @@ const PRECEDENCE = [
   ["rolled_out", "Rolled out"],
 ] as const;
 
-export function summarize(fleets: readonly CommitFleet[]): Summary {
+/** `hostless`: the number of fleets that it changes while they have no hosts. */
+export function summarize(fleets: readonly CommitFleet[], hostless = 0): Summary {
+  const later = hostless === 0 ? "" : ` In ${plural(hostless, "fleet")} without hosts, no host has tried it yet.`;
   for (const [state, text] of PRECEDENCE) {
     const count = fleets.filter((fleet) => fleet.state === state).length;
     const share = count === fleets.length ? "" : `${count} of `;
-    if (count > 0) return { state, message: `${text} in ${share}${plural(fleets.length, "fleet")}.` };
+    if (count > 0) return { state, message: `${text} in ${share}${plural(fleets.length, "fleet")}.${later}` };
   }
-  return { state: "no_change", message: "Applied. It changes no host, so it needs no rollout." };
+  return {
+    state: "no_change",
+    message: `Applied. It changes no host${later === "" ? ", so it needs no rollout." : `.${later}`}`,
+  };
 }
 
 export const READING: Summary = { state: "pending", message: "The server is reading the history of the branch." };

@@ -1,10 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { isRedefined } from "../commit/fleet-inputs.ts";
 import { planHost, planInput } from "../../../test/support/rows/planning.ts";
 import { DEFAULT_LIMITS } from "../gitops/repository-files.ts";
 import { fleets } from "../gitops/snapshot.ts";
 import { isBlocking, validateRevision } from "../gitops/validate.ts";
 import { planFleet, type PlanInput } from "../rollout/plan/plan.ts";
-import { isRedefined, placeInChain } from "./follows.ts";
+import { placeInChain } from "./follows.ts";
 
 const object = (kind: string, name: string, spec: string): string =>
   `apiVersion: myriarch.dev/v1alpha1\nkind: ${kind}\nmetadata: {name: ${name}}\nspec:\n${spec}\n`;

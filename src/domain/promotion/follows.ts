@@ -1,10 +1,7 @@
 /** Which fleet follows which (docs/guides/promotion.md). */
-import { chainOf } from "../gitops/chain.ts";
 import { durationMs } from "../gitops/duration.ts";
 import type { Fleet } from "../gitops/kinds.ts";
-import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { shareOf, type Share } from "../gitops/share.ts";
-import { findObject, type Objects } from "../gitops/snapshot.ts";
 
 export type Follows = { fleet: string; soakMs: number; maxUnhealthy: Share };
 
@@ -35,17 +32,4 @@ export function placeInChain(fleets: readonly Fleet[], name: string): PlaceInCha
     upstream: follows === null ? [] : upstreamOf(leadersOf(fleets), name).toReversed(),
     followers: followers.toSorted(),
   };
-}
-
-/** Whether a host of this fleet could get something else. A fleet without hosts has no rendered result to compare. */
-export function isRedefined(before: Objects | undefined, after: Objects | undefined, name: string): boolean {
-  return before === undefined || after === undefined || definitionOf(before, name) !== definitionOf(after, name);
-}
-
-function definitionOf(snapshot: Objects, name: string): string {
-  const spec = findObject(snapshot, "Fleet", name)?.spec;
-  if (spec === undefined) return "";
-  const chain = chainOf(snapshot, spec.blueprint);
-  const blueprints = chain.ok ? chain.blueprints.map((blueprint) => blueprint.spec) : [];
-  return canonicalJson([spec.version ?? null, spec.parameters, blueprints]);
 }

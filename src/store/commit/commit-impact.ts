@@ -1,11 +1,11 @@
 /** The hosts that a commit changes, by fleet, and what the head of the branch has kept of that change. */
 import type { Choice } from "../../domain/choice/choice.ts";
 import { hasAny, type Fate } from "../../domain/commit/fate.ts";
-import { inputsOf } from "../../domain/commit/fleet-inputs.ts";
+import { inputsOf, isRedefined } from "../../domain/commit/fleet-inputs.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import { compareObjects } from "../../domain/gitops/change.ts";
-import { findObject, shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
-import type { RolloutChange } from "../../domain/rollout/plan/stops.ts";
+import { findObject, fleets as fleetsOf, shareBlueprints, type Objects } from "../../domain/gitops/snapshot.ts";
+import { CHANGE_WITHOUT_HOSTS, type RolloutChange } from "../../domain/rollout/plan/stops.ts";
 import type { Db, Pool } from "../database.ts";
 import { readChoices } from "../fleet/choices.ts";
 import { readPlanAgents, type PlanAgent } from "../fleet/desired-state.ts";
@@ -26,8 +26,8 @@ export type ChangedHost = {
 };
 export type Impact = {
   fleets: Map<string, ChangedHost[]>;
-  /** Whether the commit edits the fleet or one of its blueprints. For a fleet without hosts, nothing more is known. */
-  isTouched(fleet: string): boolean;
+  /** Fleets without hosts whose definition the commit changes, unless the head has restored it. */
+  hostless: string[];
   fateIn(host: ChangedHost, state: states.HostState): Fate;
   /** Whether `commit` gives any host of the fleet a part of the change. */
   isIn(commit: string, fleet: string): Promise<boolean>;
@@ -45,7 +45,7 @@ const recent = createRecent<Impact>();
 const KEPT_HOSTS = 100_000;
 
 /** Results by host, so that a host that joins or changes does not cost a rendering of all others. */
-type Examined = Map<string, { desired: string | undefined; host: Candidate | undefined }>;
+type Examined = Map<string, { desired: string | undefined; fleet: string | null; host: Candidate | undefined }>;
 const recentHosts = createRecent<Examined>();
 
 const COLLECTORS = "agents a left join wanted w on w.host = a.uid where a.kind = 'collector'";
@@ -89,20 +89,32 @@ async function computeImpact(db: Db, { commit, base, head }: Compared, examined:
   const before = states.rendererOf(earlier, agents, choicesBefore);
   const compare = states.createCompare();
   const isTouched = (fleet: string): boolean => inputsOf(objects, fleet).some((input) => touched.has(input));
-  const renderers = { before, after, now: head === commit ? after : await renderer(head), compare };
+  const latest = head === commit ? objects : await load(head);
+  const renderers = {
+    before,
+    after,
+    now: head === commit ? after : states.rendererOf(latest, agents, choices),
+    compare,
+  };
   const fleets = await findChanged(agents, isTouched, (agent) => {
     const known = examined.get(agent.uid);
-    const host =
-      known !== undefined && known.desired === desired.get(agent.uid) ? known.host : examine(agent, renderers);
-    examined.set(agent.uid, { desired: desired.get(agent.uid), host });
+    if (known !== undefined && known.desired === desired.get(agent.uid)) return known.host;
+    const is = after(agent);
+    const host = examine(agent, is, renderers);
+    examined.set(agent.uid, { desired: desired.get(agent.uid), fleet: is.fleet, host });
     return host;
   });
+  const withHosts = new Set([...fleets.keys(), ...Array.from(examined.values(), ({ fleet }) => fleet)]);
+  const hostless = fleetsOf(latest)
+    .map(({ name }) => name)
+    .filter((name) => !withHosts.has(name) && isTouched(name))
+    .filter((name) => isRedefined(earlier, objects, name) && isRedefined(earlier, latest, name));
   const fateIn: Impact["fateIn"] = (host, state) =>
     host.isChanged ? compare(before(host.agent), after(host.agent), state) : "kept";
   const carried = new Map<string, boolean>();
   return {
     fleets,
-    isTouched,
+    hostless,
     fateIn,
     isIn: async (other, fleet) => {
       const key = `${other} ${fleet}`;
@@ -115,7 +127,8 @@ async function computeImpact(db: Db, { commit, base, head }: Compared, examined:
       carried.set(key, isFound);
       return isFound;
     },
-    changeOf: (fleet) => changeOf(fleets.get(fleet) ?? [], renderers),
+    changeOf: async (fleet) =>
+      hostless.includes(fleet) ? CHANGE_WITHOUT_HOSTS : changeOf(fleets.get(fleet) ?? [], renderers),
   };
 }
 
@@ -159,8 +172,11 @@ async function findChanged(
   );
 }
 
-function examine(agent: PlanAgent, { before, after, now, compare }: Renderers): Candidate | undefined {
-  const is = after(agent);
+function examine(
+  agent: PlanAgent,
+  is: states.HostState,
+  { before, after, now, compare }: Renderers,
+): Candidate | undefined {
   const isBroken = is.config === null;
   const was = before(agent);
   const isChanged = states.differs(was, is);

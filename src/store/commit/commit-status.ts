@@ -16,7 +16,7 @@ import { readGitopsState, type GitopsState } from "../gitops/gitops.ts";
 import { readImpact, type Impact } from "./commit-impact.ts";
 import { readWaitingStops } from "./commit-stops.ts";
 import { findCommit, readBase, readCompanions, type KnownCommit } from "./find-commit.ts";
-import { readFleetFacts } from "./fleet-facts.ts";
+import { readFleetFacts, readHostlessFacts, type HostlessFacts } from "./fleet-facts.ts";
 import { readHistoryState } from "./git-history.ts";
 
 type Found = {
@@ -24,7 +24,7 @@ type Found = {
   /** The sync has yet to read commits that may change the result. */
   isReading: boolean;
   /** Only of a valid commit that was applied. `doubt`: why it may include the changes of other commits. */
-  effect?: { impact: Impact; fleets: FleetFacts[]; doubt: string | null };
+  effect?: { impact: Impact; fleets: FleetFacts[]; hostless: HostlessFacts[]; doubt: string | null };
 };
 export type Traced = Omit<Found, "summary"> & { status: CommitStatus; generation: number };
 
@@ -75,11 +75,12 @@ async function examine(pool: Pool, known: KnownCommit, sync: Sync, since?: strin
   if (content === "gone" || arrival === null || base === null)
     return { summary: isReading ? READING : NOT_RETAINED, isReading };
   const impact = await readImpact(pool, { commit, base, head });
-  const fleets = await readFleetFacts(pool, { commit, head, arrival, impact });
-  const effect = { impact, fleets, doubt };
+  const subject = { commit, head, arrival, impact };
+  const [fleets, hostless] = [await readFleetFacts(pool, subject), await readHostlessFacts(pool, subject)];
+  const effect = { impact, fleets, hostless, doubt };
   // The fleets may belong to other commits of the same poll.
   if (isReading) return { summary: READING, isReading, effect };
-  const { state, message } = summarize(fleets.map(progressOf));
+  const { state, message } = summarize(fleets.map(progressOf), hostless.filter(({ isProven }) => !isProven).length);
   const companions = state === "no_change" && since === undefined ? await readCompanions(pool, known) : [];
   const note = doubt === null || state === "no_change" ? companionsText(companions) : doubtText(doubt);
   return { summary: { state, message: `${message} ${note}`.trim() }, isReading, effect };

@@ -8,12 +8,16 @@ import {
   type FleetRollout,
   type HostFacts,
 } from "../../domain/commit/fleet-progress.ts";
+import { carriersWithoutHosts, type Carrier, type StopFacts } from "../../domain/commit/plan-stop.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { stateKey, type ChangedHost, type Impact } from "./commit-impact.ts";
 
 type Subject = { commit: string; head: string; arrival: number; impact: Impact };
 type FleetRow = Pick<FleetFacts, "fleet" | "plan" | "blockedBy" | "nextN">;
+/** `isProven`: hosts ran the commit before they left. */
+export type HostlessFacts = Pick<StopFacts, "fleet" | "nextN" | "carriers"> & { isProven: boolean };
+type HostlessRow = Omit<HostlessFacts, "carriers"> & { rollouts: (Carrier & { isCurrent: boolean })[] };
 type RolloutRow = FleetRollout & { heir: string; isComplete: boolean };
 type HostRow = Pick<HostFacts, "connected" | "leftCode"> & {
   uid: string;
@@ -85,16 +89,34 @@ async function carries(impact: Impact, fleet: string, rollout: FleetRollout, arr
     : !(await impact.isIn(baselineCommit, fleet));
 }
 
-async function readFleets(db: Db, { impact, head }: Subject): Promise<FleetRow[]> {
+/** SQL: the last known good state of fleet `f` is from before the snapshot of generation `$3`. */
+const BASELINE_IS_OLDER = `coalesce((select generation from snapshots where commit = f.baseline->>'commit'), 0) < $3::float8`;
+
+async function readFleets(db: Db, { impact, head, arrival }: Subject): Promise<FleetRow[]> {
   const { rows } = await db.query<FleetRow>(
     `select x.name as fleet, coalesce(f.next_n, 1) as "nextN",
         case when f.seen_commit is distinct from $2 then 'due' when f.planned_key is distinct from f.change_key then 'queued'
-          else 'planned' end as plan,
+          when f.baseline ? 'hasUnprovenChange' and ${BASELINE_IS_OLDER} then 'queued' else 'planned' end as plan,
         case when f.held->>'n' is null and f.held->>'wantedKey' = f.change_key then f.held->>'because' end as "blockedBy"
        from unnest($1::text[]) as x(name) left join fleets f using (name) order by 1`,
-    [[...impact.fleets.keys()], head],
+    [[...impact.fleets.keys()], head, arrival],
   );
   return rows;
+}
+
+export async function readHostlessFacts(db: Db, { impact, head, arrival }: Subject): Promise<HostlessFacts[]> {
+  if (impact.hostless.length === 0) return [];
+  const { rows } = await db.query<HostlessRow>(
+    `select x.name as fleet, coalesce(f.next_n, 1) as "nextN",
+        (not ${BASELINE_IS_OLDER} and (f.baseline->'hasRun')::boolean) is true as "isProven",
+        (select coalesce(jsonb_agg(r order by n), '[]') from (
+          select fleet, n, state, ending, holds, undone_by is not null as "isUndone",
+              wanted_key = f.change_key and f.seen_commit = $2 as "isCurrent"
+            from rollouts join snapshots using (commit) where fleet = f.name and n > 0 and generation >= $3::float8) r) as rollouts
+       from unnest($1::text[]) as x(name) left join fleets f using (name) order by 1`,
+    [impact.hostless, head, arrival],
+  );
+  return rows.map(({ rollouts, ...row }) => ({ ...row, carriers: carriersWithoutHosts(rollouts, row.isProven) }));
 }
 
 /** Oldest first, including those under a fleet's former names. */

@@ -9,6 +9,7 @@ import { readReturns } from "../rollback/read-returns.ts";
 import { readRollbackScope } from "../rollback/rollback-scope.ts";
 import { readControlView, readRollout } from "../rollout/rollouts.ts";
 import type { Traced } from "./commit-status.ts";
+import type { HostlessFacts } from "./fleet-facts.ts";
 
 export type FleetStep = Step & Pick<StopFacts, "fleet" | "nextN">;
 
@@ -16,10 +17,7 @@ export type FleetStep = Step & Pick<StopFacts, "fleet" | "nextN">;
 export type Steps = { steps: FleetStep[]; unrelated: number };
 
 export async function readSteps(db: Db, { status, effect }: Traced, control: CommitControl): Promise<Steps> {
-  const changed = effect?.fleets ?? [];
-  const others = await readOtherRollouts(db, status.appliedAs, changed);
-  const hostless = others.filter(({ fleet, hasHosts }) => !hasHosts && effect?.impact.isTouched(fleet) === true);
-  const all = [...changed, ...hostless.map(factsOf)];
+  const all = [...(effect?.fleets ?? []), ...(effect?.hostless.map(withoutHosts) ?? [])];
   // With a single fleet, there is no other one to stop by mistake.
   const isInDoubt = effect?.doubt != null && all.length > 1;
   const steps: FleetStep[] = [];
@@ -27,30 +25,28 @@ export async function readSteps(db: Db, { status, effect }: Traced, control: Com
     const step = planStop(control, facts, await readRefusals(db, control === "rollback" ? facts.carriers : []));
     steps.push({ fleet: facts.fleet, nextN: facts.nextN, ...(isInDoubt ? planInDoubt(step) : step) });
   }
-  return { steps, unrelated: status.commit === status.appliedAs ? others.length - hostless.length : 0 };
+  return {
+    steps,
+    unrelated: status.commit === status.appliedAs ? await countOtherRollouts(db, status.commit, all) : 0,
+  };
 }
 
-type OtherRollout = Carrier & { hasHosts: boolean };
-
-/** The rollouts that were planned at `head`, in fleets where the commit changes no host. */
-async function readOtherRollouts(db: Db, head: string | null, changed: readonly StopFacts[]): Promise<OtherRollout[]> {
-  const { rows } = await db.query<OtherRollout>(
-    `select distinct on (fleet) fleet, n, state, ending, holds, undone_by is not null as "isUndone",
-        exists (select from wanted w where w.fleet = r.fleet) as "hasHosts" from rollouts r
-      where commit = $1 and n > 0 and chosen_by is null and not is_revert and state <> 'superseded' and fleet <> all($2)
-      order by fleet, n desc`,
+/** The fleets that have a rollout planned at `head`, although the commit does not change them. */
+async function countOtherRollouts(db: Db, head: string, changed: readonly StopFacts[]): Promise<number> {
+  const { rowCount } = await db.query(
+    `select distinct fleet from rollouts
+      where commit = $1 and n > 0 and chosen_by is null and not is_revert and state <> 'superseded' and fleet <> all($2)`,
     [head, changed.flatMap(({ fleet, carriers }) => [fleet, ...carriers.map((one) => one.fleet)])],
   );
-  return rows;
+  return rowCount ?? 0;
 }
 
-const factsOf = (row: Carrier): StopFacts => ({
-  fleet: row.fleet,
+/** An unproven change gets its rollout when a host returns. */
+const withoutHosts = ({ isProven, ...facts }: HostlessFacts): StopFacts => ({
+  ...facts,
   fate: "kept",
   hosts: countHosts([]),
-  plan: "planned",
-  nextN: 0,
-  carriers: [row],
+  plan: isProven ? "planned" : "queued",
 });
 
 /** For a dry run only: a real stop does not wait for this. */

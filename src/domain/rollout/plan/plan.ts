@@ -73,6 +73,8 @@ export type PlanInput = ProofFacts & {
   awaits?: string | null;
   /** A fleet without known hosts got another version or configuration in Git. */
   isRedefined?: boolean;
+  /** The inventory changed while the fleet had no known host. */
+  hasNewInventory?: boolean;
   /** The fleet that this one follows. `at`: the time of this plan, RFC 3339. */
   follows?: { fleet: string; soakMs: number; at: string } | null;
   /** Stable order that spreads a wave over the fleet. */
@@ -125,7 +127,8 @@ export function planFleet(read: PlanInput): FleetPlan {
   const reached =
     hold !== null ? "choice_dropped" : isNew ? stageOfNew(action, settles) : stageOfPlanned(input, changeKey);
   const keepsGood = reached === "good" && isFree && action.do !== "create" && lacksWitness(input);
-  const isUnproven = keepsGood && (input.hasUnprovenChange === true || isNew || hasNewDefinition(input));
+  const mayDiffer = isNew || hasNewDefinition(input) || input.hasNewInventory === true;
+  const isUnproven = keepsGood && (input.hasUnprovenChange === true || mayDiffer);
   const isWaiting = isUnproven && input.hosts.some((host) => wantsUnproven(input, host));
   const stage = isWaiting ? "queued" : reached;
   const config = isWaiting ? "changed" : configOf(input, stage, change);

@@ -58,13 +58,11 @@ export type Compared = {
 
 const UNKNOWN_SETTING = "?";
 
-/** A rollout without hosts has rendered nothing. Its stop covers whatever the first host would gain. */
-export const stopWithoutHosts = (cause: StopCause, rollout: string): Stop => ({
-  ...cause,
-  rollout,
+/** A fleet without hosts has rendered nothing. A stop there covers whatever the first host would gain. */
+export const CHANGE_WITHOUT_HOSTS: RolloutChange = {
   version: null,
   configs: [{ hosts: [], changes: [{ path: UNKNOWN_SETTING, was: null, is: "" }] }],
-});
+};
 
 function withKnownSettings(stop: Stop, state: Compared): Stop {
   const { hosts, version, configOf, goodOf, read } = state;
