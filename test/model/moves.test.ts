@@ -192,6 +192,62 @@ test.each([false, true])("a new host of a split-off fleet gets what the others r
   expect((await world.join({ site: "b" })).config?.batch).toBe(100);
 });
 
+describe("a fleet that was split off and has no good state of its own", () => {
+  async function split(): Promise<void> {
+    await createEqualFleets();
+    const part = { ...EDGE, fleet: "part", sites: ["a"], priority: 1, batch: 102, policy: ASKS_FIRST };
+    await world.push({ fleets: [part, ...world.git.fleets] });
+  }
+
+  test("gives a new host the former fleet's good state after the moved hosts have gone", async () => {
+    await split();
+    for (const host of world.hostsOf("part")) await world.delete(host);
+    await world.commit({ batch: 103 });
+    expect((await world.join({ site: "a" })).config?.batch).toBe(100);
+  });
+
+  test("passes that state on when its site moves again", async () => {
+    await split();
+    await world.commit({ batch: 103 }, "lab");
+    await world.commit({ sites: ["lab", "a"], priority: 2, policy: ASKS_FIRST }, "lab");
+    expect((await world.join({ site: "a" })).config?.batch).toBe(100);
+  });
+});
+
+test("a revert does not make a moved host wait for the bake of the reverted change", async () => {
+  await createEqualFleets();
+  const inBoth = (change: Partial<Fleet>) => world.git.fleets.map((one) => ({ ...one, ...change }));
+  await world.join({ site: "lab" });
+  await world.push({ fleets: inBoth({ version: "0.162.0", policy: BAKED }) });
+  await world.wait(1);
+  await world.commit({ fleet: "lab-2" }, "lab");
+  await world.commit({ sites: ["lab", "a"], priority: 1 }, "lab-2");
+  expect(count({ version: "0.162.0" })).toBe(2);
+  await world.commit({ version: EDGE.version }, "lab-2");
+  expect(count({ version: "0.162.0" })).toBe(0);
+});
+
+test("a host that carries traffic keeps the freeze of its former fleet before its first configuration", async () => {
+  await createEqualFleets();
+  await world.freeze("edge");
+  const host = await world.join({ site: "a", isAdopted: true });
+  await move("selector");
+  expect(host.config).toBeNull();
+  await world.unfreeze();
+  expect(host.config?.batch).toBe(100);
+});
+
+test("a rollback returns the configuration that a host brought along, although it was to get only the version", async () => {
+  await createEqualFleets();
+  await world.commit({ batch: 102 }, "lab");
+  const host = hostWith({ batch: 102 });
+  await world.commit({ version: "0.162.0", batch: 102, policy: APPROVED });
+  await world.freeze("edge");
+  await world.setSite(host, "a");
+  await accept("rollback");
+  expect(count({ batch: 100 })).toBe(4);
+});
+
 test("a host that comes back keeps the good state that it got in the other fleet", async () => {
   await createEqualFleets();
   await world.commit({ batch: 101 }, "lab");

@@ -9,6 +9,7 @@ import {
   DAY,
   helpersOf,
   must,
+  REST,
   UNTIL_WINDOW_CLOSED,
 } from "./support/examples.ts";
 import { EDGE, INSTALLED, type Policy } from "./support/repository.ts";
@@ -209,4 +210,30 @@ test("a rollback to the rollout's own version does not hand over the rollout's c
   await accept("rollback");
   expect(count({ version: INSTALLED, batch: 100 })).toBe(3);
   expect(world.receipts.filter(({ config }) => config?.batch === 102)).toEqual([]);
+});
+
+test("a rollback does not move a host that was reverted to a version that has become the good one", async () => {
+  world = await World.create(database, { hosts: 3 });
+  await world.commit({});
+  await world.commit({ version: "0.161.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
+  const late = must(world.hosts[0]);
+  await world.setConnected(late, false);
+  await world.commit({ batch: 102, policy: AT_ONCE });
+  await world.wait(DAY);
+  late.behavior = "fails";
+  await world.setConnected(late, true);
+  await world.commit({ version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }], tolerates: "100%" } });
+  const sent = world.receipts.length;
+  await accept("rollback");
+  expect(world.receipts.slice(sent).filter(({ host }) => host === late)).toEqual([]);
+  expect([count({ version: "0.161.0" }), late.config?.batch]).toEqual([3, 100]);
+});
+
+test("a host that was installed with the reverted version does not delay the others' return", async () => {
+  world = await World.create(database, { hosts: 2 });
+  await world.commit({ version: "0.161.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
+  await world.enroll();
+  await world.freeze(null);
+  await world.commit({ version: "0.160.0" });
+  expect(world.hosts.map(({ version }) => version)).toEqual(["0.160.0", "0.160.0", "0.161.0"]);
 });

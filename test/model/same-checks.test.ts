@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { readAdmissions } from "../../src/store/admission/admitted-hosts.ts";
 import { readRollout } from "../../src/store/rollout/rollouts.ts";
 import { startDatabase, type Database } from "./support/database.ts";
-import { APPROVED, CHANGES, helpersOf, must, UNTIL_WINDOW_CLOSED } from "./support/examples.ts";
+import { APPROVED, ASKS_FIRST, CHANGES, helpersOf, must, UNTIL_WINDOW_CLOSED } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { EDGE, type Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
@@ -76,6 +76,14 @@ describe("hosts that were offline during a rollout, and deliver nothing with its
     const { rows } = await database.pool.query("select state, due_at from flow_checks where n = 0");
     expect(rows).toEqual(late.map(() => ({ state: "passed", due_at: null })));
     expect((await database.pool.query("select from flow_controls where n = 0")).rowCount).toBe(0);
+  });
+
+  test("are not kept waiting by a check that Git has removed", async () => {
+    const late = await returnLate();
+    while (offered(late).length === 0) await world.wait(1);
+    await world.commit({ policy: ONE_AT_A_TIME });
+    await pass(2);
+    expect(offered(late).length).toBeGreaterThan(1);
   });
 
   test("are not reverted during an outage that the others share, which holds the catch-up until it is over", async () => {
@@ -152,6 +160,14 @@ describe.each(CHANGES)("a $part that was committed while the fleet had no hosts"
   });
 });
 
+test("a fleet's first configuration stays its good one when the hosts that ran it have gone", async () => {
+  world = await World.create(database, { hosts: 2 });
+  await world.commit({ version: "0.161.0", policy: ASKS_FIRST });
+  for (const host of world.hostsOf("edge")) await world.delete(host);
+  await world.commit({ batch: 102 });
+  expect((await world.join()).config?.batch).toBe(100);
+});
+
 test("the promotion of a follower without hosts proves nothing", async () => {
   world = await World.create(database, { hosts: 1 });
   const lab = { ...EDGE, fleet: "lab", sites: [] };
@@ -201,6 +217,8 @@ describe("hosts that carry traffic before their first configuration", () => {
     await world.commit({ batch: 103 });
     for (let minute = 0; minute < 10; minute += 1) await world.wait(1);
     expect([world.catchUp?.holds, count({ batch: 103 })]).toEqual([{}, 4]);
+    const sentOld = hosts.filter((host) => world.receipts.some((it) => it.host === host && it.config?.batch === 100));
+    expect(sentOld).toHaveLength(1);
   });
 
   test("wait for the maintenance window", async () => {

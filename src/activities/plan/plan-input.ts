@@ -283,6 +283,7 @@ function toPlanHost(
     isIncompatible: missing.length > 0,
     before: wanted === null ? null : { version: wanted.version, config: wanted.config },
     is: { version: agent.version, config: agent.appliedConfig, hasConfig: agent.hasConfig },
+    isAdopted: !agent.hasConfig && agent.receivesData === true,
     isConnected: agent.live ?? true,
     failureDomain,
     matches,

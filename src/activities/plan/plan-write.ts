@@ -219,10 +219,17 @@ function decisionOf(one: PlannedFleet, { commit, now }: WriteContext): FleetDeci
 }
 
 function baselineOf(
-  { work, row: { baseline }, decided: { good, isUnproven } }: PlannedFleet,
+  { work, row: { baseline }, decided: { good, hasBaselineRun, isUnproven } }: PlannedFleet,
   commit: string,
 ): Baseline | null {
-  if (good === null) return baseline !== null && isUnproven ? { ...baseline, hasUnprovenChange: true } : baseline;
+  if (good === null)
+    return (
+      baseline && {
+        ...baseline,
+        ...(hasBaselineRun && { hasRun: true }),
+        ...(isUnproven && { hasUnprovenChange: true }),
+      }
+    );
   const renderVersion = work.wants?.version ?? null;
   const isSame = baseline?.commit === commit && baseline.renderVersion === renderVersion;
   return {

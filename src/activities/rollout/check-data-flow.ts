@@ -46,7 +46,8 @@ const TICK_MS = 500;
 
 export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, maxChunks = Infinity): Promise<FlowPass> {
   const pass: FlowPass = { changed: [], hasNews: false, nextMs: null };
-  if (known.policy.dataFlow === undefined) return pass;
+  // A catch-up follows the policy in Git, so it can have checks that began under an earlier one.
+  if (known.policy.dataFlow === undefined && known.kind !== "catch_up") return pass;
   for (let chunks = 0; ; chunks += 1) {
     pass.nextMs = await nextCheckMs(pool, known);
     if (pass.nextMs === null || pass.nextMs > now.getTime() || chunks >= maxChunks) return pass;
@@ -54,12 +55,12 @@ export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, ma
     const row = await readRollout(pool, known.fleet, known.n);
     const policy = row?.policy.dataFlow;
     const due = await readDueChecks(pool, known, now, CHUNK);
-    if (row === undefined || policy === undefined || due.length === 0) return pass;
-    const batch = await runChecks(
-      pool,
-      { row, waves: await readWaves(pool, row.fleet, row.n), policy, nowMs: now.getTime() },
-      due,
-    );
+    if (row === undefined || due.length === 0) return pass;
+    const waves = await readWaves(pool, row.fleet, row.n);
+    const batch =
+      policy === undefined
+        ? endChecks(due, waves)
+        : await runChecks(pool, { row, waves, policy, nowMs: now.getTime() }, due);
     const hasNews = batch.results.some(({ from, check }) => from.check.state !== check.state);
     pass.changed.push(...(await write(pool, row, batch, hasNews, now)));
     pass.hasNews ||= hasNews;
@@ -76,19 +77,21 @@ type Scope = { row: RolloutRow; waves: readonly WaveRow[]; policy: FlowPolicy; n
 /** `watched`: how often each host should report. */
 type Batch = { results: CheckResult[]; figures: ControlFigures[]; watched: Map<string, number> };
 
-const waveOf = ({ waves }: Scope, { wave }: DueCheck): WaveRow | undefined => waves.find(({ k }) => k === wave);
+const waveOf = ({ waves }: Pick<Scope, "waves">, { wave }: DueCheck): WaveRow | undefined =>
+  waves.find(({ k }) => k === wave);
+
+function endChecks(over: readonly DueCheck[], waves: readonly WaveRow[]): Batch {
+  const results = over.map((from) => {
+    const check = endCheck(from.check, waveOf({ waves }, from)?.state === "ended");
+    return { from, check, after: null, nextMs: null };
+  });
+  return { results, figures: [], watched: new Map() };
+}
 
 async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promise<Batch> {
   const { policy, nowMs } = scope;
-  const batch: Batch = { results: [], figures: [], watched: new Map() };
   const { over = [], waiting = [], running = [] } = Object.groupBy(due, (it) => stageOf(it, scope));
-  for (const from of over)
-    batch.results.push({
-      from,
-      check: endCheck(from.check, waveOf(scope, from)?.state === "ended"),
-      after: null,
-      nextMs: null,
-    });
+  const batch = endChecks(over, scope.waves);
   for (const from of waiting)
     batch.results.push({ from, check: from.check, after: null, nextMs: onTick(nowMs + reportEveryMs(policy)) });
   if (running.length === 0) return batch;

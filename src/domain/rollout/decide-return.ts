@@ -32,16 +32,21 @@ export function decideReturn(change: UndoneChange, host: ReturnFacts): HostRetur
   const { hasSpread, versions, isIn } = change;
   const { runs } = host;
   // A host that its own attributes moved in returns like one that caught up.
-  const caughtUp =
-    movedInWithoutUpdate(host) && !host.isNewcomer
-      ? [...versions, ...(isIn(runs) ? [runs.config ?? ""] : [])]
-      : host.caughtUp;
+  const hasBrought = (part: keyof WantedState): boolean => !host.isNewcomer && movedInWith(host, part);
+  const caughtUp = [
+    ...(hasSpread ? [...host.caughtUp, ...(hasBrought("version") ? versions : [])] : []),
+    ...(hasBrought("config") && isIn(runs) ? [runs.config ?? ""] : []),
+  ];
   const past = { ...host, hasSpread, caughtUp, joinedWith: host.isNew ? versions : [], keepsChange: () => isIn(runs) };
   return planReturn({ ...host, ...undoneOn(past) });
 }
 
-export const movedInWithoutUpdate = ({ isMember, hasMoved, targets, caughtUp }: HostHistory): boolean =>
-  isMember && hasMoved && targets.length + caughtUp.length === 0;
+/** It came from another fleet, and nothing here has changed this part or was going to. */
+export const movedInWith = ({ isMember, hasMoved, targets, caughtUp }: HostHistory, part: keyof WantedState): boolean =>
+  isMember &&
+  hasMoved &&
+  caughtUp.length === 0 &&
+  targets.every(({ to, wasChanged }) => to[part] === null && !wasChanged);
 
 /** A member that got the same change from another fleet's unfinished rollout is no target, but returns like one. */
 export function withBroughtChange<H extends HostHistory>(change: UndoneChange, host: H, origin: Origin | undefined): H {

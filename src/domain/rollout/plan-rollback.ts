@@ -38,7 +38,7 @@ export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "stepDown"> & {
   isMember: boolean;
   /** The host's targets in the rollout and the later ones, oldest first. */
   targets: readonly PastTarget[];
-  /** What catch-up has sent it since the rollout was planned. That counts only if the change `hasSpread`. */
+  /** What catch-up has sent it since the rollout was planned. */
   caughtUp: readonly string[];
   hasSpread: boolean;
   /** Of a host that joined later: the versions of the undone rollouts. */
@@ -50,10 +50,9 @@ export type HostPast = Pick<RollbackHost, "runs" | "incoming" | "stepDown"> & {
 };
 
 export function undoneOn(host: HostPast): Pick<RollbackHost, "before" | "isUndone"> {
-  const { targets, runs, incoming, isMember } = host;
+  const { targets, runs, incoming, isMember, caughtUp } = host;
   // In a later rollout, only a host from another fleet started from a state without this change.
   const first = targets[0]?.isOwn === true || targets[0]?.isNewcomer === true ? targets[0] : undefined;
-  const caughtUp = host.hasSpread ? host.caughtUp : [];
   const beforeIn = (part: keyof WantedState): string | null => {
     const own = first?.back[part] ?? first?.from[part] ?? null;
     const value = runs[part] ?? "";

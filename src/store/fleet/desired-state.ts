@@ -16,6 +16,8 @@ export type PlanAgent = FleetAgent & {
   /** Hexadecimal hash of the Myriarch configuration that it reports as applied. */
   appliedConfig: string | null;
   hasConfig: boolean;
+  /** Its effective configuration has a receiver. */
+  receivesData?: boolean;
   /** Its container image sets its version, so the server gives it none. */
   hasImageVersion?: boolean;
   unhealthy: string[];
@@ -59,7 +61,7 @@ async function readAgents(db: Db, condition: string, values: unknown[]): Promise
         e.name as "credentialName", e.fleets as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
         a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
-        ${hasImageVersion("a.uid")} as "hasImageVersion",
+        ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData",
         case when a.remote_config_status = 1 then encode(c.hash, 'hex') end as "appliedConfig"
        from agents a left join configs c on c.hash = a.remote_config_hash
          left join enrollment_tokens e on a.credential = 'token:' || e.id::text

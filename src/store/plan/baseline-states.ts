@@ -51,17 +51,32 @@ export async function readBaselineStates(
   readSnapshot: ReadSnapshot,
 ): Promise<BaselineStates> {
   const configs: Configs = new Map();
+  const states = await readStates({ db, agents, readSnapshot, configs }, baseline, agents.filter(hasMoved), []);
+  return states ?? { of: () => null, newcomers: new Set(), configs };
+}
+
+type Reading = { db: Db; agents: readonly PlanAgent[]; readSnapshot: ReadSnapshot; configs: Configs };
+
+/** Undefined: no baseline, or its commit was pruned. `asking`: the fleets whose states depend on this answer, which ends a cycle of moves. */
+async function readStates(
+  reading: Reading,
+  baseline: Baseline | null,
+  moved: readonly PlanAgent[],
+  asking: readonly string[],
+): Promise<BaselineStates | undefined> {
+  const { db, agents, readSnapshot, configs } = reading;
   const snapshot = baseline === null ? undefined : await readSnapshot(db, baseline.commit);
-  if (baseline === null || snapshot === undefined) return { of: () => null, newcomers: new Set(), configs };
-  const moved = agents.filter(hasMoved);
-  const assigned = assignAgents(snapshot, moved.length === 0 ? [] : agents);
+  if (baseline === null || snapshot === undefined) return undefined;
+  // A fleet that was split off has no good state of its own until its first rollout succeeds.
+  const isSplit = findObject(snapshot, "Fleet", baseline.fleet) === undefined;
+  const assigned = assignAgents(snapshot, moved.length > 0 || isSplit ? agents : []);
   const homeOf = (uid: string): string | null => assigned.get(uid)?.fleet ?? null;
   const outsiders = moved.map(({ uid }) => uid).filter((uid) => homeOf(uid) !== baseline.fleet);
   const homes = new Map<string | null, BaselineStates["of"]>();
-  for (const name of new Set(outsiders.flatMap((uid) => homeOf(uid) ?? []))) {
-    const home = (await readFleet(db, name)).baseline;
-    const objects = home === null ? undefined : await readSnapshot(db, home.commit);
-    if (home !== null && objects !== undefined) homes.set(name, rendererOf(objects, home, agents, configs));
+  for (const name of new Set((isSplit ? [...assigned.keys()] : outsiders).flatMap((uid) => homeOf(uid) ?? []))) {
+    const home = asking.includes(name) ? null : (await readFleet(db, name)).baseline;
+    const states = await readStates(reading, home, [], [...asking, name]);
+    if (states !== undefined) homes.set(name, states.of);
   }
   const own = rendererOf(snapshot, baseline, agents, configs);
   const newcomers = new Set([...outsiders, ...[...assigned.keys()].filter((uid) => homes.has(homeOf(uid)))]);

@@ -3,7 +3,7 @@ import { BASE_CONFIG } from "../../domain/agents/base-config.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import {
   decideReturn,
-  movedInWithoutUpdate,
+  movedInWith,
   withBroughtChange,
   type HostHistory,
   type ReturnFacts,
@@ -45,7 +45,10 @@ export async function readReturns(
   const replaced = findSuccessors(agents);
   const hasMoved = ({ uid }: PlanAgent): boolean => {
     const host = byUid.get(uid);
-    return host !== undefined && (host.targets[0]?.isNewcomer === true || movedInWithoutUpdate(host));
+    return (
+      host !== undefined &&
+      (host.targets[0]?.isNewcomer === true || movedInWith(host, "version") || movedInWith(host, "config"))
+    );
   };
   const states = await readBaselineStates(db, undone.baseline, agents, hasMoved, readSnapshotOf);
   const offerable = await readOfferable(db);
@@ -106,7 +109,7 @@ async function readHosts(
   ]);
   const strays = rows.flatMap(({ uid, isMember, targets }) => (isMember && targets.length === 0 ? uid : []));
   const origins = await readOrigins(db, strays);
-  const moved = rows.filter((host) => !host.isMember || origins.has(host.uid) || movedInWithoutUpdate(host));
+  const moved = rows.filter((host) => !host.isMember || origins.has(host.uid) || movedInWith(host, "config"));
   const versions = undone.flatMap(({ version }) => version ?? []);
   const change = { hasSpread, versions, isIn: await createChangeCheck(db, row, moved) };
   const byUid = new Map(rows.map((host) => [host.uid, withBroughtChange(change, host, origins.get(host.uid))]));

@@ -84,7 +84,10 @@ export class DataFlow {
     const isOver = rollout?.ending === "rollback" || rollout?.ending === "supersede" || !world.hosts.includes(host);
     // A loss that control hosts share holds the rollout, and fails no host.
     const isHeldForIt = isShared && rollout?.holds.data_flow !== undefined;
-    if (isOver || isHeldForIt || members.of(host).fleet?.spec.fleet !== offer.fleet) this.#losses.delete(host);
+    // A catch-up follows the policy in Git.
+    const isGateRemoved = offer.n === 0 && members.fleet(offer.fleet)?.spec.policy.dataFlow === undefined;
+    if (isOver || isHeldForIt || isGateRemoved || members.of(host).fleet?.spec.fleet !== offer.fleet)
+      this.#losses.delete(host);
     else if (target?.phase === "succeeded") throw new Violation(10, "a host that lost its data succeeded", where);
     else if (minutes >= CLEAR_MINUTES && host.unanswered === undefined)
       throw new Violation(10, "a host that lost its data was not reverted", where);

@@ -98,6 +98,8 @@ export class History {
       fleet.isPaused = true;
       this.#stop(rollout, "user", `paused by ${by}: ${reason}`);
     }
+    // A retry makes a succeeded rollout unfinished again.
+    if (control === "retry" && shown.state === "succeeded") for (const one of this.#pastsOf(fleet)) one.undo([rollout]);
     if (control === "retry" || (control === "resume" && shown.ending !== "rollback")) this.#lift(rollout);
   }
 

@@ -51,8 +51,16 @@ export class Membership {
     const homeOf = ({ host }: HostRecord): FleetRecord | undefined => git && this.fleet(fleetOf(git, host)?.fleet);
     const home = homeOf(record);
     const known = [...this.#hosts.values()].filter(({ host }) => this.#world.hosts.includes(host));
-    const isMoved = (one: HostRecord): boolean => one.fleet === to && one.next.config !== null && homeOf(one) === home;
-    return home !== to && known.some(isMoved) ? home : undefined;
+    const isMoved = (one: HostRecord): boolean =>
+      one.fleet === to && one.hasMovedIn && one.next.config !== null && homeOf(one) === home;
+    return home !== to && known.some(isMoved) ? this.#provenHome(home, record.host) : undefined;
+  }
+
+  /** A fleet that was split off has no good state of its own until its first rollout succeeds. */
+  #provenHome(home: FleetRecord | undefined, host: Host): FleetRecord | undefined {
+    const [git] = home?.commits ?? [];
+    if (git === undefined || git.fleets.some(({ fleet }) => this.fleet(fleet) === home)) return home;
+    return this.#provenHome(this.fleet(fleetOf(git, host)?.fleet), host) ?? home;
   }
 
   isFrozen(host: Host): boolean {
@@ -83,6 +91,8 @@ export class Membership {
     this.#copyFreezes(source, spec.fleet);
     if (!this.fleets.includes(source)) return source;
     fleet.inherit(source);
+    // A split is a move, which is unfinished until a rollout of the new fleet succeeds.
+    fleet.commits = source.commits.slice(0, 1);
     return fleet;
   }
 
@@ -95,6 +105,7 @@ export class Membership {
     else for (const { fleet, left } of this.#freezes) if (fleet === from?.spec.fleet) left.add(host);
     if (to === undefined) return;
     const source = this.#sourceOfSite(record, to);
+    record.hasMovedIn = from !== undefined || record.next.config !== null || source !== undefined;
     if (record.next.config === null && record.stopOf(to.good) === undefined) {
       record.inherit(source ?? to);
       record.isMoving = source !== undefined;

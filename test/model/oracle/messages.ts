@@ -10,7 +10,7 @@ import { Violation } from "./violation.ts";
 
 type Gate = { check(rollout: Rollout, receipt: Receipt): void };
 /** `change`: what the message changes on its host. `what` describes it for a violation. */
-type Message = { receipt: Receipt; record: HostRecord; change: Partial<State>; what: string };
+type Message = { receipt: Receipt; record: HostRecord; change: Partial<State>; what: string; isRepeated?: boolean };
 
 export class Messages {
   readonly #context: Context;
@@ -62,7 +62,7 @@ export class Messages {
     const stop = this.#isGood(message) ? undefined : record.stopOf(change);
     if (stop !== undefined) throw new Violation(1, "a stopped change spread", `${what}; ${stop.why}`);
     if (offer.direction === "resync") this.#checkResync(message);
-    else if (offer.n === 0) this.#checkCatchUp(message);
+    else if (offer.n === 0) this.#checkCatchUp({ ...message, isRepeated: attempt.first !== receipt });
     else this.#checkRollout(message);
   }
 
@@ -94,7 +94,10 @@ export class Messages {
     const { host, fleet } = record;
     const holds = world.catchUpOf(receipt.offer.fleet)?.holds ?? {};
     if (fleet?.catchUp === "paused") throw new Violation(1, "a paused catch-up sent", what);
-    if (record.awaitsRetry && !record.isChanged) throw new Violation(1, "a failed host was tried again unasked", what);
+    // A first configuration alone is another state than the one with a version that has failed.
+    const isOther = host.config === null && change.version === undefined && record.failure?.goal.version !== undefined;
+    if (record.awaitsRetry && !record.isChanged && !isOther)
+      throw new Violation(1, "a failed host was tried again unasked", what);
     if ((host.config === null || record.good.config === null) && change.version === undefined)
       return this.#checkFirstConfig(message);
     if (!this.#isGood(message))
@@ -112,7 +115,8 @@ export class Messages {
     const { receipt, record, what } = message;
     const { world, members, reached } = this.#context;
     const { host, config = null } = receipt;
-    if (record.good.config !== null && !this.#isGood(message))
+    // An unanswered offer is sent again after a reconnect. Its first message was checked, and the host may have applied it.
+    if (record.good.config !== null && !this.#isGood(message) && message.isRepeated !== true)
       throw new Violation(3, "a new host did not get what the unchanged hosts run", what);
     if (record.good.config === null && !isSameConfig(config, record.fleet?.spec ?? null))
       throw new Violation(3, "a new host got an outdated configuration", what);

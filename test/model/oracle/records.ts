@@ -117,6 +117,8 @@ export class HostRecord extends Past {
   fleet: FleetRecord | undefined;
   /** A commit has moved it, and no rollout of its new fleet has succeeded since. */
   isMoving = false;
+  /** It came from elsewhere, or joined a site whose hosts were being moved. */
+  hasMovedIn = false;
   /** After an abort, it must keep what it runs. */
   isKept = false;
   /** A rollback or revert has asked for its good state, so no window or freeze delays its return. */

@@ -24,7 +24,7 @@ export async function reportFlow(pool: Pool, hosts: readonly Host[], fromMs: num
 }
 
 function summaryOf({ config, startedMs, losesWith }: Host, atMs: number): FlowSummary {
-  const sent = isLossy(config) || config?.batch === losesWith ? 0 : SPANS_PER_WINDOW;
+  const sent = isLossy(config) || (config !== null && config.batch === losesWith) ? 0 : SPANS_PER_WINDOW;
   const signal = "traces";
   return {
     run: String(startedMs),

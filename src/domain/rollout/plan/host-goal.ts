@@ -160,6 +160,14 @@ export function rollbackTargetOf({ baseline, hasBaselineRun }: KnownGood, host: 
   };
 }
 
+/** A rollback has something to undo on this host. A part that has become the good state since does not count. */
+export function runsUnfinished(baseline: KnownGood, host: PlanHost): boolean {
+  const isUnfinished = (part: keyof WantedState): boolean =>
+    host.origin?.brought.includes(host.is[part] ?? "") === true &&
+    host.is[part] !== rollbackTargetOf(baseline, host)[part];
+  return isUnfinished("version") || isUnfinished("config") || owedBy(baseline, host) !== null;
+}
+
 /**
  * By default an updater goes back only to the version that it ran just before. So a host that was older than the last known
  * good version returns to its own, and catch-up updates it from there.

@@ -5,6 +5,7 @@ import {
   goalOfHost,
   ownGoodOf,
   rollbackTargetOf,
+  runsUnfinished,
   withRollbackTarget,
   type FleetGoal,
   type KnownGood,
@@ -56,7 +57,7 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
   const { follows = null } = input;
   // Where no host has a configuration every change looks like a revert, and a revert would skip the promotion.
   const isKnown = follows === null || hosts.some(({ is }) => is.hasConfig);
-  const isRevert = isUnfinished && !isCarried && isKnown && hosts.every((host) => wantsRollbackTarget(baseline, host));
+  const isRevert = isUnfinished && !isCarried && isKnown && wantsRollbackTargets(input, baseline, hosts);
   const promotion = follows === null || isRevert ? null : firstHold(follows.fleet, follows.at);
   const targetsOf = (some: readonly PlanHost[]): PlanTarget[] =>
     some.flatMap((host) => changeTargetOf(input, baseline, host) ?? []);
@@ -75,8 +76,10 @@ export function planChange(input: PlanInput, baseline: KnownGood, stops: Stop[])
     isRevert ? wasChanged(host) : goalOfHost(fleet, host)?.state.config === host.want.config;
   const fresh = targetsOf(hosts.filter((host) => !host.is.hasConfig && isDue(host)));
   const targets = inOrder([...changed, ...fresh], input.order);
+  // A revert waits for no bake.
+  const earlier = isRevert ? { ...input, bakes: [] } : input;
   return {
-    targets: unmarkReturned(hosts, afterEarlierRollouts(input, baseline, targets)),
+    targets: unmarkReturned(baseline, hosts, afterEarlierRollouts(earlier, baseline, targets)),
     leftOut: inOrder(leftOutOf(input), input.order),
     isRevert,
     holds: isRevert ? {} : { ...inheritedHolds(stops, input.pause ?? null), ...promotion },
@@ -101,9 +104,11 @@ const wasChanged = ({ origin }: PlanHost): boolean => origin?.wasChanged === tru
 const runsReverted = (host: PlanHost): boolean => host.before !== null && targetOf(host, host.before) === undefined;
 
 /** A host that has returned keeps its early place in the order, but a rollback has nothing to undo on it. */
-function unmarkReturned(hosts: readonly PlanHost[], targets: PlanTarget[]): PlanTarget[] {
+function unmarkReturned(baseline: KnownGood, hosts: readonly PlanHost[], targets: PlanTarget[]): PlanTarget[] {
   const isBack = (host: PlanHost): boolean =>
-    wasChanged(host) && host.openIn === "none" && targetOf(host, ownGoodOf(host)) === undefined;
+    wasChanged(host) &&
+    host.openIn === "none" &&
+    (targetOf(host, ownGoodOf(host)) === undefined || !runsUnfinished(baseline, host));
   const returned = new Set(hosts.filter(isBack).map(({ uid }) => uid));
   return targets.map((target) => {
     if (!returned.has(target.host)) return target;
@@ -112,10 +117,17 @@ function unmarkReturned(hosts: readonly PlanHost[], targets: PlanTarget[]): Plan
   });
 }
 
-function wantsRollbackTarget(baseline: KnownGood, host: PlanHost): boolean {
-  const { version, config } = rollbackTargetOf(baseline, host);
-  const { want } = host;
-  return (want.version ?? version) === version && (config === null || (want.config ?? config) === config);
+/** A host that cannot get the desired version, such as one installed with the change, does not delay the others' return. */
+function wantsRollbackTargets({ allowDowngrade }: PlanInput, baseline: KnownGood, hosts: readonly PlanHost[]): boolean {
+  const hasChanged = hosts.some(wasChanged);
+  const keepsVersion = (host: PlanHost): boolean =>
+    hasChanged && !wasChanged(host) && needsAllowDowngrade(whyLeftOut(allowDowngrade, host)?.code);
+  return hosts.every((host) => {
+    const { version, config } = rollbackTargetOf(baseline, host);
+    const { want } = host;
+    const wantsVersion = (want.version ?? version) === version || keepsVersion(host);
+    return wantsVersion && (config === null || (want.config ?? config) === config);
+  });
 }
 
 function changeTargetOf(

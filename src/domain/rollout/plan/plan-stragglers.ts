@@ -1,11 +1,12 @@
 /** Plans the hosts outside a new rollout: those that join the running one, catch up, or are skipped. */
+import { intentFor } from "../admission/admit.ts";
 import { allows, freezeBlockers } from "../blockers.ts";
 import { frozenText } from "../freeze.ts";
 import {
   goalOfHost,
   owedBy,
-  rollbackTargetOf,
   runsConfig,
+  runsUnfinished,
   whyNotReturned,
   withRollbackTarget,
   type FleetGoal,
@@ -134,9 +135,9 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
   }
   const why = whyNotAgain(context.isAborted ? host : { ...host, aborted: null }, target);
   const frozen = { freezes: host.freezes ?? [], endsMs: null };
+  const intent = intentFor(target.intent ?? "catch_up", { isAdopted: host.isAdopted === true });
   if (why !== undefined) found.leftOut.push(leave(host, why.code, why.message));
-  else if (!allows(freezeBlockers(frozen), target.intent ?? "catch_up"))
-    found.leftOut.push(leave(host, "frozen", frozenText(frozen)));
+  else if (!allows(freezeBlockers(frozen), intent)) found.leftOut.push(leave(host, "frozen", frozenText(frozen)));
   else if (!isDowngradeAllowed(context.allowDowngrade, host, target))
     found.leftOut.push(leaveAsDowngrade(host, target));
   else if (goal?.by === "rollout") found.joiners.push(joinerOf(context.fleet, host, target));
@@ -144,13 +145,8 @@ function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, foun
 }
 
 /** A change from another fleet that is the good state here leaves a rollback nothing to undo. */
-function joinerOf(fleet: FleetGoal, host: PlanHost, target: PlanTarget): PlanTarget {
-  const isUnfinished = (part: keyof WantedState): boolean =>
-    host.origin?.brought.includes(host.is[part] ?? "") === true &&
-    host.is[part] !== rollbackTargetOf(fleet, host)[part];
-  const isChanged = isUnfinished("version") || isUnfinished("config") || owedBy(fleet, host) !== null;
-  return withRollbackTarget(fleet, isChanged ? host : { ...host, origin: null }, target);
-}
+const joinerOf = (fleet: FleetGoal, host: PlanHost, target: PlanTarget): PlanTarget =>
+  withRollbackTarget(fleet, runsUnfinished(fleet, host) ? host : { ...host, origin: null }, target);
 
 function placeReturn(
   { isAborted, planned, fleet }: Context,

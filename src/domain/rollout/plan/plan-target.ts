@@ -62,6 +62,8 @@ export type PlanHost = Downgrades & {
   isAdmitted?: boolean;
   /** Its move into this fleet is unfinished, so the fleet's last known good state is not its own. */
   isNewcomer?: boolean;
+  /** It has no configuration from Myriarch yet, and its own receives data. */
+  isAdopted?: boolean;
   /** Freezes of fleets that it has left. */
   freezes?: readonly Freeze[];
   /** `yes` when the server can roll the host back from the desired version, else the code of the obstacle. */

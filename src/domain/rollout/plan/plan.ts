@@ -93,6 +93,8 @@ export type FleetPlan = {
   stage: Stage;
   /** The parts of the desired state that are known to be good from now on; null: the baseline stays. */
   good: { hasVersion: boolean; hasRun: boolean } | null;
+  /** A host now runs the baseline's configuration, which none was known to have run. */
+  hasBaselineRun: boolean;
   /** The desired state needs no rollout now, but differs from the good one in ways that no host has proved. */
   isUnproven: boolean;
   /** Why the change is blocked before any rollout: a dropped version choice would downgrade hosts. */
@@ -148,6 +150,9 @@ export function planFleet(read: PlanInput): FleetPlan {
     settles,
     stage,
     good: keepsGood ? null : goodOf(input, stage, action, config),
+    hasBaselineRun:
+      input.hasProvenRun === false &&
+      input.hosts.some((host) => runsConfig(host, baseline.baseline(host.uid)?.config ?? null)),
     isUnproven,
     action: action.do === "create" ? { ...action, leftOut: withoutPlace(left, planned ?? new Set()) } : action,
     hold,
