@@ -98,8 +98,10 @@ describe.each(recordedReleases())("an upgrade from %s", (release) => {
     ["blocked/2", "stopped"],
   ])("traces the stored commit of %s, which is %s", async (rollout, state) => {
     const { commit } = await it.get<{ commit: string }>(`/rollouts/${rollout}`);
-    const { fleets } = await it.get<CommitStatus>(`/commits/${commit}`);
-    expect(fleets).toContainEqual(expect.objectContaining({ rollout, state }));
+    // The commit is known once the first Git sync has read the history.
+    await expect
+      .poll(async () => (await it.get<CommitStatus>(`/commits/${commit}`)).fleets, { interval: 500 })
+      .toContainEqual(expect.objectContaining({ rollout, state }));
   });
 
   test("replays every workflow that was open", async () => {

@@ -8,7 +8,7 @@ import { CLONE, hasLinuxTools, outputOf, PATIENCE_MS, startScript } from "../sup
 
 const ELF_AARCH64 = "183";
 /** It downloads Node.js twice and compresses it twice, beside other tiers. */
-const BUILD_MS = 3 * PATIENCE_MS;
+const BUILD_MS = 2 * PATIENCE_MS;
 const options = { skip: !hasLinuxTools("dpkg-deb", "rpmbuild"), timeout: BUILD_MS + PATIENCE_MS };
 
 test("builds packages for arm64 and the Windows executable, with checksums", options, async () => {

@@ -7,7 +7,7 @@ import { MACHINE } from "../../scripts/packaging/deb-contents.ts";
 import { signalProcess } from "../../src/embedded/processes.ts";
 import { defaultChoices, enrollCommand } from "../../web/src/features/enroll/enroll-command.ts";
 import { lowPort } from "../support/low-port.ts";
-import { CLONE, stepOf } from "../support/page-steps.ts";
+import { CLONE, PATIENCE_MS, stepOf } from "../support/page-steps.ts";
 import { openStandaloneMachine } from "../support/worlds/standalone.ts";
 import { bootHost } from "./support/host.ts";
 import { SECOND, SUPERVISOR_VERSIONS } from "./support/releases.ts";
@@ -42,7 +42,7 @@ it("the tutorial has twelve commands", async ({ expect }) => {
 
 it.skipIf(cannotBoot)(
   "they lead to telemetry at a backend, and through a gated rollout",
-  { timeout: 900_000 },
+  { timeout: 3 * PATIENCE_MS },
   async (test) => {
     const { expect } = test;
     const { folder, downloads, installation } = site();

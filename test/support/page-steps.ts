@@ -8,8 +8,8 @@ import { signalProcess } from "../../src/embedded/processes.ts";
 import { eventually } from "./eventually.ts";
 
 export const CLONE = join(import.meta.dirname, "../..");
-/** For anything that starts programs on a busy machine. */
-export const PATIENCE_MS = 280_000;
+/** For anything that starts programs or builds packages on a busy machine. */
+export const PATIENCE_MS = 600_000;
 
 /** Whether this is Linux and all these programs are on PATH. */
 export const hasLinuxTools = (...tools: string[]): boolean =>
