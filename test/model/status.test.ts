@@ -93,3 +93,17 @@ test("during a rollback, only the hosts that wait for their return are pending",
   const { api } = await shown();
   expect([api.state, api.hosts]).toMatchObject(["rolling_back", { pending: 1, cancelled: 2 }]);
 });
+
+test("a rollback names the offline host that it waits for, and only until that host is back", async () => {
+  await start();
+  await world.commit(CHANGE);
+  const [offline, slow] = [must(world.hosts[0]), must(world.hosts[1])];
+  await world.setConnected([offline, slow], false);
+  await world.control("rollback");
+  expect((await shown()).api.reason).toContain(`${offline.name}, ${slow.name}`);
+  slow.behavior = "slow";
+  await world.setConnected(slow, true);
+  expect((await shown()).api.reason).not.toContain(slow.name);
+  await world.setBehavior(slow, "ok");
+  expect((await shown()).api.reason).toContain(offline.name);
+});

@@ -35,7 +35,7 @@ describe("effects of controls", () => {
       "retry",
       "25 hosts are retried. Also resumes the rollout. Clears: failure threshold exceeded. 2169 hosts are pending. The last backoff ends at 2026-11-29 02:19:00 UTC.",
     ],
-    ["rollback", "186 hosts have the change. 1 cannot be rolled back."],
+    ["rollback", "186 hosts got the change. 1 cannot be rolled back."],
     [
       "abort",
       "Cancels 2169 pending hosts. Of 37 hosts in progress, up to 16 stop before installing; the rest finish. 179 updated hosts keep the change.",

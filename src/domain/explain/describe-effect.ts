@@ -83,9 +83,12 @@ const EFFECTS: Record<ControlName, (facts: EffectFacts, rollout: Rollout) => str
     holds.analysis === undefined ? "" : "The wave's analysis starts again.",
     retryFrom === null ? "" : `The last backoff ends at ${formatTime(retryFrom)}.`,
   ],
-  rollback: ({ updated, noWayBack, untouched = { count: 0, noWayBack: 0 } }) => [
+  rollback: ({ updated, noWayBack, untouched = { count: 0, noWayBack: 0 } }, { ending }) => [
     CONTROL_EFFECTS.rollback,
-    counted(Math.max(0, updated - untouched.count), "host has the change.", "hosts have the change."),
+    // These are counts of attempts. Only the rollback's preview knows which hosts still have the change.
+    ending === "rollback"
+      ? counted(Math.max(0, updated - untouched.count), "host has not been restored.", "hosts have not been restored.")
+      : counted(Math.max(0, updated - untouched.count), "host got the change.", "hosts got the change."),
     noWayBack <= untouched.noWayBack ? "" : `${noWayBack - untouched.noWayBack} cannot be rolled back.`,
     counted(untouched.count, "failed host is unchanged.", "failed hosts are unchanged."),
   ],

@@ -1,6 +1,8 @@
 /** Derives a rollout's state, reason and next step from its rows. It happens in one place so that writers cannot disagree. */
 import type { ArtifactsNote } from "../artifact/describe-stands.ts";
 import { adviseControls, oneOf } from "../explain/advise-controls.ts";
+import { printableName } from "../explain/describe-headline.ts";
+import { plural } from "../plural.ts";
 import { describeMeasuring, mayRecover, type StartedCheck } from "./analysis/progress.ts";
 import { nextOfWait, promotionWait } from "../promotion/promotion.ts";
 import { allows, blockersOf, describeHolds, holdsAgainst } from "./blockers.ts";
@@ -43,6 +45,8 @@ export type StateFacts = {
   /** Why its artifacts are not ready, or that they have too few copies. */
   note?: ArtifactsNote | null;
   troubles?: HostTroubles | undefined;
+  /** The offline hosts that a rollback waits for, with the first few names. */
+  awaited?: { count: number; names: readonly string[] } | undefined;
   /** Needed only under a hold. Absent: it has not changed any host. */
   control?: ControlFacts | undefined;
   nowMs?: number;
@@ -223,12 +227,18 @@ function rollingBack({ executorProblem = null, ...facts }: StateFacts): Derived 
       }
     : {
         state: "rolling_back",
-        reason: "returning updated hosts to the last known good state",
+        reason: `returning updated hosts to the last known good state${describeAwaited(facts.awaited)}`,
         next: {
           what: `hosts report their progress; offline hosts are awaited for at most ${ROLLBACK_WAIT_MS / 60_000} minutes`,
           atMs: null,
         },
       };
+}
+
+function describeAwaited(awaited: StateFacts["awaited"]): string {
+  if (awaited === undefined) return "";
+  const names = [...awaited.names.map(printableName), ...(awaited.count > awaited.names.length ? ["and others"] : [])];
+  return `; waiting for ${plural(awaited.count, "offline host")}: ${names.join(", ")}`;
 }
 
 function ending({ ending, holds, state }: StateFacts): Derived {

@@ -22,6 +22,7 @@ import { IN_FLIGHT_PHASES, reachableTargets } from "./counts.ts";
 import type { Db } from "../database.ts";
 import { readWaveFlows } from "../flow/wave-flow.ts";
 import { noteApprovalNeeded } from "../notify/notify-rollout.ts";
+import { readAwaitedHosts } from "../rollback/awaited-hosts.ts";
 import { readTroubles } from "./host-watches.ts";
 import { WAITING_INTENTS } from "./open-rollouts.ts";
 import {
@@ -184,6 +185,7 @@ async function refreshState(tx: Db, fleet: string, n: number, now: Date, changed
     control: isHeld(holds) && row.finishedAt === null ? await readControlView(tx, row, waves) : undefined,
     nowMs: now.getTime(),
     troubles: row.kind === "change" ? await readTroubles(tx, row) : undefined,
+    awaited: row.ending === "rollback" && row.finishedAt === null ? await readAwaitedHosts(tx, row) : undefined,
     ...(await limits(tx, row, gate, now)),
   });
   const wave = waves.find(({ state }) => state === "running" || state === "baking" || state === "waiting_approval");
