@@ -22,6 +22,9 @@ const CAPABILITIES =
   CAN.reportsHeartbeat;
 /** What a supervisor says of a collector that does not come up; the reason stays in a log on the host. */
 const EXITED = "Agent exited unexpectedly with exit code 1";
+/** A supervisor's health error between a crash and the restart. */
+const exitOf = (pid: number): string =>
+  `Agent process PID=${pid} exited unexpectedly, exit code=1. Will restart in a bit...`;
 
 export type SavedConfig = Pick<HostMemory, "config" | "runs" | "broken"> & { files: ConfigMap };
 
@@ -233,11 +236,11 @@ export class SimCollector {
   }
 
   /** The collector starts anew: unhealthy, then as its plan says. Resolves with whether this is still the last start. */
-  private async startCollector(): Promise<boolean> {
+  private async startCollector(lastError = ""): Promise<boolean> {
     const mine = (this.starts += 1);
     this.flow?.collectorStopped();
     clearInterval(this.timer);
-    this.tell(false, "");
+    this.tell(false, lastError);
     this.startNanos = startedNanos();
     await this.wait(startMs(this.host, mine));
     if (mine !== this.starts) return false;
@@ -253,7 +256,7 @@ export class SimCollector {
     this.tell(life.kind !== "unhealthy", "");
     if (isNew) this.client.update(["effectiveConfig"]);
     if (life.kind === "crash_loop")
-      this.timer = setInterval(() => this.begin(this.startCollector()), life.everyMs).unref();
+      this.timer = setInterval(() => this.begin(this.startCollector(exitOf(mine))), life.everyMs).unref();
     if (life.kind === "flapping")
       this.timer = setInterval(() => this.begin(this.flap(mine, life.forMs)), life.everyMs).unref();
     return true;

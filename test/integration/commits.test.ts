@@ -372,6 +372,19 @@ describe("commits of two teams in one poll", { timeout: 300_000 }, () => {
     return git("rev-parse", "HEAD");
   }
 
+  it("does not count the fleet that a later commit moves one of the hosts to", async () => {
+    await w.begin({ a: { policy: GATED }, b: {} });
+    expect(await resultOf(await w.apply(only("a", { output_paths: ["one"] })), "0")).toMatch(/^18 /);
+    await approve("a/1");
+    await w.reaches("a/1", "succeeded");
+    const commit = await w.apply(only("a", { output_paths: ["two"] }));
+    await w.reaches("a/2", "waiting_approval");
+    const entries = [{ host: `${w.fleet("a")}2`, labels: { test: w.fleet("b") } }];
+    await w.apply({ "inventory.yaml": object("Inventory", "moves", JSON.stringify({ entries })) });
+    await w.reaches("b/1", "succeeded");
+    expect(await fleetsOf(commit)).toEqual(["a"]);
+  });
+
   it("rolls back and waits for only the fleets that the commit itself changed", async () => {
     await w.begin({ a: { policy: GATED }, b: {} });
     const first = await push(only("a", DETAILED));

@@ -1,7 +1,9 @@
 /** Examples of docs/guides/rollback.md: the state that hosts return to fails on some of them, or on all. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { adviseControls } from "../../src/domain/explain/advise-controls.ts";
+import { getRollout } from "../../src/store/rollout/rollouts.ts";
 import { startDatabase, type Database } from "./support/database.ts";
-import { APPROVED, DAY, helpersOf, must } from "./support/examples.ts";
+import { APPROVED, DAY, helpersOf, must, REST } from "./support/examples.ts";
 import type { Host } from "./support/hosts.ts";
 import { INSTALLED, type Policy } from "./support/repository.ts";
 import { World } from "./support/world.ts";
@@ -140,6 +142,22 @@ test("a revert continues past a host that cannot return, and retry returns it", 
   breakOn(failing);
   await accept("retry");
   expect(count(OLD)).toBe(4);
+});
+
+test("a revert whose version fails on a host still returns its configuration, and asks for a retry", async () => {
+  world = await World.create(database, { hosts: 3 });
+  await world.commit({});
+  await world.commit({ ...BAD, version: "0.162.0", policy: { waves: [{ ...REST, bake: "30m" }] } });
+  const host = must(world.hosts[0]);
+  host.cannotInstall = INSTALLED;
+  await world.commit({ ...OLD, version: INSTALLED });
+  await world.wait(DAY);
+  expect([down(), count(OLD), count({ version: INSTALLED })]).toEqual([[], 3, 2]);
+  expect(await notified("rollout_succeeded")).toMatchObject([{ notRolledBack: 1 }]);
+  expect(adviseControls(must(await getRollout(database.pool, "edge", 2)).control)).toEqual(["retry"]);
+  host.cannotInstall = undefined;
+  await accept("retry");
+  expect(count({ ...OLD, version: INSTALLED })).toBe(3);
 });
 
 describe("the old configuration fails on every host", () => {

@@ -248,6 +248,23 @@ test("a rollback returns the configuration that a host brought along, although i
   expect(count({ batch: 100 })).toBe(4);
 });
 
+test.each([100, 102])(
+  "a rollback in the former fleet does not change the good state of a host that left with batch %i",
+  async (batch) => {
+    await createEqualFleets();
+    await world.commit({ batch: 103, sampling: 2 }, "lab");
+    await world.commit({ batch: 102, sampling: 2, policy: APPROVED });
+    const host = hostWith({ batch });
+    await world.push({ inventory: { [host.name]: "lab" } });
+    await world.commit({ batch: 104, policy: { waves: [{ ...REST, bake: "30m" }] } }, "lab");
+    await accept("rollback");
+    await world.commit({ batch: 105 }, "lab");
+    expect(inLab().on.holds).toEqual({});
+    await accept("rollback", inLab());
+    expect(host.config).toEqual({ batch: 103, sampling: 2 });
+  },
+);
+
 test("a host that comes back keeps the good state that it got in the other fleet", async () => {
   await createEqualFleets();
   await world.commit({ batch: 101 }, "lab");

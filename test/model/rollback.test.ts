@@ -237,3 +237,21 @@ test("a host that was installed with the reverted version does not delay the oth
   await world.commit({ version: "0.160.0" });
   expect(world.hosts.map(({ version }) => version)).toEqual(["0.160.0", "0.160.0", "0.161.0"]);
 });
+
+test("a rollback does not move a host whose catch-up to the change was reverted", async () => {
+  world = await World.create(database, { hosts: 3, hasFlow: true });
+  await world.commit({});
+  const late = must(world.hosts[0]);
+  await world.setConnected(late, false);
+  for (const batch of [101, 102]) {
+    await world.commit({ batch });
+    await world.wait(DAY);
+  }
+  await world.commit({ policy: { waves: [], dataFlow: {} } });
+  late.losesWith = 102;
+  await world.setConnected(late, true);
+  for (let minute = 0; minute < 15; minute += 1) await world.wait(1);
+  expect(world.catchUp?.holds).toHaveProperty("threshold");
+  await accept("rollback");
+  expect([late.config?.batch, count({ batch: 101 })]).toEqual([100, 2]);
+});

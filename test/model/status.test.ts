@@ -1,14 +1,17 @@
 /** The API, myrctl, notifications and Temporal's details count hosts alike, and advise only controls that are accepted. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { whyNow } from "../../src/api/views/explain-agent.ts";
 import { showDetail } from "../../src/api/views/show-rollout.ts";
 import { ROLLOUT_COLUMNS } from "../../src/cli/commands/rollouts.ts";
 import { countsText } from "../../src/cli/output/rollout-text.ts";
 import { describeNext } from "../../src/domain/explain/describe-next.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";
+import { readAgent } from "../../src/store/agent/agent-list.ts";
 import { readView } from "../../src/store/rollout/rollout-state.ts";
 import { getRollout } from "../../src/store/rollout/rollouts.ts";
 import { startDatabase, type Database } from "./support/database.ts";
 import { APPROVED, BAKED, CANARY, must, REST, runs } from "./support/examples.ts";
+import type { Host } from "./support/hosts.ts";
 import { World } from "./support/world.ts";
 
 let database: Database;
@@ -92,6 +95,14 @@ test("during a rollback, only the hosts that wait for their return are pending",
   await world.control("rollback");
   const { api } = await shown();
   expect([api.state, api.hosts]).toMatchObject(["rolling_back", { pending: 1, cancelled: 2 }]);
+});
+
+test("a host that waits for a configuration is not listed as up to date", async () => {
+  await start();
+  const whyOf = async ({ uid }: Host) => whyNow(must(await readAgent(database.pool, uid)), world.clock.tick());
+  await world.commit({ ...CHANGE, policy: APPROVED });
+  const reasons = await Promise.all(world.hosts.map(whyOf));
+  expect(reasons.map((why) => why === "up to date")).toEqual(world.hosts.map((host) => runs(host, CHANGE)));
 });
 
 test("a rollback names the offline host that it waits for, and only until that host is back", async () => {

@@ -290,6 +290,7 @@ function toPlanHost(
     unhealthy: agent.unhealthy,
     wayBack: facts.hasArchive(agent.version) ? "yes" : "no_way_back",
     hasFailed: hasEndedBadly && isSame(last.toVersion, want.version) && isSame(last.toConfig, want.config),
+    failure: last?.failureClass ?? null,
     refused,
     failed,
     aborted,

@@ -76,6 +76,6 @@ function planWithoutRollout({ fleet, fate, carriers, hosts, plan }: StopFacts): 
     };
   const waiting = fate === "kept" ? hosts.pending + hosts.offline : 0;
   if (waiting === 0) return { action: "none", rollout, message: "already finished; only a rollback undoes it" };
-  const message = `catch-up will still bring the change to ${plural(waiting, "host")}; roll back, or freeze fleet ${fleet}`;
+  const message = `catch-up will still bring the change to ${plural(waiting, "host")}; to stop it, run myrctl pause ${fleet}/0`;
   return { action: "refused", rollout, message };
 }

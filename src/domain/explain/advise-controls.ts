@@ -15,7 +15,9 @@ export const mayOf =
 /** The recommended controls for a rollout that waits for an operator. Empty: it needs none. */
 export const adviseControls = (view: ControlView): ControlName[] => candidatesOf(view).filter(mayOf(view));
 
-function candidatesOf({ state, holds, ending, waiting }: ControlView): ControlName[] {
+function candidatesOf({ state, holds, ending, waiting, isRevert }: ControlView): ControlName[] {
+  // A host that failed at a revert still has the change. Without such a host, the retry is not accepted.
+  if (state === "succeeded" && isRevert === true) return ["retry"];
   if (isFinalState(state)) return (HELD_STATES as readonly RolloutState[]).includes(state) ? ["retry"] : [];
   if (ending === "rollback")
     return holds.operator === undefined && holds.threshold === undefined ? [] : ["retry", "resume", "abort"];

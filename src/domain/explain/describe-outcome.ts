@@ -12,13 +12,14 @@ export type EndedRollout = Counted & {
   isRevert?: boolean;
 };
 
+/** Hosts that a rollback or a revert has left with the change. */
+export const notRestored = ({ isRevert, counts, notRolledBack }: EndedRollout): number =>
+  isRevert === true ? (counts.failed ?? 0) + (counts.rolled_back ?? 0) : notRolledBack;
+
 export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
   if (outcome === "failed") return `no host was updated successfully: ${hostsText(it)}`;
   // First, because lists cut the reason short.
-  const [what, count] =
-    it.isRevert === true
-      ? ["revert", (it.counts.failed ?? 0) + (it.counts.rolled_back ?? 0)]
-      : ["rollback", it.notRolledBack];
+  const [what, count] = [it.isRevert === true ? "revert" : "rollback", notRestored(it)];
   const missed = count === 0 ? "" : `the ${what} did not restore ${plural(count, "host")}; `;
   return `${missed}${whoEnded(it, outcome)}${hostsText(it)}`;
 }

@@ -317,7 +317,7 @@ const WITH_MESSAGE: Partial<Record<TargetCode, CodeText>> = {
     says: "the host was offline during the rollback",
     next: "catch-up returns the host when it reconnects",
     waitsFor: "host",
-    todo: BRING_BACK,
+    todo: `${BRING_BACK}; if it has reconnected, \`myrctl explain agent HOST\` says why it has not returned`,
   },
 };
 

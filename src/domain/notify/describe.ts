@@ -55,16 +55,14 @@ const RULES: Rules = {
     path: rolloutPath({ fleet, n }),
   }),
   rollout_succeeded: (end) =>
-    ended(end, "succeeded", "No action is needed. The rollout's page lists any failed hosts."),
+    end.notRolledBack === undefined
+      ? ended(end, "succeeded", "No action is needed. The rollout's page lists any failed hosts.")
+      : ended(end, "has ended", findNotRestored(end)),
   rollout_failed: (end) => ended(end, "failed", whyAndAgain(end)),
   rollout_rolled_back: (end) =>
     end.notRolledBack === undefined
       ? ended(end, "was rolled back", whyAndAgain(end))
-      : ended(
-          end,
-          "was not fully rolled back",
-          `Run \`myrctl rollouts show ${end.fleet}/${end.n}\` to see which hosts may still have the change, and why.`,
-        ),
+      : ended(end, "was not fully rolled back", findNotRestored(end)),
   rollout_aborted: (end) => ended(end, "was aborted", whyAndAgain(end)),
   change_held: ({ fleet, n, because, advice = [] }) => ({
     title: `The change to fleet ${fleet} is blocked: ${because}`,
@@ -165,9 +163,14 @@ const whyAndAgain = ({ advice = [] }: NotificationData["rollout_failed"]): strin
   `The rollout's page lists the causes.${advice.includes("retry") ? " Use `myrctl rollouts retry` to try again on the hosts that were not updated." : ""}`;
 
 function whilePaused(advice: readonly ControlName[] = []): string {
+  if (advice.join() === "promote")
+    return "Resume, retry, fix or revert the change in the fleet that this one follows. To send the change without that proof, promote the rollout.";
   const verbs = advice.map((control) => (control === "rollback" ? "roll back" : control));
   return verbs.length === 0 ? "The rollout is paused." : `You can ${oneOf(verbs)} the rollout.`;
 }
+
+const findNotRestored = ({ fleet, n }: { fleet: string; n: number }): string =>
+  `Run \`myrctl rollouts show ${fleet}/${n}\` to see which hosts may still have the change, and why.`;
 
 const THRESHOLD = { pause: "was paused", abort: "is being aborted", rollback: "is being rolled back" } as const;
 const AFTER_THRESHOLD = {

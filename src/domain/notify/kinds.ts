@@ -15,7 +15,7 @@ type RolloutEnd = Advised & {
   version: string | null;
   commit: string;
   reason: string;
-  /** Hosts that a rollback did not restore. Absent if there are none. */
+  /** Hosts that a rollback or a revert did not restore. Absent if there are none. */
   notRolledBack?: number;
 };
 type Copies = { count: number; artifacts: readonly string[]; sha256: readonly (string | null)[] };

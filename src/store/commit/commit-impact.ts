@@ -95,6 +95,7 @@ async function computeImpact(db: Db, { commit, base, head }: Compared, examined:
     after,
     now: head === commit ? after : states.rendererOf(latest, agents, choices),
     compare,
+    isInHead: (fleet: string) => findObject(latest, "Fleet", fleet) !== undefined,
   };
   const fleets = await findChanged(agents, isTouched, (agent) => {
     const known = examined.get(agent.uid);
@@ -145,7 +146,13 @@ async function readDropped(db: Db, commit: string, base: Objects): Promise<Choic
   });
 }
 
-type Renderers = { before: states.Render; after: states.Render; now: states.Render; compare: states.Compare };
+type Renderers = {
+  before: states.Render;
+  after: states.Render;
+  now: states.Render;
+  compare: states.Compare;
+  isInHead: (fleet: string) => boolean;
+};
 type Candidate = ChangedHost & { hasLeft: boolean };
 
 async function findChanged(
@@ -175,7 +182,7 @@ async function findChanged(
 function examine(
   agent: PlanAgent,
   is: states.HostState,
-  { before, after, now, compare }: Renderers,
+  { before, after, now, compare, isInHead }: Renderers,
 ): Candidate | undefined {
   const isBroken = is.config === null;
   const was = before(agent);
@@ -183,7 +190,9 @@ function examine(
   if (is.fleet === null || (!isChanged && !isBroken)) return undefined;
   const desired = now === after ? is : now(agent);
   const fate = isChanged ? compare(was, is, desired) : "kept";
-  const fleet = (hasAny(fate) ? desired.fleet : null) ?? is.fleet;
+  // Another fleet can share a part of the change by chance, such as the absence of a setting.
+  const isCarriedOn = fate === "kept" || (hasAny(fate) && !isInHead(is.fleet));
+  const fleet = (isCarriedOn ? desired.fleet : null) ?? is.fleet;
   const keyOf = ({ version, config }: states.HostState): string =>
     stateKey({ version: version ?? agent.version, config });
   const known = new Map([

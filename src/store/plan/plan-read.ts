@@ -2,6 +2,7 @@
  * What a plan reads of many fleets at once. Each kind of row is one statement for all of them, joined here: a plan over two
  * hundred fleets costs the database as many statements as a plan of one.
  */
+import type { FailureClass } from "../../domain/brand.ts";
 import type { Phase } from "../../domain/rollout/phases.ts";
 import type { TriedChange } from "../../domain/rollout/plan/plan-target.ts";
 import type { Db } from "../database.ts";
@@ -63,7 +64,7 @@ export type HostHistory = {
   /** The goal of its pending catch-up. */
   waiting: TriedChange | null;
   hasMoved: boolean;
-  last: (TriedChange & { fleet: string; phase: Phase; direction: string }) | null;
+  last: (TriedChange & { fleet: string; phase: Phase; direction: string; failureClass: FailureClass | null }) | null;
   /** The goal that its catch-up recently could not offer, for a reason that still applies. */
   refused: TriedChange | null;
   /** What its last attempt failed at, if that was a catch-up. */
@@ -165,7 +166,8 @@ async function readEnded(db: Db, hosts: readonly string[], now: Date): Promise<E
        from (select distinct on (a.host) a.host, a.n, a.intent, coalesce(a.code, '') as code, a.phase,
              coalesce(a.failure_class, '') as failure_class, a.finished_at,
              jsonb_build_object('fromVersion', t.from_version, 'fromConfig', encode(t.from_config_hash, 'hex'), 'phase', a.phase,
-               'fleet', a.fleet, 'direction', a.direction, 'toVersion', t.to_version, 'toConfig', encode(t.to_config_hash, 'hex')) as last
+               'fleet', a.fleet, 'direction', a.direction, 'failureClass', a.failure_class,
+               'toVersion', t.to_version, 'toConfig', encode(t.to_config_hash, 'hex')) as last
            from attempts a join targets t using (fleet, n, host)
           where a.host = any($1::uuid[]) and a.finished_at is not null order by a.host, a.finished_at desc) l`,
     [hosts, LASTING_REFUSALS, new Date(now.getTime() - REFUSED_MS), UPDATER_REFUSALS],

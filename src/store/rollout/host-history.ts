@@ -73,7 +73,8 @@ const OWED = `case when o.ending = 'rollback' and o.undone_by is null then (
 
 /**
  * The unfinished changes of these hosts. A change is finished for a host when a later rollout has succeeded on it, or the
- * planner has found it at its fleet's good state. `skip`: rollouts whose targets are of no interest.
+ * planner has found it at its fleet's good state. A retry or a rollback makes the change unfinished again, except on a host
+ * that has left the fleet and that the rollback does not return. `skip`: rollouts whose targets are of no interest.
  */
 export async function readOrigins(
   db: Db,
@@ -84,12 +85,18 @@ export async function readOrigins(
     `with changes as materialized (
        select fleet, n, state, ending, undone_by, created_at, finished_at, coalesce(reopened_at, created_at) as at from rollouts
         where n > 0 and (fleet, n) not in (select * from unnest($2::text[], $3::int[]))),
-     own as materialized (
-       select a.host, a.was_offered, r.*, max(r.at) filter (where r.state = 'succeeded' and a.has_succeeded) over (partition by a.host) as good_at
-         from (select host, fleet, n, bool_or(offered_at is not null) as was_offered, bool_or(phase = 'succeeded' and not is_replaced) as has_succeeded
+     dated as (
+       select a.host, a.offered_at is not null as was_offered, a.has_succeeded, r.fleet, r.n, r.state, r.ending, r.undone_by, r.created_at, r.finished_at,
+           case when r.at = r.created_at or bool_or(a.has_back) over (partition by a.host, coalesce(r.undone_by, r.fleet || '/' || r.n))
+               or (select fleet = r.fleet from wanted where host = a.host) then r.at
+             else least(r.at, greatest(r.created_at, a.offered_at)) end as at
+         from (select host, fleet, n, max(offered_at) as offered_at, bool_or(direction = 'back') as has_back,
+                   bool_or(phase = 'succeeded' and not is_replaced) as has_succeeded
                  from attempts where exists (select from changes where state <> 'succeeded') and host = any($1::uuid[]) and n > 0
                 group by 1, 2, 3) a
            join changes r using (fleet, n)),
+     own as materialized (
+       select *, max(at) filter (where state = 'succeeded' and has_succeeded) over (partition by host) as good_at from dated),
      found as materialized (
        select t.host, t.to_version, encode(t.to_config_hash, 'hex') as to_config, t.is_newcomer and t.fleet = w.fleet as is_newcomer,
            t.was_changed or o.was_offered as was_changed, o.created_at, o.at, ${BACK_VERSION} as version, ${BACK_CONFIG} as config, ${OWED} as owed

@@ -47,6 +47,8 @@ export type Host = NewHost & {
   /** Versions and configurations that it has run. */
   hasRun: Set<string>;
   /** The configurations that stop its collector, as if a file that they need was gone. */
+  /** Its updater returns to the previous version from this one. */
+  cannotInstall?: string | undefined;
   cannotRun?: ((config: Config) => boolean) | undefined;
   unanswered: Receipt | undefined;
   /** A batch size with which only this host delivers nothing. */
@@ -201,7 +203,8 @@ export function createHosts(pool: Pool, clock: Clock, hasHandover: boolean, hasF
     }
     host.unanswered = host.behavior === "slow" && isChange ? receipt : undefined;
     if (host.unanswered !== undefined) return false;
-    if (host.behavior === "fails" && !(host.hasRun.has(version) && host.hasRun.has(configText(config)))) {
+    const isNew = !(host.hasRun.has(version) && host.hasRun.has(configText(config)));
+    if ((host.behavior === "fails" && isNew) || (version !== host.version && version === host.cannotInstall)) {
       await refuse(receipt);
       return true;
     }

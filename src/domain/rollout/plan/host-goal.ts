@@ -61,9 +61,12 @@ export function owedBy(
   return version === null && config === null ? null : { ...owed, version, config };
 }
 
+const blamesConfig = (failure: OwedReturn["failure"]): boolean =>
+  failure === "configuration" || failure === "rollback_failed";
+
 /** A state that has stopped the collector is not offered again until a user asks. A timeout or a download says nothing about it. */
 function failuresOf({ failures, failure }: OwedReturn): number {
-  if (failure === "configuration" || failure === "rollback_failed") return Number.POSITIVE_INFINITY;
+  if (blamesConfig(failure)) return Number.POSITIVE_INFINITY;
   return failure === "health" ? failures + 1 : failures;
 }
 
@@ -101,15 +104,22 @@ export function whyNotReturned(
 
 /** For a host that still has an unfinished change: the revert that it missed, or the step back before the fix that it missed. */
 function beforeCatchUp(host: PlanHost): HostGoal | null {
-  if (host.origin?.wasChanged !== true || host.isTarget || host.hasFailed || (host.failed ?? null) !== null)
-    return null;
+  if (host.origin?.wasChanged !== true || host.isTarget || (host.failed ?? null) !== null) return null;
   const { want, is } = host;
   const state = ownGoodOf(host);
   if (targetOf(host, state) === undefined) return null;
   if ((want.version ?? state.version) === state.version && want.config === state.config)
-    return { state: want, by: "rollback" };
+    return host.hasFailed ? afterFailedRevert(host) : { state: want, by: "rollback" };
+  if (host.hasFailed) return null;
   if (state.version === null || want.version === null || host.hasArchive?.(state.version) === false) return null;
   return closesWayBack(state.version, is.version, want.version, host) ? { state, by: "catch_up" } : null;
+}
+
+/** As after a rollback, a version that failed does not keep the configuration from returning. */
+function afterFailedRevert(host: PlanHost): HostGoal | null {
+  const { toVersion = null, toConfig = null } = targetOf(host, host.want) ?? {};
+  if (toVersion === null || toConfig === null || blamesConfig(host.failure)) return null;
+  return { state: { version: null, config: toConfig }, by: "rollback" };
 }
 
 /** What the host runs, without its unfinished changes. */

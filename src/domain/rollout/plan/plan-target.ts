@@ -70,6 +70,8 @@ export type PlanHost = Downgrades & {
   wayBack: string;
   /** Its last attempt towards exactly this state failed: only `retry` or a change tries again. */
   hasFailed: boolean;
+  /** Why its last attempt failed. */
+  failure?: FailureClass | null;
   /** Its last catch-up was not sent, because it lacks a component or a reference. */
   isUnfit?: boolean;
   /** A catch-up change that was recently refused, and would be again. */
