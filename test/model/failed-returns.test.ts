@@ -160,6 +160,17 @@ test("a revert whose version fails on a host still returns its configuration, an
   expect(count({ ...OLD, version: INSTALLED })).toBe(3);
 });
 
+test("a failed host whose old version has no archive stops the hosts behind it", async () => {
+  world = await World.create(database, { hosts: 3 });
+  await world.commit({});
+  await world.setRevoked(INSTALLED, true);
+  await world.commit({ ...BAD, version: "0.162.0", policy: { ...ONE_BY_ONE, healthWait: "2m" } });
+  await world.setHealthy(must(world.hosts.find(({ version }) => version === "0.162.0")), false);
+  await world.wait(DAY);
+  expect(world.newest?.targets.map(({ phase }) => phase)).toEqual(["failed", "pending", "pending"]);
+  expect(world.newest?.holds).toHaveProperty("threshold");
+});
+
 describe("the old configuration fails on every host", () => {
   test("the rollback pauses after three hosts and notifies, and every collector runs", async () => {
     const hosts = await rollOutBadChange(6);

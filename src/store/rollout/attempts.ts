@@ -205,7 +205,7 @@ export type Move = { from: InFlight; to: Transition };
 
 /**
  * Writes transitions with what they do to offers. Call it in a transaction that holds the rollout's row. Returns the
- * moves that took effect: the others were computed from rows that have since changed.
+ * moves as they took effect. The others were computed from rows that have since changed.
  */
 export async function applyMoves(tx: Db, fleet: string, n: number, moves: readonly Move[], now: Date): Promise<Move[]> {
   const byHost = new Map(moves.map((move) => [move.from.host, move]));
@@ -217,7 +217,7 @@ export async function applyMoves(tx: Db, fleet: string, n: number, moves: readon
     (await changeAttempts(tx, { fleet, n }, [...byHost.keys()], eventOf, now)).map(({ host }) => host),
   );
   const applied = moves.filter(({ from }) => done.has(from.host));
-  await moveOffers(tx, fleet, n, applied, now);
+  const stranded = await moveOffers(tx, fleet, n, applied, now);
   const returned = applied.flatMap(({ from, to }) => (from.isReturn && to.phase === "succeeded" ? from : []));
   await finishStepsBack(
     tx,
@@ -231,12 +231,13 @@ export async function applyMoves(tx: Db, fleet: string, n: number, moves: readon
       tx,
       returned.map(({ host }) => host),
     );
-  return applied;
+  return applied.map(({ from, to }) => ({ from, to: stranded.has(from.host) ? { ...to, phase: "failed" } : to }));
 }
 
-async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move[], now: Date): Promise<void> {
+/** Returns the hosts that have failed because their next offer, such as a revert without an archive, cannot be made. */
+async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move[], now: Date): Promise<Set<string>> {
   const closing = moves.filter(({ to }) => to.close !== undefined);
-  if (closing.length === 0) return;
+  if (closing.length === 0) return new Set();
   const at = { fleet, n, now };
   await closeOffers(
     tx,
@@ -263,6 +264,7 @@ async function moveOffers(tx: Db, fleet: string, n: number, moves: readonly Move
     at,
     new Map(withdrawn.filter((from) => !isHanded(from)).map(({ host, target }) => [host, target])),
   );
+  return new Set(impossible.map(({ host }) => host));
 }
 
 const openingFields = ({ kind, direction, version, config }: Opening) => ({ kind, direction, version, config });
