@@ -164,7 +164,7 @@ const whyAndAgain = ({ advice = [] }: NotificationData["rollout_failed"]): strin
 
 function whilePaused(advice: readonly ControlName[] = []): string {
   if (advice.join() === "promote")
-    return "Resume, retry, fix or revert the change in the fleet that this one follows. To send the change without that proof, promote the rollout.";
+    return "First check the change in the fleet that this one follows. To send the change without that proof, promote the rollout.";
   const verbs = advice.map((control) => (control === "rollback" ? "roll back" : control));
   return verbs.length === 0 ? "The rollout is paused." : `You can ${oneOf(verbs)} the rollout.`;
 }
