@@ -165,7 +165,7 @@ function reportedReason(agent: AgentView, now: Date): string {
   if (agent.wantedVersion !== null && agent.wantedVersion !== agent.version)
     return `should run ${agent.wantedVersion}; ${leftText(agent) || "not offered yet"}`;
   if (agent.wantedConfig !== null && agent.wantedConfig !== agent.configHash)
-    return `should run the configuration in Git; ${leftText(agent) || "not offered yet"}`;
+    return `configuration differs from Git; ${leftText(agent) || "not offered yet"}`;
   if (agent.drift !== null && agent.drift.length > 0) return `configuration drifted: ${namesText(agent.drift)}`;
   return restartsText(agent, now) ?? (agent.fleet === null ? `unassigned: ${agent.fleetReason}` : "up to date");
 }

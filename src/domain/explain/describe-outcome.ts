@@ -19,7 +19,8 @@ export const notRestored = ({ isRevert, counts, notRolledBack }: EndedRollout): 
 export function describeOutcome(it: EndedRollout, outcome: FinalState): string {
   if (outcome === "failed") return `no host was updated successfully: ${hostsText(it)}`;
   // First, because lists cut the reason short.
-  const [what, count] = [it.isRevert === true ? "revert" : "rollback", notRestored(it)];
+  const what = it.isRevert === true ? "revert" : "rollback";
+  const count = notRestored(it);
   const missed = count === 0 ? "" : `the ${what} did not restore ${plural(count, "host")}; `;
   return `${missed}${whoEnded(it, outcome)}${hostsText(it)}`;
 }

@@ -1,4 +1,5 @@
 /** What a plan writes besides new rollouts: joining hosts, catch-up targets, superseded rollouts and its decision. */
+import { PLAN_AGAIN } from "../../domain/rollout/attempt/transition.ts";
 import type { Holds } from "../../domain/rollout/holds.ts";
 import type { PlanTarget } from "../../domain/rollout/plan/plan.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
@@ -69,15 +70,7 @@ async function isBusyWithJoiners(db: Db, fleet: string, n: number): Promise<bool
 /** Hosts whose pending catch-up must no longer start. */
 export async function dropWaiting(tx: Db, fleet: string, hosts: readonly string[], now: Date): Promise<void> {
   if (hosts.length === 0) return;
-  await changeRollout(tx, { fleet, n: 0 }, now, () =>
-    changeAttempts(
-      tx,
-      { fleet, n: 0 },
-      hosts,
-      { is: "cancelled", code: "superseded", error: "", only: "pending" },
-      now,
-    ),
-  );
+  await changeRollout(tx, { fleet, n: 0 }, now, () => changeAttempts(tx, { fleet, n: 0 }, hosts, PLAN_AGAIN, now));
 }
 
 /**

@@ -2,6 +2,7 @@
  * Starts a rollback in one transaction, without Temporal: nothing sends the change afterwards, and every host that has it
  * has an attempt back, or is left for `continueRollback`.
  */
+import { PLAN_AGAIN } from "../../domain/rollout/attempt/transition.ts";
 import { blocker } from "../../domain/rollout/blockers.ts";
 import type { HoldEntry } from "../../domain/rollout/holds.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
@@ -136,7 +137,7 @@ export async function restoreBaseline(tx: Db, fleet: string, baseline: Baseline 
 async function cancelCatchUp(tx: Db, fleet: string, now: Date): Promise<void> {
   await changeRollout(tx, { fleet, n: 0 }, now, async (catchUp) => {
     await withdrawUnsentOffers(tx, catchUp, [blocker("abort", "rollout")], now);
-    await changeAttempts(tx, catchUp, "open", { is: "cancelled", code: "superseded", error: "", only: "pending" }, now);
+    await changeAttempts(tx, catchUp, "open", PLAN_AGAIN, now);
   });
   await tx.query(
     "update offers set closed_at = $2, close_reason = 'withdrawn' where fleet = $1 and n is null and sent_at is null and closed_at is null",

@@ -1,4 +1,5 @@
 /** A catch-up that stopped for failed hosts continues once a later rollout has succeeded on every one of them. */
+import { PLAN_AGAIN } from "../../domain/rollout/attempt/transition.ts";
 import { withoutHold } from "../../domain/rollout/holds.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
 import { appendAudit } from "../auth/audit.ts";
@@ -21,15 +22,8 @@ export async function resumeRepairedCatchUp(tx: Db, { fleet, n }: RolloutName, n
       [fleet, n, row.failuresFrom ?? "-infinity"],
     );
     if (row.finishedAt !== null || row.holds.threshold === undefined || rows[0]?.isRepaired !== true) return false;
-    // Pending targets may lead to the state that this rollout has just replaced. The next plan adds their hosts again.
-    await changeAttempts(
-      tx,
-      row,
-      "open",
-      ({ intent }) =>
-        intent === "rollback" ? undefined : { is: "cancelled", code: "superseded", error: "", only: "pending" },
-      now,
-    );
+    // Pending targets may lead to the state that this rollout has just replaced.
+    await changeAttempts(tx, row, "open", ({ intent }) => (intent === "rollback" ? undefined : PLAN_AGAIN), now);
     await setHolds(tx, row, withoutHold(row.holds, "threshold"), now);
     const detail = { reason: `rollout ${fleet}/${n} has succeeded on every host that had failed` };
     await appendAudit(

@@ -61,8 +61,9 @@ export class Messages {
     if (world.revoked.has(change.version ?? "")) throw new Violation("revocation", "a revoked release was sent", what);
     const stop = this.#isGood(message) ? undefined : record.stopOf(change);
     if (stop !== undefined) throw new Violation(1, "a stopped change spread", `${what}; ${stop.why}`);
+    const isRepeated = attempt.first !== receipt && isSameConfig(attempt.first.config ?? null, receipt.config ?? null);
     if (offer.direction === "resync") this.#checkResync(message);
-    else if (offer.n === 0) this.#checkCatchUp({ ...message, isRepeated: attempt.first !== receipt });
+    else if (offer.n === 0) this.#checkCatchUp({ ...message, isRepeated });
     else this.#checkRollout(message);
   }
 

@@ -46,9 +46,9 @@ export type Host = NewHost & {
   isHealthy: boolean;
   /** Versions and configurations that it has run. */
   hasRun: Set<string>;
-  /** The configurations that stop its collector, as if a file that they need was gone. */
   /** Its updater returns to the previous version from this one. */
   cannotInstall?: string | undefined;
+  /** The configurations that stop its collector, as if a file that they need was gone. */
   cannotRun?: ((config: Config) => boolean) | undefined;
   unanswered: Receipt | undefined;
   /** A batch size with which only this host delivers nothing. */

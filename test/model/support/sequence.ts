@@ -51,11 +51,7 @@ export function runSeed(database: Database, seed: number): Promise<Run> {
 export const runSteps = (database: Database, steps: readonly Step[]): Promise<Run> =>
   run(database, { hosts: ["a", "b", "c"] }, () => steps);
 
-export async function run(
-  database: Database,
-  options: WorldOptions,
-  stepsOf: (world: World) => Iterable<Step>,
-): Promise<Run> {
+async function run(database: Database, options: WorldOptions, stepsOf: (world: World) => Iterable<Step>): Promise<Run> {
   const world = await World.create(database, options);
   const oracle = createOracle(world);
   const player = new Player(world, oracle);

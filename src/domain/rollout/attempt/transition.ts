@@ -160,6 +160,9 @@ export function transition(state: AttemptState, event: AttemptEvent, nowMs: numb
   return when(phase === "succeeded", { direction: "back" });
 }
 
+/** Cancels a pending catch-up attempt. The next plan adds its host again if the host still needs one. */
+export const PLAN_AGAIN: AttemptEvent = { is: "cancelled", code: "superseded", error: "", only: "pending" };
+
 /** The fields of a new attempt. It is pending unless `given` says otherwise. */
 export const newAttempt = (given: AttemptPatch, nowMs: number): AttemptPatch => ({
   direction: "forward",
