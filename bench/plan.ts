@@ -1,15 +1,18 @@
 /**
  * The planner over 1,000, 10,000 and 100,000 agents in 200 fleets, on a real PostgreSQL: a commit that moves every agent
  * (assign, render, compare, and write 200 rollouts), the plan after it, in which nothing has changed, the plan
- * after one new host, and the periodic plan of all fleets. The cost of an agent may hardly grow with their number.
+ * after one new host, and the periodic plan of all fleets. Then one fleet takes all hosts. The cost of an agent may hardly grow with their number.
  */
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createPlanner, type Planner } from "../src/activities/plan/plan-changes.ts";
+import { notifyLosses } from "../src/activities/plan/plan-losses.ts";
+import { SETTLE_MS } from "../src/domain/fleet/host-losses.ts";
 import { SPECS, type GitObject } from "../src/domain/gitops/kinds.ts";
 import { startServices } from "../src/embedded/services.ts";
 import type { Pool } from "../src/store/database.ts";
+import { readLosses } from "../src/store/fleet/host-losses.ts";
 import { createTestDatabase } from "../test/support/database.ts";
 import { POSTGRES_SETTINGS, startMeter } from "./rollout/meter.ts";
 import { atMost, atMostTimes, growthOf } from "./report.ts";
@@ -65,10 +68,27 @@ async function apply(pool: Pool, commit: string, objects: GitObject[]): Promise<
   );
 }
 
-async function timePlan(planner: Planner): Promise<number> {
+async function time(work: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
-  await planner.plan(() => undefined);
+  await work();
   return (performance.now() - startedAt) / 1000;
+}
+
+const timePlan = (planner: Planner): Promise<number> => time(() => planner.plan(() => undefined));
+
+/** One fleet takes the hosts of all others, and each of those is notified. */
+async function takeAllHosts(pool: Pool, planner: Planner): Promise<void> {
+  await pool.query("truncate rollouts cascade");
+  const taker = object("Fleet", "taker", { selector: {}, priority: 1, blueprint: "base", rolloutPolicy: "waves" });
+  await apply(pool, "taken", [...objectsFor("0.161.0"), taker]);
+  const planS = await timePlan(planner);
+  const now = (): Date => new Date(Date.now() + SETTLE_MS);
+  const notifyS = await time(() => notifyLosses({ pool, now }));
+  const readS = await time(() => readLosses(pool, "shown", now()));
+  const { rowCount } = await pool.query("select from notifications where kind = 'hosts_lost'");
+  if (rowCount !== FLEETS) throw new Error(`${rowCount} notifications for ${FLEETS} fleets`);
+  const [plan, notify, read] = [planS, notifyS, readS].map((seconds) => `${seconds.toFixed(2)} s`);
+  console.log(`One fleet takes all hosts: ${plan} to plan, ${notify} to notify, ${read} to read the losses.`);
 }
 
 /** On a busy machine, CPU time says more than wall time. */
@@ -120,7 +140,9 @@ async function measure(serverUrl: string, agents: number): Promise<Times> {
     await addAgents(pool, agents + 1, agents + 1);
     const hostS = await timePlan(planner);
     await pool.query("delete from plan_state");
-    return { changeS, idleS, hostS, fullS: await timePlan(planner) };
+    const fullS = await timePlan(planner);
+    await takeAllHosts(pool, planner);
+    return { changeS, idleS, hostS, fullS };
   } finally {
     await database.drop();
   }

@@ -5,6 +5,8 @@ import { versionNotice, type HostProgram } from "./agents/host-programs.ts";
 import { incidentAdvice, lossesText, stoppedVerb } from "./delivery/incident.ts";
 import type { Loss } from "./delivery/watch-streams.ts";
 import { BROKEN_ADVICE, brokenText, type BrokenFleet } from "./explain/explain-broken-fleet.ts";
+import { LOSS_ADVICE, lossText, lostText } from "./explain/explain-loss.ts";
+import type { FleetLosses } from "./fleet/host-losses.ts";
 import { withoutKept } from "./gitops/sync-state.ts";
 import { plural } from "./plural.ts";
 
@@ -13,11 +15,13 @@ export const NEED_KINDS = [
   "not_delivering",
   "artifact_lost",
   "fleet_broken",
+  "fleet_emptied",
   "rollout_paused",
   "approval",
   "git_error",
   "held",
   "not_receiving",
+  "hosts_lost",
   "depot_silent",
   "artifact_degraded",
   "depot_disk",
@@ -64,6 +68,7 @@ export type NeedFacts = {
   }[];
   artifacts: readonly { name: string; word: string; since: Date }[];
   broken?: readonly BrokenFleet[];
+  losses?: readonly FleetLosses[];
   stalls?: readonly { fleet: string | null; hosts: number; since: Date }[];
   silences?: readonly { fleet: string | null; hosts: number; since: Date }[];
   incidents?: readonly { fleet: string; losses: readonly Loss[]; rollout: number | null; since: Date }[];
@@ -77,6 +82,7 @@ export function needsOf({
   depots,
   artifacts,
   broken = [],
+  losses = [],
   stalls = [],
   silences = [],
   incidents = [],
@@ -88,6 +94,7 @@ export function needsOf({
     ...rollouts.flatMap(needOfRollout),
     ...(git.state === "error" ? [needOfGit(git)] : []),
     ...broken.map(needOfBroken),
+    ...losses.flatMap(needOfLosses),
     ...incidents.map(needOfIncident),
     ...stalls.filter(isAlone).map(needOfStall),
     ...silences.filter(isAlone).map(needOfSilence),
@@ -113,6 +120,20 @@ const needOfBroken = ({ fleet, error, since }: BrokenFleet): Need => ({
   since,
   todo: BROKEN_ADVICE,
 });
+
+/** It names the largest loss. The fleet's page has the others. */
+function needOfLosses(it: FleetLosses): Need[] {
+  const { fleet, remaining, losses } = it;
+  return losses.slice(0, 1).map((loss) => ({
+    kind: remaining === 0 ? "fleet_emptied" : "hosts_lost",
+    subject: fleet,
+    fleet,
+    n: null,
+    says: `${lostText(it)}: ${lossText(loss)}`,
+    since: new Date(loss.firstAt),
+    todo: LOSS_ADVICE[loss.cause],
+  }));
+}
 
 const needOfStall = ({ fleet, hosts, since }: NonNullable<NeedFacts["stalls"]>[number]): Need => ({
   kind: "not_delivering",

@@ -251,6 +251,22 @@ describe.skipIf(noBrowser)(`the fleet pages (skipped without ${BROWSER})`, () =>
     await context.close();
   });
 
+  it("says which hosts a fleet has lost, to which fleet and by whose commit", async () => {
+    const { pool } = world.api.database;
+    await pool.query(
+      `insert into git_commits (commit, parents, author, subject, seen_at) values (repeat('e', 40), '{before}', 'Mallory', '', now());
+       insert into host_losses values ('gateway', gen_random_uuid(), 'gw-lost', 'taker', 'commit', 'before', repeat('e', 40), now())`,
+    );
+    const { page } = await borrowTab(world);
+    await page.goto(`${world.base()}/`);
+    await page.getByText(/1 host.*taker/).waitFor();
+    await page.goto(`${world.base()}/fleets/gateway`);
+    const text = await page.getByRole("region", { name: "Lost hosts" }).innerText();
+    expect(text).toMatch(/1 host.*taker.*eeeeeee.*Mallory.*gw-lost/s);
+    await shot(page, "fleet-lost-hosts", true);
+    await pool.query("delete from host_losses");
+  });
+
   it("says why a fleet is blocked, and offers to retry its rollout", async () => {
     const held = { n: 1, wantedKey: "k1", because: "ana aborted demo/1", at: new Date().toISOString() };
     const { pool } = world.api.database;

@@ -5,6 +5,7 @@ import type { SeenCertificate } from "../../src/activities/notify/read-certifica
 import { appendAudit } from "../../src/store/auth/audit.ts";
 import { transaction } from "../../src/store/database.ts";
 import { registerDepot } from "../../src/store/depot/depots.ts";
+import { fleetMembers } from "../../src/store/fleet/desired-state.ts";
 import { newestRollouts } from "../../src/store/fleet/fleet-counts.ts";
 import { listNotifications, noteChoiceDropped } from "../../src/store/notify/notifications.ts";
 import { revokeRelease, unrevokeRelease } from "../../src/store/artifact/releases.ts";
@@ -40,6 +41,19 @@ describe("rollouts", () => {
   const addHosts = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i += 1) await world.hosts.add(`h${i}`);
   };
+
+  test("a commit that takes a fleet's hosts notifies once", async () => {
+    await addHosts(2);
+    await world.commit("0.160.0");
+    await expect.poll(() => fleetMembers(world.pool, [world.fleet])).toHaveLength(2);
+    const narrow = { selector: { matchLabels: { test: "none" } } };
+    const commit = await world.commit("0.160.0", {}, narrow);
+    await expect.poll(() => fleetMembers(world.pool, [world.fleet])).toHaveLength(0);
+    // No sync reads the commit's parents here, so the notification waits for a minute.
+    await world.pool.query("update host_losses set at = at - interval '1 minute'");
+    await world.commit("0.160.0", {}, narrow);
+    await expect.poll(told).toMatchObject([{ kind: "hosts_lost", hosts: 2, remaining: 0, range: { to: commit } }]);
+  });
 
   test("a pending approval and a success each notify once, despite a pause", async () => {
     await addHosts(2);

@@ -4,6 +4,7 @@
  * throws is stored as broken, and the others are still planned.
  */
 import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
+import { createLossExplainer, type ExplainLoss } from "../../domain/fleet/loss-causes.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import { fleets as fleetsOf, type Snapshot } from "../../domain/gitops/snapshot.ts";
 import { planFleet } from "../../domain/rollout/plan/plan.ts";
@@ -22,6 +23,7 @@ import type { Configs } from "../../store/plan/baseline-states.ts";
 import { createIsolation, type Isolation, type PlanFailure } from "./isolate-fleets.ts";
 import { createProvenSnapshots, readFleetInputs, type InputContext } from "./plan-input.ts";
 import { endLeaving } from "./plan-leaving.ts";
+import { recordLosses } from "./plan-losses.ts";
 import { noteMissing, renderAll, type FleetWork } from "./plan-render.ts";
 import { writePlans, type PlannedFleet } from "./plan-write.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";
@@ -73,24 +75,33 @@ export async function planAll(
   });
   const { failures } = isolation;
   const report: PlanReport = { commit: snapshot.commit, agents: agents.length, created: [], superseded: [], failures };
-  const context = { commit: snapshot.commit, successors, proven, fleets, configs, assigned, report, isolation };
+  const explainLoss = createLossExplainer(snapshot, agents, assigned);
+  const { commit } = snapshot;
+  const context = { commit, successors, proven, fleets, configs, assigned, explainLoss, report, isolation };
   await releaseHosts(deps, opened, context);
   await planChunks(deps, chunksOf(work.filter(({ fleet }) => !isolation.hasFailed(fleet.name))), context, beat);
   await isolation.recover(isInScope);
-  const unassigned = agents.filter((agent) => assigned.get(agent.uid)?.fleet === null);
-  await writeUnassigned(
-    pool,
-    unassigned.map(({ uid }) => ({ host: uid, reason: assigned.get(uid)?.reason ?? "" })),
-    snapshot.commit,
-  );
+  await unassign(deps, context);
   return report;
 }
 
 type PlanContext = Omit<InputContext, "now" | "drops"> & {
   assigned: ReadonlyMap<string, Assignment>;
+  explainLoss: ExplainLoss;
   report: PlanReport;
   isolation: Isolation;
 };
+
+async function unassign({ pool, now }: PlanDeps, context: PlanContext): Promise<void> {
+  const rows = [...context.assigned].flatMap(([host, { fleet, reason }]) =>
+    fleet === null ? { host, fleet, reason } : [],
+  );
+  if (rows.length === 0) return;
+  await transaction(pool, async (tx) => {
+    await recordLosses(tx, rows, { ...context, now: now() });
+    await writeUnassigned(tx, rows, context.commit);
+  });
+}
 
 /** Hosts of the fleets of one transaction: controls of these fleets wait until it ends, so it is short. */
 const CHUNK_HOSTS = 2_500;
@@ -164,7 +175,7 @@ async function planChunk(
     const drops = await readOpenDrops(tx);
     const inputs = await readFleetInputs(tx, rows, current, { ...context, drops, now: at });
     const planned = inputs.map((input): PlannedFleet => ({ ...input, decided: planFleet(input.plan) }));
-    return writePlans(tx, planned, { assigned, commit: context.commit, now: at });
+    return writePlans(tx, planned, { ...context, assigned, now: at });
   });
   report.created.push(...created);
   report.superseded.push(...superseded);

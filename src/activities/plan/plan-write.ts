@@ -9,6 +9,7 @@ import { revertPolicy } from "../../domain/rollout/policy.ts";
 import { writeForgetAfter } from "../../store/agent/departures.ts";
 import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
 import { closeDrops, tellChoice } from "../../store/fleet/choices.ts";
+import type { Placement } from "../../store/fleet/host-losses.ts";
 import type { Db } from "../../store/database.ts";
 import { carryFreeze, coverHosts } from "../../store/freeze/freeze-changes.ts";
 import { noteHeld } from "../../store/notify/notify-rollout.ts";
@@ -34,9 +35,10 @@ import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, type Baseline, type HeldChange } from "../../store/rollout/rollouts.ts";
 import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../store/fleet/desired-state.ts";
 import type { FleetInput } from "./plan-input.ts";
+import { recordLosses, type LossContext } from "./plan-losses.ts";
 
 export type PlannedFleet = FleetInput & { decided: FleetPlan };
-export type WriteContext = { assigned: ReadonlyMap<string, Assignment>; commit: string; now: Date };
+export type WriteContext = LossContext & { assigned: ReadonlyMap<string, Assignment>; commit: string };
 
 /** Returns the rollouts that it made and superseded. */
 export async function writePlans(
@@ -47,6 +49,7 @@ export async function writePlans(
   const { commit, now } = context;
   await putConfigs(tx, new Map(planned.flatMap(({ configs }) => [...configs])));
   const desired = planned.flatMap((one) => wantedOf(one, context));
+  await recordLosses(tx, planned.flatMap(arrivalsOf), context);
   await writeDesired(tx, desired, now);
   // Before any rollout is created or refreshed, so that it shows the freeze from the start.
   const entries: AuditEntry[] = [];
@@ -256,6 +259,9 @@ function holdOf({ held }: FleetInput["row"], { hold, changeKey }: FleetPlan, now
   const at = held?.wantedKey === changeKey ? held.at : now.toISOString();
   return { n: null, wantedKey: changeKey, because: hold, at };
 }
+
+const arrivalsOf = ({ work: { fleet, hosts }, wantedOf }: PlannedFleet): Placement[] =>
+  hosts.flatMap(({ agent: { uid } }) => (wantedOf(uid)?.fleet === fleet.name ? [] : { host: uid, fleet: fleet.name }));
 
 /** The desired-state rows that need an update. */
 function wantedOf({ work, decided, wantedOf }: PlannedFleet, { assigned, commit }: WriteContext): DesiredState[] {

@@ -10,6 +10,7 @@ import { timingsOf } from "../rollout/timings.ts";
 import { createWorkflowKeeper } from "./ensure-workflows.ts";
 import { createPlanner } from "./plan-changes.ts";
 import type { PlanReport } from "./plan-fleets.ts";
+import { notifyLosses } from "./plan-losses.ts";
 import { createFleetWatcher } from "./watch-fleets.ts";
 
 export type PlanResult = Omit<PlanReport, "failures"> & {
@@ -35,6 +36,8 @@ export function createPlanActivities(deps: RolloutDeps, followPromotions: Follow
       for (const { fleet, error } of failures) log.error({ err: error, fleet }, "failed to plan a fleet");
       if (report.created.length + report.superseded.length > 0) log.info(report, "planned");
       const restMs = restMsAfter(now().getTime() - startedMs, report.agents);
+      // Every round repeats it, so a failure only delays the notification.
+      await notifyLosses(deps).catch((err: unknown) => log.error({ err }, "failed to notify of lost hosts"));
       // Before the next plan, which may give the leaders another commit. The sweep repeats it, and shows a lasting failure.
       await followPromotions(() => Context.current().heartbeat()).catch((err: unknown) =>
         log.error({ err }, "failed to follow promotions"),

@@ -2,6 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { requiredAction } from "../../domain/first-install/explain.ts";
+import { lossesByFleet } from "../../domain/fleet/host-losses.ts";
 import { fleets } from "../../domain/gitops/snapshot.ts";
 import { evaluateNotice, noticeState } from "../../domain/notices.ts";
 import { needsOf, type Need, type NeedFacts } from "../../domain/overview.ts";
@@ -14,6 +15,7 @@ import { countNotReceiving } from "../../store/delivery/host-silence.ts";
 import { readOpenIncidents } from "../../store/delivery/incidents.ts";
 import { listDepots, type DepotRow } from "../../store/depot/depots.ts";
 import { countStalls } from "../../store/fleet/fleet-gaps.ts";
+import { readLosses } from "../../store/fleet/host-losses.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
 import { readBrokenFleets } from "../../store/plan/broken-fleets.ts";
 import { readNoticeFacts, readNotices } from "../../store/notify/notices.ts";
@@ -29,6 +31,7 @@ import { listRollouts, readFleets } from "../../store/rollout/rollouts.ts";
 import { countAgents, gitSummary, type GitSummary } from "../../store/views/system.ts";
 import { isAnswering } from "../views/show-depot.ts";
 import { showGit } from "../views/show-git.ts";
+import { isCheckingRestore } from "../../store/restore-check/outage.ts";
 import { showSummary, type TemporalLinks } from "../views/show-rollout.ts";
 import { visibleFleets } from "../auth/authorize.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
@@ -68,7 +71,13 @@ async function readOverview({ pool, now, temporalLinks }: OverviewDeps, visible:
     countPrograms(pool, visible),
     countStalls(pool),
   ]);
-  const [silences, incidents] = await Promise.all([countNotReceiving(pool), readOpenIncidents(pool)]);
+  const [silences, incidents, losses] = await Promise.all([
+    countNotReceiving(pool),
+    readOpenIncidents(pool),
+    readLosses(pool, "shown", at),
+  ]);
+  const ownFleets = (snapshot === undefined ? [] : fleets(snapshot)).filter(({ name }) => isWithin(visible, name));
+  const isChecking = await isCheckingRestore(pool);
   const isVisible = ({ fleet }: { fleet: string | null }): boolean => isWithin(visible, fleet);
   const needs = needsOf({
     ...(await readFacts(pool, git, visible)),
@@ -76,15 +85,16 @@ async function readOverview({ pool, now, temporalLinks }: OverviewDeps, visible:
     stalls: stalls.filter(isVisible),
     silences: silences.filter(isVisible),
     incidents: incidents.filter(isVisible),
+    losses: lossesByFleet(losses).filter(({ fleet }) => ownFleets.some(({ name }) => name === fleet)),
   });
   return {
     at: at.toISOString(),
     needs: needs.slice(0, MOST).map(showNeed),
     needsTotal: needs.length,
-    active: active.map((row) => showSummary(row, temporalLinks)),
+    active: active.map((row) => showSummary(row, temporalLinks, isChecking)),
     activeTotal,
     firstInstalls: firstInstalls.flatMap(showStalledInstalls),
-    fleets: snapshot === undefined ? 0 : fleets(snapshot).filter(({ name }) => isWithin(visible, name)).length,
+    fleets: ownFleets.length,
     programs,
     notices,
     counts,

@@ -1,6 +1,12 @@
 import type { Schemas } from "../../client/client.ts";
+import { hostNamesText } from "../../domain/explain/explain-loss.ts";
 import { plural } from "../../domain/plural.ts";
 import { shortTime } from "./print.ts";
+
+const lossLines = ({ message, shownUntil, losses }: NonNullable<Schemas["Fleet"]["lostHosts"]>): string[] => [
+  `${message}; shown until the hosts return, or until ${shortTime(shownUntil)}`,
+  ...losses.map((it) => `at ${shortTime(it.lastAt)}, ${it.message}: ${hostNamesText(it)}; ${it.todo}`),
+];
 
 /** Why hosts of a fleet are not as desired. Skipped hosts have lines of their own. */
 export const problemsOf = ({
@@ -8,12 +14,14 @@ export const problemsOf = ({
   broken,
   pausedCatchUp,
   incident,
+  lostHosts,
   notDelivering = 0,
   notReceiving = 0,
   outOfSync = [],
 }: Schemas["Fleet"]): string[] => [
   ...(incident === undefined ? [] : [`since ${shortTime(incident.since)}, ${incident.message}`, incident.todo]),
   ...(broken === undefined ? [] : [`broken: ${broken.message}; ${broken.todo}`]),
+  ...(lostHosts === undefined ? [] : lossLines(lostHosts)),
   ...(pausedCatchUp === undefined ? [] : [`catch-up ${name}/0 is paused: ${pausedCatchUp.reason}`]),
   ...(notDelivering === 0
     ? []

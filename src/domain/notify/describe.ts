@@ -1,8 +1,10 @@
 /** The text of each kind of notification: a title, what to do, and a link. A kind without a rule does not compile. */
+import { markInvisible } from "../text/unshown.ts";
 import { incidentAdvice, lossesText, RECOVERY_MINUTES, stoppedVerb } from "../delivery/incident.ts";
 import { describeForecast } from "../rollout/flow/forecasts.ts";
 import { describeWaveFlow } from "../rollout/flow/wave-flow.ts";
 import { oneOf } from "../explain/advise-controls.ts";
+import { hostNamesText, LOSS_ADVICE, lossTitle } from "../explain/explain-loss.ts";
 import type { ControlName } from "../rollout/check-control.ts";
 import { formatTime } from "../format-time.ts";
 import { liftText } from "../rollout/freeze.ts";
@@ -24,6 +26,7 @@ export const rolloutPath = ({ fleet, n }: { fleet: string; n: number }): string 
   `/#/rollouts/${encodeURIComponent(fleet)}/${n}`;
 const fleetPath = (fleet: string): string => `/#/fleets/${encodeURIComponent(fleet)}`;
 const scopeText = (fleet: string | null): string => (fleet === null ? "all fleets" : `fleet ${fleet}`);
+const upperFirst = (text: string): string => text.replace(/^./, (first) => first.toUpperCase());
 const short = (commit: string): string => commit.slice(0, 12);
 
 type Rules = { readonly [K in NotificationKind]: (data: NotificationData[K]) => Told };
@@ -35,7 +38,7 @@ const RULES: Rules = {
     path: "/#/git",
   }),
   gates_weakened: ({ commit, author, count, gates }) => ({
-    title: `Commit ${short(commit)} by ${author} removed or weakened ${plural(count, "gate")}: ${gates.map(({ fleet, message }) => `in fleet ${fleet}, ${message}`).join("; ")}`,
+    title: `Commit ${short(commit)} by ${author} removed or weakened ${plural(count, "gate")}${gates.length === 0 ? "" : ": "}${gates.map(({ fleet, message }) => `in fleet ${fleet}, ${message}`).join("; ")}`,
     todo: "The audit log lists every gate. If this was not intended, abort the rollouts of this commit and revert it.",
     path: "/#/audit",
   }),
@@ -74,9 +77,14 @@ const RULES: Rules = {
     todo: "The fleet gets no new commit and no new host. Read the worker's log and remove the cause. Planning is retried every minute.",
     path: fleetPath(fleet),
   }),
+  hosts_lost: (loss) => ({
+    title: lossTitle(loss),
+    todo: `${upperFirst(LOSS_ADVICE[loss.cause])}. Hosts: ${hostNamesText(loss)}.`,
+    path: loss.cause === "removed" || loss.cause === "renamed" ? "/#/fleets" : fleetPath(loss.fleet),
+  }),
   delivery_stopped: ({ fleet, since, losses, n }) => ({
     title: `Fleet ${fleet} ${stoppedVerb(losses)}${n === null ? "" : ` soon after an update by rollout ${n}`}: ${lossesText(losses)}`,
-    todo: `Data has been missing since ${formatTime(since)}. ${incidentAdvice(fleet, losses, n).replace(/^./, (first) => first.toUpperCase())}.`,
+    todo: `Data has been missing since ${formatTime(since)}. ${upperFirst(incidentAdvice(fleet, losses, n))}.`,
     path: fleetPath(fleet),
   }),
   delivery_resumed: ({ fleet, since }) => ({
@@ -233,7 +241,7 @@ export function describeNotification(kind: string, data: Readonly<Record<string,
   const rule = RULES[kind] as (data: never) => Told;
   try {
     const told = rule(data as never);
-    return { ...told, title: oneLine(told.title) };
+    return { ...told, title: markInvisible(oneLine(told.title)), todo: markInvisible(told.todo) };
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     return { title: kind, todo: "Another release of the server wrote this notification. See its data.", path: "/" };

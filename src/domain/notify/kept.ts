@@ -20,6 +20,7 @@ const ENDS: Readonly<Record<NotificationKind, "by_itself" | "while">> = {
   rollout_aborted: "by_itself",
   change_held: "while",
   fleet_broken: "by_itself",
+  hosts_lost: "by_itself",
   delivery_stopped: "by_itself",
   delivery_resumed: "by_itself",
   freeze_started: "by_itself",

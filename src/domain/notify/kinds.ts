@@ -4,6 +4,7 @@
  */
 import type { RolloutDelivery } from "../delivery/rollout-delivery.ts";
 import type { Loss } from "../delivery/watch-streams.ts";
+import type { HostLoss } from "../fleet/host-losses.ts";
 import type { ControlName } from "../rollout/check-control.ts";
 import type { ForecastResult } from "../rollout/flow/forecasts.ts";
 import type { WaveFlow } from "../rollout/flow/wave-flow.ts";
@@ -25,8 +26,14 @@ type Copies = { count: number; artifacts: readonly string[]; sha256: readonly (s
 
 export type NotificationData = {
   invalid_revision: { commit: string; errors: number; first: string | null };
-  /** `gates`: the first 20 of `count`. */
-  gates_weakened: { commit: string; author: string; count: number; gates: readonly (GateChange & { fleet: string })[] };
+  /** `gates`: the first 20 of `count`. `fleets`: the count of each fleet; absent up to 0.3.0. */
+  gates_weakened: {
+    commit: string;
+    author: string;
+    count: number;
+    gates: readonly (GateChange & { fleet: string })[];
+    fleets?: Readonly<Record<string, number>>;
+  };
   /** `dataFlow`: of the latest wave that was checked. */
   approval_needed: {
     fleet: string;
@@ -54,6 +61,8 @@ export type NotificationData = {
   /** `n`: the rollout that ended so; null: no rollout did, Git or a choice does. */
   change_held: Advised & { fleet: string; n: number | null; because: string };
   fleet_broken: { fleet: string; error: string };
+  /** `fleet` lost them, and has `remaining` hosts now. */
+  hosts_lost: HostLoss & { fleet: string; remaining: number };
   /** `n`: the rollout with which the loss began. */
   delivery_stopped: { fleet: string; since: string; losses: readonly Omit<Loss, "sinceMs">[]; n: number | null };
   delivery_resumed: { fleet: string; since: string };
@@ -95,6 +104,7 @@ export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   rollout_aborted: "a rollout was aborted",
   change_held: "a change is blocked until you retry it or commit another; hosts differ from Git",
   fleet_broken: "planning a fleet keeps failing, so it gets no new commit; other fleets are not affected",
+  hosts_lost: "hosts have left a fleet for another fleet, or for none",
   delivery_stopped: "a fleet has stopped delivering or receiving data",
   delivery_resumed: "the loss that `delivery_stopped` reported has ended",
   freeze_started: "a person froze one fleet or all fleets",

@@ -7,6 +7,7 @@ import { targetCode } from "./codes.ts";
 import { time, timeOrNull, uid } from "./common.ts";
 import { deliveryIncident } from "./delivery.ts";
 import { SIGNALS } from "../flow/summary.ts";
+import { lostHosts } from "./host-losses.ts";
 import { fleetPromotion } from "./promotion.ts";
 import { rolloutSummary } from "./rollout.ts";
 import { ROLLOUT_STATES } from "../rollout/phases.ts";
@@ -106,6 +107,9 @@ export const fleet = z.object({
     .object({ error: z.string(), since: time, triedAt: time, message: z.string(), todo: z.string() })
     .exactOptional()
     .describe("Present while planning the fleet fails. The server retries it, and plans other fleets as usual."),
+  lostHosts: lostHosts
+    .exactOptional()
+    .describe("Present if hosts have left in the last 24 hours, or in the last 7 days while the fleet has none."),
   pausedCatchUp: z
     .object({ reason: z.string() })
     .exactOptional()

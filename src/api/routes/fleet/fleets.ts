@@ -6,6 +6,7 @@ import { gapText } from "../../../domain/explain/explain-gap.ts";
 import { failure } from "../../../domain/errors.ts";
 import { countStarting, startingIn } from "../../../domain/first-install/starting.ts";
 import { desiredVersion } from "../../../domain/fleet/desired-version.ts";
+import { lossesByFleet, type FleetLosses } from "../../../domain/fleet/host-losses.ts";
 import type { Fleet } from "../../../domain/gitops/kinds.ts";
 import { fleets as fleetsOf, policyOf, type Snapshot } from "../../../domain/gitops/snapshot.ts";
 import { placeInChain } from "../../../domain/promotion/follows.ts";
@@ -35,6 +36,7 @@ import {
   type FleetGap,
   type Stalls,
 } from "../../../store/fleet/fleet-gaps.ts";
+import { readLosses } from "../../../store/fleet/host-losses.ts";
 import { readChoices, readDropped } from "../../../store/fleet/choices.ts";
 import { countNotReceiving, type Silences } from "../../../store/delivery/host-silence.ts";
 import { readOpenIncidents, type OpenIncident } from "../../../store/delivery/incidents.ts";
@@ -45,6 +47,7 @@ import { readBrokenFleets } from "../../../store/plan/broken-fleets.ts";
 import { readFleets, readRollout, type FleetRow } from "../../../store/rollout/rollouts.ts";
 import { showChoice, type ChoiceFacts } from "../../views/show-choice.ts";
 import { showIncident } from "../../views/show-delivery.ts";
+import { showLosses } from "../../views/show-losses.ts";
 import { visibleFleets } from "../../auth/authorize.ts";
 import { isWithin } from "../../../domain/fleet/fleet-patterns.ts";
 
@@ -115,6 +118,7 @@ type Facts = {
   silences: Silences[];
   incidents: OpenIncident[];
   broken: BrokenFleet[];
+  losses: FleetLosses[];
   pausedCatchUps: Map<string, string>;
   configs: ConfigUse[];
   flows: Map<string, FlowTotals>;
@@ -142,12 +146,13 @@ async function readOverview(pool: Pool, now: Date): Promise<z.output<typeof rest
         readOpenIncidents(pool),
         readBrokenFleets(pool),
         readPausedCatchUps(pool),
+        readLosses(pool, "shown", now).then(lossesByFleet),
       ]),
     ],
   );
-  const [gaps, stalls, silences, incidents, broken, pausedCatchUps] = troubles;
+  const [gaps, stalls, silences, incidents, broken, pausedCatchUps, losses] = troubles;
   const contents = { snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped };
-  return fleetViews({ ...contents, gaps, stalls, silences, incidents, broken, pausedCatchUps });
+  return fleetViews({ ...contents, gaps, stalls, silences, incidents, broken, pausedCatchUps, losses });
 }
 
 /** Every fleet of Git, and every other one that still has hosts or is broken. */
@@ -231,16 +236,18 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
   };
 }
 
-type Troubles = Pick<FleetView, "notDelivering" | "notReceiving" | "incident" | "outOfSync" | "starting">;
+type Troubles = Pick<FleetView, "notDelivering" | "notReceiving" | "incident" | "lostHosts" | "outOfSync" | "starting">;
 
-function troubleView(name: string, { gaps, stalls, silences, incidents }: Facts): Troubles {
+function troubleView(name: string, { gaps, stalls, silences, incidents, losses }: Facts): Troubles {
   const isOwn = ({ fleet }: { fleet: string | null }): boolean => fleet === name;
   const incident = incidents.find(isOwn);
+  const lost = losses.find(isOwn);
   const starting = countStarting(gaps.filter(isOwn));
   return {
     notDelivering: stalls.find(isOwn)?.hosts ?? 0,
     notReceiving: silences.find(isOwn)?.hosts ?? 0,
     ...(incident !== undefined && { incident: showIncident(incident) }),
+    ...(lost !== undefined && { lostHosts: showLosses(lost) }),
     outOfSync: gaps.filter(isOwn).map((it) => ({
       cause: it.cause,
       hosts: it.hosts,

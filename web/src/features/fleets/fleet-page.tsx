@@ -23,6 +23,7 @@ import { displayState } from "../rollouts/rollout-text.ts";
 import { FleetHistory, FleetSource } from "./fleet-history.tsx";
 import { FleetIncident } from "./fleet-incident.tsx";
 import { fleetPath } from "./fleet-links.ts";
+import { FleetLosses } from "./fleet-losses.tsx";
 import { FleetOverview } from "./fleet-overview.tsx";
 import { readFleet } from "./fleet-queries.ts";
 import { FleetRender } from "./fleet-render.tsx";
@@ -85,6 +86,7 @@ export function FleetView() {
             <>
               <DesiredState fleet={fleet} />
               <FleetIncident fleet={fleet} />
+              <FleetLosses fleet={fleet} />
               <StatusCallout fleet={fleet} />
               <Tabs label={`Fleet ${name}`} base={fleetPath(name)} tabs={TABS} />
               {PANELS[tab](fleet)}

@@ -24,6 +24,8 @@ test.each<[string, object, string]>([
   ["a new host beside an outdated one", { configPending: 2, starting: { hosts: 1, restarting: 0 } }, "warning"],
   ["broken, before anything else", { broken: { message: "planning fails", todo: "" }, held: HELD }, "error"],
   ["blocked, before its rollout", { held: HELD, rollout: PAUSED, healthy: 0 }, "held"],
+  ["all hosts lost", { agents: 0, connected: 0, lostHosts: { losses: [{ message: "2 hosts moved" }] } }, "error"],
+  ["some hosts lost, and the others in sync", { lostHosts: { losses: [{ message: "2 hosts moved" }] } }, "ok"],
   ["an active rollout", { rollout: PAUSED }, "paused"],
   ["a finished rollout", { rollout: { ...PAUSED, state: "succeeded" } }, "ok"],
   ["removed from Git", { source: null, wants: null }, "warning"],

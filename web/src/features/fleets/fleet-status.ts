@@ -17,10 +17,13 @@ export const incidentLabel = ({ losses }: NonNullable<Fleet["incident"]>): strin
 
 const NAMED_CAUSES = 3;
 
-export const fleetStatus = (fleet: Fleet): FleetStatus =>
-  fleet.incident === undefined
-    ? statusOfHosts(fleet)
-    : { state: "error", label: incidentLabel(fleet.incident), detail: sentence(fleet.incident.message) };
+export function fleetStatus(fleet: Fleet): FleetStatus {
+  const { incident, lostHosts, agents } = fleet;
+  if (lostHosts !== undefined && agents === 0)
+    return { state: "error", label: "Lost its hosts", detail: sentence(lostHosts.losses[0]?.message ?? "") };
+  if (incident === undefined) return statusOfHosts(fleet);
+  return { state: "error", label: incidentLabel(incident), detail: sentence(incident.message) };
+}
 
 /** The most important fact first. A fleet is in sync only if its hosts say so, and some of them are connected. */
 export function statusOfHosts(fleet: Fleet): FleetStatus {

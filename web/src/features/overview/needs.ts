@@ -89,6 +89,8 @@ const SUBJECTS: Record<ServerNeed["kind"], (need: ServerNeed) => Subject> = {
   approval: (need) => rollout("waiting_approval", need),
   git_error: () => ({ key: GIT_NEED, state: "error", title: "Git sync failed", to: "/git", action: "View errors" }),
   fleet_broken: (need) => ({ ...blockedFleet(need), key: `broken ${need.subject}`, state: "error" }),
+  fleet_emptied: (need) => ({ ...blockedFleet(need), key: `lost ${need.subject}`, state: "error" }),
+  hosts_lost: (need) => ({ ...blockedFleet(need), key: `lost ${need.subject}`, state: "warning" }),
   held: blockedFleet,
   depot_silent: (need) => depot("silent", need),
   artifact_degraded: (need) => artifact("degraded", need),

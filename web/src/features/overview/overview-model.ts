@@ -67,6 +67,7 @@ export function setupOf({ counts, fleets }: Pick<Overview, "counts" | "fleets">)
 function urgencyOf(fleet: Fleet): number {
   const { held, rollout, healthy, agents, renderErrors, drift, notDelivering = 0, notReceiving = 0 } = fleet;
   if (fleet.broken !== undefined || fleet.incident !== undefined) return 0;
+  if (fleet.lostHosts !== undefined && agents === 0) return 0;
   if (held !== null || rollout?.state === "paused" || rollout?.state === "waiting_approval") return 0;
   if (rollout !== null && !isFinal(rollout)) return 1;
   return healthy < agents || renderErrors > 0 || drift > 0 || notDelivering + notReceiving > 0 ? 2 : 3;

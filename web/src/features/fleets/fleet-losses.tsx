@@ -1,0 +1,31 @@
+/** The hosts that have left a fleet. Their new fleets are not linked, because the user may have no role on them. */
+import { hostNamesText } from "../../../../src/domain/explain/explain-loss.ts";
+import type { Fleet } from "../../api/api-types.ts";
+import { Callout } from "../../ui/callout.tsx";
+import { At, Since } from "../../ui/time.tsx";
+import { Commit } from "../git/commit.tsx";
+import { sentence } from "./fleet-status.ts";
+
+export function FleetLosses({ fleet: { agents, lostHosts } }: { fleet: Fleet }) {
+  if (lostHosts === undefined) return null;
+  return (
+    <section aria-label="Lost hosts">
+      <Callout tone={agents === 0 ? "fail" : "wait"} title={`This fleet ${lostHosts.message}`}>
+        {lostHosts.losses.map((loss) => (
+          <p key={`${loss.cause} ${loss.commit} ${loss.range?.from} ${loss.range?.to}`} className="break">
+            <Since at={loss.lastAt} />: {sentence(loss.message)} Hosts: {hostNamesText(loss)}. {sentence(loss.todo)}
+            {loss.commit !== null && (
+              <>
+                {" "}
+                See <Commit commit={loss.commit} />.
+              </>
+            )}
+          </p>
+        ))}
+        <p className="muted">
+          Shown until the hosts return, or until <At at={lostHosts.shownUntil} seconds={false} />.
+        </p>
+      </Callout>
+    </section>
+  );
+}
