@@ -29,6 +29,7 @@ const NAMES = [
   "idle",
   "actions",
   "opamp",
+  "restart",
   "turnover",
   "watched",
   "rollout",

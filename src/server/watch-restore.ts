@@ -9,6 +9,7 @@ import { compareAgents, uncomparedAgents } from "../store/restore-check/compare-
 import { compareDepot } from "../store/restore-check/compare-depot.ts";
 import { readRestoreNotice } from "../store/restore-check/notice.ts";
 import { beat, endWait, expireCheck } from "../store/restore-check/outage.ts";
+import { announceSending } from "../store/rollout/announce.ts";
 import { repeat } from "./repeat.ts";
 
 type Deps = {
@@ -32,12 +33,15 @@ export async function watchRestore(deps: Deps, everyMs = BEAT_MS): Promise<() =>
       const since = new Date();
       if (check.isWaiting) log.info({}, "offers wait until hosts and depots are compared with the database");
       await compareDepots(deps);
+      await announceSending(pool);
       known = { id: check.id, since };
     }
     const returned = opamp.currentStates(await uncomparedAgents(pool), known.since);
     if (returned.length > 0 && (await compareAgents(pool, returned, new Date())).length > 0) await logHold(deps);
-    if (!check.isWaiting) await expireCheck(pool);
-    else if (await endWait(pool, check)) log.info({}, "finished comparing hosts and depots with the database");
+    if (!check.isWaiting) return expireCheck(pool);
+    if (!(await endWait(pool, check))) return;
+    log.info({}, "finished comparing hosts and depots with the database");
+    await announceSending(pool);
   };
   await beat(pool);
   return repeat(everyMs, step, (err) => log.warn({ err }, "failed to check for a restored database; retrying"));

@@ -16,7 +16,7 @@ import { ANNOUNCED_REASON, suspectedReason } from "../domain/restore/notice.ts";
 import { forgetConfigsSent } from "./agent/agent-config.ts";
 import { lockSending } from "./freeze/freezes.ts";
 import { fleetHold } from "../domain/restore/signs.ts";
-import { readFindings } from "./restore-check/findings.ts";
+import { readFindings, SUSPECT_FLEETS } from "./restore-check/findings.ts";
 import { dropCheck } from "./restore-check/outage.ts";
 import { noteNotification } from "./notify/notifications.ts";
 
@@ -37,10 +37,8 @@ export async function readRestoreHolds(db: Db): Promise<Holds> {
 }
 
 /** The holds that new rollouts begin with, for each fleet that has a host ahead of the database. */
-export async function readSuspectHolds(db: Db, now: Date): Promise<Map<string | null, Holds>> {
-  const { rows } = await db.query<{ fleet: string | null; detail: string }>(
-    "select fleet, min(detail) as detail from restore_signs group by fleet",
-  );
+export async function readSuspectHolds(db: Db, now: Date): Promise<Map<string, Holds>> {
+  const { rows } = await db.query<{ fleet: string; detail: string }>(SUSPECT_FLEETS);
   return new Map(rows.map(({ fleet, detail }) => [fleet, { operator: holdOf(suspectedReason(detail), now) }]));
 }
 

@@ -1,8 +1,9 @@
 /** Following and stopping a commit, with real Git, PostgreSQL and Temporal. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { runMyrctl } from "../../src/cli/program.ts";
 import type { Schemas } from "../../src/client/client.ts";
 import type { CommitControlAnswer, CommitStatus } from "../../src/domain/rest/commit.ts";
+import { withCheckReason } from "../../src/domain/restore/notice.ts";
 import { deleteAgent } from "../../src/store/agent/forget-agents.ts";
 import { readSiblingRollouts } from "../../src/store/commit/siblings.ts";
 import { transaction } from "../../src/store/database.ts";
@@ -83,6 +84,24 @@ describe("myrctl wait", { timeout: 300_000 }, () => {
     expect(await resultOf(skipped)).toBe("0 rolled_out");
     expect(await w.hostsWith("detailed")).toEqual(["a1", "a2"]);
     expect([await commitsOf("a"), await commitsOf("b")]).toEqual([[[skipped, 2]], [[first, 2]]]);
+  });
+
+  it("says that offers wait for the restore check, and so does the rollout", async () => {
+    await w.begin({ a: {} });
+    const setWait = (until: string | null) => w.world.pool.query("update restore_check set waits_until = $1", [until]);
+    onTestFinished(async () => void (await setWait(null)));
+    await setWait("infinity");
+    const commit = await w.apply(LOUD);
+    await w.reaches("a/1", "running");
+    const why = withCheckReason("");
+    expect(await wait(commit, "0")).toMatchObject({ result: "18 rolling_out", fleets: [{ message: mentioning(why) }] });
+    const show = (...more: string[]) => run("rollouts", "show", w.fleet("a/1"), ...more);
+    const waiting = { waitCode: "restore_check", waitsFor: "server", reason: mentioning(why) };
+    expect(JSON.parse(await show("--json"))).toMatchObject(waiting);
+    expect((await show()).replaceAll(/\s+/g, " ")).toContain(why);
+    await setWait(null);
+    expect(await resultOf(commit)).toBe("0 rolled_out");
+    expect(JSON.parse(await show("--json"))).not.toHaveProperty("waitCode");
   });
 
   it("reports invalid commits, also after their fix, and a change that one poll saw reverted", async () => {

@@ -5,6 +5,7 @@ import { watchRestore } from "../../src/server/watch-restore.ts";
 import { readGeneration, registerDepot } from "../../src/store/depot/depots.ts";
 import { compareDepot } from "../../src/store/restore-check/compare-depot.ts";
 import { readRestoreNotice } from "../../src/store/restore-check/notice.ts";
+import { endWait, expireCheck, extendWait } from "../../src/store/restore-check/outage.ts";
 import { beginLaunch, readJob } from "../../src/store/offer/executor-work.ts";
 import { beginRestore, readCatchUpHolds, readSuspectHolds } from "../../src/store/restore.ts";
 import { createTestDatabase, type TestDatabase } from "../support/database.ts";
@@ -18,6 +19,9 @@ import type { OpampSetup, TestAgent } from "../support/worlds/opamp.ts";
 const [KNOWN, OFFERED, UNKNOWN] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2), Buffer.alloc(32, 3)];
 /** The first letter is the fleet. */
 const HOSTS = { a1: newUid(), a2: newUid(), b1: newUid() };
+
+const CATCH_UPS = `insert into rollouts (fleet, n, kind, wanted_key, commit, policy, state)
+  select fleet, 0, 'catch_up', 'catch-up', commit, policy, state from rollouts`;
 
 let db: TestDatabase;
 let opamp: OpampSetup;
@@ -80,7 +84,8 @@ afterEach(async () => {
   await db.drop();
 });
 
-test("a host that returns first gets nothing, and two hosts that are ahead hold every fleet", async () => {
+test("a host that returns first gets nothing, and hosts that are ahead in every fleet hold the installation", async () => {
+  await column("update wanted set fleet = 'b' where host = $1", HOSTS.a2);
   await column("update offers set sent_at = now() where fleet = 'b'");
   await startServer();
   const first = connect("b1", KNOWN);
@@ -92,6 +97,68 @@ test("a host that returns first gets nothing, and two hosts that are ahead hold 
   expect(await column("select id from offers where closed_at is null")).toEqual([]);
   expect(await column("select kind from notifications where data->'fleet' = 'null'")).toEqual(["restore_detected"]);
   expect(configs(first, ...ahead)).toEqual([]);
+});
+
+test("hosts of an unlimited token hold only their own fleet, until a user resumes its catch-up", async () => {
+  await column(CATCH_UPS);
+  await startServer();
+  const [other, ...ahead] = [connect("b1", KNOWN), connect("a1", UNKNOWN), connect("a2", UNKNOWN)];
+  await poll(() => configs(other)).toHaveLength(1);
+  expect([await state(), await paused(), configs(...ahead)]).toEqual(["suspected", ["a", "a"], []]);
+  expect(await column("select fleet from offers where closed_at is null")).toEqual(["b"]);
+  expect(await column("select distinct data->>'fleet' from notifications where kind = 'restore_detected'")).toEqual([
+    "a",
+  ]);
+
+  await stopAll();
+  await column("update gitops_state set state = 'ok', checked_at = now()");
+  await column("update restore_signs set at = now() - interval '1 hour'");
+  await column("update wanted set fleet = 'new' where host = $1", HOSTS.a1);
+  const suspects = () => expireCheck(db.pool).then(() => readSuspectHolds(db.pool, new Date()));
+  expect([...(await suspects()).keys()]).toEqual(["a", "new"]);
+  await column("update rollouts set holds = '{}' where n = 0");
+  expect((await suspects()).size).toBe(0);
+});
+
+test("one host in each of two fleets stops both catch-ups, and a fleet of offline hosts is not held", async () => {
+  await column(CATCH_UPS);
+  // Neither host is the only one of its fleet.
+  await column(
+    `insert into restore_baselines (uid, host, fleet, seen_at, state)
+     select gen_random_uuid(), gen_random_uuid(), fleet, now(), '{}' from wanted`,
+  );
+  await column("update agents set last_seen_at = now() - interval '1 day' where uid = $1", HOSTS.a2);
+  await column("update wanted set fleet = 'c' where host = $1", HOSTS.a2);
+  await startServer();
+  connect("a1", UNKNOWN);
+  await poll(paused).toEqual(["a"]);
+  connect("b1", UNKNOWN);
+  await poll(paused).toEqual(["a", "a", "b", "b"]);
+  expect(await state()).toBe("suspected");
+});
+
+test.each([
+  { lost: 0, notice: undefined, sent: 2 },
+  { lost: 1, notice: "checking", sent: 0 },
+])("with one host offline and $lost lost heartbeats, $sent offers are sent", async ({ lost, notice, sent }) => {
+  await startServer();
+  // Scripted agents start again at 0.
+  await column("update restore_baselines set state = state || jsonb_build_object('sequence', $1::int)", -1 - lost);
+  const present = [connect("a1", KNOWN), connect("b1", KNOWN)];
+  await poll(() => column("select is_continuous from restore_baselines where is_compared")).toEqual([!lost, !lost]);
+  const [id] = await column("select started_at::text from restore_check");
+  await endWait(db.pool, { id: String(id), isWaiting: true });
+  expect(await state()).toBe(notice);
+  await poll(() => configs(...present)).toHaveLength(sent);
+});
+
+test("hosts that keep arriving extend the wait, but not for ever", async () => {
+  const isExtended = async (age: string) => {
+    await column("update restore_check set started_at = now() - $1::interval, waits_until = '2000-01-01'", age);
+    await extendWait(db.pool);
+    return column("select waits_until > started_at + $1::interval from restore_check", age);
+  };
+  expect([await isExtended("4 min"), await isExtended("6 min")]).toEqual([[true], [false]]);
 });
 
 test("one host that is ahead pauses only its fleet, and its sign expires once Git was read", async () => {
@@ -110,8 +177,7 @@ test("hosts of a limited token hold only their own fleet, with its catch-up and 
   await db.pool.query(
     `update enrollment_tokens set fleets = '{a}', hash = limited_hash(hash);
      update offers set sent_at = now() where fleet = 'a';
-     insert into rollouts (fleet, n, kind, wanted_key, commit, policy, state)
-       select fleet, 0, 'catch_up', 'catch-up', commit, policy, state from rollouts`,
+     ${CATCH_UPS}`,
   );
   await startServer();
   const unlimited = await opamp.enroll("others");

@@ -10,6 +10,7 @@ import { advise, mayOf, type Signs } from "../../domain/explain/advise-controls.
 import { countHosts, deriveStatus } from "../../domain/explain/rollout-status.ts";
 import { describeForecast } from "../../domain/rollout/flow/forecasts.ts";
 import type { WaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
+import { isDelayedByCheck, withCheckReason } from "../../domain/restore/notice.ts";
 import { groupCauses } from "../../domain/explain/explain-groups.ts";
 import type { SignIn } from "../../domain/rollout/check-control.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
@@ -30,6 +31,7 @@ import { countUntouched } from "../../store/views/untouched-hosts.ts";
 import type { RolloutDetail, RolloutSummary, WaveView } from "../../store/rollout/rollouts.ts";
 import { readMembers } from "../../store/rollout/wave-hosts.ts";
 import { readMeasured, readRolloutFreeze } from "../../store/rollout/window-gate.ts";
+import { isCheckingRestore } from "../../store/restore-check/outage.ts";
 import { showUpdaterWait } from "./show-updater-wait.ts";
 import { WORKFLOW_IDS } from "../../temporal/messages.ts";
 import { showAnalysis } from "./show-analysis.ts";
@@ -41,7 +43,8 @@ export type TemporalLinks = { uiUrl?: string; namespace: string };
 type Summary = z.output<typeof rest.rolloutSummary>;
 type Detail = z.output<typeof rest.rolloutDetail>;
 
-export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
+/** `isChecking`: all offers wait for the restore check. */
+export function showSummary(it: RolloutSummary, links: TemporalLinks, isChecking: boolean): Summary {
   const workflowId = it.kind === "catch_up" ? WORKFLOW_IDS.catchUp(it.fleet) : WORKFLOW_IDS.rollout(it.fleet, it.n);
   return {
     fleet: it.fleet,
@@ -79,7 +82,16 @@ export function showSummary(it: RolloutSummary, links: TemporalLinks): Summary {
     finishedAt: it.finishedAt?.toISOString() ?? null,
     workflowId,
     temporalUrl: temporalUrl(workflowId, links),
+    ...showCheckWait(it, isChecking),
   };
+}
+
+function showCheckWait(
+  it: RolloutSummary,
+  isChecking: boolean,
+): Partial<Pick<Summary, "reason" | "waitsFor" | "waitCode">> {
+  if (!isDelayedByCheck(it.state, isChecking) || it.counts.pending + it.counts.offered === 0) return {};
+  return { reason: withCheckReason(it.reason), waitsFor: "server", waitCode: "restore_check" };
 }
 
 function waitsFor({ state, next, holds }: RolloutSummary): Summary["waitsFor"] {
@@ -117,9 +129,10 @@ export async function showDetail(
   const untouched = await countUntouched(pool, it);
   const facts = { ...effectFacts(it, byWave, expected), untouched, drops: { allowances, hosts: hosts.length } };
   const buttons = controlButtons(it.control, facts, principal, signIn);
+  const summary = showSummary(it, temporalLinks, await isCheckingRestore(pool));
   return {
-    ...showSummary(it, temporalLinks),
-    ...(await showUpdaterWait(pool, it)),
+    ...summary,
+    ...(summary.waitCode === undefined && (await showUpdaterWait(pool, it))),
     policy: it.policy.name,
     healthWaitMs: it.policy.healthWaitMs,
     onThreshold: it.policy.onThreshold,

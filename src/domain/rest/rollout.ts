@@ -84,6 +84,11 @@ export const rolloutSummary = z.object({
   waitsFor: z
     .enum(WAITS_FOR)
     .describe("What the rollout is waiting for. `time`: a maintenance window, bake time or soak; no action is needed."),
+  waitCode: openEnum(["restore_check"])
+    .exactOptional()
+    .describe(
+      "Why all offers of a running rollout wait. `restore_check`: hosts are compared with the database after an outage.",
+    ),
   next: z
     .object({ what: z.string(), at: timeOrNull })
     .nullable()

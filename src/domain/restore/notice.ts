@@ -1,4 +1,5 @@
 /** What operators read about a restore, in holds, the web UI, `explain` and `doctor`. */
+import type { RolloutState } from "../rollout/phases.ts";
 
 /** `checking`: after an outage. `suspected`: some fleets are held. `detected`: all are. `announced`: by `after-restore`. */
 export const RESTORE_STATES = ["checking", "suspected", "detected", "announced"] as const;
@@ -10,8 +11,8 @@ export const suspectedReason = (evidence: string): string => `the database may h
 
 const ANNOUNCE = "stop every myriarchd and run myriarchd after-restore (docs/operate/backup.md)";
 export const RESTORE_ACTIONS: Record<RestoreState, string> = {
-  checking: "No action is needed. Offers resume when the hosts have reconnected, or after about two minutes.",
-  suspected: `If it was restored, ${ANNOUNCE}. If not, resume the paused rollouts.`,
+  checking: "No action is needed. Offers resume when enough hosts have reconnected, usually within a minute.",
+  suspected: `If it was restored, ${ANNOUNCE}. If not, resume the paused rollouts and catch-ups.`,
   detected: `If it was restored, ${ANNOUNCE}. If not, run myriarchd after-restore --finish and resume the paused rollouts.`,
   announced: "Redo the changes since the backup (docs/operate/backup.md), then run myriarchd after-restore --finish.",
 };
@@ -36,12 +37,19 @@ export function restoreNotice({ reason, signs, isChecking }: RestoreFacts): Rest
     const fleets = [...new Set(signs.map(({ fleet }) => fleet))].join(", ");
     return notice(
       "suspected",
-      `Rollouts of ${fleets} were paused, and new ones start paused for about 15 minutes, because ${suspectedReason(signs[0].detail)}.`,
+      `Rollouts of ${fleets} were paused, and new ones start paused for at least 15 minutes, because ${suspectedReason(signs[0].detail)}.`,
     );
   }
   if (!isChecking) return undefined;
   return notice("checking", "After an outage, offers wait until hosts and depots are compared with the database.");
 }
+
+/** Whether the check after an outage is what delays this rollout. `isChecking`: it stops all offers now. */
+export const isDelayedByCheck = (state: RolloutState, isChecking: boolean): boolean =>
+  isChecking && (state === "running" || state === "rolling_back");
+
+export const withCheckReason = (reason: string): string =>
+  `${reason === "" ? "" : `${reason}; `}offers wait until hosts are compared with the database after an outage of the server`;
 
 /** What to do about a rollout that a restore has paused. `lifting`: the commands that end the pause. */
 export const restoreAdvice = (reason: string, lifting: string): string =>

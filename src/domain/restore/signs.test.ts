@@ -32,8 +32,9 @@ test.each<[Sign["kind"][], number, boolean]>([
   [["restart", "restart"], 4, true],
   [["config", "restart", "restart"], 100, false],
 ])("signs %j among %i hosts hold the installation: %s", (kinds, hosts, isHeld) => {
-  expect(installationEvidence(findings(kinds, hosts, false)) !== undefined).toBe(isHeld);
-  expect(installationEvidence(findings(kinds, hosts, true))).toBeUndefined();
+  expect(installationEvidence(findings(kinds, hosts, false), ["a"]) !== undefined).toBe(isHeld);
+  expect(installationEvidence(findings(kinds, hosts, true), ["a"])).toBeUndefined();
+  expect(installationEvidence(findings(kinds, hosts, false), ["a", "b"])).toBeUndefined();
 });
 
 test.each<[Sign["kind"][], number, boolean, string]>([
@@ -46,7 +47,18 @@ test.each<[Sign["kind"][], number, boolean, string]>([
   expect(["a", "b"].map((fleet) => fleetHold(findings(kinds, hosts, isLimited), fleet))).toEqual([held, "none"]);
 });
 
-function findings(kinds: Sign["kind"][], hosts: number, isLimited: boolean) {
-  const origin = { fleet: "a", isLimited };
-  return { signs: kinds.map((kind) => ({ ...origin, kind, detail: kind })), groups: [{ ...origin, hosts }] };
+test.each<[boolean, string]>([
+  [false, "everything"],
+  [true, "rollouts"],
+])("a sign in another fleet (limited: %s) makes one host hold %s, and no third fleet", (isLimited, held) => {
+  const both = [findings(["config"], 9, false), findings(["update"], 9, isLimited, "b")];
+  const all = { signs: both.flatMap((it) => it.signs), groups: both.flatMap((it) => it.groups) };
+  expect(["a", "b", "c"].map((fleet) => fleetHold(all, fleet))).toEqual([held, "everything", "none"]);
+  expect(installationEvidence(all, ["a", "b"]) === undefined).toBe(isLimited);
+  expect(installationEvidence(all, ["a", "b", "c"])).toBeUndefined();
+});
+
+function findings(kinds: Sign["kind"][], hosts: number, isLimited: boolean, fleet = "a") {
+  const signs = kinds.map((kind) => ({ fleets: [fleet], isLimited, kind, detail: kind }));
+  return { signs, groups: [{ fleet, isLimited, hosts }] };
 }

@@ -43,32 +43,49 @@ export function findSign(host: string, before: AgentState, after: AgentState, ex
 }
 
 /** `isLimited`: the host's enrollment token is limited to some fleets, so its reports must not affect the others. */
-type Origin = { fleet: string | null; isLimited: boolean };
+type Found = Sign & { fleets: readonly string[]; isLimited: boolean };
 /** `signs`: one per host. `groups`: all hosts that were connected. */
-export type Findings = { signs: readonly (Sign & Origin)[]; groups: readonly (Origin & { hosts: number })[] };
+export type Findings = {
+  signs: readonly Found[];
+  groups: readonly { fleet: string | null; isLimited: boolean; hosts: number }[];
+};
 
 const isStrong = ({ kind }: Sign): boolean => kind !== "restart";
 const count = (groups: Findings["groups"]): number => groups.reduce((sum, { hosts }) => sum + hosts, 0);
 const isEnough = (signs: readonly Sign[], hosts: number, isOnlyHost: boolean): boolean =>
   signs.filter(isStrong).length >= (isOnlyHost ? 1 : 2) || signs.length >= Math.max(2, hosts / 2);
 
-/** The evidence for holding the whole installation, if it is enough. */
-export function installationEvidence({ signs: all, groups }: Findings): string | undefined {
+/** The signs of unlimited hosts, if together they make a restore likely. */
+function corroborated({ signs: all, groups }: Findings): Found[] {
   const signs = all.filter(({ isLimited }) => !isLimited);
-  const first = signs.find(isStrong) ?? signs[0];
   const hosts = count(groups.filter(({ isLimited }) => !isLimited));
-  if (first === undefined || !isEnough(signs, hosts, count(groups) === 1)) return undefined;
+  return isEnough(signs, hosts, count(groups) === 1) ? signs : [];
+}
+
+/**
+ * The evidence for holding the whole installation, if it is enough. A host can make a sign up, so each of `fleets`,
+ * which are those with hosts, needs one of its own.
+ */
+export function installationEvidence(findings: Findings, fleets: readonly string[]): string | undefined {
+  const signs = corroborated(findings);
+  const first = signs.find(isStrong) ?? signs[0];
+  const ahead = new Set(signs.flatMap((it) => it.fleets));
+  if (first === undefined || !fleets.every((fleet) => ahead.has(fleet))) return undefined;
   return signs.length === 1 ? first.detail : `${first.detail}, like ${plural(signs.length - 1, "other host")}`;
 }
 
 /**
  * What to hold in one fleet. Where other hosts agree with the database, one that differs has drifted, and catch-up
- * repairs it. A limited host stops the catch-up too, because no hold of the installation will follow to protect it.
+ * repairs it. A limited host stops the catch-up too, because other fleets cannot corroborate its sign.
  */
-export function fleetHold({ signs: all, groups }: Findings, fleet: string): "none" | "rollouts" | "everything" {
-  const signs = all.filter((it) => it.fleet === fleet);
+export function fleetHold(findings: Findings, fleet: string): "none" | "rollouts" | "everything" {
+  const isOwn = (it: Found): boolean => it.fleets.includes(fleet);
+  const signs = findings.signs.filter(isOwn);
   if (signs.length === 0) return "none";
-  const hosts = count(groups.filter((it) => it.fleet === fleet));
-  const isLikely = signs.some((it) => it.isLimited && isStrong(it)) || isEnough(signs, hosts, hosts === 1);
+  const hosts = count(findings.groups.filter((it) => it.fleet === fleet));
+  const isLikely =
+    signs.some((it) => it.isLimited && isStrong(it)) ||
+    isEnough(signs, hosts, hosts <= 1) ||
+    corroborated(findings).some(isOwn);
   return isLikely ? "everything" : "rollouts";
 }

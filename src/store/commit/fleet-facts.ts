@@ -9,9 +9,11 @@ import {
   type HostFacts,
 } from "../../domain/commit/fleet-progress.ts";
 import { carriersWithoutHosts, type Carrier, type StopFacts } from "../../domain/commit/plan-stop.ts";
+import { isDelayedByCheck, withCheckReason } from "../../domain/restore/notice.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
+import { isCheckingRestore } from "../restore-check/outage.ts";
 import { stateKey, type ChangedHost, type Impact } from "./commit-impact.ts";
 
 type Subject = { commit: string; head: string; arrival: number; impact: Impact };
@@ -135,6 +137,8 @@ async function readRollouts(db: Db, { impact, commit, arrival }: Subject): Promi
       where f.name = any($1) order by r.created_at, r.n`,
     [[...impact.fleets.keys()], commit, arrival],
   );
+  const isChecking = await isCheckingRestore(db);
+  for (const row of rows) if (isDelayedByCheck(row.state, isChecking)) row.reason = withCheckReason(row.reason);
   return rows;
 }
 

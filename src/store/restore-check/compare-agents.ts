@@ -1,14 +1,22 @@
 /** Compares agents that return after an outage with their baselines, and holds what the signs call for. */
+import { isContinuous } from "../../domain/restore/continuity.ts";
 import { findSign, fleetHold, installationEvidence } from "../../domain/restore/signs.ts";
 import type { AgentState, Expected, Sign } from "../../domain/restore/signs.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { holdFleet, holdInstallation } from "../restore.ts";
-import { readFindings } from "./findings.ts";
+import { readFindings, readFleetsWithHosts } from "./findings.ts";
+import { extendWait } from "./outage.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 
 /** `imageVersion`: a container installs it without an offer. */
-export type Returned = { uid: string; hostName: string; state: AgentState; imageVersion: string };
+export type Returned = {
+  uid: string;
+  hostName: string;
+  state: AgentState;
+  imageVersion: string;
+  sendsHeartbeats: boolean;
+};
 type Baseline = { uid: string; host: string; fleet: string | null; state: AgentState & Omit<Expected, "versions"> };
 type HostSign = Sign & Pick<Baseline, "host" | "fleet">;
 
@@ -20,12 +28,9 @@ export async function uncomparedAgents(db: Db): Promise<string[]> {
 /** One transaction, so that no agent counts as compared before its hold is set. Returns the signs. */
 export const compareAgents = (pool: Pool, returned: readonly Returned[], now: Date): Promise<Sign[]> =>
   transaction(pool, async (tx) => {
-    // A large fleet is admitted at a limited rate, so the wait lasts while agents keep arriving.
-    await tx.query(
-      `update restore_check
-          set waits_until = case when waits_until is not null then greatest(waits_until, now() + interval '3 s') end`,
-    );
-    const signs = await findSigns(tx, new Map(returned.map((it) => [it.uid, it])));
+    await extendWait(tx);
+    const byUid = new Map(returned.map((it) => [it.uid, it]));
+    const signs = await findSigns(tx, await markCompared(tx, byUid), byUid);
     if (signs.length > 0) await hold(tx, signs, now);
     await tx.query(
       `select pg_notify($1, recipient::text) from offers, restore_check
@@ -35,12 +40,29 @@ export const compareAgents = (pool: Pool, returned: readonly Returned[], now: Da
     return signs;
   });
 
-async function findSigns(tx: Db, returned: ReadonlyMap<string, Returned>): Promise<HostSign[]> {
+/** Returns the baselines that were not compared before. */
+async function markCompared(tx: Db, returned: ReadonlyMap<string, Returned>): Promise<Baseline[]> {
   const { rows } = await tx.query<Baseline>(
-    `update restore_baselines set is_compared = true where uid = any($1::uuid[]) and not is_compared
-      returning uid, host, fleet, state`,
+    "select uid, host, fleet, state from restore_baselines where uid = any($1::uuid[]) and not is_compared",
     [[...returned.keys()]],
   );
+  const continuity = rows.map(({ uid, state }) => {
+    const agent = returned.get(uid);
+    return agent && isContinuous({ ...agent, stored: state.sequence, first: agent.state.sequence });
+  });
+  await tx.query(
+    `update restore_baselines b set is_compared = true, is_continuous = x.is_continuous
+       from unnest($1::uuid[], $2::boolean[]) as x(uid, is_continuous) where b.uid = x.uid`,
+    [rows.map(({ uid }) => uid), continuity],
+  );
+  return rows;
+}
+
+async function findSigns(
+  tx: Db,
+  rows: readonly Baseline[],
+  returned: ReadonlyMap<string, Returned>,
+): Promise<HostSign[]> {
   const signsOf = ({ uid, host, fleet, state }: Baseline, offered?: Offered): HostSign[] => {
     const agent = returned.get(uid);
     if (agent === undefined) return [];
@@ -86,13 +108,12 @@ async function hold(tx: Db, signs: readonly HostSign[], now: Date): Promise<void
     [jsonb(signs)],
   );
   const findings = await readFindings(tx);
-  const evidence = installationEvidence(findings);
+  const evidence = installationEvidence(findings, await readFleetsWithHosts(tx));
   if (evidence !== undefined) return holdInstallation(tx, evidence, now);
-  for (const fleet of new Set(findings.groups.map((it) => it.fleet))) {
-    const sign = signs.find((it) => it.fleet === fleet);
-    if (fleet === null || sign === undefined) continue;
+  const details = new Map(findings.signs.flatMap(({ fleets, detail }) => fleets.map((it) => [it, detail] as const)));
+  for (const [fleet, detail] of details) {
     const held = fleetHold(findings, fleet);
     if (held !== fleetHold(before, fleet))
-      await holdFleet(tx, { fleet, evidence: sign.detail, withCatchUp: held === "everything" }, now);
+      await holdFleet(tx, { fleet, evidence: detail, withCatchUp: held === "everything" }, now);
   }
 }

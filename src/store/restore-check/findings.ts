@@ -1,19 +1,31 @@
 /** Reads which hosts are ahead of the database, and among how many. */
 import type { Findings } from "../../domain/restore/signs.ts";
+import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 
 /** A deleted host counts as limited, or a team could widen its evidence by deleting hosts. */
-const IS_LIMITED = `(a.uid is null or e.fleets is not null) as "isLimited"`;
-const WITH_TOKEN = `left join agents a on a.uid = x.host
-  left join enrollment_tokens e on a.credential = 'token:' || e.id::text`;
+const IS_LIMITED = `(a.uid is null or ${credentialFleets("a.credential")} is not null) as "isLimited"`;
+const WITH_AGENT = "left join agents a on a.uid = x.host";
+/** The fleets of sign `x`. A commit that the database had lost can move the host to another fleet again. */
+export const SIGN_FLEETS = "array_remove(array[x.fleet, (select w.fleet from wanted w where w.host = x.host)], null)";
+
+/** SQL: one sign for each fleet that has any. */
+export const SUSPECT_FLEETS = `select f.name as fleet, min(x.detail) as detail
+  from restore_signs x, unnest(${SIGN_FLEETS}) as f(name) group by 1 order by 1`;
 
 export async function readFindings(db: Db): Promise<Findings> {
   const { rows: signs } = await db.query<Findings["signs"][number]>(
-    `select x.fleet, x.kind, x.detail, ${IS_LIMITED} from restore_signs x ${WITH_TOKEN} order by x.at, x.detail`,
+    `select ${SIGN_FLEETS} as fleets, x.kind, x.detail, ${IS_LIMITED} from restore_signs x ${WITH_AGENT} order by x.at, x.detail`,
   );
   const { rows: groups } = await db.query<Findings["groups"][number]>(
-    `select x.fleet, ${IS_LIMITED}, count(distinct x.host)::int as hosts from restore_baselines x ${WITH_TOKEN}
+    `select x.fleet, ${IS_LIMITED}, count(distinct x.host)::int as hosts from restore_baselines x ${WITH_AGENT}
       group by 1, 2 order by 1`,
   );
   return { signs, groups };
+}
+
+/** The fleets that have a host, connected or not. */
+export async function readFleetsWithHosts(db: Db): Promise<string[]> {
+  const { rows } = await db.query<{ fleet: string }>("select distinct fleet from wanted where fleet is not null");
+  return rows.map(({ fleet }) => fleet);
 }

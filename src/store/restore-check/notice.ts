@@ -1,12 +1,12 @@
 /** Reads whether a restore holds anything. */
 import { restoreNotice, type RestoreFacts, type RestoreNotice } from "../../domain/restore/notice.ts";
 import type { Db } from "../database.ts";
+import { SUSPECT_FLEETS } from "./findings.ts";
 
 export async function readRestoreNotice(db: Pick<Db, "query">): Promise<RestoreNotice | undefined> {
   const { rows } = await db.query<RestoreFacts>(
     `select restore_hold->>'reason' as reason, waits_until is not null as "isChecking",
-        array(select jsonb_build_object('fleet', fleet, 'detail', min(detail)) from restore_signs
-          where fleet is not null group by fleet order by fleet) as signs
+        array(select to_jsonb(s) from (${SUSPECT_FLEETS}) s) as signs
        from installation, restore_check`,
   );
   return rows[0] && restoreNotice(rows[0]);

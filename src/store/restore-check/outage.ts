@@ -1,24 +1,34 @@
 /**
  * A restored database looks like one whose servers were down. So each gap in the API's heartbeat starts a check, and
- * nothing is sent until the agents that were connected have been compared with their rows. All times are the database's.
+ * nothing is sent until enough of the agents that were connected have been compared with their rows.
+ * All times are the database's.
  */
 import { CHANNELS } from "../../domain/channels.ts";
+import { isComparisonEnough, type Progress } from "../../domain/restore/continuity.ts";
+import { RESTORE_PRINCIPAL } from "../../domain/rollout/blockers.ts";
 import { notify, transaction, type Db, type Pool } from "../database.ts";
+import { SIGN_FLEETS } from "./findings.ts";
 
 const IS_OUTAGE = "alive_at < now() - interval '15 s'";
 /** An agent's reconnect delay grows with the outage, up to 90 s. */
 const WAIT = "least(now() - alive_at, interval '100 s')";
+/** Otherwise hosts that return one by one could stop all offers for as long as they like. */
+const MAX_WAIT = "interval '5 min'";
+const STOPS_ALL = `${IS_OUTAGE} or waits_until is not null`;
 /** An agent that returns within this time is still compared before it gets an offer. */
 const KEPT = "interval '15 min'";
 
 /** SQL: nothing may be sent to the agent with this UID yet. */
-export const awaitsRestoreCheck = (
-  uid: string,
-): string => `(select ${IS_OUTAGE} or waits_until is not null or started_at is not null
+export const awaitsRestoreCheck = (uid: string): string => `(select ${STOPS_ALL} or started_at is not null
   and (select not is_compared from restore_baselines where uid = ${uid}) from restore_check) is true`;
 
 export async function isAwaitingRestoreCheck(db: Db, uid: string): Promise<boolean> {
   return (await db.query(`select where ${awaitsRestoreCheck("$1")}`, [uid])).rowCount === 1;
+}
+
+/** Whether the offers to all hosts wait. */
+export async function isCheckingRestore(db: Db): Promise<boolean> {
+  return (await db.query(`select from restore_check where ${STOPS_ALL}`)).rowCount === 1;
 }
 
 export type RestoreCheck = { id: string; isWaiting: boolean };
@@ -59,18 +69,34 @@ async function startCheck(tx: Db): Promise<void> {
   );
 }
 
-/** Lets offers go once every agent was compared or the time is up. True if this call did so. */
+/** A large fleet is admitted at a limited rate, so the wait lasts while agents keep arriving. Locks the check. */
+export async function extendWait(tx: Db): Promise<void> {
+  await tx.query(
+    `update restore_check set waits_until = case when waits_until is not null
+       then greatest(waits_until, least(now() + interval '3 s', started_at + ${MAX_WAIT})) end`,
+  );
+}
+
+/** Lets offers go once enough agents were compared or the time is up. True if this call did so. */
 export async function endWait(db: Db, { id }: RestoreCheck): Promise<boolean> {
+  const { rows } = await db.query<Progress>(
+    `select count(*)::int as agents, count(*) filter (where is_compared)::int as compared,
+        count(*) filter (where is_continuous)::int as continuous, count(*) filter (where not is_continuous)::int as skipped
+       from restore_baselines`,
+  );
   const { rowCount } = await db.query(
-    `update restore_check set waits_until = null where started_at = $1 and waits_until is not null
-        and (waits_until < now() or not exists (select from restore_baselines where not is_compared))`,
-    [id],
+    `update restore_check set waits_until = null
+      where started_at = $1 and waits_until is not null and (waits_until < now() or $2)`,
+    [id, rows.some(isComparisonEnough)],
   );
   if (rowCount === 1) await notify(db, CHANNELS.offers);
   return rowCount === 1;
 }
 
-/** A sign stays until Git was read, because a commit that was rolled back is planned only then. */
+/**
+ * A sign stays until Git was read, because a commit that was rolled back is planned only then. If it has paused its
+ * fleet's catch-up, it stays until a user resumes that, so that no later commit brings a stopped change back.
+ */
 export async function expireCheck(db: Db): Promise<void> {
   await db.query(
     `with ended as (update restore_check set started_at = null where waits_until is null and started_at < now() - ${KEPT}
@@ -79,7 +105,10 @@ export async function expireCheck(db: Db): Promise<void> {
        unread as (update restore_signs s set at = now()
          where not exists (select from gitops_state where state = 'ok' and checked_at > (select started_at from restore_check))
          returning host)
-     delete from restore_signs where at < now() - ${KEPT} and not exists (select from unread)`,
+     delete from restore_signs x where at < now() - ${KEPT} and not exists (select from unread)
+       and not exists (select from rollouts r where r.fleet = any(${SIGN_FLEETS}) and r.n = 0 and r.finished_at is null
+         and r.holds->'operator'->>'by' = $1)`,
+    [RESTORE_PRINCIPAL],
   );
 }
 

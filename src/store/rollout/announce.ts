@@ -7,6 +7,7 @@ import type { RolloutState } from "../../domain/rollout/phases.ts";
 import { notify, type Db } from "../database.ts";
 import { appendEvent, appendEvents } from "../events.ts";
 
+type Announced = { fleet: string; n: number; state: RolloutState; rev: number };
 const topicOf = (fleet: string, n: number): string => `rollout:${fleet}/${n}`;
 
 /**
@@ -44,16 +45,29 @@ export async function announce(
  * Sends events that have been delayed for a second. A locked rollout is announced by its writer, or by the next call.
  */
 export async function announceDue(db: Db): Promise<void> {
-  const { rows } = await db.query<{ fleet: string; n: number; state: RolloutState; rev: number }>(
+  const { rows } = await db.query<Announced>(
     `update rollouts r set announce_due = false, announced_at = clock_timestamp(), announced_state = r.state
        from (select fleet, n from rollouts where announce_due and announced_at <= clock_timestamp() - interval '1 s'
          for update skip locked) d
       where r.fleet = d.fleet and r.n = d.n returning r.fleet, r.n, r.state, r.rev::float8 as rev`,
   );
+  await appendAll(db, rows);
+}
+
+/** Tells the web UI to reread the rollouts that send offers, after a change that is not in their rows. */
+export async function announceSending(db: Db): Promise<void> {
+  const { rows } = await db.query<Announced>(
+    `select fleet, n, state, rev::float8 as rev from rollouts
+      where finished_at is null and state in ('running', 'rolling_back')`,
+  );
+  await appendAll(db, rows);
+}
+
+async function appendAll(db: Db, rows: readonly Announced[]): Promise<void> {
   if (rows.length === 0) return;
   await appendEvents(
     db,
-    rows.map(({ fleet, n, state, rev }) => ({ topic: topicOf(fleet, n), data: { fleet, n, state, rev } })),
+    rows.map((data) => ({ topic: topicOf(data.fleet, data.n), data })),
   );
 }
 

@@ -2,7 +2,7 @@
 import { BRAND } from "../../../domain/brand.ts";
 import type { UpdateAttempt } from "../../../domain/update/health-report.ts";
 import { normalizeVersion } from "../../../domain/update/version.ts";
-import { SERVER_FLAG } from "../../../protocol/messages.ts";
+import { AGENT_CAPABILITY, hasBit, SERVER_FLAG } from "../../../protocol/messages.ts";
 import type { Returned } from "../../../store/restore-check/compare-agents.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Registry } from "./registry.ts";
@@ -36,7 +36,8 @@ export function createCurrentStates(registry: Registry): CurrentStates {
         attempt: record.updateAttempt as UpdateAttempt | null,
       };
       const imageVersion = normalizeVersion(typeof image === "string" ? image : "") ?? "";
-      return [{ uid, hostName: record.hostName, state, imageVersion }];
+      const sendsHeartbeats = hasBit(record.capabilities, AGENT_CAPABILITY.reportsHeartbeat);
+      return [{ uid, hostName: record.hostName, state, imageVersion, sendsHeartbeats }];
     });
   };
 }

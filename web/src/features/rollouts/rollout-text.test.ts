@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { displayState } from "./rollout-text.ts";
+import { withCheckReason } from "../../../../src/domain/restore/notice.ts";
+import { displayState, repeatsState } from "./rollout-text.ts";
 
 it.each([
   [null, "rolled_back"],
@@ -7,3 +8,8 @@ it.each([
 ] as const)("shows a rollback with the substate %s as %s", (substate, shown) =>
   expect(displayState({ state: "rolled_back", substate }).state).toBe(shown),
 );
+
+it("keeps a reason that names the restore check", () => {
+  const reason = "wave canary is in progress";
+  expect([reason, withCheckReason(reason)].map(repeatsState)).toEqual([true, false]);
+});
