@@ -14,7 +14,7 @@ type Sizes = ReadonlyMap<string, number>;
 const HOSTS = 500;
 const PATIENTLY = { withinMs: 10 * 60_000, againMs: 1_000 };
 /** These are emptied automatically. */
-const TRANSIENT = ["events", "notifications", "notification_deliveries", "plan_marks"];
+const TRANSIENT = ["events", "notifications", "notification_deliveries", "notification_fleets", "plan_marks"];
 
 const dataDir = await mkdtemp(join(tmpdir(), "myriarch-bench-"));
 const stage = await openStage({ dataDir, log: (line) => console.error(line), simulated: HOSTS });

@@ -14,7 +14,8 @@ columns are API tokens or sessions with that role. Each role includes the permis
 * *own* marks an endpoint with its own credential, regardless of role: the webhook secret, or an offer's download token.
 * The last column says where a [fleet role](../operate/fleet-roles.md) counts: for its *fleets* only, or for *all* of
   the endpoint. An empty cell means that the role must be global.
-* A role that is too low gets 403 \`forbidden\`, and the request is audited.
+* A caller without the role gets 403 \`forbidden\`, and the request is audited. The response's \`missing\` names the role, and
+  whether it must be global or on a fleet.
 * A missing or invalid credential gets 401 \`unauthenticated\`. An invalid one is audited.
 * \`GET /me\` lists the endpoints that make changes, and whether the caller can use each one.
 * These paths need no credential: the web UI's files, \`/login\`, \`/login/oidc\` and its callback, \`/healthz\`, \`/readyz\`,

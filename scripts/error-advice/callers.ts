@@ -6,7 +6,7 @@ export const REQUESTS = {
     advice: "Sign in again, or have an admin create a token.",
   },
   forbidden: {
-    cause: "The credential's role is too low for this call.",
+    cause: "The credential lacks a higher role, a global role, or a role on that fleet. The message says which.",
     advice: "Use a credential with the named role: see [access](access.md).",
   },
   not_found: {

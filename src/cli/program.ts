@@ -9,6 +9,7 @@ import { ApiProblem, NoAnswer } from "../client/client.ts";
 import { addCompletion } from "./commands/completion.ts";
 import { contextOf, OUTPUT_FORMATS } from "./command.ts";
 import { addConfig } from "./commands/config.ts";
+import { adviseRole } from "./commands/token-rights.ts";
 import { UsageError } from "./usage-error.ts";
 import { addDepots } from "./commands/artifact/depots.ts";
 import { addDiagnostics } from "./commands/diagnostics.ts";
@@ -122,7 +123,7 @@ export async function runMyrctl(
     await program.parseAsync(argv, { from: "user" });
     return exitCode;
   } catch (error) {
-    return explain(error, io, context.servedBy());
+    return explain(error, context.io, context.servedBy());
   }
 }
 
@@ -136,12 +137,11 @@ function inherit(command: Command): void {
 }
 
 /** Advice that the server cannot give, because it does not know where the token came from. */
-const ADVICE: Readonly<Record<string, (from: string) => string>> = {
+const ADVICE: Readonly<Record<string, (from: string, problem: ApiProblem["problem"]) => string>> = {
   unauthenticated: (from) =>
-    `The token from ${from} is unknown, revoked or expired. An admin can create a new one: myrctl tokens create api NAME --role ROLE`,
+    `The token from ${from} is unknown, revoked or expired. An admin can create a new one: myrctl tokens create api NAME --role ROLE --owner PERSON`,
   reason_required: () => "Run the command again with --reason TEXT.",
-  forbidden: (from) =>
-    `The token from ${from} lacks the required role. Use a token with a higher role (operator or admin).`,
+  forbidden: (from, { missing }) => adviseRole(from, missing),
 };
 
 function explain(error: unknown, io: Output, servedBy: string | undefined): number {
@@ -155,7 +155,7 @@ function explain(error: unknown, io: Output, servedBy: string | undefined): numb
     const { code, detail, status, requestId, issues = [] } = error.problem;
     io.err(`myrctl: ${detail} (${code}, request ${requestId})`);
     for (const issue of issues) io.err(`  ${issue.path}: ${issue.message}`);
-    const advice = ADVICE[code]?.(servedBy ?? "your configuration");
+    const advice = ADVICE[code]?.(servedBy ?? "your configuration", error.problem);
     if (advice !== undefined) io.err(`  ${advice}`);
     return status >= 500 ? EXIT.noAnswer : EXIT.refused;
   }

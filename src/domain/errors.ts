@@ -3,6 +3,8 @@
  * not help, "retry": it may, "wait": the error clears at a known time or after a user acts). `tell` is who needs to
  * act. A test checks that docs/reference/errors.md lists exactly these codes.
  */
+import type { MissingRole } from "./rest/auth/roles.ts";
+
 type Entry = {
   status: number;
   handling: "halt" | "retry" | "wait";
@@ -17,7 +19,7 @@ export const ERRORS = {
     status: 403,
     handling: "halt",
     tell: "caller",
-    says: (d: { need: string; have: string; where?: string }) =>
+    says: (d: { need: string; have: string; where?: string; missing: MissingRole }) =>
       d.where === undefined
         ? `this action requires the ${d.need} role, but the credential has the ${d.have} role`
         : `this action requires the ${d.need} role ${d.where}, but the credential has: ${d.have}`,

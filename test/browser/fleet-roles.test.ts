@@ -6,6 +6,8 @@ import { createToken } from "../support/fleet-tokens.ts";
 import { HOSTS } from "../support/rows/api-rows.ts";
 import { insertFleetPages } from "../support/rows/fleet-rows.ts";
 import { insertOtherFleet, insertSharedFailures, OTHER, OTHER_MARK } from "../support/rows/other-fleet.ts";
+import { insertSharedLogs, insertTeamLogs } from "../support/rows/team-logs.ts";
+import { walkPage } from "../support/page-walk.ts";
 import { BROWSER, createPagesWorld, noBrowser, shot, type PagesWorld } from "../support/worlds/browser-pages.ts";
 
 let world: PagesWorld;
@@ -23,6 +25,8 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
     world = await createPagesWorld();
     for (const insert of [insertFleetPages, insertOtherFleet, insertSharedFailures])
       await insert(world.api.database.pool);
+    await insertTeamLogs(world.api.database.pool, "demo", HOSTS.edge, HOSTS.edgeUpdater);
+    await insertSharedLogs(world.api.database.pool);
   });
   afterAll(() => world?.close());
 
@@ -35,7 +39,9 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
       ["/fleets/demo", "Hosts by commit"],
       ["/rollouts/demo/1", "core-1"],
       [`/agents/${HOSTS.edge}`, "Load recent lines"],
-      ["/audit", "No access"],
+      ["/notifications", "demo has no healthy host"],
+      ["/audit", "rollout/demo/1"],
+      ["/depots", "No access"],
     ] as const) {
       await page.goto(world.base() + path);
       await page.getByRole("main").getByText(text).first().waitFor();
@@ -43,10 +49,21 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
       if (path === "/") await shot(page, "fleet-role-overview");
     }
     const links = page.getByRole("navigation", { name: "Pages" }).getByRole("link");
-    expect(await links.allInnerTexts()).toEqual(["Overview", "Rollouts", "Fleets", "Hosts", "System"]);
+    expect(await links.allInnerTexts()).toEqual([
+      "Overview",
+      "Rollouts",
+      "Fleets",
+      "Hosts",
+      "Notifications",
+      "Audit log",
+      "System",
+    ]);
     expect(refused).toEqual([]);
     await page.close();
   });
+
+  it("shows notifications in every theme and width", () =>
+    walkPage(world, "notifications", "/notifications", "zebra has no healthy host"));
 
   it("offers a global viewer the actions of its own fleet only", async () => {
     const page = await signIn({ role: "viewer", fleetRoles });
@@ -80,5 +97,6 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
       (await listApiTokens(world.api.database.pool)).find(({ name }) => name === "shop"),
     );
     expect(created).toMatchObject({ fleetsOnly: true, fleetRoles: [{ role: "operator", fleets: ["web", "shop-*"] }] });
+    await page.getByText(`counts as ${created.owner}`).waitFor();
   });
 });

@@ -1,6 +1,8 @@
+import { createHash } from "node:crypto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { verifyAudit } from "../../src/store/auth/audit-read.ts";
-import { audit } from "../../src/store/auth/audit.ts";
+import { audit, canonicalRow, type AuditEntry } from "../../src/store/auth/audit.ts";
+import { createToken, sessionOf } from "../support/fleet-tokens.ts";
 import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 
 let api: TestApi;
@@ -71,6 +73,46 @@ describe("the audit chain", () => {
     for (let i = 0; i < 2_100; i++)
       await audit(pool, { principal: "p", action: "a", object: String(i), outcome: "accepted" }, new Date(0));
     expect(await verifyAudit(pool)).toMatchObject({ ok: true, rows: 2_105 });
+  });
+});
+
+describe("the token that acted", () => {
+  const get = (path: string) => api.app.inject({ url: `/api/v1${path}`, headers: api.as.viewer });
+  const post = (path: string, headers: Record<string, string>, payload: object = {}) =>
+    api.app.inject({ method: "POST", url: `/api/v1${path}`, headers, payload });
+  const create = () => createToken(api, "api", { name: "laptop", role: "operator", owner: "ana" });
+
+  it("is named for changes and refusals, also through a session", async () => {
+    const { id, headers } = await create();
+    for (const as of [headers, await sessionOf(api, headers)]) {
+      await post("/freezes", as, { reason: "incident" });
+      await post("/tokens/api", as);
+      await post("/freezes", as, { reason: 7 });
+    }
+    const codes = ["invalid_request", "forbidden", null, "invalid_request", "forbidden", null, null];
+    for (const filter of ["principal=ana", "token=laptop", `token=${id}`])
+      expect((await get(`/audit?${filter}`)).json()).toMatchObject({
+        items: codes.map((code) => ({ principal: "ana", token: { id, name: "laptop" }, code })),
+      });
+    expect((await get("/audit?principal=p1")).json()).toMatchObject({ items: [{ token: null }] });
+  });
+
+  it("does not let its session open another one", async () => {
+    expect((await post("/session", await sessionOf(api, (await create()).headers))).statusCode).toBe(400);
+  });
+
+  it("is covered by the hash, which the released fields of the export reproduce", async () => {
+    const { id, headers } = await create();
+    await post("/freezes", headers, { reason: "incident" });
+    const last = (await get("/audit/export")).body.trim().split("\n").at(-1) ?? "";
+    const { token, ...row } = JSON.parse(last) as AuditEntry & { at: string; prevHash: string; hash: string };
+    expect(token).toEqual({ id, name: "laptop" });
+    const hash = createHash("sha256")
+      .update(row.prevHash, "hex")
+      .update(canonicalRow(new Date(row.at), row));
+    expect(hash.digest("hex")).toBe(row.hash);
+    await spoil("update audit set detail = detail - 'apiToken' where principal = 'ana'");
+    expect(await verify()).toMatchObject({ ok: false, firstBad: { because: "changed" } });
   });
 });
 

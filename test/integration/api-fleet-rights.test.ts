@@ -9,6 +9,7 @@ import { createToken, sessionOf } from "../support/fleet-tokens.ts";
 import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
 import { insertFleetPages } from "../support/rows/fleet-rows.ts";
 import { insertOtherFleet, insertSharedFailures, OTHER, OTHER_MARK } from "../support/rows/other-fleet.ts";
+import { insertSharedLogs, insertTeamLogs, LOGGED_AT } from "../support/rows/team-logs.ts";
 import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { createWholeApi } from "../support/worlds/whole-api.ts";
 import { holdInstallation } from "../../src/store/restore.ts";
@@ -46,6 +47,7 @@ const FOREIGN: Values = {
   host: "zebra-1",
   q: "zebra",
 };
+const BEFORE_WALK = `to=${new Date(LOGGED_AT.getTime() + 1).toISOString()}`;
 /** These requests change no fleet. */
 const HARMLESS = ["POST /session", "DELETE /session", "POST /gitops/sync"];
 
@@ -68,6 +70,8 @@ function fill({ call, parameters = [] }: Route, path: Values, query: Values, wit
       (it) => it.in === "query" && (it.required === true || (withOptional && it.name in query && it.name !== "kind")),
     )
     .map(({ name }) => `${name}=${query[name]}`);
+  // Reading a host's logs is audited, so the walk itself adds entries.
+  if (call.startsWith("GET /audit")) pairs.push(BEFORE_WALK);
   return `${call.replaceAll(/\{(\w+)\}/g, (_, name: string) => path[name] ?? "none")}?${pairs.join("&")}`;
 }
 
@@ -99,6 +103,8 @@ beforeAll(async () => {
   const { pool } = api.database;
   for (const insert of [insertHosts, insertSnapshot, insertRollout, insertFleetPages, insertSharedFailures])
     await insert(pool);
+  await insertTeamLogs(pool, "demo", HOSTS.edge, HOSTS.edgeUpdater);
+  await insertSharedLogs(pool);
   await pool.query("insert into git_history (head, generation) select seen_commit, generation from gitops_state");
   const { paths } = (await send("GET /openapi.json", {})).json<{ paths: Record<string, Record<string, Operation>> }>();
   routes = Object.entries(paths)
@@ -139,14 +145,16 @@ describe("every route", () => {
     "gitops/objects",
     "search?q=e",
     "system",
-    "audit",
+    `audit?${BEFORE_WALK}`,
+    "audit/export",
+    "notifications",
     "host-credentials?host=zebra-1",
     `agents/${HOSTS.edge}`,
   ])("shows the other fleet to a global viewer in /%s", async (path) => {
     expect((await send(`GET /${path}`, oncall)).body).toMatch(OTHER_MARK);
   });
 
-  it.each(["agents", "fleets", "rollouts", "overview", "gitops/objects", "search?q=e"])(
+  it.each(["agents", "fleets", "rollouts", "overview", "gitops/objects", "search?q=e", "notifications"])(
     "shows the team its fleet in /%s",
     async (path) => {
       expect((await send(`GET /${path}`, team.headers)).body).toContain('"demo"');
@@ -197,6 +205,114 @@ describe("every route", () => {
   });
 });
 
+type Entry = { seq: string; action: string; object: string; token: unknown; detail: object };
+type Note = { id: string; kind: string; data: object; state: string; deliveries: unknown[] };
+
+/** Follows the cursor through small pages, each of which must be full. */
+async function readPages<T>(path: string, headers: Headers, limit = 2): Promise<T[]> {
+  const all: T[] = [];
+  for (let cursor = ""; ;) {
+    const page = await send(`GET ${path}&limit=${limit}${cursor}`, headers);
+    const { items, next } = page.json<{ items: T[]; next: string | null }>();
+    all.push(...items);
+    if (cursor !== "") expect(items).not.toEqual([]);
+    if (next === null) return all;
+    expect(items).toHaveLength(limit);
+    cursor = `&cursor=${next}`;
+  }
+}
+const newestEntry = async (headers: Headers) =>
+  (await send("GET /audit?limit=1", headers)).json<{ items: Entry[] }>().items[0];
+
+describe("a team's logs", () => {
+  it("have its audit entries, in pages and in the export", async () => {
+    const entries = await readPages<Entry>(`/audit?${BEFORE_WALK}`, team.headers);
+    expect(entries.map(({ object }) => object)).toEqual([
+      `agent/${HOSTS.edgeUpdater}`,
+      HOSTS.edge,
+      "fleet/demo",
+      "fleet/demo",
+      "fleet/demo",
+      "rollout/demo/1",
+    ]);
+    const { body } = await send(`GET /audit/export?${BEFORE_WALK}`, team.headers);
+    expect(JSON.parse(`[${body.trim().replaceAll("\n", ",")}]`)).toEqual(entries.toReversed());
+    // By now the log also has the refusals of the walk.
+    for (const path of ["audit?limit=500", "audit/export"])
+      expect((await send(`GET /${path}`, team.headers)).body).not.toMatch(OTHER_MARK);
+    expect(await statusOf("GET /audit/verify", team.headers)).toBe(403);
+    expect((await send("GET /audit/verify", oncall)).json()).toMatchObject({ ok: true });
+  });
+
+  it("have its notifications and its part of shared ones, without receivers", async () => {
+    const notes = await readPages<Note>("/notifications?", team.headers);
+    expect(notes).toMatchObject([
+      { kind: "gates_weakened", data: { count: 2, gates: [], fleets: { demo: 2 } } },
+      { kind: "gates_weakened", data: { count: 1, gates: [{ fleet: "demo" }] } },
+      { kind: "invalid_revision", data: { commit: "c2", first: null } },
+      { kind: "restore_detected", data: { fleet: "demo" } },
+      { kind: "rollout_paused", data: { fleet: "demo" }, state: "failed", deliveries: [] },
+    ]);
+    const all = await readPages<Note>("/notifications?", oncall);
+    expect(all).toHaveLength(9);
+    for (const { id } of all)
+      expect((await send(`GET /notifications/${id}`, team.headers)).json()).toEqual(
+        notes.find((it) => it.id === id) ?? expect.objectContaining({ code: "not_found" }),
+      );
+  });
+
+  it("merge several fleets in order, and leave out the server even for the pattern *", async () => {
+    const { headers } = await createToken(api, "api", { fleetRoles: [{ role: "viewer", fleets: ["*"] }] });
+    const [entries, all] = [
+      await readPages<Entry>(`/audit?${BEFORE_WALK}`, headers, 5),
+      await readPages<Entry>(`/audit?${BEFORE_WALK}`, oncall, 5),
+    ];
+    const ofFleets = all.filter(({ object }) => !["commit:c1", "api/zebra", "installation"].includes(object));
+    expect(entries.map(({ seq }) => seq)).toEqual(ofFleets.map(({ seq }) => seq));
+    const notes = (await readPages<Note>("/notifications?", oncall)).filter(({ kind }) => kind !== "disk_low");
+    expect((await readPages<Note>("/notifications?", headers)).map(({ id }) => id)).toEqual(notes.map(({ id }) => id));
+  });
+
+  it("have the refused requests for its fleet, but no invalid credentials and no addresses", async () => {
+    const { id, headers } = await createToken(api, "api", {
+      name: "outsider",
+      fleetRoles: [{ role: "operator", fleets: ["other"] }],
+    });
+    for (const path of ["/rollouts/demo/1/pause", `/agents/${HOSTS.edge}/restart`, "/freezes"]) {
+      await send(`POST ${path}`, headers, { fleet: "demo" });
+      await send("GET /fleets/demo", { authorization: "Bearer myr_api_unknown" });
+      const entry = await newestEntry(team.headers);
+      expect(entry).toMatchObject({ object: `/api/v1${path}`, token: { id, name: "outsider" } });
+      expect(entry?.detail).not.toHaveProperty("address");
+    }
+  });
+
+  it("keep the deletion of a host", async () => {
+    const uid = "0190a000-0000-7000-8000-0000000000dd";
+    await api.database.pool.query(`
+      insert into agents select (jsonb_populate_record(a, '{"uid": "${uid}", "host_name": "gone-1"}')).*
+        from agents a where uid = '${HOSTS.core}';
+      insert into wanted (host, fleet, commit) values ('${uid}', 'demo', 'c1')`);
+    expect(await statusOf(`DELETE /agents/${uid}`, team.headers, { reason: "sold" })).toBe(200);
+    expect(await newestEntry(team.headers)).toMatchObject({ action: "agents.delete", token: { id: team.id } });
+  });
+});
+
+it.each([
+  ["viewer", "GET /depots", {}, { role: "viewer", scope: "global" }],
+  ["admin", "GET /tokens/api", {}, { role: "admin", scope: "global" }],
+  ["admin", "GET /fleets/zebra", {}, { role: "viewer", scope: "fleet", fleet: "zebra" }],
+  ["viewer", "POST /rollouts/demo/1/pause", {}, { role: "operator", scope: "fleet", fleet: "demo" }],
+  ["operator", `DELETE /agents/${HOSTS.edge}`, {}, { role: "admin", scope: "fleet" }],
+  ["viewer", "POST /gitops/sync", {}, { role: "operator", scope: "fleet" }],
+  ["viewer", "POST /freezes", {}, { role: "operator", scope: "global" }],
+  ["viewer", "POST /freezes", { fleet: "demo" }, { role: "operator", scope: "fleet", fleet: "demo" }],
+])("tells the %s of demo what %s %j lacks", async (role, line, body, missing) => {
+  const { headers } = await createToken(api, "api", { fleetRoles: [{ role, fleets: ["demo"] }] });
+  const answer = await send(line, headers, line.startsWith("GET") ? undefined : body);
+  expect([answer.statusCode, answer.json<{ missing: unknown }>().missing]).toEqual([403, missing]);
+});
+
 it("gives an updater the fleet of its host, and an unassigned host none", async () => {
   const { headers } = await createToken(api, "api", { fleetRoles: [{ role: "operator", fleets: ["z*a"] }] });
   const { items } = (await send("GET /agents", headers)).json<{ items: { uid: string }[] }>();
@@ -213,6 +329,7 @@ it("gives an updater the fleet of its host, and an unassigned host none", async 
   expect(await revoke()).toBe(403);
   await clone(null);
   expect(await revoke()).toBe(200);
+  expect(await newestEntry(headers)).toMatchObject({ action: "hosts.revoke" });
 });
 
 it("lets a global viewer operate only its own fleet", async () => {
@@ -238,7 +355,8 @@ it.each([
   const statuses = () => Promise.all(paths.map((path) => statusOf(`POST ${path}`, oncall, { reason: "test" })));
   await api.database.pool.query(change, [during]);
   expect(await statuses()).toEqual([403, 403, 200]);
-  expect(await statusOf("GET /fleets/demo/rollback", team.headers)).toBe(403);
+  const refusal = await send("GET /fleets/demo/rollback", team.headers);
+  expect([refusal.statusCode, OTHER_MARK.test(refusal.body)]).toEqual([403, false]);
   await api.database.pool.query(change, [after]);
   expect(await statuses()).toEqual([200, 200, 200]);
 });

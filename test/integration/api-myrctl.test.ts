@@ -117,7 +117,25 @@ describe("myrctl", () => {
 
   it("audit list", async () => {
     await run("tokens create api audited --role viewer");
-    expect(await run("audit list")).toMatchObject({ code: 0, out: mentioning("api/audited") });
+    expect(await run("audit list")).toMatchObject({ code: 0, out: mentioning("api/audited", "test-admin") });
+    expect((await run("audit list --by-token audited --json")).out.trim()).toBe("[]");
+  });
+
+  it("says whom a new token counts as", async () => {
+    expect((await run("tokens create api mine --role viewer")).err).toEqual(mentioning("admin-owner", "--owner"));
+    expect((await run("tokens create api hers --role viewer --owner ana")).err).toEqual(mentioning("ana"));
+  });
+
+  it.each([
+    ["--role viewer", "tokens list api", "--role admin"],
+    ["--fleet-role admin=demo", "depots status", "--role viewer"],
+    ["--fleet-role admin=web", "rollouts pause demo/1", "--fleet-role operator=demo"],
+  ])("advises a token with %s that runs %s to get %s", async (rights, line, option) => {
+    const { out } = await run(`tokens create api for-${line.split(" ")[0]} ${rights}`);
+    const file = join(folder, "limited");
+    await writeFile(file, out, { mode: 0o600 });
+    const { code, err } = await run(line, { MYRIARCH_SERVER: server, MYRIARCH_TOKEN_FILE: file });
+    expect([code, err]).toEqual([1, expect.stringContaining(option)]);
   });
 
   it.each(["agents list", "get agents"])("%s says when it stops at the limit", async (command) => {

@@ -4,6 +4,8 @@ import { createIdentityProvider } from "../../src/api/auth/identity-provider.ts"
 import { insertSession, type SessionWay } from "../../src/store/auth/sessions.ts";
 import { createTestApi, TEST_URL, type TestApi } from "../support/worlds/api.ts";
 import { createRolloutWorld, type World } from "../support/worlds/rollout-world.ts";
+import { createToken, sessionOf } from "../support/fleet-tokens.ts";
+import { mentioning } from "../support/mentioning.ts";
 import { putArtifact } from "../support/fakes/row-hosts.ts";
 
 const now = (): Date => new Date();
@@ -79,4 +81,37 @@ test("with the setting only OIDC sessions count for two_person, and earlier toke
   expect(await approve(strict, bob)).toBe(200);
   await world.state(1, "succeeded");
   expect(await approvers()).toEqual(["ana", "bob"]);
+});
+
+test("tokens count as their owners, and the worker audits which token approved [V22]", async () => {
+  await world.begin();
+  await world.hosts.add("h1");
+  await world.commit("0.161.0", { waves: [{ name: "all", upTo: "100%", approval: "two_person" }] });
+  await world.state(1, "waiting_approval");
+  const lax = apis[0] ?? (await startApi(false));
+  const fleetRoles = [{ role: "operator", fleets: [world.fleet] }];
+  const tokenOf = (name: string, owner: string) => createToken(lax, "api", { name, owner, fleetRoles });
+  const [ana, again, ben] = [await tokenOf("a1", "ana"), await tokenOf("a2", "ana"), await tokenOf("b1", "ben")];
+
+  expect(await approve(lax, ana.headers)).toBe(200);
+  const repeated = await lax.app.inject({
+    method: "POST",
+    url: `${url()}/approve`,
+    headers: again.headers,
+    payload: {},
+  });
+  expect(repeated.json()).toMatchObject({ changed: false, message: mentioning("ana", "--owner") });
+  expect(await approve(lax, await sessionOf(lax, ben.headers))).toBe(200);
+  await world.state(1, "succeeded");
+
+  expect(await approvers()).toEqual(["ana", "ben"]);
+  expect(
+    (await lax.app.inject({ url: "/api/v1/audit?action=rollout.approve", headers: ana.headers })).json(),
+  ).toMatchObject({
+    items: [
+      { principal: "ben", token: { id: ben.id, name: "b1" } },
+      { principal: "ana", token: { id: again.id, name: "a2" }, detail: { changed: false } },
+      { principal: "ana", token: { id: ana.id, name: "a1" } },
+    ],
+  });
 });

@@ -24,6 +24,7 @@ import { queries } from "./api/live.ts";
 import { FrameError, NotFound, PageError } from "./app/error-pages.tsx";
 import { Frame } from "./app/frame.tsx";
 import { pathOfHashLink } from "./app/hash-links.ts";
+import { markInvisibleText } from "./app/mark-invisible.ts";
 import { applyTheme } from "./app/settings.ts";
 import "./css/tokens.css";
 import "./css/base.css";
@@ -94,6 +95,10 @@ const PAGES: RouteObject[] = [
     path: "/git/objects/:kind/:name",
     lazy: async () => ({ Component: (await import("./features/git/git-object-page.tsx")).GitObjectView }),
   },
+  {
+    path: "/notifications",
+    lazy: async () => ({ Component: (await import("./features/overview/notifications-page.tsx")).Notifications }),
+  },
   { path: "/audit", lazy: async () => ({ Component: (await import("./features/audit/audit-page.tsx")).Audit }) },
   {
     path: "/tokens/:tab?",
@@ -123,6 +128,7 @@ followHashLink();
 addEventListener("hashchange", followHashLink);
 
 applyTheme();
+markInvisibleText();
 const root = document.getElementById("root");
 if (root === null) throw new Error("index.html has no element with the id root");
 createRoot(root).render(

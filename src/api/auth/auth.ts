@@ -6,13 +6,13 @@ import "@fastify/rate-limit";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { failure, isFailure } from "../../domain/errors.ts";
 import type { Role } from "../../domain/rest/auth/roles.ts";
-import { audit, type AuditScope } from "../../store/auth/audit.ts";
+import { audit, type ActingToken, type AuditScope } from "../../store/auth/audit.ts";
 import type { Pool } from "../../store/database.ts";
 import { findSession, type SessionWay } from "../../store/auth/sessions.ts";
 import { findApiToken } from "../../store/auth/tokens.ts";
 import { sessionSecretOf } from "./session-cookie.ts";
 import { rightsOf, type Rights } from "../../domain/rest/auth/rights.ts";
-import { authorizeFleet, authorizeRoute, isSafe } from "./authorize.ts";
+import { authorizeFleet, authorizeRoute, fleetInBody, isSafe } from "./authorize.ts";
 
 /** `open`: no credential, or one that the route checks itself (webhook, downloads, OpAMP). */
 type Access = "open" | Role;
@@ -20,8 +20,8 @@ export type Principal = Rights & {
   /** Who is accountable: the owner of a token, the user of a session. */
   name: string;
   via: "token" | "session";
-  /** Set if the request used an API token. */
-  token?: { id: string; name: string };
+  /** The API token of the request, or the one that opened its session. */
+  token?: ActingToken;
   /** The session, when one was used. */
   session?: { id: string; via: SessionWay | null };
 };
@@ -32,7 +32,7 @@ declare module "fastify" {
   }
   interface FastifyRequest {
     principal: Principal | null;
-    /** Tracks whether this request's refusal has been audited. */
+    /** The caller for audit entries, and whether this request's refusal has been audited. */
     noted: AuditScope;
   }
 }
@@ -91,6 +91,7 @@ export function guard(app: FastifyInstance, deps: AuthDeps): void {
       throw failure("unauthenticated", undefined);
     }
     request.principal = principal;
+    request.noted.caller = principal;
     if (!stopsSomething(request)) await countFor(request);
     await check(request, () => {
       if (principal.via === "session" && !isSafe(request.method) && !isOwnOrigin(request, deps.publicUrl))
@@ -138,8 +139,8 @@ export async function authenticate(request: FastifyRequest, deps: AuthDeps): Pro
   if (secret === undefined) return undefined;
   const session = await findSession(deps.pool, secret, deps.now());
   if (session === undefined) return undefined;
-  const { id, principal: name, via } = session;
-  return { name, ...rightsOf(session), via: "session", session: { id, via } };
+  const { id, principal: name, via, openedWith: token } = session;
+  return { name, ...rightsOf(session), via: "session", session: { id, via }, ...(token && { token }) };
 }
 
 /** An unknown path below the API requires a credential too. */
@@ -173,12 +174,11 @@ export async function auditRefusal(
   principal: string,
   code: string,
 ): Promise<void> {
-  const detail = {
-    address: request.ip,
-    ...(request.principal?.token !== undefined && { token: request.principal.token.name }),
-  };
+  const token = request.principal?.token;
+  const fleet = fleetInBody(request);
+  const detail = { address: request.ip, ...(token && { token: token.name }), ...(fleet !== undefined && { fleet }) };
   const action = `${request.method} ${request.routeOptions.url ?? "unknown"}`;
   const object = request.url.split("?")[0] ?? "";
-  await audit(pool, { principal, action, object, outcome: "refused", code, detail }, now());
+  await audit(pool, { principal, token, action, object, outcome: "refused", code, detail }, now());
   request.noted.refused += 1;
 }

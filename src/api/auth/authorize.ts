@@ -7,7 +7,8 @@ import { failure } from "../../domain/errors.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { fleetsFor } from "../../domain/rest/auth/access.ts";
 import { scopeOf, type FleetScope } from "../../domain/rest/auth/fleet-scopes.ts";
-import { fleetsWith, rightsFrom, rightsText, type Rights } from "../../domain/rest/auth/rights.ts";
+import { missingRole, type Place } from "../../domain/rest/auth/missing-role.ts";
+import { fleetsWith, rightsFrom, type Rights } from "../../domain/rest/auth/rights.ts";
 import type { Role } from "../../domain/rest/auth/roles.ts";
 import { dnsName, uid } from "../../domain/rest/common.ts";
 import { readAgentFleet, readCredentialFleets } from "../../store/auth/fleet-limit.ts";
@@ -45,20 +46,36 @@ export function requireFleets(request: FastifyRequest, fleets: readonly (string 
   const permitted = permittedFleets(request);
   const refused = fleets.find((fleet) => !isWithin(permitted, fleet));
   if (refused === undefined) return;
-  const name = isWithin(visibleFleets(request), refused) ? `fleet ${refused}` : "another fleet";
-  throw forbidden(request, refused === null ? "globally" : `on ${name}`);
+  if (refused === null) throw forbidden(request, "global");
+  const isKnown =
+    isWithin(visibleFleets(request), refused) || refused === (fleetInPath(request) ?? fleetInBody(request));
+  throw forbidden(request, isKnown ? { fleet: refused } : "hidden");
 }
 
-function forbidden(request: FastifyRequest, where: string): Error {
-  const rights = rightsOfRequest(request);
-  const hasFleetRoles = (rights.fleetRoles ?? []).length > 0;
-  return failure("forbidden", { need: needOf(request), have: rightsText(rights), ...(hasFleetRoles && { where }) });
+const forbidden = (request: FastifyRequest, place: Place): Error =>
+  failure("forbidden", missingRole(rightsOfRequest(request), needOf(request), place));
+
+function fleetInPath(request: FastifyRequest): string | undefined {
+  if (scopeOfRequest(request) !== "path") return undefined;
+  const { fleet, name } = request.params as { fleet?: string; name?: string };
+  return dnsName.safeParse(fleet ?? name).data;
+}
+
+/** Undefined unless the route takes its fleet from the body, and the body has been read and names a valid one. */
+export function fleetInBody(request: FastifyRequest): string | undefined {
+  if (scopeOfRequest(request) !== "body") return undefined;
+  return dnsName.safeParse((request.body as { fleet?: unknown } | null | undefined)?.fleet).data;
 }
 
 /** The check before the body is read: does the caller have the route's role anywhere that counts? */
 export function authorizeRoute(request: FastifyRequest): void {
-  if (permittedFleets(request)?.length === 0)
-    throw forbidden(request, scopeOfRequest(request) === "global" ? "globally" : "on the fleet");
+  if (permittedFleets(request)?.length !== 0) return;
+  const scope = scopeOfRequest(request);
+  // Only the body says whether a fleet role would help, so `authorizeFleet` refuses.
+  if (scope === "body" && rightsOfRequest(request).fleetRoles !== undefined) return;
+  const fleet = fleetInPath(request);
+  if (fleet !== undefined) throw forbidden(request, { fleet });
+  throw forbidden(request, scope === "global" ? "global" : scope === "shared" ? "any" : "affected");
 }
 
 /** The check of the fleet that the request is about. The request is parsed, but not yet validated. */

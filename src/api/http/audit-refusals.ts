@@ -4,7 +4,7 @@
  */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { ErrorCode } from "../../domain/errors.ts";
-import { countingAudits } from "../../store/auth/audit.ts";
+import { inAuditScope } from "../../store/auth/audit.ts";
 import type { Pool } from "../../store/database.ts";
 import { auditRefusal } from "../auth/auth.ts";
 
@@ -14,7 +14,7 @@ const LATER: ReadonlySet<ErrorCode> = new Set(["idempotency_in_progress", "rate_
 /** Adds the hooks to the routes of `api` that are registered later, in its scope. */
 export function auditRefusals(api: FastifyInstance, deps: { pool: Pool; now: () => Date }): void {
   // Callback style, so that the handler runs inside the audit scope.
-  api.addHook("preHandler", (request, _reply, done) => countingAudits(request.noted, done));
+  api.addHook("preHandler", (request, _reply, done) => inAuditScope(request.noted, done));
   api.addHook("onSend", async (request, reply, payload) => {
     const { principal, failedWith: code } = request;
     const { statusCode: status } = reply;

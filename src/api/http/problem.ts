@@ -100,6 +100,7 @@ export const problemOf = (error: Failure, request: FastifyRequest, issues?: Prob
   instance: pathOf(request),
   requestId: request.id,
   ...(issues !== undefined && { issues }),
+  ...(error.code === "forbidden" && { missing: (error as Failure<"forbidden">).detail.missing }),
 });
 
 /** Titles for the codes that do not read well as words. */

@@ -9,6 +9,7 @@ type ListOptions = {
   action?: string;
   object?: string;
   principal?: string;
+  byToken?: string;
   outcome?: "accepted" | "refused";
   limit: string;
 };
@@ -21,7 +22,8 @@ export function addAudit(program: Command, context: Context): void {
     .description("List audit log entries, newest first")
     .option("--action <action>", "Only this action, for example rollout.abort")
     .option("--object <object>", "Only this object, for example rollout/demo/3")
-    .option("--principal <name>", "Only entries of this user or token")
+    .option("--principal <name>", "Only entries of this user or token owner")
+    .option("--by-token <token>", "Only entries of the API token with this name or ID")
     .addOption(new Option("--outcome <outcome>", "Only this outcome").choices(["accepted", "refused"]))
     .option("--limit <n>", "Maximum number of rows", "50")
     .action(async (options: ListOptions) => list(context, options));
@@ -32,14 +34,16 @@ export function addAudit(program: Command, context: Context): void {
     .action(async ({ head }: { head?: string }) => verify(context, head));
 }
 
-async function list(context: Context, { limit, ...filter }: ListOptions): Promise<void> {
+async function list(context: Context, { limit, byToken: token, ...filter }: ListOptions): Promise<void> {
   const max = limitOf(limit);
   const api = await context.api();
   const size = Math.min(max + 1, 500);
   const rows = await limited(context, max, (count) =>
     everyPage(
       (cursor) =>
-        answered(api.GET("/api/v1/audit", { params: { query: { ...filter, ...given({ cursor }), limit: size } } })),
+        answered(
+          api.GET("/api/v1/audit", { params: { query: { ...filter, ...given({ cursor, token }), limit: size } } }),
+        ),
       count,
     ),
   );
@@ -50,6 +54,7 @@ async function list(context: Context, { limit, ...filter }: ListOptions): Promis
         ["SEQ", (it) => it.seq],
         ["TIME", (it) => shortTime(it.at)],
         ["PRINCIPAL", (it) => (it.claimed === null ? it.principal : `${it.principal} (claims ${it.claimed})`)],
+        ["TOKEN", (it) => it.token?.name ?? null],
         ["ACTION", (it) => it.action],
         ["OBJECT", (it) => it.object],
         ["OUTCOME", (it) => (it.code === null ? it.outcome : `${it.outcome}: ${it.code}`)],

@@ -1,4 +1,5 @@
-/** Reads the options of `myrctl tokens create` that set what a token may do. */
+/** The options of `myrctl tokens create` that set what a token may do. */
+import type { Schemas } from "../../client/client.ts";
 import type { FleetRole } from "../../domain/rest/auth/rights.ts";
 import { ROLES } from "../../domain/rest/auth/roles.ts";
 import { UsageError } from "../usage-error.ts";
@@ -17,7 +18,21 @@ export function readLimits(kind: "api" | "enrollment", { role, fleetRole, fleet,
   return { fleetRoles: fleetRole?.map(readFleetRole), fleets: fleet?.flatMap(readFleets) };
 }
 
-const readFleets = (text: string): string[] => text.split(",").map((name) => name.trim());
+/** Advice for a `forbidden` response. Servers up to 0.3 name the missing role only in their message. */
+export function adviseRole(from: string, missing: Schemas["Problem"]["missing"]): string {
+  if (missing === undefined) return `The token from ${from} lacks that role. Ask an admin for a token that has it.`;
+  const { role, scope, fleet = "FLEET" } = missing;
+  const [lack, option] =
+    scope === "global"
+      ? [`the global ${role} role`, `--role ${role}`]
+      : [
+          `the ${role} role on ${missing.fleet === undefined ? "that fleet" : `fleet ${fleet}`}`,
+          `--fleet-role ${role}=${fleet}`,
+        ];
+  return `The token from ${from} lacks ${lack}. An admin can create one that has it: myrctl tokens create api NAME ${option} --owner PERSON`;
+}
+
+export const readFleets = (text: string): string[] => text.split(",").map((name) => name.trim());
 
 function readFleetRole(text: string): FleetRole {
   const role = ROLES.find((it) => text.startsWith(`${it}=`));

@@ -6,6 +6,7 @@ import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
 import { shortTime, table, type Column } from "../output/print.ts";
 import { rightsText } from "../../domain/rest/auth/rights.ts";
+import { addCertificateLimits } from "./certificate-limits.ts";
 import { readLimits, type RightsOptions } from "./token-rights.ts";
 
 const COPY_NOW = "Copy the token now. It cannot be shown again.";
@@ -31,7 +32,7 @@ export function addTokens(program: Command, context: Context): void {
     .option("--fleet-role <role=fleets...>", "API tokens: a role for some fleets, for example 'operator=web,shop-*'")
     .option("--fleet <fleets...>", "Enrollment tokens: names or patterns of the only fleets that its hosts can join")
     .option("--watch-only", "Enrollment tokens: its collectors are listed, and never managed")
-    .option("--owner <name>", "API tokens: the person accountable for the token (default: you)")
+    .option("--owner <name>", "API tokens: whom it counts as in the audit log and in approvals (default: you)")
     .option("--label <key=value...>", "Enrollment tokens: labels for the agents that enroll with it")
     .option("--expires-at <time>", "Expiry time in RFC 3339, for example 2027-06-30T00:00:00Z")
     .option("--snippet", "Enrollment tokens: print a script that configures a host's supervisor and updater")
@@ -60,6 +61,7 @@ export function addTokens(program: Command, context: Context): void {
   addRotate(tokens, context);
   addClosing(tokens, context);
   addCertificates(tokens, context);
+  addCertificateLimits(tokens, context);
 }
 
 async function findEnrollment(context: Context, name: string) {
@@ -192,13 +194,17 @@ async function create(
     context.io.err(
       `Created enrollment token ${answer.name} (${answer.id}). This script contains it. Save the script now. It cannot be shown again.`,
     );
-    return context.show({ ...answer, snippet: filled }, () => snippetScript(filled));
+    return context.showFile({ ...answer, snippet: filled }, () => snippetScript(filled));
   }
   context.show(answer, () => {
     context.io.err(`Created ${kind === "api" ? "API" : kind} token ${answer.name} (${answer.id}). ${COPY_NOW}`);
+    if ("owner" in answer) context.io.err(ownerNote(answer.owner, owner === undefined));
     return answer.token;
   });
 }
+
+const ownerNote = (owner: string, isDefault: boolean): string =>
+  `It counts as ${owner} in the audit log and for two_person approvals.${isDefault ? " For another person, create a token with --owner PERSON." : ""}`;
 
 export function readLabel(text: string): [string, string] {
   const at = text.indexOf("=");

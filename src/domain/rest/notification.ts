@@ -30,7 +30,7 @@ export const notification = z.object({
     .enum(NOTIFICATION_STATES)
     .describe("`failed`: delivery to a target failed permanently. `nobody`: no target is configured for this event."),
   deliveredAt: timeOrNull.describe("Null until every configured target has received the notification."),
-  deliveries: z.array(delivery),
+  deliveries: z.array(delivery).describe("Empty for a caller without a global role."),
 });
 export const notificationPage = page(notification);
 const id = z.string().regex(/^\d{1,18}$/, "must be a notification ID");

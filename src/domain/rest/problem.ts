@@ -1,5 +1,6 @@
 /** RFC 9457 problem details, as every error of the API is answered. */
 import { z } from "zod";
+import { ROLES } from "./auth/roles.ts";
 import { errorCode } from "./codes.ts";
 
 export const problem = z.object({
@@ -11,6 +12,10 @@ export const problem = z.object({
   instance: z.string(),
   requestId: z.string(),
   issues: z.array(z.object({ path: z.string(), message: z.string() })).optional(),
+  missing: z
+    .object({ role: z.enum(ROLES), scope: z.enum(["global", "fleet"]), fleet: z.string().optional() })
+    .optional()
+    .describe("For `forbidden`: the role that would permit the request, as a global role or on a fleet."),
 });
 export type Problem = z.output<typeof problem>;
 

@@ -20,7 +20,9 @@ export const me = z.object({
         fleets: z
           .array(z.string())
           .exactOptional()
-          .describe("Fleets on which the call is allowed although `allowed` is false."),
+          .describe(
+            "Fleets on which the call is allowed although `allowed` is false. Present if the caller has fleet roles and the call accepts them.",
+          ),
       }),
     )
     .describe(

@@ -198,6 +198,9 @@ function checkPromote({ holds: { promotion }, ending }: ControlView, { reason = 
   return reason.trim() === "" ? { do: "refuse", code: "reason_required", because: "skipping the promotion" } : APPLY;
 }
 
+const OWNER_HINT =
+  " (an API token counts as its owner; an admin creates one for another person with myrctl tokens create api NAME --owner PERSON)";
+
 function checkApproval(
   { waiting, passed, ending, chosenBy = null }: ControlView,
   { wave, principal, via, signIn }: RequestedControl,
@@ -221,11 +224,13 @@ function checkApproval(
     return conflict(
       "only people signed in through the identity provider count for this two_person wave, and API tokens do not; sign in to the web UI and approve there",
     );
-  if (principal === chosenBy) return conflict(`${principal} chose this version, so two other people must approve it`);
+  const hint = signIn?.isOidc === true ? "" : OWNER_HINT;
+  if (principal === chosenBy)
+    return conflict(`${principal} chose this version, so two other people must approve it${hint}`);
   const mine = countedApprovals(waiting.approval, waiting.approvals, signIn).some(
     (entry) => entry.principal === principal,
   );
-  return mine ? nothing("you have already approved; a second person must approve") : APPLY;
+  return mine ? nothing(`you have already approved as ${principal}; a second person must approve${hint}`) : APPLY;
 }
 
 /** The approvals that count. Others were given before `auth.oidc.requiredForTwoPerson` was switched on. */

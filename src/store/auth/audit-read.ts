@@ -1,6 +1,8 @@
 /** Reads the audit log and verifies its hash chain. */
 import { createHash } from "node:crypto";
-import { canonicalRow, type AuditEntry } from "./audit.ts";
+import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
+import { canonicalRow, type ActingToken, type AuditEntry } from "./audit.ts";
+import { fleetsIn, withinLimit } from "./fleet-limit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 
 export type AuditRow = {
@@ -12,17 +14,20 @@ export type AuditRow = {
   object: string;
   outcome: "accepted" | "refused";
   code: string | null;
-  detail: Record<string, unknown>;
+  detail: Record<string, unknown> & { apiToken?: ActingToken };
 };
 type ChainRow = AuditRow & { prevHash: Buffer; hash: Buffer };
 
 const COLUMNS = "seq, at, principal, claimed, action, object, outcome, code, detail";
 
 type AuditFilter = {
+  visible?: FleetLimit;
   before?: bigint | undefined;
   action?: string | undefined;
   object?: string | undefined;
   principal?: string | undefined;
+  /** The name or ID of an API token. */
+  token?: string | undefined;
   outcome?: string | undefined;
   /** The time range includes its start and excludes its end. */
   from?: Date | undefined;
@@ -30,25 +35,34 @@ type AuditFilter = {
   limit: number;
 };
 
+const MATCHES = `($1::bigint is null or seq < $1) and ($2::text is null or action = $2) and ($3::text is null or object = $3)
+  and ($4::text is null or principal = $4) and ($5::text is null or outcome = $5)
+  and ($7::timestamptz is null or at >= $7) and ($8::timestamptz is null or at < $8)
+  and ($9::text is null or $9 in (detail #>> '{apiToken,name}', detail #>> '{apiToken,id}'))`;
+
 /** The newest rows first, those before `before` only. */
-export async function listAudit(db: Db, filter: AuditFilter): Promise<AuditRow[]> {
-  const { rows } = await db.query<AuditRow>(
-    `select ${COLUMNS} from audit
-      where ($1::bigint is null or seq < $1) and ($2::text is null or action = $2) and ($3::text is null or object = $3)
-        and ($4::text is null or principal = $4) and ($5::text is null or outcome = $5)
-        and ($7::timestamptz is null or at >= $7) and ($8::timestamptz is null or at < $8)
-      order by seq desc limit $6`,
-    [
-      filter.before ?? null,
-      filter.action ?? null,
-      filter.object ?? null,
-      filter.principal ?? null,
-      filter.outcome ?? null,
-      filter.limit,
-      filter.from ?? null,
-      filter.to ?? null,
-    ],
-  );
+export async function listAudit(db: Db, { visible = null, ...filter }: AuditFilter): Promise<AuditRow[]> {
+  const values = [
+    filter.before ?? null,
+    filter.action ?? null,
+    filter.object ?? null,
+    filter.principal ?? null,
+    filter.outcome ?? null,
+    filter.limit,
+    filter.from ?? null,
+    filter.to ?? null,
+    filter.token ?? null,
+  ];
+  const { rows } =
+    visible === null
+      ? await db.query<AuditRow>(`select ${COLUMNS} from audit where ${MATCHES} order by seq desc limit $6`, values)
+      : await db.query<AuditRow>(
+          `select e.* from ${fleetsIn("audit_fleets")}, lateral (
+              select ${COLUMNS} from audit_fleets x join audit using (seq)
+               where x.fleet = f.fleet and ${MATCHES} order by seq desc limit $6) e
+            where ${withinLimit("$10", "f.fleet")} order by seq desc limit $6`,
+          [...values, visible],
+        );
   return rows;
 }
 
@@ -57,14 +71,16 @@ const EXPORT_PAGE = 1_000;
 /** Yields matching rows, oldest first, with the hashes needed to verify the chain offline. */
 export async function* exportAudit(
   db: Db,
-  { from, to }: Pick<AuditFilter, "from" | "to">,
+  { from, to, visible = null }: Pick<AuditFilter, "from" | "to" | "visible">,
 ): AsyncGenerator<AuditRow & { prevHash: string; hash: string }> {
   let after = 0n;
   for (;;) {
     const { rows } = await db.query<ChainRow>(
-      `select ${COLUMNS}, prev_hash as "prevHash", hash from audit
-        where seq > $1 and ($2::timestamptz is null or at >= $2) and ($3::timestamptz is null or at < $3) order by seq limit ${EXPORT_PAGE}`,
-      [after, from ?? null, to ?? null],
+      `select ${COLUMNS}, prev_hash as "prevHash", hash
+         from audit left join (select seq, fleet from audit_fleets where seq > $1) x using (seq)
+        where seq > $1 and ($2::timestamptz is null or at >= $2) and ($3::timestamptz is null or at < $3)
+          and ${withinLimit("$4", "fleet")} order by seq limit ${EXPORT_PAGE}`,
+      [after, from ?? null, to ?? null, visible],
     );
     for (const { prevHash, hash, ...row } of rows)
       yield { ...row, prevHash: prevHash.toString("hex"), hash: hash.toString("hex") };

@@ -5,8 +5,11 @@ import type { Db, Pool } from "../database.ts";
 import { transaction } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 
+export type ActingToken = { id: string; name: string };
 export type AuditEntry = {
   principal: string;
+  /** The API token that acted. By default, that of the request in progress. */
+  token?: ActingToken | undefined;
   claimed?: string | undefined;
   action: string;
   object: string;
@@ -16,12 +19,24 @@ export type AuditEntry = {
   detail?: Record<string, unknown>;
 };
 
-/** Counts the refusals audited during one request, so that the handler does not log one twice. */
-export type AuditScope = { refused: number };
+/** One request: its caller, and the number of its audited refusals, so that the handler does not log one twice. */
+export type AuditScope = { refused: number; caller?: { name: string; token?: ActingToken } };
 const scopes = new AsyncLocalStorage<AuditScope>();
 
-/** Runs `work` with everything that it appends counted in `scope`. */
-export const countingAudits = <T>(scope: AuditScope, work: () => T): T => scopes.run(scope, work);
+/** Runs `work` with everything that it appends attributed to `scope`. */
+export const inAuditScope = <T>(scope: AuditScope, work: () => T): T => scopes.run(scope, work);
+
+/** The token with which `principal` made the request in progress. What the system does meanwhile has none. */
+export function actingToken(principal: string): ActingToken | undefined {
+  const caller = scopes.getStore()?.caller;
+  return caller?.name === principal ? caller.token : undefined;
+}
+
+/** The token is stored in `detail`. There the hash covers it, and earlier releases compute the same hash. */
+function stored({ token, ...entry }: AuditEntry): AuditEntry {
+  const apiToken = token ?? actingToken(entry.principal);
+  return { ...entry, detail: { ...entry.detail, ...(apiToken && { apiToken }) } };
+}
 
 const LOCK = 7_319_043;
 const GENESIS = Buffer.alloc(32);
@@ -64,9 +79,9 @@ export async function appendAudits(tx: Db, entries: readonly AuditEntry[], at: D
   await tx.query("select pg_advisory_xact_lock($1)", [LOCK]);
   const last = await tx.query<{ hash: Buffer }>("select hash from audit order by seq desc limit 1");
   let prev = last.rows[0]?.hash ?? GENESIS;
-  const rows = entries.map((entry) => {
+  const rows = entries.map(stored).map((entry) => {
     const hash = createHash("sha256").update(prev).update(canonicalRow(at, entry)).digest();
-    const row = { ...entry, detail: entry.detail ?? {}, prev: prev.toString("hex"), hash: hash.toString("hex") };
+    const row = { ...entry, prev: prev.toString("hex"), hash: hash.toString("hex") };
     prev = hash;
     return row;
   });

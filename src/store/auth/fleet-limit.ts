@@ -1,9 +1,25 @@
 /** Limits queries to some fleets, and finds the fleet of the objects that requests name. */
 import type { Db } from "../database.ts";
+import { certificateLimit } from "./certificate-limits.ts";
 
 /** SQL for `isWithin`. `limit` is a parameter or column with a `FleetLimit`. */
 export const withinLimit = (limit: string, fleet: string): string =>
   `(${limit}::text[] is null or ${fleet} like any((select replace(${limit}::text[]::text, '*', '%')::text[])::text[]))`;
+
+/** SQL for the `FleetLimit` of an agent's credential: its enrollment token or its client certificate. */
+export const credentialFleets = (credential: string): string => `case
+  when ${credential} like 'cert:%' then ${certificateLimit("fleets", credential)}
+  when ${credential} like 'token:________-%' then
+    (select et.fleets from enrollment_tokens et where et.id = substr(${credential}, 7)::uuid) end`;
+
+/**
+ * SQL for the names `f.fleet` in a table with an index on `fleet`, at one index lookup for each. A page then reads each
+ * fleet's newest rows by index, however many newer rows other fleets have.
+ */
+export const fleetsIn = (table: string): string =>
+  `(with recursive names (fleet) as (select min(fleet) from ${table}
+     union all select (select min(fleet) from ${table} where fleet > names.fleet) from names where fleet is not null)
+    select fleet from names) f`;
 
 /** SQL for the fleet of agent `a`. An updater has its collector's fleet only if their link is verified. */
 export const AGENT_FLEET = `coalesce(
@@ -12,12 +28,7 @@ export const AGENT_FLEET = `coalesce(
 
 /** Null if the agent is unassigned or unknown. A deleted host's failure logs stay with the fleet of its last attempt. */
 export async function readAgentFleet(db: Db, uid: string): Promise<string | null> {
-  const { rows } = await db.query<{ fleet: string | null }>(
-    `select ${AGENT_FLEET} as fleet from agents a where a.uid = $1
-     union all (select fleet from attempts where host = $1 and not exists (select from agents where uid = $1)
-       order by since desc limit 1)`,
-    [uid],
-  );
+  const { rows } = await db.query<{ fleet: string | null }>("select agent_fleet($1) as fleet", [uid]);
   return rows[0]?.fleet ?? null;
 }
 

@@ -4,6 +4,7 @@
  * request.
  */
 import type { Role } from "../../domain/rest/auth/roles.ts";
+import type { ActingToken } from "./audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { hashSecret, newSecret } from "./tokens.ts";
 import { rightsOf, type Rights } from "../../domain/rest/auth/rights.ts";
@@ -97,13 +98,15 @@ const LIVE = `s.expires_at > $1 and s.last_seen_at > $2
   and (s.token is null or (t.revoked_at is null and (t.expires_at is null or t.expires_at > $1)))`;
 const liveAt = (now: Date): [Date, Date] => [now, new Date(now.getTime() - SESSION_IDLE_MS)];
 
-export type FoundSession = SessionRow & { id: string; via: SessionWay | null };
+type LiveSession = SessionRow & { id: string; via: SessionWay | null };
+export type FoundSession = LiveSession & { openedWith: ActingToken | null };
 
 /** The live session with this secret. It counts as used now. */
 export async function findSession(db: Db, secret: string, now: Date): Promise<FoundSession | undefined> {
   const { rows } = await db.query<FoundSession & { lastSeenAt: Date }>(
     `select s.id, s.principal, s.role, s.fleet_roles as "fleetRoles", s.fleets_only as "fleetsOnly",
-        s.via, s.expires_at as "expiresAt", s.last_seen_at as "lastSeenAt"
+        s.via, s.expires_at as "expiresAt", s.last_seen_at as "lastSeenAt",
+        case when t.id is not null then jsonb_build_object('id', t.id, 'name', t.name) end as "openedWith"
        from sessions s left join api_tokens t on t.id = s.token where ${LIVE} and s.hash in ($3, limited_hash($3))`,
     [...liveAt(now), hashSecret(secret)],
   );
@@ -113,7 +116,7 @@ export async function findSession(db: Db, secret: string, now: Date): Promise<Fo
   return found;
 }
 
-export type ListedSession = FoundSession & {
+export type ListedSession = LiveSession & {
   createdAt: Date;
   lastSeenAt: Date;
   token: string | null;

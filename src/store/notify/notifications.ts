@@ -1,6 +1,8 @@
 /** The notification outbox: one row per event, kept for the web UI, with the result for each receiver. */
 import { CHANNELS } from "../../domain/channels.ts";
+import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import type { NotificationData, NotificationKind } from "../../domain/notify/kinds.ts";
+import { fleetsIn, withinLimit } from "../auth/fleet-limit.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 
@@ -80,20 +82,50 @@ export async function noteChoiceDropped(
   await noteNotification(tx, { key, kind: "choice_dropped", at, data });
 }
 
+type NotificationFilter = {
+  visible?: FleetLimit;
+  before?: bigint | undefined;
+  kind?: string | undefined;
+  limit: number;
+};
+
+const MATCHES = "($1::bigint is null or id < $1) and ($2::text is null or kind = $2)";
+/** SQL for whether a row `f` of `notification_fleets` is visible. `*` concerns every fleet. */
+const concerns = (limit: string): string => `(f.fleet = '*' or ${withinLimit(limit, "f.fleet")})`;
+
 /** The newest first, those before `before` only. */
 export async function listNotifications(
   db: Db,
-  { before, kind, limit }: { before?: bigint | undefined; kind?: string | undefined; limit: number },
+  { visible = null, before, kind, limit }: NotificationFilter,
 ): Promise<NotificationRow[]> {
-  const { rows } = await db.query<NotificationRow>(
-    `select ${COLUMNS} from notifications
-      where ($1::bigint is null or id < $1) and ($2::text is null or kind = $2) order by id desc limit $3`,
-    [before ?? null, kind ?? null, limit],
-  );
+  const values = [before ?? null, kind ?? null, limit];
+  const { rows } =
+    visible === null
+      ? await db.query<NotificationRow>(
+          `select ${COLUMNS} from notifications where ${MATCHES} order by id desc limit $3`,
+          values,
+        )
+      : await db.query<NotificationRow>(
+          `select ${COLUMNS} from notifications where id in (
+             select distinct e.id from ${fleetsIn("notification_fleets")}, lateral (
+                 select id from notification_fleets x join notifications using (id)
+                  where x.fleet = f.fleet and ${MATCHES} order by id desc limit $3) e
+              where ${concerns("$4")} order by e.id desc limit $3)
+            order by id desc`,
+          [...values, visible],
+        );
   return rows;
 }
 
-export async function readNotification(db: Db, id: bigint): Promise<NotificationRow | undefined> {
-  const { rows } = await db.query<NotificationRow>(`select ${COLUMNS} from notifications where id = $1`, [id]);
+export async function readNotification(
+  db: Db,
+  id: bigint,
+  visible: FleetLimit = null,
+): Promise<NotificationRow | undefined> {
+  const { rows } = await db.query<NotificationRow>(
+    `select ${COLUMNS} from notifications where id = $1
+        and ($2::text[] is null or exists (select from notification_fleets f where f.id = $1 and ${concerns("$2")}))`,
+    [id, visible],
+  );
   return rows[0];
 }

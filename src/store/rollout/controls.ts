@@ -19,7 +19,7 @@ import { overridden } from "../../domain/promotion/promotion.ts";
 import type { ControlDecision } from "../../domain/story/decisions.ts";
 import { waiveFlowGate } from "../flow/wave-flow.ts";
 import { setPromotion } from "../promotion/promotions.ts";
-import { appendAudit } from "../auth/audit.ts";
+import { appendAudit, type ActingToken } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { beginRollback, lockForRollback } from "../rollback/begin-rollback.ts";
 import { mayRepeatRollback } from "../rollback/failed-returns.ts";
@@ -44,6 +44,8 @@ export type ControlCall = RequestedControl & {
   n: number;
   /** The same key never takes effect twice. */
   key: string;
+  /** The API token of a stored request. */
+  token?: ActingToken | undefined;
   /** The unverified sender named in a Temporal message. */
   claimed?: string | undefined;
   /** Names of fields in the message that are not ours. */
@@ -127,6 +129,7 @@ const decisionOf = ({ control, via, principal, claimed, reason = "", wave }: Con
 });
 const auditOf = (call: ControlCall) => ({
   principal: call.principal,
+  token: call.token,
   claimed: call.claimed,
   action: actionOf(call),
   object: `rollout/${call.fleet}/${call.n}`,

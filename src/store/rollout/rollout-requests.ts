@@ -4,6 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { ControlVia, SignIn } from "../../domain/rollout/check-control.ts";
+import { actingToken, type ActingToken } from "../auth/audit.ts";
 import type { ControlCall } from "./controls.ts";
 import type { Db } from "../database.ts";
 
@@ -37,9 +38,21 @@ export async function writeRequest(db: Db, call: ControlCall, now: Date): Promis
   const { fleet, n, control, principal, key, wave, reason, signIn } = call;
   const id = requestIdOf(call);
   await db.query(
-    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) on conflict (id) do nothing`,
-    [id, fleet, n, control, key, principal, wave ?? null, reason ?? null, now, signIn ?? null],
+    `insert into control_requests (id, fleet, n, control, key, principal, wave, reason, at, sign_in, token)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) on conflict (id) do nothing`,
+    [
+      id,
+      fleet,
+      n,
+      control,
+      key,
+      principal,
+      wave ?? null,
+      reason ?? null,
+      now,
+      signIn ?? null,
+      actingToken(principal) ?? null,
+    ],
   );
   await db.query("delete from control_requests where at < $1", [new Date(now.getTime() - KEPT_DAYS * 86_400_000)]);
   return id;
@@ -55,23 +68,26 @@ export async function identify(db: Db, { request, ...sent }: SentControl): Promi
       wave: asked.wave ?? undefined,
       reason: asked.reason ?? undefined,
       signIn: asked.signIn ?? undefined,
+      token: asked.token ?? undefined,
       via: "api",
     };
   // A worker of the release before called its updates `api` and put the principal where only a claim can be.
   const via = sent.via === "api" ? "update" : sent.via;
   const claimed = sent.claimed ?? (sent.via === "api" ? sent.principal : undefined);
-  return { ...sent, via, claimed, principal: NOBODY[via] };
+  return { ...sent, via, claimed, principal: NOBODY[via], token: undefined };
 }
 
 type Asked = Pick<ControlCall, "fleet" | "n" | "control" | "key" | "principal"> & {
   wave: string | null;
   reason: string | null;
   signIn: SignIn | null;
+  token: ActingToken | null;
 };
 
 async function readRequest(db: Db, id: string): Promise<Asked | undefined> {
   const { rows } = await db.query<Asked>(
-    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn" from control_requests where id = $1`,
+    `select fleet, n, control, key, principal, wave, reason, sign_in as "signIn", token
+       from control_requests where id = $1`,
     [id],
   );
   return rows[0];

@@ -1,8 +1,8 @@
 /** A second fleet next to `demo`. Its names and texts all contain `zebra`, so a test can search responses for them. */
-import { audit } from "../../../src/store/auth/audit.ts";
 import { createEnrollmentToken } from "../../../src/store/auth/tokens.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { HOSTS } from "./api-rows.ts";
+import { insertTeamLogs } from "./team-logs.ts";
 
 export const OTHER = {
   fleet: "zebra",
@@ -55,11 +55,7 @@ export async function insertOtherFleet(pool: Pool): Promise<void> {
     insert into freezes (fleet, set_by, reason, starts_at) values ('zebra', 'kim', 'zebra incident', '2020-01-01');
     update snapshots set objects = objects || (select jsonb_agg(replace(o::text, 'demo', 'zebra')::jsonb)
       from jsonb_array_elements(objects) o where o->>'name' = 'demo')`);
-  await audit(
-    pool,
-    { principal: "kim", action: "rollout.pause", object: "rollout/zebra/1", outcome: "accepted" },
-    new Date(),
-  );
+  await insertTeamLogs(pool, fleet, host, updater);
 }
 
 /** Failures that every user learns of, with details that name the other fleet. */

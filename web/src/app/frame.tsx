@@ -100,11 +100,16 @@ function Layout() {
 }
 
 function Page() {
-  if (mayOpen(useMe(), useLocation().pathname)) return <Outlet />;
+  const { pathname } = useLocation();
+  if (mayOpen(useMe(), pathname)) return <Outlet />;
+  const role = pathname.startsWith("/tokens") ? "admin" : "viewer";
   return (
     <>
       <PageHead name="No access" />
-      <p>This page covers all fleets, so it requires a global role. Ask an admin for access.</p>
+      <p>
+        This page covers all fleets, so it requires the global {role} role. A fleet role does not count. Ask an admin
+        for access.
+      </p>
     </>
   );
 }

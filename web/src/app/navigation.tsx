@@ -9,6 +9,7 @@ import {
   GitBranch,
   KeyRound,
   LayoutDashboard,
+  Mail,
   Package,
   Rocket,
   ScrollText,
@@ -30,6 +31,7 @@ const GROUPS = [
       { to: "/agents", title: "Hosts", Icon: Server },
       { to: "/watched", title: "Watched", Icon: Eye },
       { to: "/notices", title: "Notices", Icon: Bell },
+      { to: "/notifications", title: "Notifications", Icon: Mail },
     ],
   },
   {

@@ -11,3 +11,11 @@ it.each(["web", "web-*", "*-eu", "w**b*u", "*"])("permits the same fleets as the
     expect(refusalOf({ may }, "POST /depots/{nodeId}/scrub", fleet)).toContain("globally");
   }
 });
+
+it("asks a fleet's viewer for a role on the fleet only where that would help", () => {
+  const may = permissionsOf(rightsFrom(undefined, [{ role: "viewer", fleets: ["web"] }]));
+  expect(refusalOf({ may }, "POST /freezes", "web")).toContain("operator role on web");
+  expect(refusalOf({ may }, "POST /freezes", null)).toContain("globally");
+  expect(refusalOf({ may }, "POST /tokens/api", "web")).toContain("admin role globally");
+  expect(refusalOf({ may }, "POST /gitops/sync")).not.toContain("globally");
+});

@@ -157,7 +157,7 @@ async function remove(
   return transaction(deps.pool, async (tx) => {
     const [deleted] = await deleteAgents(tx, [id], { principal: by.name, reason, force, now: deps.now() });
     if (deleted === undefined) throw failure("not_found", { what: `agent ${id}` });
-    return deleted;
+    return { uid: deleted.uid, hostName: deleted.hostName };
   });
 }
 

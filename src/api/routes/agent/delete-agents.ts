@@ -3,6 +3,7 @@ import { CHANNELS } from "../../../domain/channels.ts";
 import { failure } from "../../../domain/errors.ts";
 import { deleteAgent } from "../../../store/agent/forget-agents.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
+import { readAgentFleet } from "../../../store/auth/fleet-limit.ts";
 import { removeMembers } from "../../../store/auth/token-members.ts";
 import { notify, type Db } from "../../../store/database.ts";
 
@@ -13,7 +14,10 @@ export async function deleteAgents(
   tx: Db,
   uids: readonly string[],
   { principal, reason, force, now }: DeleteRequest,
-): Promise<{ uid: string; hostName: string }[]> {
+): Promise<{ uid: string; hostName: string; fleet: string | null }[]> {
+  // First, because an updater has the fleet of its collector.
+  const fleets = new Map<string, string | null>();
+  for (const uid of uids) fleets.set(uid, await readAgentFleet(tx, uid));
   const deleted = [];
   for (const uid of uids) {
     const row = await deleteAgent(tx, uid, force, now);
@@ -22,12 +26,12 @@ export async function deleteAgents(
         control: "delete",
         because: `an update of ${row.hostName} is in progress and the host may still complete it; wait, or force the deletion`,
       });
-    if (row !== undefined) deleted.push({ uid, hostName: row.hostName });
+    if (row !== undefined) deleted.push({ uid, hostName: row.hostName, fleet: fleets.get(uid) ?? null });
   }
   await removeMembers(tx, uids);
   // Last, so that no row is awaited while the audit log is locked.
-  for (const { uid, hostName } of deleted) {
-    const detail = { reason, hostName, ...(force && { force }) };
+  for (const { uid, hostName, fleet } of deleted) {
+    const detail = { reason, hostName, ...(fleet !== null && { fleet }), ...(force && { force }) };
     await appendAudit(tx, { principal, action: "agents.delete", object: uid, outcome: "accepted", detail }, now);
   }
   await notify(tx, CHANNELS.agents);

@@ -12,6 +12,7 @@ import {
   revokeHostCredential,
   type HostCredentialRow,
 } from "../../../store/auth/host-credentials.ts";
+import { readAgentFleet } from "../../../store/auth/fleet-limit.ts";
 import { transaction, type Db, type Pool } from "../../../store/database.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { auditRevocation } from "../auth/host-credentials.ts";
@@ -101,9 +102,10 @@ const remove = (pool: Pool, id: string, request: DeleteRequest, revoke: boolean)
     if (agents.length === 0) throw failure("not_found", { what: `agent ${id}` });
     const [own] = await findHostCredentials(tx, { id, name: null });
     const changed = revoke && (await revokeHostCredential(tx, requireRevocable(own, agents).id));
+    const fleet = await readAgentFleet(tx, id);
     const deleted = await deleteHost(tx, agents, request);
     if (own === undefined) return deleted;
-    if (changed) await auditRevocation(tx, own, request);
+    if (changed) await auditRevocation(tx, own, request, fleet);
     return { ...deleted, credential: { id: own.id, revoked: revoke || own.revokedAt !== null } };
   });
 

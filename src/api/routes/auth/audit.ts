@@ -2,12 +2,21 @@
 import { Readable } from "node:stream";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
+import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
+import { visibleDetail } from "../../../domain/rest/auth/visible-audit.ts";
 import { auditPage, auditVerdict } from "../../../domain/rest/auth/audit.ts";
 import { pageQuery } from "../../../domain/rest/common.ts";
 import { problems } from "../../../domain/rest/problem.ts";
-import { exportAudit, listAudit, verifyAudit, type ChainVerdict } from "../../../store/auth/audit-read.ts";
+import {
+  exportAudit,
+  listAudit,
+  verifyAudit,
+  type AuditRow,
+  type ChainVerdict,
+} from "../../../store/auth/audit-read.ts";
 import type { Pool } from "../../../store/database.ts";
 import { safeJson } from "../../../domain/text/unshown.ts";
+import { visibleFleets } from "../../auth/authorize.ts";
 
 const moment = z.iso.datetime({ offset: true });
 const dateOf = (text: string | undefined): Date | undefined => (text === undefined ? undefined : new Date(text));
@@ -19,6 +28,7 @@ const filters = pageQuery.extend({
   action: z.string().max(200).optional(),
   object: z.string().max(300).optional(),
   principal: z.string().max(200).optional(),
+  token: z.string().max(200).optional().describe("Name or ID of the API token that acted."),
   outcome: z.enum(["accepted", "refused"]).optional(),
   from: moment.optional().describe("Include entries at or after this time."),
   to: moment.optional().describe("Include entries before this time."),
@@ -34,7 +44,7 @@ export const auditRoutes =
       schema: {
         tags,
         summary: "List audit log entries",
-        description: "Changes and denied requests, newest first.",
+        description: "Changes and denied requests, newest first. A fleet role gets the entries of its fleets.",
         querystring: filters,
         response: { ...problems, 200: auditPage },
       },
@@ -42,10 +52,9 @@ export const auditRoutes =
         const { cursor, limit, from, to, ...filter } = request.query;
         const before = cursor === undefined ? undefined : BigInt(cursor);
         const between = { from: dateOf(from), to: dateOf(to) };
-        const rows = await listAudit(pool, { ...filter, ...between, before, limit: limit + 1 });
-        const items = rows
-          .slice(0, limit)
-          .map((row) => ({ ...row, seq: row.seq.toString(), at: row.at.toISOString() }));
+        const visible = visibleFleets(request);
+        const rows = await listAudit(pool, { ...filter, ...between, visible, before, limit: limit + 1 });
+        const items = rows.slice(0, limit).map((row) => showEntry(row, visible));
         return { items, next: rows.length > limit ? (items.at(-1)?.seq ?? null) : null };
       },
     });
@@ -76,21 +85,34 @@ const exportRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): unk
     schema: {
       tags: ["audit"],
       summary: "Export the audit log",
-      description: "JSON Lines, oldest first, including the chain hashes.",
+      description:
+        "JSON Lines, oldest first, including the chain hashes. A fleet role gets the entries of its fleets, without hashes.",
       querystring: filters.pick({ from: true, to: true }),
       produces: ["application/x-ndjson"],
       response: { ...problems, 200: { content: { "application/x-ndjson": { schema: z.string() } } } },
     },
     handler: async (request, reply) => {
-      const rows = exportAudit(pool, { from: dateOf(request.query.from), to: dateOf(request.query.to) });
+      const visible = visibleFleets(request);
+      const rows = exportAudit(pool, { from: dateOf(request.query.from), to: dateOf(request.query.to), visible });
       reply.header("cache-control", "no-store").header("content-disposition", 'attachment; filename="audit.jsonl"');
       // a stream is sent as it is
-      return reply.type("application/x-ndjson").send(Readable.from(linesOf(rows)) as never);
+      return reply.type("application/x-ndjson").send(Readable.from(linesOf(rows, visible)) as never);
     },
   });
 
-async function* linesOf(rows: ReturnType<typeof exportAudit>): AsyncGenerator<string> {
-  for await (const row of rows) yield `${safeJson({ ...row, seq: row.seq.toString(), at: row.at.toISOString() })}\n`;
+function showEntry(row: AuditRow, visible: FleetLimit): z.output<typeof auditPage>["items"][number] {
+  const { apiToken: token = null, ...detail } = row.detail;
+  const [seq, at] = [row.seq.toString(), row.at.toISOString()];
+  return { ...row, seq, at, token, detail: visibleDetail(visible, { action: row.action, detail }) };
+}
+
+/**
+ * To verify the chain offline, a reader needs `detail` as it is stored. A part of the log cannot be verified, and its
+ * hashes would confirm guesses about the hidden entries in between.
+ */
+async function* linesOf(rows: ReturnType<typeof exportAudit>, visible: FleetLimit): AsyncGenerator<string> {
+  for await (const { prevHash, hash, ...row } of rows)
+    yield `${safeJson({ ...showEntry(row, visible), ...(visible === null && { detail: row.detail, prevHash, hash }) })}\n`;
 }
 
 const showVerdict = (it: ChainVerdict): z.output<typeof auditVerdict> =>

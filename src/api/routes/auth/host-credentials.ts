@@ -68,12 +68,15 @@ const revoke = ({ pool, now }: Deps, id: string, principal: string, reason: stri
     return { ...show(row), changed };
   });
 
+/** `fleet` is required if the hosts were deleted, because the entry's fleet cannot be found afterward. */
 export function auditRevocation(
   tx: Db,
   { id, hostName }: HostCredentialRow,
   { principal, reason, now }: { principal: string; reason: string; now: Date },
+  fleet: string | null = null,
 ): Promise<void> {
-  const entry = { principal, action: "hosts.revoke", object: `host/${hostName}`, detail: { id, reason } };
+  const detail = { id, reason, ...(fleet !== null && { fleet }) };
+  const entry = { principal, action: "hosts.revoke", object: `host/${hostName}`, detail };
   return appendAudit(tx, { ...entry, outcome: "accepted" }, now);
 }
 

@@ -54,7 +54,8 @@ const openRoute = (app: App, deps: SessionDeps): unknown =>
     handler: async (request, reply) => {
       const by = principalOf(request);
       const { token } = by;
-      if (token === undefined)
+      // A session must not renew itself.
+      if (by.via !== "token" || token === undefined)
         throw failure("invalid_request", { message: "an API token is required to create a session" });
       const now = deps.now();
       const session = await transaction(deps.pool, async (tx) => {

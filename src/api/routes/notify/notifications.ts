@@ -4,7 +4,9 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import type { NotifyTarget } from "../../../domain/config/notifications.ts";
 import { failure } from "../../../domain/errors.ts";
+import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
 import { describeNotification } from "../../../domain/notify/describe.ts";
+import { visibleData } from "../../../domain/notify/visible-data.ts";
 import * as rest from "../../../domain/rest/notification.ts";
 import { badGateway, problems } from "../../../domain/rest/problem.ts";
 import { appendAudit, audit } from "../../../store/auth/audit.ts";
@@ -18,6 +20,7 @@ import {
   type NotificationRow,
 } from "../../../store/notify/notifications.ts";
 import { principalOf } from "../../auth/auth.ts";
+import { visibleFleets } from "../../auth/authorize.ts";
 
 type NotificationDeps = {
   pool: Pool;
@@ -36,11 +39,12 @@ export const notificationRoutes =
       schema: {
         tags,
         summary: "List notifications",
-        description: "Newest first, with the delivery status for each target.",
+        description:
+          "Newest first, with the delivery status for each target. A fleet role gets those of its fleets, without `deliveries`.",
         querystring: rest.notificationQuery,
         response: { ...problems, ...badGateway, 200: rest.notificationPage },
       },
-      handler: async (request) => list(deps, request.query),
+      handler: async (request) => list(deps, request.query, visibleFleets(request)),
     });
     app.route({
       method: "GET",
@@ -51,7 +55,7 @@ export const notificationRoutes =
         params: rest.notificationParams,
         response: { ...problems, ...badGateway, 200: rest.notification },
       },
-      handler: async (request) => one(deps, request.params.id),
+      handler: async (request) => one(deps, request.params.id, visibleFleets(request)),
     });
     app.route({
       method: "POST",
@@ -100,22 +104,26 @@ function targetRoutes(app: Parameters<FastifyPluginAsyncZod>[0], deps: Notificat
 
 const targetsOf = ({ settings }: NotificationDeps): readonly NotifyTarget[] => settings.notifications ?? [];
 
-async function list(deps: NotificationDeps, { cursor, kind, limit }: z.output<typeof rest.notificationQuery>) {
+async function list(
+  deps: NotificationDeps,
+  { cursor, kind, limit }: z.output<typeof rest.notificationQuery>,
+  visible: FleetLimit,
+) {
   const before = cursor === undefined ? undefined : BigInt(cursor);
-  const found = await listNotifications(deps.pool, { before, kind, limit: limit + 1 });
+  const found = await listNotifications(deps.pool, { visible, before, kind, limit: limit + 1 });
   const rows = found.slice(0, limit);
   const deliveries = await readDeliveries(
     deps.pool,
     rows.map(({ id }) => id),
   );
-  const items = rows.map((row) => show(deps, row, deliveries.get(row.id) ?? []));
+  const items = rows.map((row) => show(deps, row, deliveries.get(row.id) ?? [], visible));
   return { items, next: found.length > limit ? (items.at(-1)?.id ?? null) : null };
 }
 
-async function one(deps: NotificationDeps, id: string): Promise<Shown> {
-  const row = await readNotification(deps.pool, BigInt(id));
+async function one(deps: NotificationDeps, id: string, visible: FleetLimit): Promise<Shown> {
+  const row = await readNotification(deps.pool, BigInt(id), visible);
   if (row === undefined) throw failure("not_found", { what: `notification ${id}` });
-  return show(deps, row, (await readDeliveries(deps.pool, [row.id])).get(row.id) ?? []);
+  return show(deps, row, (await readDeliveries(deps.pool, [row.id])).get(row.id) ?? [], visible);
 }
 
 /** Stores the notification and its audit entry in one transaction. A worker sends it. */
@@ -157,8 +165,16 @@ async function resend(
   throw failure("control_conflict", { control: "resend", because: "the notification has no failed deliveries" });
 }
 
-function show({ settings }: NotificationDeps, row: NotificationRow, deliveries: readonly DeliveryRow[]): Shown {
-  const { title, todo, path } = describeNotification(row.kind, row.data);
+function show(
+  { settings }: NotificationDeps,
+  row: NotificationRow,
+  deliveries: readonly DeliveryRow[],
+  visible: FleetLimit,
+): Shown {
+  const data = visibleData(visible, row);
+  const { title, todo, path } = describeNotification(row.kind, data);
+  // Receivers belong to the server, and their errors can contain addresses.
+  const shown = visible === null ? deliveries : [];
   return {
     id: row.id.toString(),
     kind: row.kind,
@@ -166,10 +182,10 @@ function show({ settings }: NotificationDeps, row: NotificationRow, deliveries: 
     title,
     todo,
     link: `${settings.server.publicUrl}${path}`,
-    data: row.data,
+    data,
     state: stateOf(row, deliveries),
     deliveredAt: row.deliveredAt?.toISOString() ?? null,
-    deliveries: deliveries.map(({ lastAt, nextAt, deliveredAt, errorCode, errorMessage, ...it }) => ({
+    deliveries: shown.map(({ lastAt, nextAt, deliveredAt, errorCode, errorMessage, ...it }) => ({
       ...it,
       lastAt: lastAt?.toISOString() ?? null,
       nextAt: nextAt?.toISOString() ?? null,

@@ -5,7 +5,8 @@
 import { mayAct, ROLES, type Role } from "./roles.ts";
 import type { FleetLimit } from "../../fleet/fleet-patterns.ts";
 import { scopeOf, type FleetScope } from "./fleet-scopes.ts";
-import { fleetsWith, rightsText, type Rights } from "./rights.ts";
+import { missingRole } from "./missing-role.ts";
+import { fleetsWith, type Rights } from "./rights.ts";
 
 /** `nobody`: no credential is required. `own`: the endpoint has its own credential, and roles do not apply. */
 export type Need = "nobody" | "own" | Role;
@@ -113,6 +114,9 @@ export const ACCESS = {
   "GET /tokens/certificates": "admin",
   "POST /tokens/certificates": "admin",
   "DELETE /tokens/certificates/{subject}": "admin",
+  "GET /tokens/certificate-limits": "admin",
+  "POST /tokens/certificate-limits": "admin",
+  "DELETE /tokens/certificate-limits/{subject}": "admin",
   "DELETE /tokens/{kind}/{id}": "admin",
   "GET /host-credentials": "viewer",
   "POST /host-credentials/{id}/revoke": "operator",
@@ -156,11 +160,13 @@ export function permissionsOf(rights: Rights): Partial<Record<ApiCall, Permissio
   const of = (call: ApiCall): [ApiCall, Permission][] => {
     const need: Need = ACCESS[call];
     if (need === "nobody" || need === "own" || (call.startsWith("GET ") && need === "viewer")) return [];
-    const fleets = fleetsFor(rights, need, scopeOf(call));
+    const scope = scopeOf(call);
+    const fleets = fleetsFor(rights, need, scope);
     if (fleets === null) return [[call, { allowed: true, need, reason: null }]];
-    const where = fleetsWith(rights, need)?.length === 0 ? "" : " globally";
-    const reason = `your role is ${rightsText(rights)}, but this action requires the ${need} role${where}; ask an admin for access`;
-    return [[call, { allowed: false, need, reason, ...(fleets.length > 0 && { fleets: [...fleets] }) }]];
+    const { have, where } = missingRole(rights, need, scope === "shared" ? "any" : "global");
+    const reason = `your role is ${have}, but this action requires the ${need} role${where === undefined ? "" : ` ${where}`}; ask an admin for access`;
+    const isByFleet = where !== undefined && scope !== "global" && scope !== "shared";
+    return [[call, { allowed: false, need, reason, ...(isByFleet && { fleets: [...fleets] }) }]];
   };
   return Object.fromEntries(CALLS.flatMap(of));
 }

@@ -7,6 +7,10 @@ const auditRow = z.object({
   seq: z.string(),
   at: time,
   principal: z.string(),
+  token: z
+    .object({ id: z.string(), name: z.string() })
+    .nullable()
+    .describe("The API token that acted, also through a session. Null without one, and in entries up to release 0.3."),
   claimed: z.string().nullable().describe("The sender named in a raw Temporal signal. Not authenticated."),
   action: z.string(),
   object: z.string(),

@@ -7,7 +7,7 @@ import css from "./tokens.module.css";
 
 type Props = { created: NewToken; onSaved: () => void };
 
-export function NewTokenBox({ created: { kind, name, token }, onSaved }: Props) {
+export function NewTokenBox({ created: { kind, name, token, owner }, onSaved }: Props) {
   const heading = useRef<HTMLHeadingElement>(null);
   const blocker = useBlocker(({ nextLocation }) => !nextLocation.pathname.startsWith("/tokens"));
   useEffect(() => heading.current?.focus(), [token]);
@@ -22,6 +22,12 @@ export function NewTokenBox({ created: { kind, name, token }, onSaved }: Props) 
         New {kind} {name}
       </h2>
       <p>Copy the token now. It cannot be shown again.</p>
+      {owner !== undefined && (
+        <p>
+          It counts as {owner} in the audit log and in two-person approvals. For another person, create a token with
+          that owner.
+        </p>
+      )}
       <CopyBlock label="token" text={token} />
       <div className={css.buttons}>
         <button type="button" onClick={onSaved}>

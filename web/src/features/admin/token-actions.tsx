@@ -9,7 +9,12 @@ import type { ApiToken, DeniedCertificate, EnrollmentToken, Session } from "./to
 import { FleetsField, fleetsIn, RightsFields, rightsIn } from "./rights-fields.tsx";
 
 /** A token that was just created. This is the only time that its secret is known. */
-export type NewToken = { kind: "API token" | "enrollment token" | "watch-only token"; name: string; token: string };
+export type NewToken = {
+  kind: "API token" | "enrollment token" | "watch-only token";
+  name: string;
+  token: string;
+  owner?: string;
+};
 export type OnCreated = (token: NewToken) => void;
 type Created = { name: string; token: string; watchOnly?: boolean };
 
@@ -43,7 +48,8 @@ export const createApiToken = (me: string, onCreated: OnCreated): Action => ({
   name: "create-api",
   verb: "Create token",
   title: "Create an API token",
-  effect: "Anyone who has the token can use the API with its role. The token is shown only once.",
+  effect:
+    "Anyone who has the token can use the API with its role, and counts as its owner in the audit log and in approvals. The token is shown only once.",
   undoHint: "You can revoke it at any time.",
   call: "POST /tokens/api",
   reason: "none",
@@ -70,8 +76,8 @@ export const createApiToken = (me: string, onCreated: OnCreated): Action => ({
       ...optionalText(form, "owner"),
       ...optionalTime(form, "expiresAt"),
     };
-    const { name, token } = await sendChange<Created>("POST", "/tokens/api", body, key);
-    onCreated({ kind: "API token", name, token });
+    const { name, token, owner } = await sendChange<Created & { owner: string }>("POST", "/tokens/api", body, key);
+    onCreated({ kind: "API token", name, token, owner });
     return `Created ${name}`;
   },
   invalidates: TOKENS,

@@ -3,6 +3,7 @@
 /** URL parameters with their labels. All but `row` are also API parameters. */
 const FILTERS = {
   principal: "principal",
+  token: "token",
   action: "action",
   object: "object",
   outcome: "outcome",

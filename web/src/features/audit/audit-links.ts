@@ -6,6 +6,8 @@ const pathOf = (...segments: string[]): string => `/${segments.map(encodeURIComp
 /** A principal has no page of its own, so this lists its entries. */
 export const principalPath = (name: string): string => `/audit?${new URLSearchParams({ principal: name })}`;
 
+export const tokenPath = (name: string): string => `/audit?${new URLSearchParams({ token: name })}`;
+
 type Named = Pick<AuditRow, "action" | "object" | "detail">;
 
 /** Null if the object has no page. Names are user input, so they only ever become path segments. */

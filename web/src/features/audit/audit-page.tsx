@@ -1,6 +1,7 @@
 /** The audit log, newest first. Its filters are kept in the URL. */
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { useSearchParams } from "react-router";
+import { useMe } from "../../app/me.ts";
 import { auditQuery, filterText, fromField, toField, type AuditFilter } from "./audit-filters.ts";
 import { plural } from "../../format/counts.ts";
 import { labelOf } from "../../format/labels.ts";
@@ -19,6 +20,7 @@ import css from "../../ui/styles/list.module.css";
 
 export function Audit() {
   const [params, setParams] = useSearchParams();
+  const { fleetsOnly = false } = useMe();
   const query = useInfiniteQuery(readAudit(auditQuery(params)));
   const rows = (query.data?.pages ?? []).flatMap(({ items }) => items);
   const filters = filterText(params);
@@ -33,8 +35,8 @@ export function Audit() {
   return (
     <>
       <PageHead name="Audit log" actions={<Download params={params} />} />
-      <AuditChain />
-      <Card title="Entries" aside={<Refresh query={query} />} flush>
+      {!fleetsOnly && <AuditChain />}
+      <Card title={fleetsOnly ? "Entries of your fleets" : "Entries"} aside={<Refresh query={query} />} flush>
         <Filters params={params} choose={choose} rows={rows} />
         <p className={css.more}>
           {query.isPlaceholderData
@@ -61,7 +63,7 @@ export function Audit() {
 }
 
 function summary(count: number, hasMore: boolean, filters: string): string {
-  if (count === 0) return filters === "" ? "The audit log is empty." : `No entries match ${filters}.`;
+  if (count === 0) return filters === "" ? "There are no entries." : `No entries match ${filters}.`;
   const entries = plural(count, "entry", "entries");
   return `${hasMore ? `The newest ${entries}` : entries}${filters === "" ? "" : ` with ${filters}`}.`;
 }
@@ -92,6 +94,7 @@ function Filters({ params, choose, rows }: FiltersProps) {
   });
   const known = (name: "principal" | "action" | "object") =>
     Array.from(new Set(rows.map((row) => row[name]))).toSorted();
+  const tokens = Array.from(new Set(rows.flatMap(({ token }) => token?.name ?? []))).toSorted();
   const moment = (name: "from" | "to") => ({
     type: "datetime-local" as const,
     value: toField(params.get(name) ?? ""),
@@ -101,6 +104,7 @@ function Filters({ params, choose, rows }: FiltersProps) {
   return (
     <div className={`${css.filters ?? ""} ${table.filters ?? ""}`}>
       <ExactField label="Principal" known={known("principal")} {...of("principal")} />
+      <ExactField label="Token" known={tokens} {...of("token")} />
       <ExactField label="Action" known={known("action")} {...of("action")} />
       <ExactField label="Object" known={known("object")} {...of("object")} />
       <label>

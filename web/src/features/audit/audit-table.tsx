@@ -2,7 +2,7 @@
 import { Link } from "react-router";
 import { detailOf } from "./audit-detail.ts";
 import { timestamp } from "./audit-filters.ts";
-import { objectLink, principalPath } from "./audit-links.ts";
+import { objectLink, principalPath, tokenPath } from "./audit-links.ts";
 import type { AuditRow } from "./audit-reads.ts";
 import { DataTable, type Column } from "../../ui/data-table.tsx";
 import { Badge } from "../../ui/status.tsx";
@@ -22,10 +22,16 @@ const COLUMNS: readonly Column<AuditRow>[] = [
   },
   {
     title: "Principal",
-    cell: ({ principal, claimed }) => (
+    cell: ({ principal, claimed, token }) => (
       <span className="break">
         <Link to={principalPath(principal)}>{principal}</Link>
         {claimed !== null && <span className="muted"> claims to be {claimed}</span>}
+        {token !== null && (
+          <span className={css.row} title={`Token ID ${token.id}`}>
+            {" "}
+            with token <Link to={tokenPath(token.name)}>{token.name}</Link>
+          </span>
+        )}
       </span>
     ),
   },

@@ -36,7 +36,7 @@ export function CommitActions({ status: { commit, fleets, state } }: { status: C
       effect,
       undoHint: "To continue later, resume or retry each fleet's rollout.",
       call: CALL,
-      fleet: fleets.find(({ fleet }) => refusalOf(me, CALL, fleet) === null)?.fleet,
+      fleet: (fleets.find(({ fleet }) => refusalOf(me, CALL, fleet) === null) ?? fleets[0])?.fleet,
       reason: control === "pause" ? "optional" : "required",
       danger: control !== "pause",
       fields: <DryRun path={path} />,
