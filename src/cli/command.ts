@@ -5,7 +5,7 @@ import type { Api } from "../client/client.ts";
 import { followEvents, type StreamNews } from "../client/events.ts";
 import { findConnection, type ConnectionOptions } from "./connection.ts";
 import type { Validator } from "../git/reader/run-validation.ts";
-import type { Fit, Output } from "./output/print.ts";
+import { forPeople, type Fit, type Output } from "./output/print.ts";
 import { paintFor, type Paint } from "./output/terminal.ts";
 import { fetchFor } from "./server-fetch.ts";
 import { UsageError } from "./usage-error.ts";
@@ -34,6 +34,8 @@ export type Context = {
   format: () => OutputFormat;
   /** Prints `value` as JSON or YAML when that was asked for, else `text`, which gets the columns of the terminal. */
   show: (value: unknown, text: (fit: Fit) => string) => void;
+  /** As `show`, for a configuration or a script. Unless it goes to a terminal, its text stays exact. */
+  showFile: (value: unknown, text: () => string) => void;
   exitCode: (code: number) => void;
   /** Where the token came from, for error messages. Undefined before the first request. */
   servedBy: () => string | undefined;
@@ -59,8 +61,16 @@ export function contextOf(
 ): Context {
   const fit = io.isTerminal === true ? io.columns : undefined;
   let servedBy: string | undefined;
+  const marked = forPeople(io);
+  const showOn =
+    (textOutput: Output): Context["show"] =>
+    (value, text) => {
+      const format = formatOf(program);
+      if (format === "table") textOutput.out(text(fit));
+      else io.out(format === "json" ? safeJson(value, 2) : safeYaml(value));
+    };
   return {
-    io,
+    io: marked,
     validator,
     exitCode,
     servedBy: () => servedBy,
@@ -88,11 +98,8 @@ export function contextOf(
       return followEvents({ server, token, signal, ...(await fetchFor(server, ca, env)) });
     },
     format: () => formatOf(program),
-    show: (value, text) => {
-      const format = formatOf(program);
-      if (format === "table") io.out(text(fit));
-      else io.out(format === "json" ? safeJson(value, 2) : safeYaml(value));
-    },
+    show: showOn(marked),
+    showFile: showOn(io.isTerminal === true ? marked : io),
   };
 }
 

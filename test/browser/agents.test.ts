@@ -2,6 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Locator, Page } from "playwright-core";
 import { agentConfigRoutes } from "../../src/api/routes/agent/agent-config.ts";
+import { CHANNELS } from "../../src/domain/channels.ts";
+import { notify } from "../../src/store/database.ts";
 import {
   alert,
   dialogAnswer,
@@ -63,6 +65,44 @@ describe.skipIf(noBrowser)(`the host pages (skipped without ${BROWSER})`, () => 
     await shot(page, "hosts-odd");
     await page.getByRole("combobox", { name: "Agent kind" }).selectOption("updater");
     await untilCount(/^4 /);
+  });
+
+  it("lets no text of a host reverse its neighbors, and keeps Hebrew and emoji", async () => {
+    const { pool } = world.api.database;
+    const uid = ODD_HOSTS.duplicate;
+    const rename = (name: string) => pool.query("update agents set host_name = $2 where uid = $1", [uid, name]);
+    /** Whether the browser draws the 1 of each "123" left of its 3. */
+    const drawnInOrder = (): Promise<unknown> =>
+      page.evaluate(`(() => {
+        const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), found = new Set();
+        for (let node; (node = walker.nextNode()); ) {
+          const at = node.data.indexOf("123"), range = new Range();
+          const left = (k) => (range.setStart(node, k), range.setEnd(node, k + 1), range.getBoundingClientRect().left);
+          if (node.data.includes("odd") && at >= 0 && node.parentElement.checkVisibility()) found.add(left(at) < left(at + 2));
+        }
+        return [...found];
+      })()`);
+    try {
+      await rename("odd\u202e123\u2067\u200b שלום 👩\u200d💻");
+      for (const path of ["/agents?host=odd", `/agents/${uid}`]) {
+        await open(path);
+        await page
+          .getByRole("main")
+          .getByText(/odd.123/)
+          .first()
+          .waitFor();
+        expect(await drawnInOrder()).toEqual([true]);
+        expect(await page.content()).not.toMatch(/[\p{Bidi_Control}\u200b]/u);
+      }
+      expect(await page.title()).toContain("odd\uFFFD123\uFFFD\uFFFD שלום 👩\u200d💻");
+      // A live update changes the text of existing nodes.
+      await rename("odder\u202e123");
+      await notify(pool, CHANNELS.agents);
+      await page.getByRole("heading", { name: /odder.123/ }).waitFor();
+      expect(await drawnInOrder()).toEqual([true]);
+    } finally {
+      await rename("edge-1");
+    }
   });
 
   it("renders only visible rows, loads more while scrolling, and opens a host by keyboard", async () => {

@@ -113,6 +113,20 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
     await page.getByRole("group", { name: "command", exact: true }).getByText("--transport http").waitFor();
   });
 
+  it("sets and removes a fleet limit of certificates", async () => {
+    const { page } = await borrowTab(world);
+    await page.goto(`${world.base()}/tokens/certificates`);
+    await page.getByRole("button", { name: "Set limit" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("Subject").fill("*.shop/eu");
+    await dialog.getByLabel("Fleets").fill("web, shop-*");
+    await dialog.getByRole("button", { name: "Set" }).click();
+    const row = page.getByRole("row", { name: /^\*\.shop\/eu web, shop-\* 0 / });
+    await row.getByRole("button", { name: "Remove" }).click();
+    await dialog.getByRole("button", { name: "Remove" }).click();
+    await row.waitFor({ state: "detached" });
+  });
+
   it("allows and denies certificates, and ends a session", async () => {
     const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/tokens/certificates`);
@@ -150,7 +164,7 @@ describe.skipIf(noBrowser)(`the tokens page (skipped without ${BROWSER})`, () =>
       await placeholder(page, role, "admin", "API tokens").waitFor();
       await page.getByRole("link", { name: "Sessions" }).click();
       await placeholder(page, role, "admin", "sessions").waitFor();
-      await page.getByRole("link", { name: "Denied certificates" }).click();
+      await page.getByRole("link", { name: "Client certificates" }).click();
       await placeholder(page, role, "admin", "certificates").waitFor();
       await page.getByRole("link", { name: "Enrollment tokens" }).click();
       await placeholder(page, role, "admin", "enrollment tokens").waitFor();

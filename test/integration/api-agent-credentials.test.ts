@@ -235,6 +235,14 @@ describe("the certificates of a subject", () => {
     expect((await ask("DELETE", "/tokens/certificates/x", undefined, "viewer")).status).toBe(403);
   });
 
+  it("cannot reverse a line of myrctl with their text, and JSON keeps it", async () => {
+    const subject = "a\u202eb\u2067";
+    expect((await run("tokens", "deny-certificate", subject, "--reason", "שלום")).out).toContain("a\uFFFDb\uFFFD:");
+    expect((await run("tokens", "certificates")).out).toMatch(/^a\uFFFDb\uFFFD {5}\d.* שלום$/m);
+    expect(JSON.parse((await run("tokens", "certificates", "--json")).out)).toMatchObject([{ subject }]);
+    await run("tokens", "allow-certificate", subject);
+  });
+
   it("are denied, listed and allowed by myrctl", async () => {
     expect((await run("tokens", "certificates")).out.trimEnd()).toMatchInlineSnapshot(`"No denied certificates."`);
     expect(await run("tokens", "deny-certificate", "web 1")).toMatchObject({ code: 2, out: "" });

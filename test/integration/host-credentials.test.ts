@@ -5,6 +5,8 @@ import { join } from "node:path";
 import Fastify from "fastify";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { pokeReconcile } from "../../src/activities/start-workflows.ts";
+import { createHostSecrets } from "../../src/api/auth/host-secret.ts";
+import { createConfigCipher } from "../../src/api/opamp/effective-config/encryption.ts";
 import { createCredentials } from "../../src/api/opamp/admission/credentials.ts";
 import { EXCHANGE_PATH } from "../../src/domain/agents/host-credential.ts";
 import { mayLeave } from "../../src/domain/agents/offer-gate.ts";
@@ -300,6 +302,55 @@ it("recovers only an unchanged secret whose key is accepted, and needs no key fo
   expect(await accepts(second)).toBe(true);
 });
 
+const cipher = createConfigCipher(TEST_KEYS, "myriarch host credential v1");
+/** In the format of release 0.3.0, where `tail` is random. */
+const secretFromKey = (tokenId: string, hostName: string, tail = "random"): string =>
+  `myr_host_${cipher.seal(Buffer.from(JSON.stringify([newUid(), tokenId, hostName, [], Date.now(), tail]))).toString("base64url")}`;
+
+it("recovers no secret that was made without the enrollment token", async () => {
+  const { id, token } = await json("tokens create enrollment proof --fleet web");
+  const watching = await json("tokens create enrollment proof-watching --watch-only");
+  const grant = { host: newUid(), tokenId: id, hostName: "unproven", claims: [], issuedAt: new Date() };
+  const secrets = createHostSecrets(TEST_KEYS);
+  // A backup has the token's hash, and so the key of the proof.
+  const hash = hashSecret(token);
+  const fromBackup = createConfigCipher([hash], "myriarch host proof v1").seal(hash).toString("base64url");
+  for (const secret of [
+    secretFromKey(id, "unproven"),
+    secretFromKey(id, "unproven", `random.${fromBackup}`),
+    secrets.create(grant, watching.token),
+    secrets.create({ ...grant, tokenId: watching.id }, watching.token),
+  ]) {
+    const headers = { authorization: `Bearer ${secret}` };
+    const revocation = await api.app.inject({ method: "DELETE", url: EXCHANGE_PATH, headers });
+    expect([await accepts(secret), revocation.statusCode]).toEqual([false, 401]);
+  }
+  expect((await world.pool.query("select from host_credentials where host_name = 'unproven'")).rowCount).toBe(0);
+
+  const genuine = secrets.create(grant, token);
+  expect(await accepts(genuine)).toBe(true);
+  const contents = String(cipher.open(Buffer.from(genuine.slice("myr_host_".length), "base64url")));
+  expect(contents).not.toContain(token);
+  // Release 0.3.0 fails on more elements.
+  expect(JSON.parse(contents)).toHaveLength(6);
+});
+
+it("recovers the secrets of release 0.3.0 for 14 days after the upgrade, and keeps accepting them", async () => {
+  const { rows } = await world.pool.query<{ id: string; days: number }>(
+    `insert into enrollment_tokens (name, hash, created_by) values ('of-0.3.0', $1, 'old')
+     returning id, extract(day from recovers_unproven_until - now())::int as days`,
+    [hashSecret("of-0.3.0")],
+  );
+  const { id = "", days } = rows[0] ?? {};
+  const [early, late] = [secretFromKey(id, "early"), secretFromKey(id, "too-late")];
+  expect([days, await accepts(early)]).toEqual([14, true]);
+  await world.pool.query("update enrollment_tokens set recovers_unproven_until = '2020-01-01' where id = $1", [id]);
+  const proven = await obtain("proven", "of-0.3.0");
+  await lose(proven);
+  expect([await accepts(late), await accepts(proven)]).toEqual([false, true]);
+  expect((await findEnrollments(world.pool, [hashSecret(early)], new Date())).size).toBe(1);
+});
+
 it("undoes no revocation that the restored database has", async () => {
   const { id, token } = await newToken("barred");
   const next = await json("tokens rotate barred");
@@ -430,7 +481,7 @@ it("keeps the hosts of a limited token, its credentials and its successor out of
     expect(await readAgent(world.pool, uid)).toMatchObject({
       fleet: null,
       offer: null,
-      fleetReason: "cannot join fleet shop-eu; its enrollment token is limited to web",
+      fleetReason: "cannot join fleet shop-eu; its credential is limited to web",
     });
   }
   expect(await obtain("own", outside.token, { current: secret })).toBe(secret);

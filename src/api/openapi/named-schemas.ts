@@ -94,6 +94,7 @@ const NAMED = {
   System: system.system,
   CreatedApiToken: token.createdApiToken,
   CreatedEnrollmentToken: token.createdEnrollmentToken,
+  CertificateLimits: token.certificateLimits,
   DeniedCertificates: token.deniedCertificates,
   EnrolmentSnippet: token.enrolmentSnippet,
   Upload: upload.upload,

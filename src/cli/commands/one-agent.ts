@@ -51,7 +51,8 @@ export function addOneAgent(agents: Command, context: Context): void {
     .action(async (uid: string, options: ConfigOptions) => {
       const api = await context.api();
       const it = await answered(api.GET("/api/v1/agents/{uid}/config", { params: { path: { uid } } }));
-      context.show(it, () => configText(it, options));
+      const isOneFile = options.diff !== true && options.sent !== options.effective;
+      (isOneFile ? context.showFile : context.show)(it, () => configText(it, options));
     });
   for (const [kind, does] of COMMANDS)
     agents

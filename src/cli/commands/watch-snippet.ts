@@ -70,7 +70,7 @@ async function printSnippet(context: Context, options: Options, globals: Globals
   const { token, id } =
     given ?? (await answered(api.POST("/api/v1/tokens/enrollment", { body: { name, labels, watchOnly: true } })));
   const snippet = watchSnippet(request, token);
-  context.show(
+  context.showFile(
     { for: options.for, ...snippet, token, ...(id !== undefined && { tokenId: id, tokenName: name }) },
     () => {
       if (id !== undefined) context.io.err(`Created watch-only token ${name} (${id}). It cannot be shown again.`);

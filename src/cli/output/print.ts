@@ -1,6 +1,7 @@
 /** What myrctl writes: tables for people, JSON and YAML for programs. */
 import { formatTime } from "../../domain/format-time.ts";
-import { widthOf } from "./terminal.ts";
+import { markInvisible } from "../../domain/text/unshown.ts";
+import { visible, widthOf } from "./terminal.ts";
 
 export type Output = {
   out: (text: string) => void;
@@ -15,6 +16,18 @@ export type Output = {
   /** Asks the user for one line. Absent without a terminal. */
   ask?: (question: string) => Promise<string>;
 };
+
+/** Marks invisible characters in everything that is written, so that no command can forget it. */
+export function forPeople(io: Output): Output {
+  const { ask } = io;
+  const writers: Partial<Output> = {
+    out: (text) => io.out(markInvisible(text)),
+    err: (text) => io.err(markInvisible(text)),
+    ...(ask !== undefined && { ask: (question) => ask(markInvisible(question)) }),
+  };
+  // Not a copy: the terminal's size is read again after a resize.
+  return Object.assign(Object.create(io) as Output, writers);
+}
 
 export type Column<T> = [title: string, of: (row: T) => string | number | null | undefined];
 
@@ -112,10 +125,8 @@ export function wrap(text: string, fit: Fit, first = "", rest = first): string {
   return [...lines, line].join("\n");
 }
 
-/** Hosts can report any text, so control characters are replaced before printing. */
-export const plain = (value: string | number | null | undefined): string =>
-  // oxlint-disable-next-line no-control-regex -- exactly those are replaced
-  String(value ?? "-").replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, "\uFFFD");
+/** Hosts can report any text, so control and invisible characters are replaced before printing. */
+export const plain = (value: string | number | null | undefined): string => visible(String(value ?? "-"));
 
 /** Bytes for people: `812 B`, `14.2 MiB`, `3.1 GiB`. */
 export function sizeText(bytes: number): string {

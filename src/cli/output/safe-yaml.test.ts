@@ -5,7 +5,19 @@ import { emailText, slackBody, webhookBody } from "../../domain/notify/messages.
 import { safeJson } from "../../domain/text/unshown.ts";
 import { safeYaml } from "./safe-yaml.ts";
 
-const CHARS = ["\u001b", "\u007f", "\u0085", "\u009b", "\u202e", "\u2028", "\ufeff", "\r"];
+const CHARS = [
+  "\u001b",
+  "\u007f",
+  "\u0085",
+  "\u009b",
+  "\u202e",
+  "\u2028",
+  "\ufeff",
+  "\r",
+  "\u061c",
+  "\u2067",
+  "\u{e0041}",
+];
 
 test.each(CHARS.map((char) => [safeJson(char), char]))("%s reaches no terminal, and data keeps it", (_, char) => {
   const text = `a\\${char}2J "b"`;
@@ -19,6 +31,16 @@ test.each(CHARS.map((char) => [safeJson(char), char]))("%s reaches no terminal, 
     return [webhookBody(it, ""), slack.text, ...Object.values(emailText(it, ""))];
   });
   expect([safeYaml(value), safeJson(value), escapeMarkdown(text), ...messages].join("")).not.toContain(char);
+});
+
+test("YAML has no surrogate pairs, which Go's parser refuses", () => {
+  expect(safeYaml("\u{e0041}")).toBe(String.raw`"\U000e0041"`);
+});
+
+test("a webhook's message is marked, and its data is exact", () => {
+  const data = { fleet: "edge", n: 3, because: "a\u202eb" };
+  const body = webhookBody({ uid: "u", kind: "change_held", at: "2026-01-01T00:00:00Z", data }, "");
+  expect(JSON.parse(body)).toMatchObject({ title: expect.stringContaining("a\uFFFDb"), data });
 });
 
 test("other YAML is unchanged", () => {

@@ -9,5 +9,5 @@ export function safeYaml(value: unknown): string {
       if (typeof node.value === "string" && escapeUnshown(node.value) !== node.value) node.type = "QUOTE_DOUBLE";
     },
   });
-  return escapeUnshown(document.toString()).trimEnd();
+  return escapeUnshown(document.toString(), "yaml").trimEnd();
 }

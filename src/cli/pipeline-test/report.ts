@@ -1,4 +1,5 @@
 /** Formats the results of `myrctl test`. */
+import { safeJson } from "../../domain/text/unshown.ts";
 import { plural } from "../../domain/plural.ts";
 import { annotation } from "../output/formats/github.ts";
 import { escapeXml } from "../output/formats/junit.ts";
@@ -36,7 +37,7 @@ export function formatTests(format: TestOptions["format"], report: TestReport, p
   if (format !== "json")
     return [...(format === "github" ? annotationsOf(report) : []), ...textOf(report, paint)].join("\n");
   const tests = report.results.map((it) => ({ ...it, file: report.rooted(it.file) }));
-  return JSON.stringify({ passed: hasPassed(report), tests, notes: report.notes }, null, 2);
+  return safeJson({ passed: hasPassed(report), tests, notes: report.notes }, 2);
 }
 
 function textOf({ results, notes, shown }: TestReport, paint: Paint): string[] {

@@ -30,9 +30,9 @@ export function inline(text: string): string {
   });
 }
 
-/** Parsers disagree about a backslash before an escaped pipe, so a zero-width space separates the two. */
+/** Parsers disagree about a backslash before an escaped pipe, so a hair space separates the two. */
 export const tableRow = (cells: readonly string[]): string =>
-  `| ${cells.map((cell) => inline(cell).replaceAll("\\|", "\\\u200b|").replaceAll("|", "\\|")).join(" | ")} |`;
+  `| ${cells.map((cell) => inline(cell).replaceAll("\\|", "\\\u200a|").replaceAll("|", "\\|")).join(" | ")} |`;
 
 /** Each line of a unified diff starts with its mark, and so never with `/`. */
 export function diffBlock(lines: readonly string[]): string {

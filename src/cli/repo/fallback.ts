@@ -63,6 +63,6 @@ export function printFallback(
     return 1;
   }
   for (const { text } of shownConfigurations([result], snapshot.objects, options, context))
-    context.show({ fleet: fleet.name, text }, () => text.replace(/\n$/, ""));
+    context.showFile({ fleet: fleet.name, text }, () => text.replace(/\n$/, ""));
   return 0;
 }

@@ -38,6 +38,14 @@ const deploy = (): string => join(repository.work, "deploy");
 describe("render", () => {
   const render = (...args: string[]): Promise<Said> => myrctl(["render", ...args]);
 
+  test("invisible characters are marked for people, and exact in a pipe", async () => {
+    await repository.write({ ...FILES, "deploy/blueprints/base.yaml": blueprint('"a\\u200bb"') });
+    const argv = ["render", "--fleet", "core", deploy()];
+    expect((await myrctl(argv)).out).toContain("a\u200bb");
+    expect((await myrctl(argv, {}, true)).out).toContain("a\uFFFDb");
+    expect((await render("--fleet", "a\u202eb", deploy())).err).toContain("a\uFFFDb");
+  });
+
   test("one agent: the bytes that the server would send, and nothing else", async () => {
     await repository.write(FILES);
     const { code, out, err } = await render("--fleet", "core", deploy());

@@ -98,7 +98,7 @@ async function runRender(
   const rendering = renderFleet(verdict.objects, fleet, samples, versionOf(options));
   explainEmpty(rendering, options, context);
   const configurations = shownConfigurations(rendering.configurations, verdict.objects, options, context);
-  if (configurations.length > 0) context.show(configurations, () => print(configurations));
+  if (configurations.length > 0) context.showFile(configurations, () => print(configurations));
   return codeOf(rendering);
 }
 

@@ -59,6 +59,16 @@ export function decideExchange({ token, current, isMember, shared }: ExchangeFac
 /** What a secret was issued for. `claims`: instance UIDs that the host had with the shared token. */
 export type HostGrant = { host: string; tokenId: string; hostName: string; claims: readonly string[]; issuedAt: Date };
 
+/** Whether a secret shows that its issuer knew the enrollment token. Those of release 0.3.0 do not. */
+export type Proof = "valid" | "invalid" | "absent";
+export type RecoveringToken = { watchOnly: boolean; unprovenUntilMs: number | null };
+
+/** Whether a secret that the database lacks is taken for one that a restore has lost, and not for a forgery. */
+export function isRecoverable(proof: Proof, { watchOnly, unprovenUntilMs }: RecoveringToken, nowMs: number): boolean {
+  if (watchOnly) return false;
+  return proof === "valid" || (proof === "absent" && unprovenUntilMs !== null && nowMs < unprovenUntilMs);
+}
+
 export type RecoveryFacts = {
   /** The host's latest revocation. */
   revokedAt: Date | null;

@@ -1,4 +1,5 @@
 /** What `myriarchd doctor` finds, and how it is printed. */
+import { visible } from "../text/unshown.ts";
 import { redactGitText } from "../gitops/remote-names.ts";
 
 export type Outcome =
@@ -16,7 +17,7 @@ const MAX_DETAIL = 1_000;
 /** Details quote other systems, which may echo a credential or send control characters. */
 export function redact(finding: Finding, secrets: readonly string[]): Finding {
   const parts = secrets.flatMap(partsOf).toSorted((a, b) => b.length - a.length);
-  const detail = redactGitText(finding.detail, parts).replaceAll(/\p{Cc}+/gu, " ");
+  const detail = visible(redactGitText(finding.detail, parts).replaceAll(/\p{Cc}+/gu, " "));
   return { ...finding, detail: detail.slice(0, MAX_DETAIL) };
 }
 

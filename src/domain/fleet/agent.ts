@@ -14,7 +14,7 @@ export type FleetAgent = {
   /** Name of the enrollment token, when the credential is one: an inventory entry may pin it. */
   credentialName?: string;
   credentialLabels: Record<string, string>;
-  /** The fleets that its enrollment token is limited to. */
+  /** The fleets that its enrollment token or client certificate is limited to. */
   credentialFleets?: FleetLimit;
   attributes: Record<string, unknown>;
   /** Absent means live. Only live agents can contest a host name. */

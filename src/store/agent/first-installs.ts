@@ -6,6 +6,7 @@ import type { HostFacts } from "../../domain/first-install/decide.ts";
 import type { UpdaterAgent } from "../../domain/first-install/match.ts";
 import type { InstallFailure, Status } from "../../domain/first-install/state.ts";
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
+import { credentialFleets } from "../auth/fleet-limit.ts";
 import { notify, type Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
@@ -42,7 +43,7 @@ const agentColumns = (a: string): string =>
   `${a}.uid, ${a}.host_name as "hostName", ${a}.os, ${a}.arch, ${a}.service_name as "serviceName", ${a}.version,
    ${a}.credential, coalesce((select e.name from enrollment_tokens e where ${a}.credential = 'token:' || e.id::text), '')
      as "credentialName", ${a}.credential_labels as "credentialLabels", ${a}.attributes, ${a}.connected as live,
-   (select e.fleets from enrollment_tokens e where ${a}.credential = 'token:' || e.id::text) as "credentialFleets"`;
+   ${credentialFleets(`${a}.credential`)} as "credentialFleets"`;
 
 const NEW_HOSTS = `select updater as uid from first_installs union
        select u.uid from agents u left join agents c on c.uid = u.collector_uid

@@ -81,8 +81,9 @@ export async function createEnrollmentToken(
   const token = newSecret("myr_enroll_");
   const { rows } = await db.query<EnrollmentTokenRow>(
     `insert into enrollment_tokens
-       (name, labels, hash, created_by, expires_at, created_at, successor_of, closed_at, fleets, watch_only)
-     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+       (name, labels, hash, created_by, expires_at, created_at, successor_of, closed_at, fleets, watch_only,
+        recovers_unproven_until)
+     values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, null)
      on conflict (name) do nothing returning ${ENROLLMENT_COLUMNS}`,
     [
       it.name,

@@ -9,6 +9,7 @@ import { BRAND } from "../../domain/brand.ts";
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
+import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 
@@ -58,7 +59,7 @@ export const readHasImageVersion = async (db: Db, collector: string): Promise<bo
 async function readAgents(db: Db, condition: string, values: unknown[]): Promise<PlanAgent[]> {
   const { rows } = await db.query<PlanAgent & { credentialName: string | null }>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
-        e.name as "credentialName", e.fleets as "credentialFleets",
+        e.name as "credentialName", ${credentialFleets("a.credential")} as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live,
         a.first_seen_at as "firstSeenAt", a.last_seen_at as "lastSeenAt", a.unhealthy_components as unhealthy, encode(a.components_hash, 'hex') as "componentsHash", c.hash is not null as "hasConfig",
         ${hasImageVersion("a.uid")} as "hasImageVersion", a.receives_data as "receivesData",

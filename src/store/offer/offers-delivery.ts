@@ -24,7 +24,7 @@ import { readFleetFacts, type FleetRows } from "../agent/first-installs.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
 import { notify, type Db } from "../database.ts";
 import { lockAgainstFreeze, readFreezes } from "../freeze/freezes.ts";
-import { withinLimit } from "../auth/fleet-limit.ts";
+import { credentialFleets, withinLimit } from "../auth/fleet-limit.ts";
 import { awaitsRestoreCheck } from "../restore-check/outage.ts";
 
 export type OfferedArtifact = { id: string; fileName: string; sha256: Buffer; bundle: string };
@@ -64,10 +64,10 @@ type Row = Omit<OpenOffer, "artifact" | "body" | "blockedBy" | "intent"> & {
   artifactId: string | null;
 };
 
-/** During a rolling upgrade, a worker of an earlier release can plan a host into a fleet that its token excludes. */
-const IS_EXCLUDED = `exists (select from enrollment_tokens t where t.fleets is not null
-  and 'token:' || t.id::text = (select credential from agents where uid = o.recipient)
-  and not ${withinLimit("t.fleets", "o.fleet")})`;
+/** An offer can be older than a limit, or come from a worker of an earlier release that does not know the limit. */
+const IS_EXCLUDED = `exists (select from (select ${credentialFleets("ra.credential")} as fleets from agents ra
+    where ra.uid = case when o.job is null then o.recipient else o.host end) t
+  where not ${withinLimit("t.fleets", "o.fleet")})`;
 
 /** `SendingFacts` of the offer `o`. An executor job is the recipient of an offer, but no agent. */
 export const SENDING_FACTS = `${IS_EXCLUDED} as "isExcludedByToken",

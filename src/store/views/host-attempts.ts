@@ -2,6 +2,7 @@
 import type { FleetAgent } from "../../domain/fleet/agent.ts";
 import type { HostAttempt } from "../../domain/explain/explain-walk.ts";
 import { ACTUAL_ATTRIBUTES } from "../agent/collector-identity.ts";
+import { credentialFleets } from "../auth/fleet-limit.ts";
 import type { Db } from "../database.ts";
 
 type Row = Omit<HostAttempt, "sinceMs" | "offeredMs" | "finishedMs"> & {
@@ -37,7 +38,7 @@ const MAX_NAMESAKES = 100;
 export async function readNamesakes(db: Db, uid: string): Promise<FleetAgent[]> {
   const { rows } = await db.query<FleetAgent & { credentialName: string | null }>(
     `select a.uid, a.host_name as "hostName", a.os, a.arch, a.service_name as "serviceName", a.version, a.credential,
-        e.name as "credentialName", e.fleets as "credentialFleets",
+        e.name as "credentialName", ${credentialFleets("a.credential")} as "credentialFleets",
         a.credential_labels as "credentialLabels", ${ACTUAL_ATTRIBUTES} as attributes, a.connected as live
        from agents a left join enrollment_tokens e on a.credential = 'token:' || e.id::text
       where a.kind = 'collector' and lower(a.host_name) = (select lower(b.host_name) from agents b where b.uid = $1)

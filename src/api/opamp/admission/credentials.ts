@@ -111,8 +111,8 @@ function createRecovery({ pool, keys, now }: Deps): BatchedLookup<Enrollment | u
     ...cached,
     async query(secrets) {
       const verified = secrets.flatMap((secret) => {
-        const grant = hostSecrets.read(secret);
-        return grant === undefined ? [] : [{ secret, grant, hash: hashSecret(secret) }];
+        const decrypted = hostSecrets.read(secret);
+        return decrypted === undefined ? [] : [{ ...decrypted, hash: hashSecret(secret) }];
       });
       if (verified.length === 0) return new Map<string, Enrollment>();
       await recoverHostCredentials(pool, verified, now());

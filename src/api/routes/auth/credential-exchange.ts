@@ -32,6 +32,7 @@ import { deleteAgents } from "../agent/delete-agents.ts";
 import { auditRevocation } from "./host-credentials.ts";
 
 type Deps = { pool: Pool; keys: Keys; now: () => Date };
+type SharedToken = Enrollment & { secret: string };
 
 export const credentialExchangeRoute =
   (deps: Deps): FastifyPluginAsyncZod =>
@@ -57,8 +58,8 @@ export const credentialExchangeRoute =
 
 /** Only a valid secret revokes: an old one must not cut off the host that has replaced it. */
 async function revokeOwn({ pool, keys, now }: Deps, secret: string, address: string): Promise<SelfRevocation> {
-  const grant = createHostSecrets(keys).read(secret);
-  if (grant !== undefined) await recoverHostCredentials(pool, [{ secret, grant }], now());
+  const decrypted = createHostSecrets(keys).read(secret);
+  if (decrypted !== undefined) await recoverHostCredentials(pool, [decrypted], now());
   return transaction(pool, async (tx): Promise<SelfRevocation> => {
     const host = (await findHostCredential(tx, secret))?.host;
     if (host === undefined) throw failure("unauthenticated", undefined);
@@ -69,29 +70,30 @@ async function revokeOwn({ pool, keys, now }: Deps, secret: string, address: str
     await revokeHostCredential(tx, host);
     // The host has left for good. Its fleet and an open rollout must not wait for it, and it may be watched again.
     const request = { principal: "system", reason: `unenrolled by the host, from ${address}`, now: now() };
-    await deleteAgents(tx, await readCredentialAgents(tx, host), { ...request, force: true });
-    await auditRevocation(tx, row, request);
+    const deleted = await deleteAgents(tx, await readCredentialAgents(tx, host), { ...request, force: true });
+    await auditRevocation(tx, row, request, deleted.find(({ fleet }) => fleet !== null)?.fleet);
     return { outcome: "revoked" };
   });
 }
 
 /** A host credential is refused, or a lost host could get another before it is revoked. */
-async function sharedTokenOf(request: FastifyRequest, { pool, now }: Deps): Promise<Enrollment> {
+async function sharedTokenOf(request: FastifyRequest, { pool, now }: Deps): Promise<SharedToken> {
   const secret = bearerOf(request);
-  const [token] = secret === undefined ? [] : (await findEnrollments(pool, [hashSecret(secret)], now())).values();
+  if (secret === undefined) throw failure("unauthenticated", undefined);
+  const [token] = (await findEnrollments(pool, [hashSecret(secret)], now())).values();
   if (token === undefined || token.own !== null) throw failure("unauthenticated", undefined);
   if (token.watchOnly) throw failure("token_watch_only", { name: token.name });
-  return token;
+  return { ...token, secret };
 }
 
-async function exchange({ pool, keys, now }: Deps, token: Enrollment, body: ExchangeRequest, address: string) {
+async function exchange({ pool, keys, now }: Deps, token: SharedToken, body: ExchangeRequest, address: string) {
   const { hostName, instanceUids: claims, shared, current: presented = "" } = body;
   const secrets = createHostSecrets(keys);
   const former = secrets.read(presented);
-  if (former !== undefined) await recoverHostCredentials(pool, [{ secret: presented, grant: former }], now());
+  if (former !== undefined) await recoverHostCredentials(pool, [former], now());
   return transaction(pool, async (tx): Promise<ExchangeResponse> => {
     const current =
-      (await findHostCredential(tx, presented)) ?? (former && (await findFormerCredential(tx, former.host)));
+      (await findHostCredential(tx, presented)) ?? (former && (await findFormerCredential(tx, former.grant.host)));
     const used = new Set([...(await readMemberships(tx, claims)).values()].flat());
     const isMember = [token.id, ...token.succeeds].some((id) => used.has(`token:${id}`));
     const decision = decideExchange({ token, current, isMember, shared });
@@ -99,7 +101,7 @@ async function exchange({ pool, keys, now }: Deps, token: Enrollment, body: Exch
     if (decision.do !== "issue") return { secret: null, keepsIdentity: false };
     const host = decision.host ?? randomUUID();
     const grant = { host, tokenId: token.id, hostName, claims, issuedAt: now() };
-    const secret = secrets.create(grant);
+    const secret = secrets.create(grant, token.secret);
     await insertHostCredential(tx, secret, grant);
     const entry = {
       action: "hosts.enroll",

@@ -1,17 +1,16 @@
-/** Agent credentials: enrollment token rotation and closing, and denied client certificates. */
+/** Agent credentials: enrollment token rotation and closing. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { CHANNELS } from "../../../domain/channels.ts";
 import { failure } from "../../../domain/errors.ts";
 import { uid } from "../../../domain/rest/common.ts";
 import { problems } from "../../../domain/rest/problem.ts";
 import * as rest from "../../../domain/rest/auth/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
-import { allowCertificate, denyCertificate, listDenied } from "../../../store/auth/credentials.ts";
-import { notify, transaction, type Pool } from "../../../store/database.ts";
+import { transaction, type Pool } from "../../../store/database.ts";
 import { setTokenClosed } from "../../../store/auth/token-members.ts";
 import { rotateEnrollmentToken } from "../../../store/auth/tokens.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
+import { certificateRoutes } from "./certificates.ts";
 import { hostCredentialRoutes } from "./host-credentials.ts";
 import { showEnrollmentToken } from "./tokens.ts";
 
@@ -24,7 +23,7 @@ export const credentialRoutes =
   (deps: Deps): FastifyPluginAsyncZod =>
   async (app) => {
     rotationRoute(app, deps);
-    certificateRoutes(app, deps);
+    await app.register(certificateRoutes(deps));
     closingRoute(app, deps, "close", "Close an enrollment token to new hosts");
     closingRoute(app, deps, "reopen", "Reopen an enrollment token to new hosts");
     await app.register(hostCredentialRoutes(deps));
@@ -85,73 +84,5 @@ function rotate(deps: Deps, by: Principal, id: string, body: NonNullable<z.outpu
     const entry = { action: "tokens.rotate", object: `enrollment/${created.predecessor}`, detail };
     await appendAudit(tx, { principal: by.name, outcome: "accepted", ...entry }, at);
     return created;
-  });
-}
-
-function certificateRoutes(app: App, deps: Deps): void {
-  app.route({
-    method: "GET",
-    url: "/tokens/certificates",
-    config,
-    schema: {
-      tags,
-      summary: "List denied client certificates",
-      response: { ...problems, 200: rest.deniedCertificates },
-    },
-    handler: async () => ({
-      items: (await listDenied(deps.pool)).map((it) => ({ ...it, deniedAt: it.deniedAt.toISOString() })),
-    }),
-  });
-  app.route({
-    method: "POST",
-    url: "/tokens/certificates",
-    config,
-    schema: {
-      tags,
-      summary: "Deny client certificates by subject",
-      description: "Disconnects the agents that use them. Requires a reason.",
-      body: rest.certificateDenial,
-      response: { ...problems, 200: rest.certificateChanged },
-    },
-    handler: async (request) => {
-      const by = principalOf(request);
-      const { subject, reason } = request.body;
-      const denial = { subject, reason, deniedBy: by.name, deniedAt: deps.now() };
-      return change(deps, by, "tokens.deny", subject, { reason }, (tx) => denyCertificate(tx, denial));
-    },
-  });
-  app.route({
-    method: "DELETE",
-    url: "/tokens/certificates/:subject",
-    config,
-    schema: {
-      tags,
-      summary: "Allow a denied certificate subject again",
-      params: z.object({ subject: z.string().min(1).max(200) }),
-      response: { ...problems, 200: rest.certificateChanged },
-    },
-    handler: async (request) => {
-      const { subject } = request.params;
-      return change(deps, principalOf(request), "tokens.allow", subject, {}, (tx) => allowCertificate(tx, subject));
-    },
-  });
-}
-
-function change(
-  { pool, now }: Deps,
-  by: Principal,
-  action: string,
-  subject: string,
-  detail: Record<string, unknown>,
-  write: (tx: Parameters<typeof allowCertificate>[0]) => Promise<boolean>,
-): Promise<{ subject: string; changed: boolean }> {
-  return transaction(pool, async (tx) => {
-    const changed = await write(tx);
-    if (changed) {
-      const entry = { principal: by.name, action, object: `certificate/${subject}`, outcome: "accepted" as const };
-      await appendAudit(tx, { ...entry, detail }, now());
-      await notify(tx, CHANNELS.credentials);
-    }
-    return { subject, changed };
   });
 }

@@ -1,4 +1,5 @@
 /** JUnit XML: one test case per file that was read, and one per other file that has an issue. */
+import { markInvisible } from "../../../domain/text/unshown.ts";
 import { selectFiles, withBase } from "../../../domain/gitops/repository-files.ts";
 import type { Issue } from "../../../domain/gitops/issue-codes.ts";
 import { isFailing, messageOf, type Report } from "./report.ts";
@@ -51,7 +52,7 @@ const ENTITIES: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;
 
 /** XML 1.0 has no way to write most control characters: they are replaced. */
 export const escapeXml = (text: string): string =>
-  text
+  markInvisible(text)
     .toWellFormed()
     // oxlint-disable-next-line no-control-regex -- exactly those are replaced
     .replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\ufffe\uffff]/g, "\uFFFD")

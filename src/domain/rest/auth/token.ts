@@ -17,7 +17,12 @@ export const newApiToken = z.strictObject({
   name,
   role: z.enum(ROLES).optional().describe("The global role. Required unless `fleetRoles` is set."),
   fleetRoles: z.array(fleetRole).max(20).optional().describe("Roles for the fleets with these names or patterns."),
-  owner: z.string().min(1).max(100).optional().describe("Who is responsible for the token. Defaults to the caller."),
+  owner: z
+    .string()
+    .min(1)
+    .max(100)
+    .optional()
+    .describe("The person whom the token counts as in the audit log and in approvals. Defaults to the caller."),
   expiresAt,
 });
 export const newEnrollmentToken = z.strictObject({
@@ -107,6 +112,27 @@ export const certificateDenial = z.strictObject({
 });
 export const deniedCertificates = z.object({
   items: z.array(z.object({ subject: z.string(), reason: z.string(), deniedBy: z.string(), deniedAt: time })),
+});
+export const newCertificateLimit = z.strictObject({
+  subject: z
+    .string()
+    .regex(/^[^\p{C}]{1,200}$/u, "must be 1 to 200 printable characters")
+    .describe("A subject, or a pattern in which `*` stands for any characters. `*` alone covers all other subjects."),
+  fleets: z
+    .array(fleetPatterns.element)
+    .max(100)
+    .describe("Names or patterns of the fleets that its hosts can join. Empty: no fleet."),
+});
+export const certificateLimits = z.object({
+  items: z.array(
+    z.object({
+      subject: z.string(),
+      fleets: z.array(z.string()),
+      hosts: z.int().describe("Registered hosts to which this limit applies."),
+      setBy: z.string(),
+      setAt: time,
+    }),
+  ),
 });
 export const certificateChanged = z.object({ subject: z.string(), changed: z.boolean() });
 

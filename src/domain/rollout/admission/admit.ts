@@ -85,7 +85,7 @@ const takesSlot = ({ intent }: AdmissionFacts): boolean => !NEW_HOST_INTENTS.inc
 /** In the order in which they are checked. */
 export const WAITS = {
   token_scope: {
-    message: "the host's enrollment token does not allow this fleet",
+    message: "the host's enrollment token or client certificate does not allow this fleet",
     applies: ({ sending }) => sending?.isExcludedByToken === true,
   },
   restore_check: {

@@ -8,6 +8,7 @@ import { get } from "../../api/api.ts";
 export type ApiToken = z.output<typeof token.apiTokens>["items"][number];
 export type EnrollmentToken = z.output<typeof token.enrollmentTokens>["items"][number];
 export type DeniedCertificate = z.output<typeof token.deniedCertificates>["items"][number];
+export type CertificateLimit = z.output<typeof token.certificateLimits>["items"][number];
 export type Session = z.output<typeof sessions>["items"][number];
 
 const staleTime = 0;
@@ -26,6 +27,11 @@ export const readCertificates = queryOptions({
   queryKey: ["tokens", "certificates"],
   staleTime,
   queryFn: async ({ signal }) => (await get<{ items: DeniedCertificate[] }>("/tokens/certificates", signal)).items,
+});
+export const readCertificateLimits = queryOptions({
+  queryKey: ["tokens", "certificate-limits"],
+  staleTime,
+  queryFn: async ({ signal }) => (await get<{ items: CertificateLimit[] }>("/tokens/certificate-limits", signal)).items,
 });
 export const readSessions = queryOptions({
   queryKey: ["sessions"],

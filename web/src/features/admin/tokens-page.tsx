@@ -1,7 +1,8 @@
-/** Tokens, browser sessions and denied certificates. A new secret exists only in this page's state. */
+/** Tokens, browser sessions and client certificates. A new secret exists only in this page's state. */
 import { useState, type ReactNode } from "react";
 import { useParams } from "react-router";
 import { AddHostButton } from "../enroll/add-host.tsx";
+import { CertificateLimits } from "./certificate-limits.tsx";
 import { EnrollmentFiles } from "./enrollment-files.tsx";
 import { ForRole } from "../../ui/for-role.tsx";
 import { NewTokenBox } from "./new-token.tsx";
@@ -16,7 +17,7 @@ const TABS = [
   ["", "API tokens"],
   ["enrollment", "Enrollment tokens"],
   ["sessions", "Sessions"],
-  ["certificates", "Denied certificates"],
+  ["certificates", "Client certificates"],
 ] as const;
 type Tab = (typeof TABS)[number][0];
 const isTab = (text: string): text is Tab => TABS.some(([path]) => path === text);
@@ -56,6 +57,7 @@ const PANELS: Record<Tab, (created: NewToken | undefined, onCreated: OnCreated) 
   ),
   certificates: () => (
     <ForRole call="POST /tokens/certificates" what="managing client certificates">
+      <CertificateLimits />
       <Certificates />
     </ForRole>
   ),
