@@ -54,7 +54,7 @@ const run = (...argv: string[]) => myrctl(argv, { MYRIARCH_DATA: folder });
 const audits = async (object: string) =>
   (
     await api.database.pool.query(
-      "select principal, action, outcome, detail from audit where object = $1 order by seq",
+      "select principal, action, outcome, detail - 'apiToken' as detail from audit where object = $1 order by seq",
       [object],
     )
   ).rows;

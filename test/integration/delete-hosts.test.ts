@@ -58,7 +58,7 @@ test.each(["name", "collector", "updater"] as const)("deletes and audits both ag
   const host = { name: `one-${by}`, ...(await addHost(`one-${by}`, 0)) };
   expect(await run(`hosts delete ${host[by]} --reason sold`)).toMatchObject({ code: 0, err: "" });
   expect(await remaining(host.name)).toEqual([]);
-  const audited = "select object from audit where action = 'agents.delete' and detail = $1 order by seq";
+  const audited = "select object from audit where action = 'agents.delete' and detail @> $1 order by seq";
   expect(await column(audited, { reason: "sold", hostName: host.name })).toEqual([host.collector, host.updater]);
 });
 

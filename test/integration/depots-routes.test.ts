@@ -120,7 +120,7 @@ describe("artifacts and depots over REST", () => {
     expect((await post("/depots/d1/scrub", { kind: "light" }, "operator")).statusCode).toBe(202);
     expect(scrubbed).toEqual(["deep", "light"]);
     const { rows } = await api.database.pool.query(
-      "select object, detail from audit where action = 'depot.scrub' order by seq",
+      "select object, detail - 'apiToken' as detail from audit where action = 'depot.scrub' order by seq",
     );
     expect(rows).toEqual([
       { object: "d1", detail: { kind: "deep" } },

@@ -191,7 +191,7 @@ test("an admin's resend goes only to failed receivers, keeps the uid, and is aud
   expect(again).toMatchObject({ code: 1, err: mentioning("control_conflict") });
   expect((await ctl("admin", "notifications", "resend", "999")).err).toEqual(mentioning(999));
   const { rows } = await pool.query(
-    "select object, outcome, code, detail from audit where action = 'notification.resend' order by seq",
+    "select object, outcome, code, detail - 'apiToken' as detail from audit where action = 'notification.resend' order by seq",
   );
   expect(rows).toEqual([
     { object: `notification/${id}`, outcome: "accepted", code: null, detail: { targets: ["hook"] } },

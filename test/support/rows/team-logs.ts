@@ -19,7 +19,7 @@ export const insertTeamLogs = (pool: Pool, fleet: string, host: string, updater:
   transaction(pool, async (tx) => {
     const entries = [
       entry("rollout.pause", `rollout/${fleet}/1`),
-      entry("fleet.version.choose", `fleet/${fleet}`),
+      entry("fleet.version.drop", `fleet/${fleet}`, { movedTo: [fleet, "zebra"] }),
       entry("freeze.carry", `fleet/${fleet}`, { from: "zebra-old" }),
       entry("restore.detect", `fleet/${fleet}`, { evidence: "zebra-8 is ahead" }),
       entry("agents.restart", host),

@@ -5,13 +5,17 @@ type Detail = Record<string, unknown>;
 
 /** A client's address concerns the server. The evidence of a restore and a rejected link can name another fleet's host. */
 const HIDDEN = new Set(["address", "evidence", "collector"]);
-/** Their `from` is the fleet that hosts came from. */
-const MOVES = new Set(["freeze.carry", "fleet.gates_weakened"]);
+/** By action, the field that names the fleets that hosts came from or went to. */
+const FLEET_FIELDS: Readonly<Record<string, string>> = {
+  "freeze.carry": "from",
+  "fleet.gates_weakened": "from",
+  "fleet.version.drop": "movedTo",
+};
 
 export function visibleDetail(limit: FleetLimit, { action, detail }: { action: string; detail: Detail }): Detail {
   if (limit === null) return detail;
   const isForeign = (key: string, value: unknown): boolean =>
-    key === "from" && MOVES.has(action) && !isWithin(limit, String(value));
+    key === FLEET_FIELDS[action] && [value].flat().some((fleet) => !isWithin(limit, String(fleet)));
   return Object.fromEntries(
     Object.entries(detail).filter(([key, value]) => !HIDDEN.has(key) && !isForeign(key, value)),
   );
