@@ -126,6 +126,8 @@ it("keeps hosts out of other fleets, and reassigns them when a limit changes", a
     expect(await mayBeSent()).toBe(true);
     await setCertificateLimit(tx, { subject: "web.shop", fleets: ["lab"], setBy: "test", setAt: new Date() });
     expect(await mayBeSent()).toBe(false);
+    const marks = await tx.query("select kind, is_urgent from plan_marks where xmin = pg_current_xact_id()::xid");
+    expect(marks.rows).toEqual([{ kind: "all", is_urgent: true }]);
   });
   await untilFleet(member.uid, null);
   await json("tokens unlimit-certificate lab.shop");
