@@ -1,4 +1,4 @@
-/** docs/guides/notifications.md lists the kinds, keys and headers that exist, and its code verifies what is sent. */
+/** The pages on notifications list the kinds, keys and headers that exist, and their code verifies what is sent. */
 import { createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -11,19 +11,17 @@ import { parseServerConfig } from "../../src/domain/config/server-config.ts";
 import { SAMPLES } from "../../test/support/rows/notification-samples.ts";
 
 const page = readFileSync(new URL("../../docs/guides/notifications.md", import.meta.url), "utf8");
+const kinds = readFileSync(new URL("../../docs/reference/notification-kinds.md", import.meta.url), "utf8");
 /** Its YAML block is a complete server configuration. */
 const airGap = readFileSync(new URL("../../docs/guides/air-gap.md", import.meta.url), "utf8");
 const block = (language: string, of = page): string =>
   new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";
 
 test("each kind has its row, with the fields of its data", () => {
-  const rows = Array.from(
-    (page.split("## Kinds")[1] ?? "").matchAll(/^\| `([a-z_]+)` \| (.+) \| (.+) \|$/gm),
-    ([, kind = "", , data = ""]) => ({
-      kind,
-      data,
-    }),
-  );
+  const rows = Array.from(kinds.matchAll(/^\| `([a-z_]+)` \| (.+) \| (.+) \|$/gm), ([, kind = "", , data = ""]) => ({
+    kind,
+    data,
+  }));
   expect(rows.map(({ kind }) => kind).toSorted()).toEqual(Object.keys(NOTIFICATION_KINDS).toSorted());
   for (const { kind, data } of rows) {
     if (data === "the same") continue;

@@ -3,6 +3,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { createPlanner, type Planner } from "../../src/activities/plan/plan-changes.ts";
 import { notifyLosses } from "../../src/activities/plan/plan-losses.ts";
+import { FLEET_COLUMNS } from "../../src/cli/commands/fleets.ts";
 import { problemsOf } from "../../src/cli/output/fleet-problems.ts";
 import type { Schemas } from "../../src/client/client.ts";
 import { SETTLE_MS, SHOWN_IF_EMPTY_MS, SHOWN_MS } from "../../src/domain/fleet/host-losses.ts";
@@ -116,6 +117,7 @@ test("a fleet with a higher priority takes all hosts: two replicas notify once, 
     { ...loss, message: mentioning("taker", "Mallory"), todo: expect.any(String) as string },
   ]);
   expect(problemsOf(view).join("\n")).toEqual(mentioning("taker", "Mallory", taking.slice(0, 12), "web-3"));
+  expect(FLEET_COLUMNS.find(([title]) => title === "AGENTS")?.[1](view)).toEqual(mentioning("0", "3"));
   expect([await needs(team.headers), await needs(other.headers)]).toEqual([["fleet_emptied web"], []]);
 
   await commit([fleet("web")]);
@@ -145,6 +147,14 @@ test("a commit is not blamed for a host's own change, or for the commit before i
     { cause: "commit", hostNames: ["web-2"], commit: null, author: null, range: { from: first, to: last } },
     { cause: "host", hostNames: ["web-1"], commit: null, author: null, range: null },
   ]);
+});
+
+test("a commit is not blamed for changes that were withheld before it", async () => {
+  const from = head;
+  await pool.query(`update snapshots set withheld = '[{"team": "shop"}]' where commit = $1`, [from]);
+  const to = await commit([fleet("web"), fleet("taker", "web", 1)]);
+  await round();
+  expect(await notified()).toMatchObject([{ commit: null, author: null, range: { from, to } }]);
 });
 
 test("a host name conflict is a loss until it ends", async () => {

@@ -14,7 +14,7 @@ export const FLEET_COLUMNS: Column<Schemas["Fleet"]>[] = [
   ["DESIRED", wantedText],
   ["OFFERED", (it) => perVersion(it.offered)],
   ["RUNNING", (it) => perVersion(it.runs)],
-  ["AGENTS", (it) => it.agents],
+  ["AGENTS", ({ agents, lostHosts }) => (lostHosts === undefined ? agents : `${agents} (${lostHosts.hosts} lost)`)],
   ["CONNECTED", (it) => it.connected],
   ["ROLLOUT", (it) => it.rollout && `${it.name}/${it.rollout.n} ${it.rollout.state}`],
 ];

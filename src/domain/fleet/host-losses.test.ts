@@ -12,6 +12,7 @@ const group = (changes: Partial<PendingGroup>): PendingGroup => ({
   fromCommit: null,
   toCommit: null,
   history: null,
+  followsWithheld: false,
   hosts: 1,
   names: ["one"],
   uids: ["1"],

@@ -21,6 +21,8 @@ export type LossGroup = {
   toCommit: string | null;
   /** Of `toCommit`. Null until the sync has read the history. */
   history: { parents: string[]; author: string } | null;
+  /** `fromCommit` left out changes of a team, which `toCommit` may have let through. */
+  followsWithheld: boolean;
   hosts: number;
   names: string[];
   firstAt: string;
@@ -39,7 +41,7 @@ export type HostLoss = {
   /** Set only if this one commit is the cause. */
   commit: string | null;
   author: string | null;
-  /** Set instead if the cause can be any commit between these two. */
+  /** Set instead if another commit can be the cause: the applied commits before and after the loss. */
   range: { from: string; to: string } | null;
 };
 
@@ -51,12 +53,14 @@ function groupsBy<G extends LossGroup>(groups: readonly G[], keyOf: (group: G) =
 
 const causeKey = (it: LossGroup): string => [it.fleet, it.cause, it.fromCommit, it.toCommit].join(":");
 const sum = (parts: readonly { hosts: number }[]): number => parts.reduce((total, { hosts }) => total + hosts, 0);
+const earliest = (parts: Groups<LossGroup>): string =>
+  parts.reduce((first, { firstAt }) => (firstAt < first ? firstAt : first), parts[0].firstAt);
 const latest = (parts: readonly { lastAt: string }[]): string =>
   parts.reduce((last, { lastAt }) => (lastAt > last ? lastAt : last), "");
 
 function lossOf(groups: Groups<LossGroup>): HostLoss {
-  const [{ cause, fromCommit: from, toCommit: to, history, firstAt }] = groups;
-  const isSingle = history !== null && history.parents[0] === from;
+  const [{ cause, fromCommit: from, toCommit: to, history, followsWithheld }] = groups;
+  const isSingle = history !== null && history.parents[0] === from && !followsWithheld;
   return {
     cause,
     hosts: sum(groups),
@@ -67,7 +71,7 @@ function lossOf(groups: Groups<LossGroup>): HostLoss {
     to: groups
       .map(({ to: fleet, hosts }) => ({ fleet, hosts }))
       .toSorted((a, b) => b.hosts - a.hosts || compareText(a.fleet ?? "", b.fleet ?? "")),
-    firstAt: groups.reduce((first, it) => (it.firstAt < first ? it.firstAt : first), firstAt),
+    firstAt: earliest(groups),
     lastAt: latest(groups),
     commit: isSingle ? to : null,
     author: isSingle ? history.author : null,
@@ -79,6 +83,7 @@ export type FleetLosses = {
   fleet: string;
   hosts: number;
   remaining: number;
+  firstAt: string;
   lastAt: string;
   /** For how long after `lastAt`. */
   shownMs: number;
@@ -94,7 +99,7 @@ export function lossesByFleet(groups: readonly LossGroup[]): FleetLosses[] {
       .map(lossOf)
       .toSorted((a, b) => b.hosts - a.hosts || compareText(b.lastAt, a.lastAt));
     const shownMs = remaining === 0 ? SHOWN_IF_EMPTY_MS : SHOWN_MS;
-    return { fleet, hosts: sum(own), remaining, lastAt: latest(own), shownMs, losses };
+    return { fleet, hosts: sum(own), remaining, firstAt: earliest(own), lastAt: latest(own), shownMs, losses };
   });
 }
 

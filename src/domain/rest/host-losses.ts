@@ -21,7 +21,9 @@ const loss = z.object({
   range: z
     .object({ from: z.string(), to: z.string() })
     .nullable()
-    .describe("Set instead of `commit` if the cause can be any commit between these two."),
+    .describe(
+      "Set instead of `commit` if another commit can be the cause: the applied commits before and after the loss.",
+    ),
   message: z.string(),
   todo: z.string(),
 });

@@ -68,6 +68,7 @@ export async function readLosses(db: Db, which: "shown" | "pending", now: Date):
          from (select distinct fleet from host_losses) f)
      select l.fleet, s.remaining, l.to_fleet as "to", l.cause, l.from_commit as "fromCommit", l.to_commit as "toCommit",
          (select jsonb_build_object('parents', c.parents, 'author', c.author) from git_commits c where c.commit = l.to_commit) as history,
+         exists (select from snapshots p where p.commit = l.from_commit and p.withheld <> '[]') as "followsWithheld",
          count(*)::int as hosts, (array_agg(l.host_name order by l.host_name collate "C"))[1:$4] as names,
          min(l.at) as "firstAt", max(l.at) as "lastAt", coalesce(array_agg(l.host::text) filter (where $1), '{}') as uids
        from host_losses l join sizes s on s.fleet = l.fleet
