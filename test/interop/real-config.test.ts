@@ -177,11 +177,17 @@ describe.skipIf(skipPeers() !== undefined)("the real supervisor and collector", 
       await eventually("both agents", async () => (await server.pool.query(compared)).rowCount === 2, START_MS);
       return (await server.pool.query("select kind from restore_signs")).rows;
     };
+    const continuity = async () =>
+      (
+        await server.pool.query<{ value: boolean | null }>("select is_continuous as value from restore_baselines")
+      ).rows.map(({ value }) => value);
     expect(await signsAfter("create table snapshot as select * from agents")).toEqual([]);
+    expect(await continuity()).toEqual([true, true]);
     await apply(await configText({ processors: { batch: { timeout: "80s" } } }));
     await apply(await configText());
     const restore = `update agents a set (sequence_num, start_time_nanos) = (s.sequence_num, s.start_time_nanos)
       from snapshot s where s.uid = a.uid`;
     expect(await signsAfter(restore)).toEqual([{ kind: "restart" }]);
+    expect(await continuity()).toContain(false);
   });
 });
