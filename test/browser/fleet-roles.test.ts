@@ -55,6 +55,7 @@ describe.skipIf(noBrowser)(`fleet roles (skipped without ${BROWSER})`, () => {
       "Fleets",
       "Hosts",
       "Notifications",
+      "Git",
       "Audit log",
       "System",
     ]);

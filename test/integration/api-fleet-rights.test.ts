@@ -8,9 +8,10 @@ import { followEvents } from "../support/event-stream.ts";
 import { createToken, sessionOf } from "../support/fleet-tokens.ts";
 import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
 import { insertFleetPages } from "../support/rows/fleet-rows.ts";
-import { insertOtherFleet, insertSharedFailures, OTHER, OTHER_MARK } from "../support/rows/other-fleet.ts";
+import { insertOtherFleet, insertSharedFailures, insertViolation, OTHER, OTHER_MARK } from "../support/rows/other-fleet.ts";
 import { insertSharedLogs, insertTeamLogs, LOGGED_AT } from "../support/rows/team-logs.ts";
 import { createTestApi, type TestApi } from "../support/worlds/api.ts";
+import { CONFIG, object } from "../support/worlds/git-repository.ts";
 import { createWholeApi } from "../support/worlds/whole-api.ts";
 import { holdInstallation } from "../../src/store/restore.ts";
 import { transaction } from "../../src/store/database.ts";
@@ -49,7 +50,7 @@ const FOREIGN: Values = {
 };
 const BEFORE_WALK = `to=${new Date(LOGGED_AT.getTime() + 1).toISOString()}`;
 /** These requests change no fleet. */
-const HARMLESS = ["POST /session", "DELETE /session", "POST /gitops/sync"];
+const HARMLESS = ["POST /session", "DELETE /session", "POST /gitops/sync", "POST /gitops/preview"];
 
 let api: TestApi;
 let routes: Route[];
@@ -93,7 +94,7 @@ async function readEverything(headers: Headers): Promise<Record<string, unknown>
     expect(answer.statusCode, line).toBeLessThan(500);
     answers[line] = answer.body
       .replaceAll(String(answer.headers["x-request-id"]), "")
-      .replaceAll(/\d{4}-[\d-]+T[\d:.]+Z/g, "TIME");
+      .replaceAll(/\d{4}-[\d-]+T[\d:.]+Z|"appliedAgeS":\d+/g, "TIME");
   }
   return answers;
 }
@@ -105,6 +106,7 @@ beforeAll(async () => {
     await insert(pool);
   await insertTeamLogs(pool, "demo", HOSTS.edge, HOSTS.edgeUpdater);
   await insertSharedLogs(pool);
+  await insertViolation(pool, "demo", 1);
   await pool.query("insert into git_history (head, generation) select seen_commit, generation from gitops_state");
   const { paths } = (await send("GET /openapi.json", {})).json<{ paths: Record<string, Record<string, Operation>> }>();
   routes = Object.entries(paths)
@@ -143,6 +145,8 @@ describe("every route", () => {
     "overview",
     "freezes",
     "gitops/objects",
+    "gitops/issues",
+    "gitops/status",
     "search?q=e",
     "system",
     `audit?${BEFORE_WALK}`,
@@ -154,12 +158,21 @@ describe("every route", () => {
     expect((await send(`GET /${path}`, oncall)).body).toMatch(OTHER_MARK);
   });
 
-  it.each(["agents", "fleets", "rollouts", "overview", "gitops/objects", "search?q=e", "notifications"])(
+  it.each(["agents", "fleets", "rollouts", "overview", "gitops/objects", "gitops/issues", "gitops/status", "search?q=e", "notifications"])(
     "shows the team its fleet in /%s",
     async (path) => {
       expect((await send(`GET /${path}`, team.headers)).body).toContain('"demo"');
     },
   );
+
+  it("plans files that select every host without showing another fleet's", async () => {
+    const content = [object("Blueprint", "base", `{config: ${CONFIG}}`), object("Fleet", "demo", "{selector: {}, blueprint: base}")].join("---\n");
+    const plan = (headers: Headers) => send("POST /gitops/preview", headers, { files: [{ path: "all.yaml", content }], diff: true });
+    expect((await plan(oncall)).body).toMatch(/zebra-1/);
+    const { risks, ...shown } = (await plan(team.headers)).json();
+    expect(shown).toMatchObject({ valid: true, fleets: [{ fleet: "demo" }], hidden: { fleets: 1 } });
+    expect(JSON.stringify([shown, risks])).not.toMatch(OTHER_MARK);
+  });
 
   it("lets the team read its own fleet like a global admin", async () => {
     for (const line of routes
@@ -176,7 +189,6 @@ describe("every route", () => {
       (await api.database.pool.query("select from audit where outcome = 'refused'")).rowCount ?? 0;
     for (const headers of [team.headers, await sessionOf(api, team.headers), oncall])
       for (const route of changes) {
-        if (headers === oncall && route.call === "POST /gitops/preview") continue;
         const before = await refusals();
         const body = { reason: "test", ...(route.call.includes("/freezes") && { fleet: OTHER.fleet }) };
         const { code } = (await send(fill(route, FOREIGN, FOREIGN), headers, body)).json<{ code: string }>();
