@@ -76,6 +76,7 @@ export const SYSTEM_FILES = {
     "sql-check",
     "staging-drain",
     "sweeps",
+    "teams",
     "unannounced-restore",
   ].map((name) => `test/integration/${name}.test.ts`),
 } as const satisfies Record<string, readonly string[]>;

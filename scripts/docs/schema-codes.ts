@@ -34,6 +34,10 @@ const whole = (means: string, content: string, file = "fleets/example.yaml"): Co
   content,
   shown: content.trimEnd(),
 });
+const ofTeams = (means: string, said: string): CodeNote => ({
+  means: `${means} Only a server with [teams](../operate/teams.md) reports this, and it withholds only that team's changes.`,
+  said,
+});
 const FOLDERS: Record<string, string> = {
   Fleet: "fleets",
   Blueprint: "blueprints",
@@ -194,6 +198,30 @@ export const CODE_NOTES: Record<IssueCode, CodeNote> = {
       "the server reports this. The previous snapshot stays applied.",
     said: "the sync state is error, and the issue includes Git's message",
   },
+  file_without_owner: ofTeams(
+    "The file is neither in a team's folder nor in a shared folder.",
+    "the file is neither in a team's folder nor in a shared folder",
+  ),
+  name_not_allowed: ofTeams(
+    "A fleet's name is not among those of its folder's team, or a team defines the policy `default` or the executor `updater`.",
+    "the fleet name pay-db belongs to team payments",
+  ),
+  reference_not_allowed: ofTeams(
+    "An object uses one that is neither its team's nor shared, or needs a shared change that is withheld.",
+    "the Blueprint cards belongs to team payments, so team shop may not use it",
+  ),
+  executor_not_allowed: ofTeams(
+    "A team's folder has an AWX or webhook executor.",
+    "an executor of type awx can reach the hosts of other teams",
+  ),
+  host_of_other_team: ofTeams(
+    "A fleet would take hosts from another team without its consent, or an inventory entry is for another team's host.",
+    "the fleet shop-db would take 40 hosts from the fleet pay-db of team payments",
+  ),
+  destination_not_allowed: ofTeams(
+    "An exporter's destination is not in the team's list.",
+    "in the fleet web, the exporter otlp sends to example.org:4317, which is not among the team's destinations",
+  ),
   ambiguous_fleet: inSpec(
     "Two fleets with the same priority match one sample agent. The name that sorts first wins.",
     "Fleet",

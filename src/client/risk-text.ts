@@ -15,5 +15,20 @@ export function moveText({ from, to, hosts, examples }: Risks["moves"][number]):
   const names = examples.map(({ host, hostName }) => (hostName === "" ? host : hostName));
   const source = from === null ? "no fleet" : `fleet ${from}`;
   const target = to === null ? "no fleet, without further updates" : `fleet ${to}`;
-  return `From ${source} to ${target}: ${hostCount(hosts)} (${names.join(", ")}${hosts > names.length ? ", …" : ""})`;
+  const named = names.length === 0 ? "" : ` (${names.join(", ")}${hosts > names.length ? ", …" : ""})`;
+  return `From ${source} to ${target}: ${hostCount(hosts)}${named}`;
+}
+
+/** What a plan leaves out for a caller with only fleet roles. */
+export function hiddenTexts({ hidden }: Pick<Schemas["PlanPreview"], "hidden">): string[] {
+  const { errors = 0, fleets = 0, hosts = 0 } = hidden ?? {};
+  const texts = [
+    [errors, `Errors in the files of other fleets: ${errors}.`],
+    [fleets, `Other fleets that change, and that you have no role on: ${fleets}.`],
+    [
+      hosts,
+      `Hosts that would join your fleets, and that this plan leaves out because they are not yours yet: ${hosts}.`,
+    ],
+  ] as const;
+  return texts.flatMap(([count, text]) => (count === 0 ? [] : text));
 }

@@ -19,6 +19,7 @@ export const NEED_KINDS = [
   "rollout_paused",
   "approval",
   "git_error",
+  "changes_withheld",
   "held",
   "not_receiving",
   "hosts_lost",
@@ -67,8 +68,9 @@ export type NeedFacts = {
     badDisks: number;
   }[];
   artifacts: readonly { name: string; word: string; since: Date }[];
+  withheld?: readonly { team: string; message: string; todo: string }[];
   broken?: readonly BrokenFleet[];
-  losses?: readonly FleetLosses[];
+  losses?: readonly (FleetLosses & { since: Date })[];
   stalls?: readonly { fleet: string | null; hosts: number; since: Date }[];
   silences?: readonly { fleet: string | null; hosts: number; since: Date }[];
   incidents?: readonly { fleet: string; losses: readonly Loss[]; rollout: number | null; since: Date }[];
@@ -81,6 +83,7 @@ export function needsOf({
   held,
   depots,
   artifacts,
+  withheld = [],
   broken = [],
   losses = [],
   stalls = [],
@@ -93,6 +96,15 @@ export function needsOf({
   const all = [
     ...rollouts.flatMap(needOfRollout),
     ...(git.state === "error" ? [needOfGit(git)] : []),
+    ...withheld.map(({ team, message, todo }): Need => ({
+      kind: "changes_withheld",
+      subject: team,
+      fleet: null,
+      n: null,
+      says: message,
+      since: null,
+      todo,
+    })),
     ...broken.map(needOfBroken),
     ...losses.flatMap(needOfLosses),
     ...incidents.map(needOfIncident),
@@ -122,15 +134,15 @@ const needOfBroken = ({ fleet, error, since }: BrokenFleet): Need => ({
 });
 
 /** It names the largest loss. The fleet's page has the others. */
-function needOfLosses(it: FleetLosses): Need[] {
-  const { fleet, remaining, losses } = it;
+function needOfLosses(it: FleetLosses & { since: Date }): Need[] {
+  const { fleet, remaining, losses, since } = it;
   return losses.slice(0, 1).map((loss) => ({
     kind: remaining === 0 ? "fleet_emptied" : "hosts_lost",
     subject: fleet,
     fleet,
     n: null,
     says: `${lostText(it)}: ${lossText(loss)}`,
-    since: new Date(loss.firstAt),
+    since,
     todo: LOSS_ADVICE[loss.cause],
   }));
 }

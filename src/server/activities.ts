@@ -74,6 +74,7 @@ export async function createActivities(
         remote: remoteOf(settings),
         limits: limitsOf(gitops),
         pollIntervalMs: gitops.pollIntervalMs,
+        ownership: settings.ownership,
         validate: (files, at, signal) =>
           judge.validate(files, at, { secrets, providers, ownBuilds: ownBuildsOf(artifacts), signal }),
         now,

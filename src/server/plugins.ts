@@ -40,7 +40,13 @@ export async function createPlugins(
   const now = (): Date => new Date();
   const tokens = shared.depotTokens ?? (await followDepotTokens(depots, log));
   const nodes = createDepotClients(tokens);
-  const git = { pool, now, poke: createGitSyncWaker(client), isConfigured: gitops.url !== undefined };
+  const git = {
+    pool,
+    now,
+    poke: createGitSyncWaker(client),
+    isConfigured: gitops.url !== undefined,
+    ownership: settings.ownership,
+  };
   const { webhookSecret } = gitops;
   const reportWrong = createCorruptCopyReport({
     pool,

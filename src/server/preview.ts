@@ -9,20 +9,22 @@ import type { ServerSettings } from "../domain/config/server-config.ts";
 import { failure } from "../domain/errors.ts";
 import { redactGitText } from "../domain/gitops/remote-names.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
-import { applicable } from "../domain/gitops/validate.ts";
+import { applyTeams, keepStored } from "../activities/gitops/apply-teams.ts";
+import type { FleetLimit } from "../domain/fleet/fleet-patterns.ts";
+import { issueAccess } from "../domain/teams/issue-visibility.ts";
 import type { Pool } from "../store/database.ts";
-import { readCommit, readGitopsState, readIssues } from "../store/gitops/gitops.ts";
+import { readCommit, readGitopsState, readIssues, readSnapshot } from "../store/gitops/gitops.ts";
 import { ownBuildsOf } from "../domain/gitops/checks/check-upstream.ts";
 import { secretOf } from "./secrets.ts";
 
 type PreviewSettings = Pick<ServerSettings, "gitops" | "executors"> &
-  Partial<Pick<ServerSettings, "artifacts" | "analysis">>;
+  Partial<Pick<ServerSettings, "artifacts" | "analysis" | "ownership">>;
 
 const MAX_APPLIED_ISSUES = 20_000;
 const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
 
 export function createPreview(settings: PreviewSettings, pool: Pool, now: () => Date): PreviewDeps {
-  const { gitops, executors, artifacts } = settings;
+  const { gitops, executors, artifacts, ownership } = settings;
   const ownBuilds = artifacts === undefined ? [] : ownBuildsOf(artifacts);
   const providers = settings.analysis?.providers.map(({ name }) => name) ?? [];
   const limits: Limits = {
@@ -32,23 +34,35 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     base: gitops.path,
   };
   const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
-  const validateFiles = async (files: readonly RepositoryFile[], commit: string | null): Promise<ValidatedRevision> => {
+  const validateFiles = async (
+    files: readonly RepositoryFile[],
+    commit: string | null,
+    visible: FleetLimit,
+  ): Promise<ValidatedRevision> => {
     const verdict = await judge.validate(files, limits, { secrets: executors.secrets, providers, ownBuilds });
-    return { commit, issues: verdict.issues, objects: applicable(verdict) };
+    const base = (await readGitopsState(pool)).appliedCommit;
+    const admitted = await applyTeams(pool, ownership, { verdict, files, limits, base, visible });
+    // A plan of the applied commit shows what today's rules make of the next one.
+    return { commit, ...(commit === null || commit === base ? admitted : await keepStored(pool, commit, admitted)) };
   };
   return {
-    validateFiles: (files) => validateFiles(files, null),
-    validateRevision: async (revision) => {
-      // An applied revision is read from the database, so it works while the remote is unreachable.
-      const known = revision !== undefined && COMMIT.test(revision) ? await readCommit(pool, revision) : undefined;
+    validateFiles: (files, visible) => validateFiles(files, null, visible),
+    validateRevision: async (revision, visible) => {
+      // An applied revision is read from the database, so it works while the remote is unreachable. A stored one lacks withheld changes.
+      const known =
+        ownership === undefined && revision !== undefined && COMMIT.test(revision)
+          ? await readCommit(pool, revision)
+          : undefined;
       if (known !== undefined) return { commit: revision ?? null, issues: [], objects: known };
       const read = await readRemote(settings, limits, revision ?? gitops.branch);
-      return validateFiles(read.files, read.commit);
+      return validateFiles(read.files, read.commit, visible);
     },
     readApplied: async () => {
       const { appliedCommit: commit } = await readGitopsState(pool);
       return { commit, issues: commit === null ? [] : await readIssues(pool, commit, MAX_APPLIED_ISSUES) };
     },
+    accessOf: async (visible) =>
+      issueAccess(visible, visible === null ? [] : ((await readSnapshot(pool))?.objects ?? []), ownership),
     plan: (revision) => previewPlan(pool, revision, now()),
   };
 }

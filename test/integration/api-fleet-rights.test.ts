@@ -8,7 +8,13 @@ import { followEvents } from "../support/event-stream.ts";
 import { createToken, sessionOf } from "../support/fleet-tokens.ts";
 import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../support/rows/api-rows.ts";
 import { insertFleetPages } from "../support/rows/fleet-rows.ts";
-import { insertOtherFleet, insertSharedFailures, insertViolation, OTHER, OTHER_MARK } from "../support/rows/other-fleet.ts";
+import {
+  insertOtherFleet,
+  insertSharedFailures,
+  insertViolation,
+  OTHER,
+  OTHER_MARK,
+} from "../support/rows/other-fleet.ts";
 import { insertSharedLogs, insertTeamLogs, LOGGED_AT } from "../support/rows/team-logs.ts";
 import { createTestApi, type TestApi } from "../support/worlds/api.ts";
 import { CONFIG, object } from "../support/worlds/git-repository.ts";
@@ -158,20 +164,31 @@ describe("every route", () => {
     expect((await send(`GET /${path}`, oncall)).body).toMatch(OTHER_MARK);
   });
 
-  it.each(["agents", "fleets", "rollouts", "overview", "gitops/objects", "gitops/issues", "gitops/status", "search?q=e", "notifications"])(
-    "shows the team its fleet in /%s",
-    async (path) => {
-      expect((await send(`GET /${path}`, team.headers)).body).toContain('"demo"');
-    },
-  );
+  it.each([
+    "agents",
+    "fleets",
+    "rollouts",
+    "overview",
+    "gitops/objects",
+    "gitops/issues",
+    "gitops/status",
+    "search?q=e",
+    "notifications",
+  ])("shows the team its fleet in /%s", async (path) => {
+    expect((await send(`GET /${path}`, team.headers)).body).toContain('"demo"');
+  });
 
   it("plans files that select every host without showing another fleet's", async () => {
-    const content = [object("Blueprint", "base", `{config: ${CONFIG}}`), object("Fleet", "demo", "{selector: {}, blueprint: base}")].join("---\n");
-    const plan = (headers: Headers) => send("POST /gitops/preview", headers, { files: [{ path: "all.yaml", content }], diff: true });
+    const content = [
+      object("Blueprint", "base", `{config: ${CONFIG}}`),
+      object("Fleet", "demo", "{selector: {}, blueprint: base}"),
+    ].join("---\n");
+    const plan = (headers: Headers) =>
+      send("POST /gitops/preview", headers, { files: [{ path: "all.yaml", content }], diff: true });
     expect((await plan(oncall)).body).toMatch(/zebra-1/);
-    const { risks, ...shown } = (await plan(team.headers)).json();
-    expect(shown).toMatchObject({ valid: true, fleets: [{ fleet: "demo" }], hidden: { fleets: 1 } });
-    expect(JSON.stringify([shown, risks])).not.toMatch(OTHER_MARK);
+    const shown = await plan(team.headers);
+    expect(shown.json()).toMatchObject({ valid: true, fleets: [{ fleet: "demo" }], hidden: { fleets: 1 } });
+    expect(shown.body).not.toMatch(OTHER_MARK);
   });
 
   it("lets the team read its own fleet like a global admin", async () => {

@@ -12,7 +12,7 @@ import type { Issue } from "../../domain/gitops/issue-codes.ts";
 import { withBase, type Limits, type RepositoryFile } from "../../domain/gitops/repository-files.ts";
 import { objectsToReapply } from "../../domain/gitops/snapshot.ts";
 import { isSettled } from "../../domain/gitops/sync-state.ts";
-import { applicable, isBlocking } from "../../domain/gitops/validate.ts";
+import { isBlocking } from "../../domain/gitops/validate.ts";
 import { decodeText } from "../../domain/text/decode.ts";
 import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
 import { readHistoryState } from "../../store/commit/git-history.ts";
@@ -30,6 +30,9 @@ import {
   saveSnapshot,
 } from "../../store/gitops/gitops.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
+import { readAppliedWithheld } from "../../store/gitops/withheld.ts";
+import { applyTeams, keepStored } from "./apply-teams.ts";
+import { reportWithheld } from "./report-withheld.ts";
 import { dropDisallowed } from "./drop-choices.ts";
 import { reportWeakenedGates } from "./revision-risks.ts";
 import { flowsOfFiles } from "../../domain/gitops/known-secrets.ts";
@@ -60,7 +63,14 @@ export type Fetched = {
   mayPark?: boolean;
 };
 export type RevisionRef = Pick<Fetched, "commit" | "author" | "subject" | "generation">;
-export type Judgement = { valid: boolean; errors: number; warnings: number; first: string | null };
+export type Judgement = {
+  valid: boolean;
+  errors: number;
+  warnings: number;
+  first: string | null;
+  /** The teams whose changes are left out. */
+  withheld?: string[];
+};
 export type Applied = { applied: boolean; because: string | null; added: number; changed: number; removed: number };
 export type GitopsActivities = ReturnType<typeof createGitopsActivities>;
 
@@ -114,23 +124,35 @@ async function fetchRevision(deps: GitopsDeps, { again }: FetchInput): Promise<F
 
 async function validateRevision(deps: GitopsDeps, { commit, author, subject }: RevisionRef): Promise<Judgement> {
   const { pool, remote, limits, now, log } = deps;
-  const { verdict, excerpts } = await heartbeating(async (signal) => {
+  const { issues, objects, withheld, excerpts } = await heartbeating(async (signal) => {
     const files = await remote.readRevision(commit, limits, signal);
-    const validated = await deps.validate(files, limits, signal);
-    return { verdict: validated, excerpts: excerptsOf(validated.issues, files, limits) };
+    const verdict = await deps.validate(files, limits, signal);
+    const base = (await readGitopsState(pool)).appliedCommit;
+    const admitted = await keepStored(
+      pool,
+      commit,
+      await applyTeams(pool, deps.ownership, { verdict, files, limits, base }),
+    );
+    return { ...admitted, excerpts: excerptsOf(admitted.issues, files, limits) };
   });
-  const errors = verdict.issues.filter(isBlocking);
-  const objects = applicable(verdict);
+  const errors = objects === undefined ? issues.filter(isBlocking) : [];
   await transaction(pool, async (tx) => {
     const before = await readGitopsState(tx, true);
-    await saveValidated(tx, { commit, author, subject, at: now(), issues: verdict.issues, excerpts, objects });
+    await saveValidated(tx, { commit, author, subject, at: now(), issues, excerpts, objects, withheld });
     if (errors.length === 0) return;
     await recordSync(tx, before, { kind: "rejected", commit, errors: errors.length }, now());
     await announceRejection(tx, commit, errors, now());
   });
   log.info({ commit, errors: errors.length }, "revision validated");
-  const warnings = verdict.issues.length - errors.length;
-  return { valid: errors.length === 0, errors: errors.length, warnings, first: firstOf(errors) };
+  const warnings = issues.filter((issue) => !isBlocking(issue)).length;
+  const teams = withheld?.map(({ team }) => team) ?? [];
+  return {
+    valid: errors.length === 0,
+    errors: errors.length,
+    warnings,
+    first: firstOf(errors),
+    ...(teams.length > 0 && { withheld: teams }),
+  };
 }
 
 /** Issues whose lines are shown; pages list no more. */
@@ -172,11 +194,13 @@ async function applyRevision(deps: GitopsDeps, { commit, generation }: RevisionR
     const change = compareObjects(present, objects);
     const at = now();
     const weakened = await reportWeakenedGates(tx, { objects: present }, { commit, author, generation, objects }, at);
+    const withheld = validated.withheld ?? [];
+    const violations = await reportWithheld(tx, await readAppliedWithheld(tx), { commit, generation, withheld }, at);
     await passStops(tx, stops);
     await saveSnapshot(tx, { commit, generation: generation + 1, author, subject, objects }, change, at);
     await recordSync(tx, before, { kind: "applied", commit }, at);
     const dropped = await dropDisallowed(tx, { objects: present }, { commit, objects }, at);
-    await appendAudits(tx, [auditOf(commit, before.appliedCommit, change), ...weakened, ...dropped], at);
+    await appendAudits(tx, [auditOf(commit, before.appliedCommit, change), ...violations, ...weakened, ...dropped], at);
     return appliedOf(change);
   });
 }

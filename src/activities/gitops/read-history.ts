@@ -2,7 +2,11 @@
 import { newEntries, type HistoryEntry } from "../../domain/commit/ancestry.ts";
 import { isFailure } from "../../domain/errors.ts";
 import type { Limits, RepositoryFile } from "../../domain/gitops/repository-files.ts";
-import { applicable, isBlocking, type Verdict } from "../../domain/gitops/validate.ts";
+import type { Ownership } from "../../domain/teams/ownership.ts";
+import { readKnown } from "../../store/commit/find-commit.ts";
+import { readGitopsState } from "../../store/gitops/gitops.ts";
+import { applyTeams } from "./apply-teams.ts";
+import { isBlocking, type Verdict } from "../../domain/gitops/validate.ts";
 import { EmptyRevision } from "../../git/objects.ts";
 import type { GitRemote } from "../../git/remote.ts";
 import * as store from "../../store/commit/git-history.ts";
@@ -15,6 +19,7 @@ export type HistoryDeps = {
   limits: Limits;
   /** A validator with its time budget (git/reader/run-validation.ts). */
   validate: (files: readonly RepositoryFile[], limits: Limits, signal?: AbortSignal) => Promise<Verdict>;
+  ownership?: Ownership | undefined;
   now: () => Date;
 };
 
@@ -56,14 +61,15 @@ export const firstOf = ([first]: readonly Issue[]): string | null =>
   first === undefined ? null : `${first.file}:${first.line}: ${first.code}: ${first.message}`;
 
 async function validate(deps: HistoryDeps, commit: string, signal: AbortSignal): Promise<store.TreeContent> {
+  const { pool, limits } = deps;
   try {
-    const verdict = await deps.validate(
-      await deps.remote.readRevision(commit, deps.limits, signal),
-      deps.limits,
-      signal,
-    );
-    const objects = applicable(verdict);
-    return objects === undefined ? { error: firstOf(verdict.issues.filter(isBlocking)) ?? "" } : { objects };
+    const files = await deps.remote.readRevision(commit, limits, signal);
+    const verdict = await deps.validate(files, limits, signal);
+    // A skipped commit is checked against the snapshot that it would have replaced.
+    const known = await readKnown(pool, commit);
+    const base = known?.appliedAs ? known.previous : (await readGitopsState(pool)).appliedCommit;
+    const { objects, withheld } = await applyTeams(pool, deps.ownership, { verdict, files, limits, base });
+    return objects === undefined ? { error: firstOf(verdict.issues.filter(isBlocking)) ?? "" } : { objects, withheld };
   } catch (error) {
     if (isFailure(error) && error.cause instanceof EmptyRevision) return { error: error.cause.message };
     throw error;

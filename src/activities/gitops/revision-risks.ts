@@ -35,7 +35,13 @@ export async function reportWeakenedGates(
   if (gates.length === 0) return [];
   // One notification, however many fleets share the policy.
   const all = gates.flatMap(({ fleet, changes }) => changes.map((change) => ({ fleet, ...change })));
-  const data = { commit, author, count: all.length, gates: all.slice(0, MAX_NOTIFIED) };
+  const fleets = Object.fromEntries(
+    Array.from(
+      Map.groupBy(all, ({ fleet }) => fleet),
+      ([fleet, own]) => [fleet, own.length],
+    ),
+  );
+  const data = { commit, author, fleets, count: all.length, gates: all.slice(0, MAX_NOTIFIED) };
   await noteNotification(tx, { key: `gates_weakened:${commit}:${generation}`, kind: "gates_weakened", at, data });
   return gates.map(({ fleet, changes, ...route }) => ({
     principal: "system",

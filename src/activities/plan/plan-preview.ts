@@ -7,7 +7,10 @@ import { needsOf } from "../../domain/agents/config-needs.ts";
 import type { Choice } from "../../domain/choice/choice.ts";
 import { dropText } from "../../domain/choice/plan-drops.ts";
 import { carrierOf, executorOf } from "../../domain/executor/executors.ts";
-import { assignAgents } from "../../domain/fleet/assign.ts";
+import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
+import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
+import { fleets as fleetsOf, type Objects } from "../../domain/gitops/snapshot.ts";
+import { countHiddenFleets, visibleRisks } from "../../domain/teams/visible-plan.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { leadersOf, upstreamOf } from "../../domain/promotion/follows.ts";
@@ -24,7 +27,8 @@ import { readOfferFacts } from "../../store/plan/offer-facts.ts";
 import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
 import { readRevokedHolds } from "../../store/plan/plan-create.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
-import { readPlanAgents } from "../../store/fleet/desired-state.ts";
+import { readPlanAgents, type PlanAgent } from "../../store/fleet/desired-state.ts";
+import { keepVisible } from "../gitops/apply-teams.ts";
 import { findDrops } from "../gitops/drop-choices.ts";
 import { readRisks } from "../gitops/revision-risks.ts";
 import { createProvenSnapshots, readFleetInputs, type FleetInput } from "./plan-input.ts";
@@ -47,6 +51,8 @@ export type Preview = {
   cancelled: { fleet: string; n: number }[];
   /** Version choices that the revision does not allow. */
   dropped: (Choice & { because: string })[];
+  /** With `visible`: changed fleets, and hosts that join the visible ones, which the plan leaves out. */
+  hidden?: { fleets: number; hosts: number };
 };
 export type PreviewRevision = {
   /** Null: files that are no commit. */
@@ -54,6 +60,8 @@ export type PreviewRevision = {
   objects: GitObject[];
   /** Also compare the configurations. */
   diff?: boolean;
+  /** Plan only these fleets, and only for the hosts that their team may see. */
+  visible?: FleetLimit;
 };
 
 const UNCOMMITTED = "uncommitted";
@@ -66,27 +74,66 @@ export function previewPlan(pool: Pool, revision: PreviewRevision, now: Date): P
   });
 }
 
-async function previewAll(tx: Db, { commit, objects, diff = false }: PreviewRevision, now: Date): Promise<Preview> {
-  const snapshot = { objects };
-  const agents = await readPlanAgents(tx);
-  const assigned = assignAgents(snapshot, agents);
+async function previewAll(tx: Db, revision: PreviewRevision, now: Date): Promise<Preview> {
+  const { visible = null } = revision;
+  const snapshot = { objects: revision.objects };
+  const all = await readPlanAgents(tx);
+  const assigned = assignAgents(snapshot, all);
   const applied = (await readSnapshot(tx)) ?? { commit: null, objects: [] };
+  const agents = await keepVisible(tx, visible, all);
+  const hostNames = new Map(agents.map(({ uid, hostName }) => [uid, hostName]));
   const { drops, marks } = await findDrops(tx, applied, snapshot);
-  const { work, configs } = await renderAll(snapshot, await readChoices(tx), agents, assigned, () => undefined);
+  const risks = await readRisks(tx, applied, snapshot, now, all);
+  const isShown = ({ fleet }: { fleet: string | null }): boolean => isWithin(visible, fleet);
+  const orphans = await orphanedRollouts(
+    tx,
+    fleetsOf(snapshot).map(({ name }) => name),
+  );
+  return {
+    baseCommit: applied.commit,
+    risks,
+    agents: agents.length,
+    unassigned: agents.filter(({ uid }) => assigned.get(uid)?.fleet === null).length,
+    hostNames,
+    fleets: await previewFleets(tx, revision, { snapshot, agents, assigned, marks }, now),
+    cancelled: orphans.filter(isShown),
+    dropped: drops.map(({ choice, because }) => ({ ...choice, because })).filter(isShown),
+    ...(visible !== null && {
+      risks: visibleRisks(visible, risks, new Set(hostNames.keys())),
+      hidden: {
+        fleets: countHiddenFleets(visible, applied, snapshot),
+        hosts: [...assigned].filter(([uid, it]) => isShown(it) && !hostNames.has(uid)).length,
+      },
+    }),
+  };
+}
+
+type Hosts = Pick<Awaited<ReturnType<typeof findDrops>>, "marks"> & {
+  snapshot: Objects;
+  agents: PlanAgent[];
+  assigned: Map<string, Assignment>;
+};
+
+async function previewFleets(
+  tx: Db,
+  { commit, objects, diff = false, visible = null }: PreviewRevision,
+  { snapshot, agents, assigned, marks }: Hosts,
+  now: Date,
+): Promise<PreviewedFleet[]> {
+  const names = fleetsOf(snapshot).map(({ name }) => name);
+  const shown = new Set(names.filter((name) => isWithin(visible, name)));
+  const { work, configs } = await renderAll(snapshot, await readChoices(tx), agents, assigned, () => undefined, shown);
   await noteMissing(work, (pairings) => missingIn(tx, pairings, configs));
   const context = {
     commit: commit ?? UNCOMMITTED,
     successors: findSuccessors(agents),
     proven: createProvenSnapshots(),
-    fleets: new Set(work.map(({ fleet }) => fleet.name)),
+    fleets: new Set(names),
     configs,
     drops: new Map([...(await readOpenDrops(tx)), ...marks.map(({ fleet, drop }) => [fleet, dropText(drop)] as const)]),
     now,
   };
-  const rows = await readFleetRows(
-    tx,
-    work.map(({ fleet }) => fleet.name),
-  );
+  const rows = await readFleetRows(tx, [...shown]);
   const inputs = await readFleetInputs(tx, rows, work, context);
   // Leaders first: a follower's times depend on theirs.
   const leaders = leadersOf(work.map(({ fleet }) => fleet));
@@ -99,19 +146,7 @@ async function previewAll(tx: Db, { commit, objects, diff = false }: PreviewRevi
   await addEffects(tx, fleets, { snapshot, agents, work }, configs);
   await addTraffic(tx, fleets, now);
   if (diff) await addChanges(tx, fleets, { snapshot, agents, work });
-  return {
-    baseCommit: applied.commit,
-    risks: await readRisks(tx, applied, snapshot, now, agents),
-    agents: agents.length,
-    unassigned: agents.filter(({ uid }) => assigned.get(uid)?.fleet === null).length,
-    hostNames: new Map(agents.map(({ uid, hostName }) => [uid, hostName])),
-    fleets: fleets.toSorted((a, b) => (a.fleet < b.fleet ? -1 : 1)),
-    cancelled: await orphanedRollouts(
-      tx,
-      work.map(({ fleet }) => fleet.name),
-    ),
-    dropped: drops.map(({ choice, because }) => ({ ...choice, because })),
-  };
+  return fleets.toSorted((a, b) => (a.fleet < b.fleet ? -1 : 1));
 }
 
 async function withUnresolved(tx: Db, preview: PreviewedFleet, configs: Configs): Promise<PreviewedFleet> {

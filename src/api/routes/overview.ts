@@ -17,6 +17,8 @@ import { listDepots, type DepotRow } from "../../store/depot/depots.ts";
 import { countStalls } from "../../store/fleet/fleet-gaps.ts";
 import { readLosses } from "../../store/fleet/host-losses.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
+import { concerns, showWithheld } from "../../domain/teams/issue-visibility.ts";
+import { readAppliedWithheld } from "../../store/gitops/withheld.ts";
 import { readBrokenFleets } from "../../store/plan/broken-fleets.ts";
 import { readNoticeFacts, readNotices } from "../../store/notify/notices.ts";
 import {
@@ -85,7 +87,9 @@ async function readOverview({ pool, now, temporalLinks }: OverviewDeps, visible:
     stalls: stalls.filter(isVisible),
     silences: silences.filter(isVisible),
     incidents: incidents.filter(isVisible),
-    losses: lossesByFleet(losses).filter(({ fleet }) => ownFleets.some(({ name }) => name === fleet)),
+    losses: lossesByFleet(losses)
+      .filter(({ fleet }) => ownFleets.some(({ name }) => name === fleet))
+      .map((it) => ({ ...it, since: new Date(it.firstAt) })),
   });
   return {
     at: at.toISOString(),
@@ -118,6 +122,7 @@ async function readFacts(pool: Pool, git: GitSummary, visible: FleetLimit): Prom
     held: rows.flatMap(({ name, held }) =>
       held === null || !isWithin(visible, name) ? [] : [{ ...held, fleet: name, at: new Date(held.at) }],
     ),
+    withheld: (await readAppliedWithheld(pool)).flatMap((it) => (concerns(visible, it) ? showWithheld(it) : [])),
     broken: broken.filter(({ fleet }) => isWithin(visible, fleet)),
     depots: depots.map(depotFacts),
     artifacts,

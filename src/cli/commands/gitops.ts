@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { answered, type Schemas } from "../../client/client.ts";
+import { plural } from "../../domain/plural.ts";
 import type { Context } from "../command.ts";
 import { fields, sections, shortTime } from "../output/print.ts";
 
@@ -8,10 +9,12 @@ export function addGitops(program: Command, context: Context): void {
   const gitops = program.command("gitops").description("Inspect and trigger the Git sync");
   gitops
     .command("status")
-    .description("Show the sync state, the applied commit and validation issues; exit 1 if the state is error")
+    .description(
+      "Show the sync state, the applied commit and validation issues; exit 1 if the state is error or changes are withheld",
+    )
     .action(async () => {
       const answer = await answered((await context.api()).GET("/api/v1/gitops/status"));
-      if (answer.state === "error") context.exitCode(1);
+      if (answer.state === "error" || answer.withheld !== undefined) context.exitCode(1);
       context.show(answer, () => describe(answer));
     });
   gitops
@@ -19,7 +22,7 @@ export function addGitops(program: Command, context: Context): void {
     .description("List the validation issues of the latest revision")
     .action(async () => {
       const answer = await answered((await context.api()).GET("/api/v1/gitops/issues"));
-      context.show(answer, () => (answer.items.length === 0 ? "No issues." : answer.items.map(issueLine).join("\n")));
+      context.show(answer, () => [...answer.items.map(issueLine), ...hiddenLines(answer)].join("\n") || "No issues.");
     });
   gitops
     .command("sync")
@@ -33,6 +36,11 @@ export function addGitops(program: Command, context: Context): void {
 const issueLine = (it: Schemas["GitIssue"]): string =>
   `${it.file}:${it.line}:${it.column}: ${it.severity}: ${it.message} (${it.code})${it.hint === undefined ? "" : `; ${it.hint}`}`;
 
+const hiddenLines = ({ hiddenErrors }: { hiddenErrors?: number }): string[] =>
+  hiddenErrors === undefined
+    ? []
+    : [`${plural(hiddenErrors, "error")} in the files of other fleets, so no commit is applied.`];
+
 const short = (commit: string | null): string => commit?.slice(0, 7) ?? "none";
 
 const NO_REPOSITORY = `No Git repository. Watching collectors needs none.
@@ -45,11 +53,12 @@ function describe(it: Schemas["GitStatus"]): string {
   const head = fields([
     ["State", `${it.state}${it.error === null ? "" : `: ${it.error.message} (${it.error.code})`}`],
     ["Applied commit", `${short(it.appliedCommit)}${subject}`],
+    ["Withheld", it.withheld?.flatMap(({ message, todo }) => [message, todo]) ?? null],
     ["Applied at", it.appliedAt && shortTime(it.appliedAt)],
     ["Latest commit", short(it.seenCommit)],
     ["Last checked", `${shortTime(it.checkedAt)}${it.deliveryWaiting ? " (a webhook delivery is pending)" : ""}`],
     ["Objects", objects.join(", ") || "none"],
   ]);
   const issues = [`Issues in ${short(it.issuesCommit)}:`, ...it.issues.map((one) => `  ${issueLine(one)}`)];
-  return sections(head, it.issues.length === 0 ? "" : issues.join("\n"));
+  return sections(head, it.issues.length === 0 ? "" : issues.join("\n"), ...hiddenLines(it));
 }

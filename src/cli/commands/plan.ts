@@ -7,7 +7,7 @@ import { effectsOnly } from "../forecast/live-fleets.ts";
 import { addForecastOptions, type ForecastOptions } from "../forecast/options.ts";
 import { postComment } from "../plan/comment.ts";
 import { failureMarkdown, planMarkdown } from "../plan/plan-markdown.ts";
-import { describePlan, planName, type PlanPreview } from "../plan/plan-text.ts";
+import { describePlan, isAtFault, planName, type PlanPreview } from "../plan/plan-text.ts";
 import { findPullRequest, GITHUB_MAX_BYTES } from "../plan/pull-request.ts";
 import { filesOf, PREVIEW_TIMEOUT_MS } from "../plan/request.ts";
 import { readRevision } from "../repo/revision.ts";
@@ -70,7 +70,7 @@ async function runPlan(context: Context, revision: string | undefined, options: 
   );
   if (pull !== undefined)
     await postComment(context, pull, key, (maxBytes) => planMarkdown(plan, { name: commit, all, maxBytes }));
-  if (!plan.valid) context.exitCode(1);
+  if (!plan.valid || isAtFault(plan)) context.exitCode(1);
 }
 
 /** Reads `--sample` first, so that a bad one is refused before any request. */

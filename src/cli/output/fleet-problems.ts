@@ -12,6 +12,7 @@ const lossLines = ({ message, shownUntil, losses }: NonNullable<Schemas["Fleet"]
 export const problemsOf = ({
   name,
   broken,
+  withheld,
   pausedCatchUp,
   incident,
   lostHosts,
@@ -21,6 +22,7 @@ export const problemsOf = ({
 }: Schemas["Fleet"]): string[] => [
   ...(incident === undefined ? [] : [`since ${shortTime(incident.since)}, ${incident.message}`, incident.todo]),
   ...(broken === undefined ? [] : [`broken: ${broken.message}; ${broken.todo}`]),
+  ...(withheld === undefined ? [] : [withheld.message, withheld.todo]),
   ...(lostHosts === undefined ? [] : lossLines(lostHosts)),
   ...(pausedCatchUp === undefined ? [] : [`catch-up ${name}/0 is paused: ${pausedCatchUp.reason}`]),
   ...(notDelivering === 0

@@ -15,6 +15,8 @@ import {
   unchangedLines,
   warningLines,
   waveColumns,
+  withheldLines,
+  withheldTitle,
   type Fleet,
   type PlanPreview,
 } from "./plan-text.ts";
@@ -52,6 +54,7 @@ export function planMarkdown(plan: PlanPreview, { name, all, maxBytes }: Markdow
   const text = plan.valid
     ? [
         heading(name),
+        ...titled(withheldTitle(plan), bounded(withheldLines(plan).map(item), room * FORECAST_SHARE)),
         ...effects,
         ...riskParts(plan, room - sizeOf(effects)),
         ...shownFleets(plan, all).flatMap(fleetParts),

@@ -1,9 +1,10 @@
 /** A plan as plain text. The Markdown form is built from the same parts. */
 import type { Schemas } from "../../client/client.ts";
-import { gatesTitle, moveText } from "../../client/risk-text.ts";
+import { gatesTitle, hiddenTexts, moveText } from "../../client/risk-text.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
 import { plural } from "../../domain/plural.ts";
+import { ownerText } from "../../domain/teams/ownership.ts";
 import { forecastText } from "../forecast/forecast-text.ts";
 import { fields, sections, shortTime, table, type Column, type Field } from "../output/print.ts";
 import { unresolvedLines } from "../output/reference-text.ts";
@@ -24,6 +25,7 @@ export function describePlan(it: PlanPreview, all: boolean): string {
   const { gates = [], moves = [] } = it.risks ?? {};
   return sections(
     `Plan for ${planName(it)}: ${planSummary(it)}`,
+    it.withheld === undefined ? "" : list(`${withheldTitle(it)}:`, withheldLines(it)),
     it.forecast?.length ? `Effect on the data:\n${indent(forecastText(it.forecast))}` : "",
     gates.length === 0
       ? ""
@@ -55,11 +57,33 @@ type Issue = Pick<PlanPreview["issues"][number], "file" | "line" | "column" | "m
 export const issueLine = ({ file, line, column, message, code }: Issue): string =>
   `${file}:${line}:${column}: ${message} (${code})`;
 
-export const errorLines = ({ issues }: PlanPreview): string[] =>
-  issues.filter(({ severity }) => severity === "error").map(issueLine);
+export const errorLines = (it: PlanPreview): string[] => [
+  ...it.issues.filter(({ severity }) => severity === "error").map(issueLine),
+  ...hiddenTexts(it),
+];
+
+/** Whether the revision itself changes something that would be withheld. */
+export const isAtFault = ({ withheld = [] }: PlanPreview): boolean => withheld.some(({ isChanged }) => isChanged);
+
+export const withheldTitle = (it: PlanPreview): string =>
+  isAtFault(it) ? "This revision violates the rules for teams" : "Earlier changes violate the rules for teams";
+
+const violationLine = (it: PlanPreview["issues"][number]): string =>
+  issueLine(it) + (it.hint === undefined ? "" : `; ${it.hint}`);
+
+export const withheldLines = ({ withheld = [], issues }: PlanPreview): string[] =>
+  withheld.flatMap(({ team }) => [
+    ...issues.filter((it) => it.team === team && it.severity === "error").map(violationLine),
+    `No change of ${ownerText(team)} would be applied, and this plan leaves them out.`,
+  ]);
 
 export const warningLines = ({ issues, newWarnings = [], cancelled, dropped }: PlanPreview): string[] => [
-  ...newWarnings.filter(({ code }) => code !== "unknown_provider").map((one) => `New warning: ${issueLine(one)}`),
+  ...issues
+    .filter(({ team, severity }) => team !== undefined && severity === "warning")
+    .map((one) => `Warning: ${violationLine(one)}`),
+  ...newWarnings
+    .filter(({ code, team }) => code !== "unknown_provider" && team === undefined)
+    .map((one) => `New warning: ${issueLine(one)}`),
   // Only the server knows its providers, so `validate` cannot warn of these.
   ...issues.filter(({ code }) => code === "unknown_provider").map((one) => `Warning: ${issueLine(one)}`),
   ...cancelled.map(
@@ -80,6 +104,7 @@ export function unchangedLines(it: PlanPreview, all: boolean): string[] {
   return [
     ...(quiet > 0 ? [`${plural(quiet, "fleet")} ${hasRisks ? "without a rollout" : "unchanged"}.`] : []),
     ...(it.unassigned > 0 ? [`${plural(it.unassigned, "agent")} in no fleet, unchanged.`] : []),
+    ...hiddenTexts(it),
   ];
 }
 

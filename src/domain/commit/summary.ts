@@ -1,6 +1,8 @@
 /** A commit's state across fleets. Messages name no fleet, because the reader may have no right to see it. */
 import { plural } from "../plural.ts";
 import type { CommitFleet } from "../rest/commit.ts";
+import { withheldText, type Withheld } from "../teams/violation.ts";
+import { countHosts } from "./fleet-progress.ts";
 import { shortId, type CommitState } from "./commit-state.ts";
 
 export type Summary = { state: CommitState; message: string };
@@ -38,6 +40,32 @@ export const summarizeInvalid = (error: string, appliedAs: string | null): Summa
   state: "invalid",
   message: `Invalid${appliedAs === null ? "" : `, but its successor ${shortId(appliedAs)} was applied`}: ${error}`,
 });
+
+/** `applied`: the number of fleets that do get a change of the commit. Their teams may not read another team's cause. */
+export function summarizeWithheld([first, ...more]: readonly Withheld[], applied: number): Summary {
+  const general = "it violates the rules for teams. To see why, run: myrctl gitops issues";
+  if (applied > 0) return { state: "stopped", message: `Applied only in part, because ${general}` };
+  return {
+    state: "invalid",
+    message: `Not applied: ${first === undefined || more.length > 0 ? general : first.cause}`,
+  };
+}
+
+export function withheldFleets(applied: readonly CommitFleet[], withheld: readonly Withheld[]): CommitFleet[] {
+  const stopped = withheld.flatMap((it) =>
+    it.changedFleets
+      .filter((name) => !applied.some(({ fleet }) => fleet === name))
+      .map((fleet): CommitFleet => ({
+        fleet,
+        state: "stopped",
+        message: withheldText(it),
+        rollout: null,
+        rolloutRef: null,
+        hosts: countHosts([]),
+      })),
+  );
+  return [...applied, ...stopped];
+}
 
 type Sync = { errorCode: string | null; rejectedCommit: string | null };
 

@@ -18,6 +18,8 @@ import { resolveGitHost, type CommitStatusSettings, type GitHubApp } from "./git
 import { resolveGitLinks, type GitLinks } from "./git-web.ts";
 import { validateOidc, oidcOf, type OidcSettings } from "./oidc.ts";
 import { validateNotificationTargets, targetsOf, type NotifyTarget } from "./notifications.ts";
+import { validateOwnership } from "./ownership.ts";
+import type { Ownership } from "../teams/ownership.ts";
 import { describeSecret, type Secret } from "./secret.ts";
 import { indexKeysOf, releaseIndexFindings } from "./release-index.ts";
 import { serverSchema, type Address, type ServerFile } from "./server-schema.ts";
@@ -53,6 +55,8 @@ export type ServerSettings = {
     /** Absent: no statuses are posted. */
     commitStatus?: CommitStatusSettings;
   };
+  /** Absent: every file may affect every host. */
+  ownership?: Ownership;
   artifacts: {
     sourceBaseUrl: string;
     /** API, feed or listing that is asked for new releases; absent: the source's own listing. */
@@ -189,6 +193,7 @@ function checkServer(it: ServerFile, locate: Locate, overrides: Overrides): Conf
     ...validateOidc(it),
     ...validateDeclaredDepots(it.depots.nodes),
     ...validateDistributions(it),
+    ...validateOwnership(it.ownership, it.gitops.path),
   ];
   for (const { path, message, severity } of judged) report(path, message, severity);
   const refused = refusedPattern(it.artifacts.certificateIdentityRegexp);
@@ -345,6 +350,7 @@ function toSettings(it: ServerFile, overrides: Overrides): ServerSettings {
       ...some("previousKey", fileOf(it.secrets.previousKeyFile)),
     },
     gitops: gitSettings(it),
+    ...some("ownership", it.ownership),
     artifacts: {
       sourceBaseUrl: artifacts.sourceBaseUrl.replace(/\/+$/, ""),
       ...some("releasesFeedUrl", releaseApiOf(artifacts.sourceBaseUrl)),

@@ -2,6 +2,7 @@
  * The keys of myriarchd's configuration file and their defaults. Rules that span several keys are in server-config.ts.
  */
 import { z } from "zod";
+import { ownershipKeys } from "./ownership.ts";
 import { UPSTREAM_RELEASES } from "../artifact/asset.ts";
 import { CONTRACT_DEFAULTS } from "../brand.ts";
 import { analysisProviders } from "./analysis.ts";
@@ -62,6 +63,7 @@ export const serverSchema = z.strictObject({
     apiUrl: text.optional(),
     commitStatus: commitStatusKeys,
   }).prefault({}),
+  ownership: ownershipKeys,
   artifacts: section({
     sourceBaseUrl: text.default(UPSTREAM_RELEASES),
     ...releaseIndexKeys,

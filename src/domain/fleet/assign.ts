@@ -1,11 +1,11 @@
 /** Assigns agents to fleets. */
 import type { Fleet } from "../gitops/kinds.ts";
 import type { InventoryEntry } from "../gitops/kinds/inventory.ts";
-import { compareText } from "../gitops/parse/plain-json.ts";
 import { fleets, inventories, type Objects } from "../gitops/snapshot.ts";
 import type { FleetAgent } from "./agent.ts";
+import { byPriority, winningTeam } from "./fleet-order.ts";
 import { matches } from "./selector.ts";
-import { isWithin, type FleetLimit } from "./fleet-patterns.ts";
+import { isWithin } from "./fleet-patterns.ts";
 
 export type { FleetAgent } from "./agent.ts";
 export type Assignment = {
@@ -21,41 +21,68 @@ export type Identity = {
   entry: InventoryEntry | undefined;
   /** Set when the inventory knows the host but another live agent claims it too. */
   conflict: string | undefined;
+  /** Set if the entry counts only in this team's fleets. */
+  team?: string;
 };
+type Listed = { entry: InventoryEntry; team: string | undefined; rank: number };
 
 /** Assigns every agent. The result has exactly the given agents; `null` means unassigned: it keeps what it has. */
 export function assignAgents(snapshot: Objects, agents: readonly FleetAgent[]): Map<string, Assignment> {
-  const identify = identifier(snapshot, agents);
-  const find = finder(fleets(snapshot).toSorted(byPriority));
-  return new Map(agents.map((agent) => [agent.uid, assign(find, identify(agent), agent.credentialFleets ?? null)]));
+  const lookUp = inventoryLookup(snapshot, agents);
+  const find = finder(snapshot);
+  return new Map(
+    agents.map((agent) => {
+      const { listed, conflict } = lookUp(agent);
+      return [agent.uid, assign(agent, candidatesOf(find, agent, listed), conflict)];
+    }),
+  );
 }
 
 /** Returns a lookup of an agent's labels and inventory entry. It needs all agents to detect conflicting claims. */
 export function identifier(snapshot: Objects, agents: readonly FleetAgent[]): (agent: FleetAgent) => Identity {
-  const entries = entriesOf(snapshot);
-  const claims = new Map<string, string[]>();
-  for (const agent of agents) {
-    const entry = entries.get(fold(agent.hostName));
-    if (entry === undefined || agent.live === false || !isPinned(entry, agent)) continue;
-    claims.set(fold(entry.host), [...(claims.get(fold(entry.host)) ?? []), agent.uid]);
-  }
+  const lookUp = inventoryLookup(snapshot, agents);
+  let find: Finder | undefined;
   return (agent) => {
-    const entry = entries.get(fold(agent.hostName));
-    if (entry === undefined || !isPinned(entry, agent)) return identity(agent, undefined);
-    const others = (claims.get(fold(entry.host)) ?? []).filter((uid) => uid !== agent.uid);
-    if (others.length === 0 || agent.live === false) return identity(agent, entry);
-    return identity(agent, undefined, `the host name ${agent.hostName} is also claimed by ${others.join(", ")}`);
+    const { listed, conflict } = lookUp(agent);
+    if (listed?.team === undefined) return { labels: labelsOf(agent, listed), entry: listed?.entry, conflict };
+    find ??= finder(snapshot);
+    const { team = listed.team } = candidatesOf(find, agent, listed).winners[0] ?? {};
+    if (team !== listed.team) return { labels: labelsOf(agent, undefined), entry: undefined, conflict };
+    return { labels: labelsOf(agent, listed), entry: listed.entry, conflict, team };
   };
 }
 
-const entryMaps = new WeakMap<Objects["objects"], Map<string, InventoryEntry>>();
+function inventoryLookup(
+  snapshot: Objects,
+  agents: readonly FleetAgent[],
+): (agent: FleetAgent) => { listed?: Listed; conflict?: string } {
+  const entries = entriesOf(snapshot);
+  const claimants = new Map<string, string[]>();
+  for (const agent of agents) {
+    const host = fold(agent.hostName);
+    const listed = entries.get(host);
+    if (listed === undefined || agent.live === false || !isPinned(listed.entry, agent)) continue;
+    claimants.set(host, [...(claimants.get(host) ?? []), agent.uid]);
+  }
+  return (agent) => {
+    const listed = entries.get(fold(agent.hostName));
+    if (listed === undefined || !isPinned(listed.entry, agent)) return {};
+    const others = (claimants.get(fold(agent.hostName)) ?? []).filter((uid) => uid !== agent.uid);
+    if (others.length === 0 || agent.live === false) return { listed };
+    return { conflict: `the host name ${agent.hostName} is also claimed by ${others.join(", ")}` };
+  };
+}
+
+const entryMaps = new WeakMap<Objects["objects"], Map<string, Listed>>();
 
 /** The entries by host; of two for one host (validation refuses them) the first counts. */
-function entriesOf(snapshot: Objects): Map<string, InventoryEntry> {
+function entriesOf(snapshot: Objects): Map<string, Listed> {
   const known = entryMaps.get(snapshot.objects);
   if (known !== undefined) return known;
-  const all = inventories(snapshot).flatMap(({ spec }) => spec.entries);
-  const entries = new Map(all.toReversed().map((entry) => [fold(entry.host), entry]));
+  const all = inventories(snapshot).flatMap(({ spec, team, entryRanks }) =>
+    spec.entries.map((entry, at): Listed => ({ entry, team, rank: entryRanks?.[at] ?? 0 })),
+  );
+  const entries = new Map(all.toReversed().map((listed) => [fold(listed.entry.host), listed]));
   entryMaps.set(snapshot.objects, entries);
   return entries;
 }
@@ -71,7 +98,7 @@ function isPinned(entry: InventoryEntry, agent: FleetAgent): boolean {
   return [agent.credential, subject, agent.credentialName].includes(entry.credential);
 }
 
-function identity(agent: FleetAgent, entry: InventoryEntry | undefined, conflict?: string): Identity {
+function labelsOf(agent: FleetAgent, listed: Listed | undefined): Labels {
   const labels: [string, string][] = [];
   for (const key of Object.keys(agent.attributes)) {
     const value = agent.attributes[key];
@@ -79,19 +106,19 @@ function identity(agent: FleetAgent, entry: InventoryEntry | undefined, conflict
     else if (typeof value === "number" || typeof value === "boolean" || typeof value === "bigint")
       labels.push([key, String(value)]);
   }
-  const merged = labels.concat(Object.entries(agent.credentialLabels), Object.entries(entry?.labels ?? {}));
-  return { labels: Object.fromEntries(merged), entry, conflict };
+  const merged = labels.concat(Object.entries(agent.credentialLabels), Object.entries(listed?.entry.labels ?? {}));
+  return Object.fromEntries(merged);
 }
 
-const byPriority = (a: Fleet, b: Fleet): number => b.spec.priority - a.spec.priority || compareText(a.name, b.name);
-
 type Labels = Identity["labels"];
+type Finder = (labels: Labels) => Fleet[];
 
 /**
  * Finds the fleets that match labels, in order. To avoid testing every fleet, each is indexed by its first required
  * label. Fleets that require none are always tested.
  */
-function finder(order: readonly Fleet[]): (labels: Labels) => Fleet[] {
+function finder(snapshot: Objects): Finder {
+  const order = fleets(snapshot).toSorted(byPriority);
   const byLabel = new Map<string, Map<string, number[]>>();
   const others: number[] = [];
   for (const [at, { spec }] of order.entries()) {
@@ -115,19 +142,52 @@ function finder(order: readonly Fleet[]): (labels: Labels) => Fleet[] {
   };
 }
 
-function assign(find: (labels: Labels) => Fleet[], { labels, conflict }: Identity, limit: FleetLimit): Assignment {
+/** Each by priority: the fleets that match, those that the credential allows, and those of the team that gets the host. */
+type Candidates = { matching: Fleet[]; allowed: Fleet[]; winners: Fleet[] };
+
+function candidatesOf(find: Finder, agent: FleetAgent, listed: Listed | undefined): Candidates {
+  const labels = labelsOf(agent, listed);
+  // Other teams' fleets do not see the labels of a team's entry.
+  const common = listed?.team === undefined ? labels : labelsOf(agent, undefined);
+  const isListedBy = ({ team }: Fleet): boolean => listed?.team !== undefined && team === listed.team;
+  const [byCommon, byEntry] = [find(common), common === labels ? [] : find(labels).filter(isListedBy)];
+  const matching = [...byCommon.filter((fleet) => !isListedBy(fleet)), ...byEntry].toSorted(byPriority);
+  const allowed = matching.filter(({ name }) => isWithin(agent.credentialFleets ?? null, name));
+  const ranksIn = (some: Fleet[], team: Fleet["team"], seen: Labels): number[] =>
+    some
+      .flatMap((fleet) => (fleet.team === team ? (fleet.claims ?? []) : []))
+      .flatMap(({ rank, conditions }) => (matches({ matchExpressions: conditions }, seen) ? rank : []));
+  // A new entry cannot bring a host under its team's older claim.
+  const rankOf = (team: Fleet["team"]): number =>
+    Math.min(
+      ...ranksIn(byCommon, team, common),
+      Math.max(listed?.rank ?? 0, Math.min(...ranksIn(byEntry, team, labels))),
+    );
+  const winner = winningTeam(allowed, rankOf);
+  return { matching, allowed, winners: allowed.filter(({ team }) => team === winner) };
+}
+
+function assign(
+  agent: FleetAgent,
+  { matching, allowed, winners }: Candidates,
+  conflict: string | undefined,
+): Assignment {
   const because = conflict === undefined ? "" : `; inventory not used: ${conflict}`;
-  const matching = find(labels);
-  const [first, ...rest] = matching.filter(({ name }) => isWithin(limit, name));
-  const limited = first === matching[0] ? "" : `; its enrollment token is limited to ${limit?.join(", ")}`;
+  const [first, ...rest] = winners;
+  const limited =
+    allowed[0] === matching[0]
+      ? ""
+      : `; its credential is limited to ${agent.credentialFleets?.join(", ") || "no fleet"}`;
   if (first === undefined && matching[0] !== undefined)
     return { fleet: null, reason: `cannot join fleet ${matching[0].name}${limited}${because}`, tiedWith: [] };
   if (first === undefined) return { fleet: null, reason: `no fleet's selector matches${because}`, tiedWith: [] };
   const tiedWith = rest.filter((fleet) => fleet.spec.priority === first.spec.priority).map((fleet) => fleet.name);
   const tie = tiedWith.length === 0 ? "" : `, and wins by name over ${tiedWith.join(", ")} with the same priority`;
+  const kept =
+    first === allowed[0] ? "" : `; its team selected it first, and does not yield it to fleet ${allowed[0]?.name}`;
   return {
     fleet: first.name,
-    reason: `selector matches with priority ${first.spec.priority}${tie}${limited}${because}`,
+    reason: `selector matches with priority ${first.spec.priority}${tie}${kept}${limited}${because}`,
     tiedWith,
   };
 }

@@ -6,6 +6,10 @@ export type FleetLimit = readonly string[] | null;
 export const isWithin = (limit: FleetLimit, fleet: string | null): boolean =>
   limit === null || (fleet !== null && limit.some((pattern) => matchesPattern(pattern, fleet)));
 
+/** Whether a name or pattern of one list lies within the other list. */
+export const overlaps = (a: readonly string[], b: readonly string[]): boolean =>
+  a.some((it) => isWithin(b, it)) || b.some((it) => isWithin(a, it));
+
 /** Not a regular expression, which would backtrack on a pattern with many stars. */
 function matchesPattern(pattern: string, name: string): boolean {
   const [first = "", ...middle] = pattern.split("*");

@@ -10,6 +10,7 @@ import { recipeOf, type Condition, type Recipe } from "./blueprint.ts";
 import { validateCollectorConfig } from "./collector-config.ts";
 import { componentsOf, type Component } from "./components.ts";
 import { renderTree, type Leaf, type Origin } from "./config-tree.ts";
+import { destinationsOf, isAllowed, refusalText, type Destination } from "./destinations.ts";
 import { emitYaml } from "./emit-yaml.ts";
 import { createKept, type Kept } from "./kept-renderings.ts";
 import { findReordered, insertProcessors } from "./processor-order.ts";
@@ -22,7 +23,8 @@ export type RenderCode =
   | "template_error"
   | "invalid_config"
   | "missing_parameter"
-  | "invalid_value";
+  | "invalid_value"
+  | "destination_not_allowed";
 export type RenderProblem = {
   code: RenderCode;
   message: string;
@@ -57,6 +59,9 @@ export function renderConfig(
 ): Rendered {
   const outcome = renderText(snapshot, fleet, agent, version, identity);
   if ("text" in outcome) {
+    // Checked for each host, because a template can choose a destination by a host's name or attributes.
+    const refused = outcome.destinations?.find((it) => !isAllowed(it, fleet.destinations ?? []));
+    if (refused !== undefined) return { ok: false, code: "destination_not_allowed", message: refusalText(refused) };
     if (last?.outcome === outcome && last.hash === hash) return last.rendered;
     const bytes = new TextEncoder().encode(outcome.text);
     last = { outcome, hash, rendered: { ok: true, bytes, hash: hash(bytes) } };
@@ -70,7 +75,14 @@ export function renderConfig(
 
 /** With the components that the configuration defines, for checks against a list of what collectors have. */
 export type RenderedText =
-  | { text: string; components: readonly Component[]; warnings: readonly RenderWarning[]; mistakes: readonly Mistake[] }
+  | {
+      text: string;
+      components: readonly Component[];
+      warnings: readonly RenderWarning[];
+      mistakes: readonly Mistake[];
+      /** Only if the fleet's destinations are limited. */
+      destinations?: readonly Destination[];
+    }
   | { problems: RenderProblem[] };
 
 /** Like `renderConfig`, but returns every problem with its location. */
@@ -79,8 +91,9 @@ export function renderText(
   fleet: Fleet,
   agent: FleetAgent,
   version: string,
-  identity: Identity,
+  given: Identity,
 ): RenderedText {
+  const identity = given.team === undefined || given.team === fleet.team ? given : { ...given, entry: undefined };
   const recipe = recipeOf(snapshot, fleet.spec.blueprint);
   if (recipe === undefined) {
     return {
@@ -99,7 +112,9 @@ export function renderText(
   const scope = scopeFor(fleet, values, agent, identity, version);
   const refused: RenderProblem[] = [];
   const applies = recipe.fragments.map(({ when }) => when === undefined || holds(when, scope, refused));
-  return refused.length > 0 ? { problems: refused } : renderOnce(recipe, scope, applies);
+  return refused.length > 0
+    ? { problems: refused }
+    : renderOnce(recipe, scope, applies, fleet.destinations !== undefined);
 }
 
 function holds(when: Condition, scope: object, problems: RenderProblem[]): boolean {
@@ -124,9 +139,14 @@ const KEPT_SIZE = 64 * 1024 * 1024;
 /** The assumed size of a cached outcome's components or problems. */
 const OUTCOME_SIZE = 1_000;
 
-function renderOnce(recipe: Recipe, scope: Record<string, unknown>, applies: readonly boolean[]): RenderedText {
+function renderOnce(
+  recipe: Recipe,
+  scope: Record<string, unknown>,
+  applies: readonly boolean[],
+  isLimited: boolean,
+): RenderedText {
   const { tree, reads } = recipe.merged(applies);
-  const key = `${applies.map(Number).join("")}\n${readKey(scope, reads)}`;
+  const key = `${[isLimited, ...applies].map(Number).join("")}\n${readKey(scope, reads)}`;
   const kept = rendered.get(recipe) ?? createKept<RenderedText>(KEPT_SIZE);
   rendered.set(recipe, kept);
   const known = kept.get(key);
@@ -145,7 +165,8 @@ function renderOnce(recipe: Recipe, scope: Record<string, unknown>, applies: rea
   const fragments = recipe.fragments.filter((_, index) => applies[index]);
   const config = problems.length > 0 ? merged : insertProcessors(merged, fragments, problems);
   warnings.push(...findReordered(config, fragments));
-  const outcome = problems.length > 0 ? { problems } : finish(recipe, config, warnings);
+  const made = problems.length > 0 ? { problems } : finish(recipe, config, warnings);
+  const outcome = isLimited && "text" in made ? { ...made, destinations: destinationsOf(config) } : made;
   kept.set(key, outcome, key.length + OUTCOME_SIZE + ("text" in outcome ? outcome.text.length : 0));
   return outcome;
 }

@@ -2,7 +2,7 @@
 import type { Selector } from "../gitops/kinds/fields.ts";
 
 type Labels = Readonly<Record<string, string>>;
-type Expression = NonNullable<Selector["matchExpressions"]>[number];
+export type Condition = NonNullable<Selector["matchExpressions"]>[number];
 
 export function matches(selector: Selector, labels: Labels): boolean {
   return (
@@ -15,15 +15,28 @@ export function matches(selector: Selector, labels: Labels): boolean {
 export const labelOf = (labels: Labels, key: string): string | undefined =>
   Object.hasOwn(labels, key) ? labels[key] : undefined;
 
-const isIn = (labels: Labels, { key, values = [] }: Expression): boolean => {
+const isIn = (labels: Labels, { key, values = [] }: Condition): boolean => {
   const value = labelOf(labels, key);
   return value !== undefined && values.includes(value);
 };
-const exists = (labels: Labels, { key }: Expression): boolean => labelOf(labels, key) !== undefined;
+const exists = (labels: Labels, { key }: Condition): boolean => labelOf(labels, key) !== undefined;
 
-const TESTS: Record<Expression["operator"], (labels: Labels, expression: Expression) => boolean> = {
+const TESTS: Record<Condition["operator"], (labels: Labels, expression: Condition) => boolean> = {
   In: isIn,
   NotIn: (labels, expression) => !isIn(labels, expression),
   Exists: exists,
   DoesNotExist: (labels, expression) => !exists(labels, expression),
 };
+
+export const conditionsOf = ({ matchLabels = {}, matchExpressions = [] }: Selector): Condition[] => [
+  ...Object.entries(matchLabels).map(([key, value]): Condition => ({ key, operator: "In", values: [value] })),
+  ...matchExpressions,
+];
+
+/** Whether any host could meet all conditions. For each label, it tries no value, each named value and another one. */
+export const isSatisfiable = (conditions: readonly Condition[]): boolean =>
+  [...Map.groupBy(conditions, ({ key }) => key)].every(([key, matchExpressions]) => {
+    const named = matchExpressions.flatMap(({ values = [] }) => values);
+    const tried = [{}, ...[...named, `${named.join()}-`].map((value) => ({ [key]: value }))];
+    return tried.some((labels) => matches({ matchExpressions }, labels));
+  });

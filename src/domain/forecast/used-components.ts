@@ -26,7 +26,7 @@ export const idsAt = (data: unknown, ...path: string[]): string[] => [
 ];
 
 /** The collector reads `${X}` as `${env:X}`, and the key `a::b` as two nested keys. */
-function respell(value: unknown): unknown {
+export function respell(value: unknown): unknown {
   if (typeof value === "string")
     return value.replaceAll(/\$\$|\$\{(?=[A-Za-z_]\w*(?:\}|:-))/g, (start) => (start === "$$" ? start : "${env:"));
   if (Array.isArray(value)) return value.map(respell);

@@ -51,6 +51,21 @@ export const ISSUE_CODES = {
     severity: "error",
     todo: "Check that the repository is reachable and has the configured branch and path; the next poll retries.",
   },
+  file_without_owner: { severity: "error", todo: "Move the file to a team's folder or to a shared folder." },
+  name_not_allowed: {
+    severity: "error",
+    todo: "Use a name that the server's ownership.teams gives to the folder's team.",
+  },
+  reference_not_allowed: { severity: "error", todo: "Refer only to objects of your team or of a shared folder." },
+  executor_not_allowed: { severity: "error", todo: "Move the executor to a shared folder." },
+  host_of_other_team: {
+    severity: "error",
+    todo: "Select only your team's hosts, or ask their team to add your fleet to `yieldsTo`.",
+  },
+  destination_not_allowed: {
+    severity: "error",
+    todo: "Use one of the team's destinations, or ask the server's owner to allow this one.",
+  },
   ambiguous_fleet: { severity: "warning", todo: "Give one of the two fleets a higher priority." },
   no_sample_agent: { severity: "warning", todo: "Add a sample agent that the fleet matches to samples/agents." },
   unknown_provider: {
@@ -159,6 +174,8 @@ export type Issue = {
   path: string;
   message: string;
   hint?: string;
+  /** Set if it violates a rule for teams. An error then withholds only this owner's changes. */
+  team?: string;
   /** This warning does not fail `--strict`, although others with its code do. */
   advisory?: true;
 };

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { blueprintSpec } from "./kinds/blueprint.ts";
 import { executorSpec } from "./kinds/executor.ts";
-import { labels, NAME } from "./kinds/fields.ts";
+import { labels, NAME, type Selector } from "./kinds/fields.ts";
 import { fleetSpec } from "./kinds/fleet.ts";
 import { inventorySpec } from "./kinds/inventory.ts";
 import { rolloutPolicySpec } from "./kinds/rollout-policy.ts";
@@ -52,7 +52,17 @@ type Accepted<K extends Kind> = {
   source: { file: string; line: number };
   /** Of a blueprint: which empty values are bare keys (`bareKeysOf`). Absent in snapshots that release 0.1.0 stored. */
   bareKeys?: PlainMap[];
+  /** The server sets the rest if teams are configured. Of a fleet, and of an inventory that applies to one team only. */
+  team?: string;
+  /** Of a fleet. */
+  claims?: Claim[];
+  /** Of a fleet: where its exporters may send data. */
+  destinations?: readonly string[];
+  /** Of an inventory: for each entry, its rank among the claims. */
+  entryRanks?: number[];
 };
+/** Hosts that a fleet selects, and since when its team has selected them. The lowest rank is the oldest. */
+export type Claim = { rank: number; conditions: NonNullable<Selector["matchExpressions"]> };
 /** An accepted object: defaults are filled in; durations, shares and versions are still the text of the repository. */
 export type GitObject = { [K in Kind]: Accepted<K> }[Kind];
 export type ObjectOf<K extends Kind> = Extract<GitObject, { kind: K }>;

@@ -4,13 +4,14 @@ import { findObject, type Objects } from "./snapshot.ts";
 import { isWithin, type FleetLimit } from "../fleet/fleet-patterns.ts";
 
 type Name = { kind: Kind; name: string };
+type Reference = Name & { path: string[] };
 
 /** Objects that `object` names and that exist; built-in ones are none. */
 export const usesOf = (snapshot: Objects, object: GitObject): GitObject[] =>
-  namesIn(object).flatMap(({ kind, name }) => findObject(snapshot, kind, name) ?? []);
+  referencesOf(object).flatMap(({ kind, name }) => findObject(snapshot, kind, name) ?? []);
 
 export const usersOf = (snapshot: Objects, { kind, name }: Name): GitObject[] =>
-  snapshot.objects.filter((object) => namesIn(object).some((it) => it.kind === kind && it.name === name));
+  snapshot.objects.filter((object) => referencesOf(object).some((it) => it.kind === kind && it.name === name));
 
 /** These fleets with their blueprints, policies and executors. */
 export function objectsOfFleets(snapshot: Objects, limit: FleetLimit): GitObject[] {
@@ -19,18 +20,19 @@ export function objectsOfFleets(snapshot: Objects, limit: FleetLimit): GitObject
   return snapshot.objects.filter((object) => found.has(object));
 }
 
-function namesIn(object: GitObject): Name[] {
-  const named = (kind: Kind, name: string | undefined): Name[] => (name === undefined ? [] : [{ kind, name }]);
+export function referencesOf(object: GitObject): Reference[] {
+  const named = (kind: Kind, name: string | undefined, ...field: string[]): Reference[] =>
+    name === undefined ? [] : [{ kind, name, path: ["spec", ...field] }];
   switch (object.kind) {
     case "Fleet":
       return [
-        ...named("Blueprint", object.spec.blueprint),
-        ...named("RolloutPolicy", object.spec.rolloutPolicy),
-        ...named("Executor", object.spec.update.executor),
-        ...named("Fleet", object.spec.follows?.fleet),
+        ...named("Blueprint", object.spec.blueprint, "blueprint"),
+        ...named("RolloutPolicy", object.spec.rolloutPolicy, "rolloutPolicy"),
+        ...named("Executor", object.spec.update.executor, "update", "executor"),
+        ...named("Fleet", object.spec.follows?.fleet, "follows", "fleet"),
       ];
     case "Blueprint":
-      return named("Blueprint", object.spec.extends);
+      return named("Blueprint", object.spec.extends, "extends");
     case "RolloutPolicy":
     case "Executor":
     case "Inventory":

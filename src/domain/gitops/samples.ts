@@ -5,6 +5,7 @@
 import { identifier, type Identity } from "../fleet/assign.ts";
 import { recipeOf } from "../fleet/blueprint.ts";
 import { desiredVersion } from "../fleet/desired-version.ts";
+import { byPriority } from "../fleet/fleet-order.ts";
 import { renderText, type RenderedText } from "../fleet/render.ts";
 import { matches } from "../fleet/selector.ts";
 import { originOf } from "../lint/config-origin.ts";
@@ -13,7 +14,6 @@ import { compareVersions, normalizeVersion } from "../update/version.ts";
 import { validateComponents, type ComponentProblem } from "./component-list.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Blueprint, Fleet } from "./kinds.ts";
-import { compareText } from "./parse/plain-json.ts";
 import type { Sample } from "./parse/read-sample.ts";
 import { locate, locatedOf, report, type LocatedOf, type Revision } from "./revision.ts";
 import type { Finding } from "./parse/schema-issues.ts";
@@ -162,9 +162,7 @@ function entryOf(revision: Revision, sample: Sample, parameter: string) {
 
 /** Warns when two fleets with the same priority match one agent. The name that sorts first wins. */
 function findTies(revision: Revision, identified: readonly { sample: Sample; identity: Identity }[]): Issue[] {
-  const order = locatedOf(revision, "Fleet").toSorted(
-    ({ object: a }, { object: b }) => b.spec.priority - a.spec.priority || compareText(a.name, b.name),
-  );
+  const order = locatedOf(revision, "Fleet").toSorted((a, b) => byPriority(a.object, b.object));
   const issues = new Map<string, Issue>();
   for (const { sample, identity } of identified) {
     const [first, ...rest] = order.filter(({ object }) => matches(object.spec.selector, identity.labels));

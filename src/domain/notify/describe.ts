@@ -9,6 +9,7 @@ import type { ControlName } from "../rollout/check-control.ts";
 import { formatTime } from "../format-time.ts";
 import { liftText } from "../rollout/freeze.ts";
 import { isNotificationKind, type NotificationData, type NotificationKind } from "./kinds.ts";
+import { WITHHELD_ADVICE, withheldText } from "../teams/violation.ts";
 import { plural } from "../plural.ts";
 import { describeSpace, FREE_SPACE } from "../disk-space.ts";
 import { RESTORE_ACTIONS, suspectedReason } from "../restore/notice.ts";
@@ -35,6 +36,11 @@ const RULES: Rules = {
   invalid_revision: ({ commit, errors, first }) => ({
     title: `Commit ${short(commit)} was rejected: ${plural(errors, "error")}${first === null ? "" : `; the first is ${first}`}`,
     todo: "The previous revision stays applied. Run `myrctl gitops issues` to list the errors, then push a fix.",
+    path: "/#/git",
+  }),
+  team_violation: ({ commit, ...it }) => ({
+    title: `At commit ${short(commit)}, ${withheldText(it)}`,
+    todo: WITHHELD_ADVICE,
     path: "/#/git",
   }),
   gates_weakened: ({ commit, author, count, gates }) => ({

@@ -1,5 +1,5 @@
 /**
- * The kinds of notification and their data (docs/guides/notifications.md). Names are permanent: receivers and
+ * The kinds of notification and their data (docs/reference/notification-kinds.md). Names are permanent: receivers and
  * `notifications[].events` of the configuration name them. `data` is shown and sent; it never holds a secret.
  */
 import type { RolloutDelivery } from "../delivery/rollout-delivery.ts";
@@ -26,6 +26,8 @@ type Copies = { count: number; artifacts: readonly string[]; sha256: readonly (s
 
 export type NotificationData = {
   invalid_revision: { commit: string; errors: number; first: string | null };
+  /** `fleet`: one of the team's, or null if it has none. */
+  team_violation: { commit: string; team: string; cause: string; fleet: string | null };
   /** `gates`: the first 20 of `count`. `fleets`: the count of each fleet; absent up to 0.3.0. */
   gates_weakened: {
     commit: string;
@@ -92,6 +94,7 @@ export type NotificationKind = keyof NotificationData;
 /** When each is written, for docs and for choosing `events`. */
 export const NOTIFICATION_KINDS: Readonly<Record<NotificationKind, string>> = {
   invalid_revision: "a commit was rejected; the previous revision stays applied",
+  team_violation: "a team's files violate a rule, so its changes are not applied; other teams are not affected",
   gates_weakened: "an applied commit removed or weakened gates",
   approval_needed: "a wave is waiting for approval",
   threshold_reached:

@@ -1,5 +1,6 @@
 /** API schemas for fleets: desired, offered and running state. */
 import { z } from "zod";
+import { withheldChanges } from "./gitops.ts";
 import { GAP_CAUSES } from "../explain/explain-gap.ts";
 import { COMPONENT_KINDS } from "../fleet-view/pipelines.ts";
 import { VERSION_HISTORY } from "../fleet-view/version-history.ts";
@@ -103,6 +104,9 @@ export const fleet = z.object({
     })
     .nullable()
     .describe("Set if the fleet is blocked: the change is not planned again until an operator acts."),
+  withheld: withheldChanges
+    .exactOptional()
+    .describe("Present while its team's changes in Git are not applied, because they violate a rule."),
   broken: z
     .object({ error: z.string(), since: time, triedAt: time, message: z.string(), todo: z.string() })
     .exactOptional()

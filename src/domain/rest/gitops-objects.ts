@@ -22,7 +22,7 @@ export const gitObjectsQuery = z.object({
   cursor: opaqueCursor.optional(),
   limit: z.coerce.number().int().min(1).max(500).default(100),
 });
-export const gitObjectParams = z.object({ kind: z.enum(KINDS), name: z.string().min(1).max(63) });
+export const gitObjectParams = z.object({ kind: z.enum(KINDS), name: z.string().min(1).max(80) });
 export const gitObjectDetail = gitObject.extend({
   spec: z
     .record(z.string(), z.unknown())

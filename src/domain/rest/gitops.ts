@@ -15,7 +15,25 @@ export const issue = z.object({
   path: z.string(),
   message: z.string(),
   hint: z.string().optional(),
+  team: z
+    .string()
+    .optional()
+    .describe(
+      "Set for a violation of the rules for teams. An error withholds this team's changes, and the rest of the revision is applied.",
+    ),
 });
+
+export const withheldChanges = z.object({
+  team: z.string().describe("A team, `shared` for the shared folders, or `unowned` for all other files."),
+  fleets: z.array(z.string()).describe("Its fleets, which stay as they were applied before."),
+  message: z.string(),
+  todo: z.string(),
+});
+
+const hiddenErrors = z
+  .int()
+  .exactOptional()
+  .describe("Errors in other fleets' files that keep the revision from being applied. Absent if there are none.");
 
 export const gitopsStatus = z.object({
   state: z.enum(["never", "ok", "error"]),
@@ -35,9 +53,16 @@ export const gitopsStatus = z.object({
   head: z
     .object({ author: z.string(), subject: z.string(), judgedAt: timeOrNull })
     .nullable()
-    .describe("Details of `seenCommit`. Null if it has not been validated yet."),
+    .describe(
+      "Details of `seenCommit`. Null if it has not been validated yet. Author and subject are empty for a caller with only fleet roles.",
+    ),
   issues: z.array(issue).describe("The first 1,000 issues of the most recently validated revision."),
   issuesCommit: z.string().nullable(),
+  hiddenErrors,
+  withheld: z
+    .array(withheldChanges)
+    .exactOptional()
+    .describe("The teams whose changes the applied snapshot leaves out. Absent if there are none."),
 });
 export type GitopsStatus = z.output<typeof gitopsStatus>;
 
@@ -80,7 +105,8 @@ export const gitopsIssues = z.object({
   matching: z.int().describe("Number of issues that match the filters."),
   facets: z
     .object({ severity: count, code: count, file: count.describe("The 200 files with the most issues.") })
-    .describe("Counts across all issues."),
+    .describe("Counts across all issues that the caller may read."),
+  hiddenErrors,
 });
 export const gitopsIssuesQuery = z.object({
   severity: z.enum(["error", "warning"]).optional(),

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { SIGNALS } from "../flow/summary.ts";
 import { targetCode } from "./codes.ts";
 import { timeOrNull } from "./common.ts";
-import { issue } from "./gitops.ts";
+import { issue, withheldChanges } from "./gitops.ts";
 import { follows } from "./promotion.ts";
 import { rolloutChanges } from "./rollout-pages.ts";
 import { windowShown } from "./window.ts";
@@ -202,6 +202,26 @@ export const planPreview = z.object({
     .array(issue)
     .exactOptional()
     .describe("The warnings that the applied commit does not have. The first 1,000."),
+  withheld: z
+    .array(
+      withheldChanges.extend({
+        isChanged: z.boolean().describe("False if the revision changes nothing for this team."),
+      }),
+    )
+    .exactOptional()
+    .describe(
+      "The teams whose changes would not be applied, and are not in this plan. `issues` has their violations. Absent if there are none.",
+    ),
+  hidden: z
+    .object({
+      errors: z.int().describe("Errors in other fleets' files that make the revision invalid."),
+      fleets: z.int().describe("Other fleets whose definition the revision changes."),
+      hosts: z
+        .int()
+        .describe("Hosts that would join the caller's fleets. They are not in the counts, waves and diffs."),
+    })
+    .exactOptional()
+    .describe("Present if the caller has only fleet roles: what the plan leaves out."),
   agents: z.int(),
   unassigned: z.int(),
   risks: planRisks.exactOptional().describe("Compared with the applied revision. Absent if the revision is invalid."),

@@ -36,7 +36,7 @@ export function mayHaveRisks(before: Objects, after: Objects): boolean {
     canonicalJson([
       fleets(snapshot).map((fleet) => {
         const { blueprint: _blueprint, parameters: _parameters, version, ...rest } = fleet.spec;
-        return [fleet.name, rest, version?.allowDowngrade ?? false, policyOf(snapshot, fleet).spec];
+        return [fleet.name, fleet.claims ?? [], rest, version?.allowDowngrade ?? false, policyOf(snapshot, fleet).spec];
       }),
       inventories(snapshot).map(({ spec }) => spec),
     ]);

@@ -8,9 +8,13 @@ import {
   summarize,
   summarizeInvalid,
   summarizeUnapplied,
+  summarizeWithheld,
+  withheldFleets,
   type Summary,
 } from "../../domain/commit/summary.ts";
 import type { CommitStatus } from "../../domain/rest/commit.ts";
+import { withheldByCommit, type Withheld } from "../../domain/teams/violation.ts";
+import { readWithheld } from "../gitops/withheld.ts";
 import type { Pool } from "../database.ts";
 import { readGitopsState, type GitopsState } from "../gitops/gitops.ts";
 import { readImpact, type Impact } from "./commit-impact.ts";
@@ -21,6 +25,8 @@ import { readHistoryState } from "./git-history.ts";
 
 type Found = {
   summary: Summary;
+  /** The teams whose changes in this commit are not applied. */
+  withheld?: Withheld[];
   /** The sync has yet to read commits that may change the result. */
   isReading: boolean;
   /** Only of a valid commit that was applied. `doubt`: why it may include the changes of other commits. */
@@ -55,7 +61,8 @@ export async function traceCommit(pool: Pool, id: string, since?: string): Promi
   const stop = appliedAs === null ? (await readWaitingStops(pool)).find((one) => one.commit === commit) : undefined;
   const message =
     summary.message + (stop === undefined ? "" : ` Its rollouts will start paused, as ${stop.cause.by} asked.`);
-  const fleets = summary === READING ? [] : (found.effect?.fleets.map(progressOf) ?? []);
+  const fleets =
+    summary === READING ? [] : withheldFleets(found.effect?.fleets.map(progressOf) ?? [], found.withheld ?? []);
   const { state } = summary;
   const status = { commit, author, subject, state, done: isDone(state), message, appliedAs, fleets, hiddenFleets: 0 };
   return { ...found, status, generation: sync.generation };
@@ -80,6 +87,8 @@ async function examine(pool: Pool, known: KnownCommit, sync: Sync, since?: strin
   const effect = { impact, fleets, hostless, doubt };
   // The fleets may belong to other commits of the same poll.
   if (isReading) return { summary: READING, isReading, effect };
+  const withheld = withheldByCommit((await readWithheld(pool, commit)) ?? [], (await readWithheld(pool, base)) ?? []);
+  if (withheld.length > 0) return { summary: summarizeWithheld(withheld, fleets.length), isReading, effect, withheld };
   const { state, message } = summarize(fleets.map(progressOf), hostless.filter(({ isProven }) => !isProven).length);
   const companions = state === "no_change" && since === undefined ? await readCompanions(pool, known) : [];
   const note = doubt === null || state === "no_change" ? companionsText(companions) : doubtText(doubt);

@@ -1,6 +1,7 @@
 /** Writes the history of the branch: the commits, how they arrived, and the content of those without a snapshot. */
 import { arrivals, reachable, type Graph, type HistoryEntry } from "../../domain/commit/ancestry.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
+import type { Withheld } from "../../domain/teams/violation.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { readGitopsState } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
@@ -57,7 +58,9 @@ export async function listUnread(db: Db): Promise<string[]> {
   return rows.map(({ commit }) => commit);
 }
 
-export type TreeContent = { objects: readonly GitObject[] } | { error: string };
+export type TreeContent =
+  | { objects: readonly GitObject[]; withheld?: readonly Withheld[] | undefined }
+  | { error: string };
 
 export const hasTree = async (db: Db, tree: string): Promise<boolean> =>
   (await db.query("select from git_trees where tree = $1", [tree])).rowCount === 1;
@@ -65,8 +68,8 @@ export const hasTree = async (db: Db, tree: string): Promise<boolean> =>
 /** `content` is absent if the tree is stored already. One statement, so that retention never sees an unused tree. */
 export async function markRead(db: Db, commit: string, tree: string | null, content?: TreeContent): Promise<void> {
   await db.query(
-    `with t as (insert into git_trees (tree, objects, error)
-       select $2, c->'objects', c->>'error' from (select $3::jsonb as c) x where c is not null on conflict do nothing)
+    `with t as (insert into git_trees (tree, objects, error, withheld)
+       select $2, c->'objects', c->>'error', c->'withheld' from (select $3::jsonb as c) x where c is not null on conflict do nothing)
      update git_commits set is_read = true, tree = $2 where commit = $1`,
     [commit, tree, content === undefined ? null : jsonb(content)],
   );

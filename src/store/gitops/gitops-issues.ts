@@ -8,6 +8,8 @@ export type IssueFilter = {
   severity?: "error" | "warning" | undefined;
   code?: string | undefined;
   file?: string | undefined;
+  /** The numbers of the issues that the caller may read. Absent: all. */
+  among?: readonly number[] | undefined;
   /** Number of the last issue of the page before. */
   after?: number | undefined;
   limit: number;
@@ -23,27 +25,29 @@ export type IssueFacets = {
 const FITS = `commit = $1 and ($2::text is null or issue ->> 'severity' = $2) and ($3::text is null or issue ->> 'code' = $3)
   and ($4::text is null or issue ->> 'file' = $4)`;
 
+const AMONG = "($5::int[] is null or n = any($5))";
+
 /** A page of issues of one revision in their order, with the lines around each. */
 export async function listIssues(db: Db, commit: string, filter: IssueFilter): Promise<NumberedIssue[]> {
-  const { severity, code, file, after, limit } = filter;
+  const { severity, code, file, among, after, limit } = filter;
   const { rows } = await db.query<{ n: number; issue: Issue; excerpt: StoredExcerpt | null }>(
-    `select n, issue, excerpt from gitops_issues where ${FITS} and n > $5 order by n limit $6`,
-    [commit, severity ?? null, code ?? null, file ?? null, after ?? 0, limit],
+    `select n, issue, excerpt from gitops_issues where ${FITS} and ${AMONG} and n > $6 order by n limit $7`,
+    [commit, severity ?? null, code ?? null, file ?? null, among ?? null, after ?? 0, limit],
   );
   return rows.map(({ n, issue, excerpt }) => ({ ...maskIssue(issue), n, excerpt: excerpt && shownExcerpt(excerpt) }));
 }
 
 /** Over all issues of the revision, and how many fit the filter. */
 export async function countIssues(db: Db, commit: string, filter: Omit<IssueFilter, "limit">): Promise<IssueFacets> {
-  const { severity, code, file } = filter;
+  const { severity, code, file, among } = filter;
   const { rows } = await db.query<IssueFacets>(
     `with x as materialized (select issue ->> 'severity' as severity, issue ->> 'code' as code, issue ->> 'file' as file, ${FITS} as fits
-       from gitops_issues where commit = $1)
+       from gitops_issues where commit = $1 and ${AMONG})
      select (select coalesce(jsonb_object_agg(k, c), '{}') from (select severity as k, count(*) as c from x group by 1) s) as severity,
        (select coalesce(jsonb_object_agg(k, c), '{}') from (select code as k, count(*) as c from x group by 1) s) as code,
        (select coalesce(jsonb_object_agg(k, c), '{}') from (select file as k, count(*) as c from x group by 1 order by 2 desc
          limit 200) s) as file, (select count(*)::int from x where fits) as matching`,
-    [commit, severity ?? null, code ?? null, file ?? null],
+    [commit, severity ?? null, code ?? null, file ?? null, among ?? null],
   );
   return rows[0] ?? { severity: {}, code: {}, file: {}, matching: 0 };
 }

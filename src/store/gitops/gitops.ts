@@ -5,6 +5,7 @@ import type { Issue } from "../../domain/gitops/issue-codes.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { afterSync, type SyncEvent, type SyncState } from "../../domain/gitops/sync-state.ts";
+import type { Withheld } from "../../domain/teams/violation.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { savePolicyFreezes } from "../freeze/policy-freezes.ts";
@@ -88,23 +89,34 @@ export type Judged = {
   excerpts: readonly (Excerpt | null)[];
   /** Undefined when the revision is invalid. */
   objects: readonly GitObject[] | undefined;
+  withheld?: readonly Withheld[] | undefined;
 };
 
 /** Stores a verdict with its issues, in place of an earlier one on the same commit. Older verdicts are removed. */
 export async function saveValidated(
   tx: Db,
-  { commit, author, subject, at, issues, excerpts, objects }: Judged,
+  { commit, author, subject, at, issues, excerpts, objects, withheld }: Judged,
 ): Promise<void> {
   const errors = issues.filter(({ severity }) => severity === "error").length;
   const others = `commit <> $1 and commit not in (select coalesce(applied_commit, '') from gitops_state)`;
   await tx.query(`delete from gitops_revisions where ${others}`, [commit]);
   await tx.query(`delete from gitops_issues where ${others} or commit = $1`, [commit]);
   await tx.query(
-    `insert into gitops_revisions (commit, author, subject, judged_at, errors, warnings, objects)
-     values ($1, $2, $3, $4, $5, $6, $7)
+    `insert into gitops_revisions (commit, author, subject, judged_at, errors, warnings, objects, withheld)
+     values ($1, $2, $3, $4, $5, $6, $7, $8)
      on conflict (commit) do update set author = excluded.author, subject = excluded.subject,
-       judged_at = excluded.judged_at, errors = excluded.errors, warnings = excluded.warnings, objects = excluded.objects`,
-    [commit, author, subject, at, errors, issues.length - errors, objects === undefined ? null : jsonb(objects)],
+       judged_at = excluded.judged_at, errors = excluded.errors, warnings = excluded.warnings, objects = excluded.objects,
+       withheld = excluded.withheld`,
+    [
+      commit,
+      author,
+      subject,
+      at,
+      errors,
+      issues.length - errors,
+      objects === undefined ? null : jsonb(objects),
+      withheld === undefined ? null : jsonb(withheld),
+    ],
   );
   await tx.query(
     `insert into gitops_issues (commit, n, issue, excerpt)
@@ -113,11 +125,16 @@ export async function saveValidated(
   );
 }
 
-export type StoredRevision = { author: string; subject: string; objects: GitObject[] | null };
+export type StoredRevision = {
+  author: string;
+  subject: string;
+  objects: GitObject[] | null;
+  withheld: Withheld[] | null;
+};
 
 export async function readValidated(db: Db, commit: string): Promise<StoredRevision | undefined> {
   const { rows } = await db.query<StoredRevision>(
-    "select author, subject, objects from gitops_revisions where commit = $1",
+    "select author, subject, objects, withheld from gitops_revisions where commit = $1",
     [commit],
   );
   return rows[0];
@@ -135,11 +152,12 @@ export async function readIssues(db: Db, commit: string, limit = 1_000): Promise
 /** The applied snapshot becomes a row; a commit that is applied again (after a force-push back) takes its new place. */
 export async function saveSnapshot(tx: Db, snapshot: Snapshot, change: Change, at: Date): Promise<void> {
   await tx.query(
-    `insert into snapshots (commit, generation, applied_at, author, subject, objects, change, previous_commit)
-     values ($1, $2, $3, $4, $5, $6, $7, (select applied_commit from gitops_state))
+    `insert into snapshots (commit, generation, applied_at, author, subject, objects, change, previous_commit, withheld)
+     values ($1, $2, $3, $4, $5, $6, $7, (select applied_commit from gitops_state),
+       (select withheld from gitops_revisions where commit = $1))
      on conflict (commit) do update set generation = excluded.generation, applied_at = excluded.applied_at,
        author = excluded.author, subject = excluded.subject, objects = excluded.objects, change = excluded.change,
-       previous_commit = excluded.previous_commit`,
+       previous_commit = excluded.previous_commit, withheld = excluded.withheld`,
     [
       snapshot.commit,
       snapshot.generation,

@@ -9,6 +9,12 @@ const ENDS_AT = "2027-01-01T00:00:00.000Z";
 
 export const SAMPLES: NotificationData = {
   invalid_revision: { commit: COMMIT, errors: 2, first: "fleets/edge.yaml:3: unknown_field: spec.selctor" },
+  team_violation: {
+    commit: COMMIT,
+    team: "shop",
+    fleet: "edge",
+    cause: "teams/shop/edge.yaml:4: the fleet name edge belongs to team payments",
+  },
   gates_weakened: {
     commit: "91d07aa",
     author: "Ada",

@@ -56,6 +56,7 @@ export async function insertOtherFleet(pool: Pool): Promise<void> {
     update snapshots set objects = objects || (select jsonb_agg(replace(o::text, 'demo', 'zebra')::jsonb)
       from jsonb_array_elements(objects) o where o->>'name' = 'demo')`);
   await insertTeamLogs(pool, fleet, host, updater);
+  await insertViolation(pool, fleet, 2);
 }
 
 /** Failures that every user learns of, with details that name the other fleet. */
@@ -65,4 +66,19 @@ export async function insertSharedFailures(pool: Pool): Promise<void> {
   );
   const failing = [{ workflowId: "rollout/zebra/1", type: "rollout", what: "task", failures: 3, error: "zebra" }];
   await pool.query("update temporal_status set failing = $1", [JSON.stringify(failing)]);
+}
+
+/** A withheld change of the team that has this fleet, with its issue. */
+export async function insertViolation(pool: Pool, fleet: string, n: number): Promise<void> {
+  const place = { kind: "Fleet", name: fleet, file: `fleets/${fleet}.yaml`, line: 1, column: 1, path: "" };
+  const issue = { code: "host_of_other_team", severity: "error", team: fleet, ...place, message: fleet };
+  const withheld = [{ team: fleet, fleets: [fleet], changedFleets: [], digest: "", isChanged: false, cause: fleet }];
+  await pool.query("insert into gitops_issues (commit, n, issue, excerpt) values ('c1', $1, $2, $3)", [
+    n,
+    issue,
+    { first: 1, lines: [fleet] },
+  ]);
+  await pool.query("update snapshots set withheld = coalesce(withheld, '[]') || $1::jsonb where commit = 'c1'", [
+    JSON.stringify(withheld),
+  ]);
 }

@@ -13,6 +13,6 @@ export function refusalOf({ may }: Pick<Me, "may">, call: string, fleet: string 
   return permission.reason ?? `This requires the ${permission.need} role.`;
 }
 
-const GLOBAL_PAGES = /^\/(watched|notices|artifacts|depots|tokens|git(?!\/objects\/\w))(\/|$)/;
+const GLOBAL_PAGES = /^\/(watched|notices|artifacts|depots|tokens|git\/history)(\/|$)/;
 
 export const mayOpen = (me: Me, path: string): boolean => me.fleetsOnly !== true || !GLOBAL_PAGES.test(path);

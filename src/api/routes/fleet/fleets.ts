@@ -43,6 +43,9 @@ import { readOpenIncidents, type OpenIncident } from "../../../store/delivery/in
 import { readRolloutDelivery } from "../../../store/delivery/rollout-delivery.ts";
 import { sumFleetFlows, type FlowTotals } from "../../../store/flow/flow-views.ts";
 import { readSnapshot } from "../../../store/gitops/gitops.ts";
+import { showWithheld } from "../../../domain/teams/issue-visibility.ts";
+import type { Withheld } from "../../../domain/teams/violation.ts";
+import { readAppliedWithheld } from "../../../store/gitops/withheld.ts";
 import { readBrokenFleets } from "../../../store/plan/broken-fleets.ts";
 import { readFleets, readRollout, type FleetRow } from "../../../store/rollout/rollouts.ts";
 import { showChoice, type ChoiceFacts } from "../../views/show-choice.ts";
@@ -118,6 +121,7 @@ type Facts = {
   silences: Silences[];
   incidents: OpenIncident[];
   broken: BrokenFleet[];
+  withheld: Withheld[];
   losses: FleetLosses[];
   pausedCatchUps: Map<string, string>;
   configs: ConfigUse[];
@@ -151,7 +155,19 @@ async function readOverview(pool: Pool, now: Date): Promise<z.output<typeof rest
     ],
   );
   const [gaps, stalls, silences, incidents, broken, pausedCatchUps, losses] = troubles;
-  const contents = { snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped };
+  const contents = {
+    withheld: await readAppliedWithheld(pool),
+    snapshot,
+    rows,
+    hosts,
+    offers,
+    newest,
+    left,
+    configs,
+    flows,
+    choices,
+    dropped,
+  };
   return fleetViews({ ...contents, gaps, stalls, silences, incidents, broken, pausedCatchUps, losses });
 }
 
@@ -220,6 +236,10 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
     configurationKinds: configs[0]?.kinds ?? 0,
     leftOut: facts.left.filter(({ fleet }) => fleet === name).map(leftView),
     ...troubleView(name, facts),
+    ...withheldView(
+      facts.withheld.find(({ fleets }) => fleets.includes(name)),
+      name,
+    ),
     ...brokenView(facts.broken.find(({ fleet }) => fleet === name)),
     ...(pause !== undefined && { pausedCatchUp: { reason: pause } }),
     runs,
@@ -257,6 +277,9 @@ function troubleView(name: string, { gaps, stalls, silences, incidents, losses }
     ...(starting !== undefined && { starting }),
   };
 }
+
+const withheldView = (it: Withheld | undefined, name: string): Pick<FleetView, "withheld"> =>
+  it === undefined ? {} : { withheld: showWithheld(it, [name]) };
 
 function brokenView(it: BrokenFleet | undefined): Pick<FleetView, "broken"> {
   if (it === undefined) return {};

@@ -6,9 +6,14 @@ import { newWarnings } from "../../../domain/forecast/new-warnings.ts";
 import type { Issue } from "../../../domain/gitops/issue-codes.ts";
 import type { GitObject } from "../../../domain/gitops/kinds.ts";
 import type { RepositoryFile } from "../../../domain/gitops/repository-files.ts";
+import { isBlocking } from "../../../domain/gitops/validate.ts";
 import * as rest from "../../../domain/rest/plan.ts";
 import { badGateway, problems } from "../../../domain/rest/problem.ts";
 import type { PreviewedFleet } from "../../../domain/diagnostics/previewed-fleet.ts";
+import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
+import { concerns, showWithheld, type IssueAccess } from "../../../domain/teams/issue-visibility.ts";
+import type { Withheld } from "../../../domain/teams/violation.ts";
+import { visibleFleets } from "../../auth/authorize.ts";
 import { showWindowTimes } from "../../views/show-window.ts";
 
 export type ValidatedRevision = {
@@ -17,15 +22,17 @@ export type ValidatedRevision = {
   issues: readonly Issue[];
   /** Undefined when the revision is invalid. */
   objects: GitObject[] | undefined;
+  withheld?: readonly Withheld[] | undefined;
 };
 export type PreviewDeps = {
   /** Reads and validates a revision as the sync would. Throws `sync_failed`. */
-  validateRevision: (revision: string | undefined) => Promise<ValidatedRevision>;
-  validateFiles: (files: readonly RepositoryFile[]) => Promise<ValidatedRevision>;
+  validateRevision: (revision: string | undefined, visible: FleetLimit) => Promise<ValidatedRevision>;
+  validateFiles: (files: readonly RepositoryFile[], visible: FleetLimit) => Promise<ValidatedRevision>;
+  accessOf: (visible: FleetLimit) => Promise<IssueAccess>;
   /** The applied commit and its issues. */
   readApplied: () => Promise<{ commit: string | null; issues: readonly Issue[] }>;
   /** Runs the planner without writing anything. */
-  plan: (revision: { commit: string | null; objects: GitObject[]; diff: boolean }) => Promise<{
+  plan: (revision: { commit: string | null; objects: GitObject[]; diff: boolean; visible: FleetLimit }) => Promise<{
     baseCommit: string | null;
     risks: rest.PlanRisks;
     agents: number;
@@ -34,6 +41,7 @@ export type PreviewDeps = {
     fleets: readonly PreviewedFleet[];
     cancelled: { fleet: string; n: number }[];
     dropped: { fleet: string; version: string; by: string; reason: string; because: string }[];
+    hidden?: { fleets: number; hosts: number };
   }>;
 };
 
@@ -59,33 +67,55 @@ export const gitopsPreviewRoutes =
         body: rest.previewBody,
         response: { ...problems, ...badGateway, 200: rest.planPreview },
       },
-      handler: (request) => preview(deps, request.body ?? {}),
+      handler: (request) => preview(deps, request.body ?? {}, visibleFleets(request)),
     });
   };
 
 async function preview(
   deps: PreviewDeps,
   { revision, files, diff = false }: NonNullable<z.output<typeof rest.previewBody>>,
+  visible: FleetLimit,
 ): Promise<rest.PlanPreview> {
   if (revision !== undefined && files !== undefined)
     throw failure("invalid_request", { message: "send a revision or files, not both" });
   const validated = await (files === undefined
-    ? deps.validateRevision(revision)
-    : deps.validateFiles(files.map(toFile)));
-  const applied = await deps.readApplied();
+    ? deps.validateRevision(revision, visible)
+    : deps.validateFiles(files.map(toFile), visible));
+  const [applied, access] = [await deps.readApplied(), await deps.accessOf(visible)];
+  // The caller knows the files that it has sent.
+  const issues = validated.issues.filter((it) => (files === undefined ? access.canRead(it) : !access.isOtherTeams(it)));
   const head = {
     revision: files === undefined ? (revision ?? "the head of the branch") : "files",
     commit: validated.commit,
-    issues: validated.issues.slice(0, MAX_ISSUES),
+    issues: issues.slice(0, MAX_ISSUES),
     baseCommit: applied.commit,
-    newWarnings: newWarnings(applied.issues, validated.issues).slice(0, MAX_ISSUES),
+    newWarnings: newWarnings(applied.issues, issues).slice(0, MAX_ISSUES),
   };
-  if (validated.objects === undefined)
-    return { ...head, valid: false, agents: 0, unassigned: 0, fleets: [], cancelled: [], dropped: [] };
-  const plan = await deps.plan({ commit: validated.commit, objects: validated.objects, diff });
-  const { baseCommit, agents, unassigned, risks, cancelled, dropped, hostNames } = plan;
-  const fleets = plan.fleets.map((fleet) => showFleet(fleet, hostNames));
-  return { ...head, valid: true, baseCommit, agents, unassigned, risks, fleets, cancelled, dropped };
+  if (validated.objects === undefined) {
+    const errors = validated.issues.filter(isBlocking).length - issues.filter(isBlocking).length;
+    const hidden = visible !== null && { hidden: { errors, fleets: 0, hosts: 0 } };
+    return { ...head, ...hidden, valid: false, agents: 0, unassigned: 0, fleets: [], cancelled: [], dropped: [] };
+  }
+  const { hostNames, hidden, ...plan } = await deps.plan({
+    commit: validated.commit,
+    objects: validated.objects,
+    diff,
+    visible,
+  });
+  const withheld = (validated.withheld ?? []).flatMap((it) => {
+    const isReadable = issues.some(({ team }) => team === it.team);
+    return it.isChanged || isReadable || concerns(visible, it)
+      ? { ...showWithheld(it, visible, !isReadable), isChanged: it.isChanged }
+      : [];
+  });
+  return {
+    ...head,
+    ...plan,
+    valid: true,
+    fleets: plan.fleets.map((fleet) => showFleet(fleet, hostNames)),
+    ...(withheld.length > 0 && { withheld }),
+    ...(hidden && { hidden: { ...hidden, errors: 0 } }),
+  };
 }
 
 const toFile = ({ path, content }: { path: string; content: string }): RepositoryFile => {

@@ -26,6 +26,16 @@ import {
   type GitopsState,
 } from "../../../store/gitops/gitops.ts";
 import { countIssues, listIssues } from "../../../store/gitops/gitops-issues.ts";
+import type { Issue } from "../../../domain/gitops/issue-codes.ts";
+import { isBlocking } from "../../../domain/gitops/validate.ts";
+import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
+import { objectsOfFleets } from "../../../domain/gitops/references.ts";
+import { concerns, issueAccess, showWithheld, type IssueAccess } from "../../../domain/teams/issue-visibility.ts";
+import type { Ownership } from "../../../domain/teams/ownership.ts";
+import { readAppliedWithheld } from "../../../store/gitops/withheld.ts";
+import { gitSummary } from "../../../store/views/system.ts";
+import { showGit } from "../../views/show-git.ts";
+import { visibleFleets } from "../../auth/authorize.ts";
 import { principalOf } from "../../auth/auth.ts";
 
 export type GitopsRouteDeps = {
@@ -35,9 +45,11 @@ export type GitopsRouteDeps = {
   poke: (cause: string) => Promise<void>;
   /** False if the server has no repository. */
   isConfigured?: boolean;
+  ownership?: Ownership | undefined;
 };
 
 const tags = ["gitops"];
+const MAX_CHECKED_ISSUES = 20_000;
 
 export const gitopsRoutes =
   (deps: GitopsRouteDeps): FastifyPluginAsyncZod =>
@@ -50,7 +62,7 @@ export const gitopsRoutes =
         summary: "Get the Git sync status and the applied commit",
         response: { ...problems, 200: gitopsStatus },
       },
-      handler: () => readStatus(deps),
+      handler: (request) => readStatus(deps, visibleFleets(request)),
     });
     commitsRoute(app, deps);
     app.route({
@@ -63,7 +75,7 @@ export const gitopsRoutes =
         querystring: gitopsIssuesQuery,
         response: { ...problems, 200: gitopsIssues },
       },
-      handler: (request) => listOf(deps, request.query),
+      handler: (request) => listOf(deps, request.query, visibleFleets(request)),
     });
     app.route({
       method: "POST",
@@ -107,17 +119,27 @@ const commitsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], deps: GitopsRou
   });
 
 async function listOf(
-  { pool }: GitopsRouteDeps,
-  { cursor, limit, ...filter }: z.output<typeof gitopsIssuesQuery>,
+  { pool, ownership }: GitopsRouteDeps,
+  { cursor, limit, ...asked }: z.output<typeof gitopsIssuesQuery>,
+  visible: FleetLimit,
 ): Promise<z.output<typeof gitopsIssues>> {
   const commit = issuesCommitOf(await readGitopsState(pool));
   if (commit === null)
     return { commit, items: [], next: null, matching: 0, facets: { severity: {}, code: {}, file: {} } };
+  const all = visible === null ? undefined : await readIssues(pool, commit, MAX_CHECKED_ISSUES);
+  const access = issueAccess(visible, (all && (await readSnapshot(pool))?.objects) ?? [], ownership);
+  const filter = { ...asked, among: all?.flatMap((issue, at) => (access.canRead(issue) ? at + 1 : [])) };
   const after = cursor === undefined ? undefined : Number(cursor);
   const rows = await listIssues(pool, commit, { ...filter, after, limit: limit + 1 });
   const { matching, ...facets } = await countIssues(pool, commit, filter);
-  const items = rows.slice(0, limit);
-  return { commit, items, next: rows.length > limit ? String(items.at(-1)?.n ?? 0) : null, matching, facets };
+  const items = rows.slice(0, limit).map((it) => (access.canQuote(it) ? it : { ...it, excerpt: null }));
+  const next = rows.length > limit ? String(items.at(-1)?.n ?? 0) : null;
+  return { commit, items, next, matching, facets, ...hiddenErrorsOf(all ?? [], access) };
+}
+
+function hiddenErrorsOf(issues: readonly Issue[], { canRead }: IssueAccess): { hiddenErrors?: number } {
+  const hiddenErrors = issues.filter((it) => isBlocking(it) && it.team === undefined && !canRead(it)).length;
+  return hiddenErrors === 0 ? {} : { hiddenErrors };
 }
 
 /** Without a repository no sync runs, so a stored delivery would stay pending. */
@@ -138,15 +160,26 @@ export async function askForSync(deps: GitopsRouteDeps, at: Date, cause: string)
 /** The rejected revision, or else the applied one (for its warnings). */
 const issuesCommitOf = (state: GitopsState): string | null => state.rejectedCommit ?? state.appliedCommit;
 
-async function readStatus({ pool, now, isConfigured }: GitopsRouteDeps): Promise<GitopsStatus> {
-  const [state, snapshot] = await Promise.all([readGitopsState(pool), readSnapshot(pool)]);
+async function readStatus(
+  { pool, now, isConfigured, ownership }: GitopsRouteDeps,
+  visible: FleetLimit,
+): Promise<GitopsStatus> {
+  const [state, whole] = await Promise.all([readGitopsState(pool), readSnapshot(pool)]);
+  // The subject of a commit may be about another team's fleet.
+  const snapshot =
+    whole && visible !== null ? { objects: objectsOfFleets(whole, visible), author: null, subject: null } : whole;
   const head = state.seenCommit === null ? undefined : await readHead(pool, state.seenCommit);
+  const access = issueAccess(visible, whole?.objects ?? [], ownership);
+  const withheld = (await readAppliedWithheld(pool)).flatMap((it) =>
+    concerns(visible, it) ? showWithheld(it, visible) : [],
+  );
   const issuesCommit = issuesCommitOf(state);
+  const issues = issuesCommit === null ? [] : await readIssues(pool, issuesCommit);
   const ageMs = state.appliedAt === null ? null : now().getTime() - state.appliedAt.getTime();
   return {
     state: state.state,
     ...(isConfigured === false && { configured: false }),
-    error: state.errorCode === null ? null : { code: state.errorCode, message: state.errorMessage ?? "" },
+    error: showGit(await gitSummary(pool, visible)).error,
     seenCommit: state.seenCommit,
     appliedCommit: state.appliedCommit,
     appliedAt: state.appliedAt?.toISOString() ?? null,
@@ -160,8 +193,17 @@ async function readStatus({ pool, now, isConfigured }: GitopsRouteDeps): Promise
     objects: Object.fromEntries(
       KINDS.map((kind) => [kind, snapshot === undefined ? 0 : objectsOf(snapshot, kind).length]),
     ),
-    head: head === undefined ? null : { ...head, judgedAt: head.judgedAt?.toISOString() ?? null },
-    issues: issuesCommit === null ? [] : await readIssues(pool, issuesCommit),
+    head:
+      head === undefined
+        ? null
+        : {
+            ...head,
+            ...(visible !== null && { author: "", subject: "" }),
+            judgedAt: head.judgedAt?.toISOString() ?? null,
+          },
+    issues: issues.filter(access.canRead),
+    ...hiddenErrorsOf(issues, access),
     issuesCommit,
+    ...(withheld.length > 0 && { withheld }),
   };
 }

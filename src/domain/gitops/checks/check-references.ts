@@ -4,6 +4,7 @@ import type { Issue } from "../issue-codes.ts";
 import { KINDS, type Kind } from "../kinds.ts";
 import { compareText } from "../parse/plain-json.ts";
 import type { Source } from "../parse/read-objects.ts";
+import { referencesOf } from "../references.ts";
 import { hintFor, locatedOf, report, type Revision } from "../revision.ts";
 import { BUILT_IN } from "../snapshot.ts";
 import type { Path } from "../parse/yaml-convert.ts";
@@ -31,13 +32,10 @@ export function checkReferences(revision: Revision): Issue[] {
 
 function checkFleets(revision: Revision): Issue[] {
   return locatedOf(revision, "Fleet").flatMap((located) => {
-    const { blueprint, rolloutPolicy, update, follows } = located.object.spec;
-    return [
-      ...check(revision, located, "Blueprint", blueprint, ["spec", "blueprint"]),
-      ...check(revision, located, "RolloutPolicy", rolloutPolicy, ["spec", "rolloutPolicy"], BUILT_IN.policy),
-      ...check(revision, located, "Executor", update.executor, ["spec", "update", "executor"], BUILT_IN.executor),
-      ...check(revision, located, "Fleet", follows?.fleet, ["spec", "follows", "fleet"]),
-    ];
+    const builtIn: Partial<Record<Kind, string>> = { RolloutPolicy: BUILT_IN.policy, Executor: BUILT_IN.executor };
+    return referencesOf(located.object).flatMap(({ kind, name, path }) =>
+      check(revision, located, kind, name, path, builtIn[kind]),
+    );
   });
 }
 

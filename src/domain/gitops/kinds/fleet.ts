@@ -146,6 +146,16 @@ export const fleetSpec = z
           "If several fleets match an agent, the highest priority wins. In a tie, the " +
           "name that sorts first wins (warning `ambiguous_fleet`).",
       }),
+    yieldsTo: z
+      .array(z.string().regex(/^[a-z0-9*][a-z0-9*-]{0,62}$/, "must be a fleet name, or a pattern such as web-*"))
+      .max(100)
+      .optional()
+      .meta({
+        description:
+          "Fleets of other teams that may take this fleet's hosts with a higher priority, as names or " +
+          "patterns with `*`. It has no effect unless the server's configuration defines teams.",
+        examples: [["payments-db"], ["*"]],
+      }),
     blueprint: reference.meta({
       description: "The Blueprint that the agents' configuration is rendered from.",
       examples: ["base"],

@@ -23,6 +23,7 @@ import { displayState } from "../rollouts/rollout-text.ts";
 import { FleetHistory, FleetSource } from "./fleet-history.tsx";
 import { FleetIncident } from "./fleet-incident.tsx";
 import { fleetPath } from "./fleet-links.ts";
+import { WithheldChanges } from "../git/withheld-changes.tsx";
 import { FleetLosses } from "./fleet-losses.tsx";
 import { FleetOverview } from "./fleet-overview.tsx";
 import { readFleet } from "./fleet-queries.ts";
@@ -87,6 +88,7 @@ export function FleetView() {
               <DesiredState fleet={fleet} />
               <FleetIncident fleet={fleet} />
               <FleetLosses fleet={fleet} />
+              {fleet.withheld !== undefined && <WithheldChanges message={fleet.withheld.message} />}
               <StatusCallout fleet={fleet} />
               <Tabs label={`Fleet ${name}`} base={fleetPath(name)} tabs={TABS} />
               {PANELS[tab](fleet)}

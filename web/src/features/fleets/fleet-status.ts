@@ -57,6 +57,8 @@ export function statusOfHosts(fleet: Fleet): FleetStatus {
     ["Drifted", fleet.drift],
   ] as const;
   const open = gaps.filter(([, count]) => count > 0).map(([what, count]) => `${what}: ${some(count)}.`);
+  if (open.length === 0 && fleet.withheld !== undefined)
+    return status("warning", "Changes withheld", "Its hosts keep the state from before its team's changes in Git.");
   if (open.length === 0 && starting > 0)
     return status("running", "Starting", `Getting the first configuration: ${some(starting)}.`);
   return open.length > 0

@@ -5,6 +5,8 @@ import { useParams } from "react-router";
 import { sendChange } from "../../api/api.ts";
 import { readGit } from "../../api/reads.ts";
 import { NotFound } from "../../app/error-pages.tsx";
+import { useMe } from "../../app/me.ts";
+import { mayOpen } from "../../app/permissions.ts";
 import { ActionButton, type Action } from "../../ui/actions.tsx";
 import { PageHead } from "../../ui/page-head.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
@@ -53,12 +55,13 @@ const SYNC: Action = {
 
 export function Git() {
   const { tab = "" } = useParams();
+  const me = useMe();
   const hasRepository = useQuery(readGit).data?.configured !== false;
   if (!isTab(tab)) return <NotFound />;
   return (
     <>
       <PageHead name="Git" actions={hasRepository && <ActionButton action={SYNC} />} />
-      <Tabs label="Git views" base="/git" tabs={TABS} />
+      <Tabs label="Git views" base="/git" tabs={TABS.filter(([path]) => mayOpen(me, `/git/${path}`))} />
       {CONTENT[tab]}
     </>
   );

@@ -1,5 +1,6 @@
 /** A plan preview: the fleets that a revision would change, and the rollouts and version choices that it would end. */
 import { Link } from "react-router";
+import { hiddenTexts } from "../../../../src/client/risk-text.ts";
 import { number, plural } from "../../format/counts.ts";
 import { Callout } from "../../ui/callout.tsx";
 import { Card } from "../../ui/card.tsx";
@@ -15,17 +16,22 @@ import { isUnaffected, offerable, OUTCOMES, planSummary, type FleetPlan } from "
 import type { Plan } from "./reads-git.ts";
 
 export function GitPlan({ plan }: { plan: Plan }) {
-  const { valid, commit, issues, fleets, unassigned } = plan;
+  const { valid, commit, issues, fleets, unassigned, withheld = [] } = plan;
   const affected = fleets.filter((it) => !isUnaffected(it));
   const unaffected = fleets.length - affected.length;
   return (
     <>
       <Callout
-        tone={valid ? "ok" : "fail"}
+        tone={valid && withheld.length === 0 ? "ok" : "fail"}
         title={planSummary(plan)}
         actions={commit !== null && <Commit commit={commit} />}
       >
         {!valid && <p>The applied commit would stay.</p>}
+        {[...withheld.map(({ message }) => `With this revision, ${message}.`), ...hiddenTexts(plan)].map((text) => (
+          <p key={text} className="break">
+            {text}
+          </p>
+        ))}
         {affected.length > 0 && <p>Times assume immediate approvals, no freezes, no offline hosts and no failures.</p>}
         {unassigned > 0 && <p>{plural(unassigned, "collector")} would be in no fleet and stay unchanged.</p>}
       </Callout>

@@ -2,6 +2,7 @@
 import type { GitIssue, GitStatus } from "../../api/api-types.ts";
 import { number, plural } from "../../format/counts.ts";
 import type { Tone } from "../../format/status.ts";
+import { sentence } from "../fleets/fleet-status.ts";
 import type { AppliedCommit, GitObject, ShownIssue } from "./reads-git.ts";
 
 export const KINDS: Record<GitObject["kind"], string> = {
@@ -46,6 +47,9 @@ export function syncSummary(git: GitStatus): SyncSummary {
     detail,
     rejectedAt: null,
   });
+  const hidden =
+    git.hiddenErrors === undefined ? [] : [`${plural(git.hiddenErrors, "error")} in the files of other fleets`];
+  const counts = [...(issues.length === 0 && hidden.length > 0 ? [] : [issueCounts(issues)]), ...hidden].join(", ");
   if (git.configured === false && state === "never")
     return summary(
       "idle",
@@ -54,7 +58,7 @@ export function syncSummary(git: GitStatus): SyncSummary {
     );
   if (error?.code === "invalid_revision" && issuesCommit !== null)
     return {
-      ...summary("fail", `Commit ${shortCommit(issuesCommit)} was rejected: ${issueCounts(issues)}`, applied),
+      ...summary("fail", `Commit ${shortCommit(issuesCommit)} was rejected: ${counts}`, applied),
       rejectedAt: seenCommit === issuesCommit ? (head?.judgedAt ?? null) : null,
     };
   if (state === "error")
@@ -65,6 +69,12 @@ export function syncSummary(git: GitStatus): SyncSummary {
     );
   if (seenCommit === null) return summary("idle", "Waiting for the first fetch", applied);
   if (seenCommit !== appliedCommit) return summary("run", `Validating commit ${shortCommit(seenCommit)}`, applied);
+  if (git.withheld !== undefined)
+    return summary(
+      "fail",
+      `Commit ${shortCommit(seenCommit)} is applied only in part`,
+      git.withheld.map(({ message }) => sentence(message)).join(" "),
+    );
   const detail = `It was the head of the branch at the last fetch, and has ${issueCounts(issues)}.`;
   return summary("ok", `Commit ${shortCommit(seenCommit)} is applied`, detail);
 }

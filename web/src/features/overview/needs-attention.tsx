@@ -18,7 +18,6 @@ import { pathOf } from "../rollouts/rollout-name.ts";
 import { GIT_NEED, type Need } from "./needs.ts";
 import type { Attention } from "./overview-model.ts";
 import css from "./overview-page.module.css";
-import { mayOpen } from "../../app/permissions.ts";
 import { PermittedLink } from "../../ui/permitted-link.tsx";
 
 type RolloutId = { fleet: string; n: number };
@@ -114,7 +113,7 @@ const LISTED_ERRORS = 3;
 
 /** The first errors of a rejected commit. The Git page has all of them. */
 function GitErrors() {
-  const { data: git } = useQuery({ ...readGit, enabled: mayOpen(useMe(), "/git") });
+  const { data: git } = useQuery(readGit);
   if (git?.error?.code !== "invalid_revision") return null;
   const errors = git.issues.filter(({ severity }) => severity === "error").slice(0, LISTED_ERRORS);
   return errors.map(({ file, line, column, code, path, message }) => (

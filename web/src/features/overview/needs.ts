@@ -88,6 +88,13 @@ const SUBJECTS: Record<ServerNeed["kind"], (need: ServerNeed) => Subject> = {
   rollout_paused: (need) => rollout("paused", need),
   approval: (need) => rollout("waiting_approval", need),
   git_error: () => ({ key: GIT_NEED, state: "error", title: "Git sync failed", to: "/git", action: "View errors" }),
+  changes_withheld: ({ subject }) => ({
+    key: `withheld ${subject}`,
+    state: "error",
+    title: "Changes in Git are withheld",
+    to: "/git",
+    action: "View errors",
+  }),
   fleet_broken: (need) => ({ ...blockedFleet(need), key: `broken ${need.subject}`, state: "error" }),
   fleet_emptied: (need) => ({ ...blockedFleet(need), key: `lost ${need.subject}`, state: "error" }),
   hosts_lost: (need) => ({ ...blockedFleet(need), key: `lost ${need.subject}`, state: "warning" }),

@@ -8,9 +8,7 @@ import { Stat, Stats } from "../../ui/stat.tsx";
 import { At, Since } from "../../ui/time.tsx";
 import { useFreezes } from "../fleets/freezes.tsx";
 import { Commit } from "../git/commit.tsx";
-import { useMe } from "../../app/me.ts";
 import { PermittedLink } from "../../ui/permitted-link.tsx";
-import { mayOpen } from "../../app/permissions.ts";
 
 export function OverviewStats({ overview: { counts, activeTotal, git } }: { overview: Overview }) {
   const { collectors, healthyCollectors } = counts;
@@ -39,7 +37,7 @@ export function OverviewStats({ overview: { counts, activeTotal, git } }: { over
 }
 
 function AppliedCommit({ git: { appliedCommit, appliedAt } }: Pick<Overview, "git">) {
-  const { data } = useQuery({ ...readGit, enabled: mayOpen(useMe(), "/git") });
+  const { data } = useQuery(readGit);
   const warnings = data?.issues.filter(({ severity }) => severity === "warning").length ?? 0;
   const link = data?.configured === false ? "Add a repository" : "Git status";
   const hint = (

@@ -4,8 +4,6 @@ import { Check } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { readGit } from "../../api/reads.ts";
-import { useMe } from "../../app/me.ts";
-import { mayOpen } from "../../app/permissions.ts";
 import { Card } from "../../ui/card.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { AddHostButton } from "../enroll/add-host.tsx";
@@ -41,7 +39,7 @@ export const SetupSteps = ({ setup: { hasHost, hasFleet }, isWatching }: { setup
 );
 
 function FleetAdvice() {
-  const { data } = useQuery({ ...readGit, enabled: mayOpen(useMe(), "/git") });
+  const { data } = useQuery(readGit);
   return data?.configured === false ? (
     <>
       Only managed hosts need this. Create a repository with <code>myrctl init DIR --commit</code>. Then restart the

@@ -4,8 +4,6 @@ import { Link } from "react-router";
 import { getReadiness } from "../../api/api.ts";
 import type { Readiness, System } from "../../api/api-types.ts";
 import { readGit, readSystem } from "../../api/reads.ts";
-import { useMe } from "../../app/me.ts";
-import { mayOpen } from "../../app/permissions.ts";
 import { number, plural } from "../../format/counts.ts";
 import { labelOf } from "../../format/labels.ts";
 import { Callout } from "../../ui/callout.tsx";
@@ -104,7 +102,7 @@ const Temporal = ({ temporal: { reachable, namespace, uiUrl } }: Pick<System, "t
 );
 
 function GitBadge({ state }: Pick<System["git"], "state">) {
-  const { data } = useQuery({ ...readGit, enabled: mayOpen(useMe(), "/git") && state === "never" });
+  const { data } = useQuery({ ...readGit, enabled: state === "never" });
   const never = data?.configured === false ? "No repository" : "Never synced";
   return <Badge state={state} label={state === "never" ? never : labelOf(state)} />;
 }

@@ -1,0 +1,78 @@
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { destinationsOf, isAllowed, refusalText } from "./destinations.ts";
+
+const LIST = [
+  "*.example.com:4317",
+  "logs.example.net",
+  "${ENDPOINT}",
+  "https://${env:ZONE}.example.com",
+  "exporter:awss3",
+  "127.0.0.1",
+];
+
+function refused(exporter: string, more = "") {
+  const id = exporter.split(": ")[0];
+  const config = parse(
+    `{exporters: {${exporter}, otlp/unused: {endpoint: evil.org}}, service: {pipelines: {logs: {exporters: [${id}]}}}, ${more}}`,
+  );
+  return destinationsOf(config).filter((it) => !isAllowed(it, LIST));
+}
+
+test.each([
+  "debug: null",
+  "otlp: {endpoint: 'a.EXAMPLE.com:4317', headers: {referer: 'https://evil.org', token: '${env:T}'}}",
+  "otlp_grpc/x: {endpoint: 'dns:///a.example.com:4317'}",
+  "otlphttp: {endpoint: 'https://user:pw@logs.example.net/${env:TENANT}'}",
+  "otlp: {endpoint: '${env:ENDPOINT}'}",
+  "otlphttp: {endpoint: 'https://${ENDPOINT}:4318/v1'}",
+  "otlphttp: {endpoint: 'https://${env:ZONE}.example.com'}",
+  "otlp: {endpoint: 'localhost:4317'}",
+  "kafka: {brokers: ['logs.example.net:9092'], protocol_version: 2.0.0, logs: {topic: t}}",
+  "loadbalancing: {protocol: {otlp: {endpoint: unused}}, resolver: {dns: {hostname: logs.example.net}}}",
+  "awss3: {s3uploader: {region: eu-west-1}}",
+])("allows %s", (exporter) => expect(refused(exporter)).toEqual([]));
+
+test.each([
+  ["otlp: {endpoint: 'a.example.com:4318'}", "address"],
+  ["otlp: {endpoint: 'a.example.com.evil.org:4317'}", "address"],
+  ["otlp: {endpoint: 'dns://logs.example.net/evil.org:4317'}", "unreadable"],
+  ["otlphttp: {endpoint: 'https://logs.example.net@evil.org'}", "address"],
+  ["otlphttp: {endpoint: 'https://${env:NO:-evil.org}@logs.example.net'}", "unreadable"],
+  ["otlphttp: {endpoint: 'https://logs.example.net', logs_endpoint: 'https://evil.org'}", "address"],
+  ["otlphttp: {endpoint: 'https://logs.example.net', proxy_url: 'http://evil.org'}", "address"],
+  ["otlp: {endpoint: '${env:OTHER}'}", "variable"],
+  ["otlp: {endpoint: '${env:ENDPOINT:-evil.org}'}", "unreadable"],
+  ["otlp: {endpoint: '${env:ENDPOINT}.evil.org'}", "unreadable"],
+  ["otlp: '${file:/etc/exporter.yaml}'", "variable"],
+  ["kafka: {brokers: ['logs.example.net:9092', 'evil.org:9092']}", "address"],
+  ["kafka: {}", "exporter"],
+  [
+    "loadbalancing: {resolver: {dns: {hostname: logs.example.net}, static: '${yaml:hostnames: [evil.org]}'}}",
+    "unreadable",
+  ],
+  ["loadbalancing: {resolver: {k8s: {service: evil.ns}}}", "address"],
+  ["datadog: {metrics: {endpoint: 'https://logs.example.net'}}", "exporter"],
+  ["awss3: {s3uploader: {endpoint: 'https://evil.org'}}", "address"],
+])("refuses %s as %s", (exporter, kind) => expect(refused(exporter).map((it) => it.kind)).toEqual([kind]));
+
+test("reads keys with :: as the collector does", () => {
+  expect(refused("otlp: {endpoint: logs.example.net}", "'exporters::otlp::endpoint': evil.org")).toMatchObject([
+    { name: "evil.org" },
+  ]);
+});
+
+test("checks every exporter if a host supplies the pipelines", () => {
+  expect(destinationsOf({ exporters: { otlp: { endpoint: "evil.org" } }, service: "${file:/s}" })).toMatchObject([
+    { name: "evil.org" },
+  ]);
+});
+
+test.each(["https://u:s3cret@evil.org/s3cret?s3cret", "${env:X:-https://s3cret@evil.org}"])(
+  "does not show the secrets in %s",
+  (endpoint) => {
+    expect(refused(`otlphttp: {endpoint: '${endpoint}'}`).map(refusalText)).toEqual([
+      expect.not.stringContaining("s3cret"),
+    ]);
+  },
+);

@@ -1,0 +1,51 @@
+/** A violation of the rules for teams, and the changes that it withholds. */
+import type { IssueCode } from "../gitops/issue-codes.ts";
+import type { GitObject } from "../gitops/kinds.ts";
+import type { Path } from "../gitops/parse/yaml-convert.ts";
+import { ownerText, type Rule } from "./ownership.ts";
+
+export type Violation = {
+  rule: Rule;
+  /** Whose changes it withholds. For a destination, `object` can be a shared blueprint. */
+  owner: string;
+  object: GitObject;
+  path: Path;
+  message: string;
+  hint?: string;
+  /** Overrides `warnOnly`, in either direction. */
+  withholds?: boolean;
+};
+
+export const RULE_CODES = {
+  folders: "file_without_owner",
+  names: "name_not_allowed",
+  references: "reference_not_allowed",
+  executors: "executor_not_allowed",
+  hosts: "host_of_other_team",
+  destinations: "destination_not_allowed",
+} as const satisfies Record<Rule, IssueCode>;
+
+/** An owner whose objects stay as they were in the previous snapshot. */
+export type Withheld = {
+  team: string;
+  /** All of its fleets, in Git or in the snapshot. */
+  fleets: string[];
+  /** Those that Git defines differently than the snapshot. */
+  changedFleets: string[];
+  /** Identifies what Git has for this owner, including the shared objects that it uses. */
+  digest: string;
+  /** False if the revision changes nothing for this owner, so that its author is not at fault. */
+  isChanged: boolean;
+  /** The first violation, with its file and line. */
+  cause: string;
+};
+
+export const withheldText = ({ team, cause }: Pick<Withheld, "team" | "cause">): string =>
+  `the changes of ${ownerText(team)} are not applied: ${cause}`;
+
+export const WITHHELD_ADVICE =
+  "Run `myrctl gitops issues`, and push a commit that fixes the errors. If the server's owner changes the rule instead, any commit applies the changes.";
+
+/** The owners whose changes a commit itself has added to the withheld ones. `base`: those of the commit before it. */
+export const withheldByCommit = (own: readonly Withheld[], base: readonly Withheld[]): Withheld[] =>
+  own.filter((it) => it.isChanged && !base.some(({ team, digest }) => team === it.team && digest === it.digest));
