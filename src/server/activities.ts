@@ -48,7 +48,7 @@ export async function createActivities(
 ): Promise<WorkerActivities> {
   const { pool, listener, client } = shared;
   const { analysis, artifacts, gitops, depots } = settings;
-  const { minCopies } = artifacts;
+  const [{ minCopies }, { secrets }, { publicUrl }] = [artifacts, settings.executors, settings.server];
   const staging = createStaging({
     folder: artifacts.stagingDir,
     holder: hostname(),
@@ -60,11 +60,9 @@ export async function createActivities(
   const nodes = createDepotClients(await followDepotTokens(depots, log));
   const paced = { ...staging, open: pacedOpen(staging.open.bind(staging), bandwidthOf(depots.bytesPerSecond)) };
   const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
-  const { secrets } = settings.executors;
   const providers = analysis.providers.map(({ name }) => name);
   const executing = executors(secrets, { pool, listener, log });
   const gates = { executors: executing.gate, queryProvider: queryProviderOf(analysis.providers) };
-  const { publicUrl } = settings.server;
   const engine = { minCopies, publicUrl, parkAfterMs: PARK_AFTER_MS, fetchesRollbackArchives: true };
   const sender = createSender({ publicUrl, secretOf, now });
   return {

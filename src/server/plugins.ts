@@ -36,17 +36,11 @@ export async function createPlugins(
   log: Logger,
 ): Promise<ApiDeps["plugins"]> {
   const { pool, client, keys } = shared;
-  const { artifacts, depots, gitops } = settings;
+  const { artifacts, depots, gitops, ownership } = settings;
   const now = (): Date => new Date();
   const tokens = shared.depotTokens ?? (await followDepotTokens(depots, log));
   const nodes = createDepotClients(tokens);
-  const git = {
-    pool,
-    now,
-    poke: createGitSyncWaker(client),
-    isConfigured: gitops.url !== undefined,
-    ownership: settings.ownership,
-  };
+  const git = { pool, now, poke: createGitSyncWaker(client), isConfigured: gitops.url !== undefined, ownership };
   const { webhookSecret } = gitops;
   const reportWrong = createCorruptCopyReport({
     pool,

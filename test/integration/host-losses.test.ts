@@ -213,9 +213,8 @@ test.each([
 test("a move that is rolled back leaves no loss, and its retry leaves one", async () => {
   await pool.query("alter table wanted add constraint refuse check (fleet <> 'taker')");
   await commit([fleet("web"), fleet("taker", "web", 1)]);
-  const { failures } = await planner
-    .plan(() => undefined)
-    .finally(() => pool.query("alter table wanted drop constraint refuse"));
+  const { failures } = await planner.plan(() => undefined);
+  await pool.query("alter table wanted drop constraint refuse");
   expect(failures).toMatchObject([{ fleet: "taker" }]);
   expect((await pool.query("select from host_losses")).rowCount).toBe(0);
   await settle();

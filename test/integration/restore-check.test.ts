@@ -120,6 +120,17 @@ test("hosts of an unlimited token hold only their own fleet, until a user resume
   expect((await suspects()).size).toBe(0);
 });
 
+test("a restore that changed the hosts of only one fleet holds the installation, because every host has a gap", async () => {
+  await startServer();
+  // Scripted agents start again at 0.
+  await column(`update restore_baselines set state = state || '{"sequence": -2}'`);
+  const ahead = [connect("a1", UNKNOWN), connect("a2", UNKNOWN)];
+  await poll(paused).toEqual(["a"]);
+  const unchanged = connect("b1", KNOWN);
+  await poll(state).toBe("held");
+  expect([await paused(), configs(unchanged, ...ahead)]).toEqual([["a", "b"], []]);
+});
+
 test("one host in each of two fleets stops both catch-ups, and a fleet of offline hosts is not held", async () => {
   await column(CATCH_UPS);
   // Neither host is the only one of its fleet.

@@ -36,7 +36,7 @@ export function destinationsOf(rendered: unknown): Destination[] {
   const defined = Object.keys(isMap(exporters) ? exporters : {});
   const service = valueAt(wiring.config, ["service"]);
   // If a host supplies the pipelines, any exporter can be in use.
-  const isOpen = JSON.stringify(isMap(service) ? service["pipelines"] : service)?.includes("${") === true;
+  const isOpen = JSON.stringify((isMap(service) ? service["pipelines"] : service) ?? null).includes("${");
   const used = new Set(isOpen ? defined : usedIds(wiring, "exporters"));
   return defined.filter((id) => used.has(id)).flatMap((id) => ofExporter(id, valueAt(exporters, [id])));
 }

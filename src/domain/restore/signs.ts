@@ -16,8 +16,11 @@ export type AgentState = {
 };
 /** What a host can have without a lost offer. `versions`: it may start an update to them. `origins`: or from them. */
 export type Expected = { configs: readonly string[]; versions: readonly string[]; origins: readonly string[] };
-/** `restart` is weaker than the others: it is all that remains of a configuration that was applied and rolled back. */
-export type Sign = { kind: "config" | "update" | "restart"; detail: string };
+/**
+ * `restart` is weaker than the first two: it is all that remains of a configuration that was applied and rolled back.
+ * `gap` stands for a whole fleet; see `fleetsWithGaps`.
+ */
+export type Sign = { kind: "config" | "update" | "restart" | "gap"; detail: string };
 
 /** Two configuration changes take at least this many reports. An agent sends none while it is disconnected. */
 const MISSED_REPORTS = 4;
@@ -44,22 +47,35 @@ export function findSign(host: string, before: AgentState, after: AgentState, ex
 
 /** `isLimited`: the host's enrollment token is limited to some fleets, so its reports must not affect the others. */
 type Found = Sign & { fleets: readonly string[]; isLimited: boolean };
-/** `signs`: one per host. `groups`: all hosts that were connected. */
+/** `signs`: one per host. `groups`: all hosts that were connected, and how many of them have sent messages that the database lacks. */
 export type Findings = {
   signs: readonly Found[];
-  groups: readonly { fleet: string | null; isLimited: boolean; hosts: number }[];
+  groups: readonly { fleet: string | null; isLimited: boolean; hosts: number; skipped?: number }[];
 };
 
-const isStrong = ({ kind }: Sign): boolean => kind !== "restart";
+const isStrong = ({ kind }: Sign): boolean => kind === "config" || kind === "update";
 const count = (groups: Findings["groups"]): number => groups.reduce((sum, { hosts }) => sum + hosts, 0);
 const isEnough = (signs: readonly Sign[], hosts: number, isOnlyHost: boolean): boolean =>
   signs.filter(isStrong).length >= (isOnlyHost ? 1 : 2) || signs.length >= Math.max(2, hosts / 2);
 
 /** The signs of unlimited hosts, if together they make a restore likely. */
 function corroborated({ signs: all, groups }: Findings): Found[] {
-  const signs = all.filter(({ isLimited }) => !isLimited);
+  const signs = all.filter(({ isLimited, kind }) => !isLimited && kind !== "gap");
   const hosts = count(groups.filter(({ isLimited }) => !isLimited));
   return isEnough(signs, hosts, count(groups) === 1) ? signs : [];
+}
+
+/**
+ * Fleets that no host is ahead in, but that a restore has affected too, so that a freeze or an abort may be lost. Other
+ * fleets' hosts make a restore likely, and cannot make up the gaps in the messages of half of this fleet's hosts.
+ */
+export function fleetsWithGaps(findings: Findings): string[] {
+  if (corroborated(findings).length === 0) return [];
+  const known = new Set(findings.signs.flatMap(({ fleets }) => fleets));
+  return [...Map.groupBy(findings.groups, ({ fleet }) => fleet)].flatMap(([fleet, groups]) => {
+    const gaps = groups.reduce((sum, { skipped = 0 }) => sum + skipped, 0);
+    return fleet !== null && !known.has(fleet) && gaps >= count(groups) / 2 ? fleet : [];
+  });
 }
 
 /**
@@ -69,7 +85,7 @@ function corroborated({ signs: all, groups }: Findings): Found[] {
 export function installationEvidence(findings: Findings, fleets: readonly string[]): string | undefined {
   const signs = corroborated(findings);
   const first = signs.find(isStrong) ?? signs[0];
-  const ahead = new Set(signs.flatMap((it) => it.fleets));
+  const ahead = new Set([...signs, ...findings.signs.filter(({ kind }) => kind === "gap")].flatMap((it) => it.fleets));
   if (first === undefined || !fleets.every((fleet) => ahead.has(fleet))) return undefined;
   return signs.length === 1 ? first.detail : `${first.detail}, like ${plural(signs.length - 1, "other host")}`;
 }
@@ -84,7 +100,7 @@ export function fleetHold(findings: Findings, fleet: string): "none" | "rollouts
   if (signs.length === 0) return "none";
   const hosts = count(findings.groups.filter((it) => it.fleet === fleet));
   const isLikely =
-    signs.some((it) => it.isLimited && isStrong(it)) ||
+    signs.some((it) => it.kind === "gap" || (it.isLimited && isStrong(it))) ||
     isEnough(signs, hosts, hosts <= 1) ||
     corroborated(findings).some(isOwn);
   return isLikely ? "everything" : "rollouts";

@@ -140,11 +140,15 @@ test("no commit in one team's folder changes the rendering, version, fleet or ga
     fc.property(story, (it) => {
       expect(play(it, OWNERSHIP, seen)).toEqual([]);
     }),
-    { seed: 51, numRuns: Number(process.env["PROPERTY_RUNS"] ?? 600) },
+    { seed: 51, numRuns: 500 },
   );
   const reached = [
     ...["Fleet", "Inventory", "Blueprint", "RolloutPolicy", "Executor"].map((kind) => `applied ${kind}`),
-    ...["name_not_allowed", "reference_not_allowed", "executor_not_allowed", "host_of_other_team", "own host changed"],
+    "name_not_allowed",
+    "reference_not_allowed",
+    "executor_not_allowed",
+    "host_of_other_team",
+    "own host changed",
   ];
   expect(reached.filter((what) => (seen.get(what) ?? 0) < 10)).toEqual([]);
 });

@@ -38,7 +38,9 @@ test("only `visible` replaces line breaks and colors", () => {
 test("JSON keeps its data when it passes through output that is marked", () => {
   const unit = fc.constantFrom(...BIDI, ...HIDDEN, ...Array.from(READABLE.join("")), "\\", "\n");
   fc.assert(
-    fc.property(fc.string({ unit }), (text) => void expect(JSON.parse(markInvisible(safeJson(text)))).toBe(text)),
+    fc.property(fc.string({ unit }), (text) => {
+      expect(JSON.parse(markInvisible(safeJson(text)))).toBe(text);
+    }),
     { numRuns: 2_000 },
   );
 });

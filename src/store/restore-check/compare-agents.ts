@@ -1,6 +1,6 @@
 /** Compares agents that return after an outage with their baselines, and holds what the signs call for. */
 import { isContinuous } from "../../domain/restore/continuity.ts";
-import { findSign, fleetHold, installationEvidence } from "../../domain/restore/signs.ts";
+import { findSign, fleetHold, fleetsWithGaps, installationEvidence } from "../../domain/restore/signs.ts";
 import type { AgentState, Expected, Sign } from "../../domain/restore/signs.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
@@ -31,7 +31,8 @@ export const compareAgents = (pool: Pool, returned: readonly Returned[], now: Da
     await extendWait(tx);
     const byUid = new Map(returned.map((it) => [it.uid, it]));
     const signs = await findSigns(tx, await markCompared(tx, byUid), byUid);
-    if (signs.length > 0) await hold(tx, signs, now);
+    if (signs.length > 0 || (await tx.query("select from restore_signs limit 1")).rowCount === 1)
+      await hold(tx, signs, now);
     await tx.query(
       `select pg_notify($1, recipient::text) from offers, restore_check
         where waits_until is null and closed_at is null and recipient = any($2::uuid[])`,
@@ -106,6 +107,15 @@ async function hold(tx: Db, signs: readonly HostSign[], now: Date): Promise<void
       order by host, kind = 'restart'
      on conflict (host) do update set kind = excluded.kind, detail = excluded.detail where excluded.kind <> 'restart'`,
     [jsonb(signs)],
+  );
+  await tx.query(
+    `insert into restore_signs (host, fleet, kind, detail)
+     select distinct on (fleet) host, fleet, 'gap', $2 from restore_baselines where fleet = any($1::text[]) and not is_continuous
+     on conflict (host) do nothing`,
+    [
+      fleetsWithGaps(await readFindings(tx)),
+      "its hosts sent reports that the database has no record of, and hosts of other fleets are ahead",
+    ],
   );
   const findings = await readFindings(tx);
   const evidence = installationEvidence(findings, await readFleetsWithHosts(tx));

@@ -18,7 +18,8 @@ export async function readFindings(db: Db): Promise<Findings> {
     `select ${SIGN_FLEETS} as fleets, x.kind, x.detail, ${IS_LIMITED} from restore_signs x ${WITH_AGENT} order by x.at, x.detail`,
   );
   const { rows: groups } = await db.query<Findings["groups"][number]>(
-    `select x.fleet, ${IS_LIMITED}, count(distinct x.host)::int as hosts from restore_baselines x ${WITH_AGENT}
+    `select x.fleet, ${IS_LIMITED}, count(distinct x.host)::int as hosts,
+        count(distinct x.host) filter (where not x.is_continuous)::int as skipped from restore_baselines x ${WITH_AGENT}
       group by 1, 2 order by 1`,
   );
   return { signs, groups };

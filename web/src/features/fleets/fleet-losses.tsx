@@ -1,10 +1,12 @@
 /** The hosts that have left a fleet. Their new fleets are not linked, because the user may have no role on them. */
-import { hostNamesText } from "../../../../src/domain/explain/explain-loss.ts";
 import type { Fleet } from "../../api/api-types.ts";
 import { Callout } from "../../ui/callout.tsx";
 import { At, Since } from "../../ui/time.tsx";
 import { Commit } from "../git/commit.tsx";
 import { sentence } from "./fleet-status.ts";
+
+const hostNamesText = ({ hosts, hostNames }: { hosts: number; hostNames: readonly string[] }): string =>
+  hostNames.join(", ") + (hosts > hostNames.length ? ` and ${hosts - hostNames.length} more` : "");
 
 export function FleetLosses({ fleet: { agents, lostHosts } }: { fleet: Fleet }) {
   if (lostHosts === undefined) return null;

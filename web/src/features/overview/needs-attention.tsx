@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { lazy, Suspense, useState } from "react";
 import { Link } from "react-router";
 import { readGit } from "../../api/reads.ts";
-import { useIsLive, useMe } from "../../app/me.ts";
+import { useIsLive } from "../../app/me.ts";
 import { number, plural } from "../../format/counts.ts";
 import { labelOf } from "../../format/labels.ts";
 import { statusOf } from "../../format/status.ts";
