@@ -127,7 +127,7 @@ test("a restore that changed the hosts of only one fleet holds the installation,
   const ahead = [connect("a1", UNKNOWN), connect("a2", UNKNOWN)];
   await poll(paused).toEqual(["a"]);
   const unchanged = connect("b1", KNOWN);
-  await poll(state).toBe("held");
+  await poll(state).toBe("detected");
   expect([await paused(), configs(unchanged, ...ahead)]).toEqual([["a", "b"], []]);
 });
 
