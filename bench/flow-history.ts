@@ -2,8 +2,8 @@
 import { HOUR_MS, rangeStart, RESOLUTIONS } from "../src/domain/delivery/history.ts";
 import { MINUTE_MS, startOf } from "../src/domain/delivery/minute-sums.ts";
 import { observeMinute, otherSeries, WATCH } from "../src/domain/delivery/watch-streams.ts";
-import { SIGNALS } from "../src/domain/flow/summary.ts";
-import { flowHistory } from "../src/domain/rest/delivery.ts";
+import { SIGNALS } from "../src/domain/data-flow/summary.ts";
+import { flowHistory } from "../src/domain/api-schemas/delivery.ts";
 import { createApiToken } from "../src/store/auth/tokens.ts";
 import type { Pool } from "../src/store/database.ts";
 import { downsampleHistory } from "../src/store/delivery/history.ts";

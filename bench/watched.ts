@@ -8,7 +8,7 @@ import { loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { stringify } from "yaml";
 import { startHosts } from "../src/demo/stage/stage.ts";
-import type { WatchedReport } from "../src/domain/rest/watched.ts";
+import type { WatchedReport } from "../src/domain/api-schemas/watched.ts";
 import { createAgentClient, type AgentClient, type AgentState } from "../src/protocol/agent-client.ts";
 import { uuidV7 } from "../src/protocol/uid.ts";
 import { atMost, atMostTimes, type Figure } from "./report.ts";

@@ -3,7 +3,7 @@
  * `Breach` on any violation.
  */
 import { setTimeout } from "node:timers/promises";
-import { isOutcome, type UpdateAttempt } from "../../src/domain/update/health-report.ts";
+import { isOutcome, type UpdateAttempt } from "../../src/domain/updater/health-report.ts";
 import type { FaultPoint } from "../../test/support/fakes/fault-points.ts";
 import { ChaosHost, type Activation, type Ending } from "./host.ts";
 import { BY_HAND, FOLLOWING, HEALTHY, UNHEALTHY } from "./programs.ts";

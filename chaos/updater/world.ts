@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { WebSocketServer, type WebSocket } from "ws";
 import { BRAND } from "../../src/domain/brand.ts";
-import { readUpdateComponent, type UpdateAttempt } from "../../src/domain/update/health-report.ts";
+import { readUpdateComponent, type UpdateAttempt } from "../../src/domain/updater/health-report.ts";
 import { decodeAgentToServer, encodeServerToAgent } from "../../src/protocol/codec.ts";
 import type { AgentToServer, ServerToAgent } from "../../src/protocol/messages.ts";
 import type { SigningAuthority } from "../../src/demo/signing/authority.ts";

@@ -34,7 +34,7 @@ import { eventRoutes } from "./routes/events.ts";
 import { fleetContentRoutes } from "./routes/fleet/fleet-contents.ts";
 import { fleetRenderRoutes } from "./routes/fleet/fleet-render.ts";
 import { fleetRoutes } from "./routes/fleet/fleets.ts";
-import { flowRoutes } from "./routes/fleet/flow.ts";
+import { flowRoutes } from "./routes/fleet/data-flow.ts";
 import { freezeRoutes } from "./routes/fleet/freezes.ts";
 import { gitopsObjectRoutes } from "./routes/gitops/gitops-objects.ts";
 import { noticeRoutes } from "./routes/notify/notices.ts";

@@ -6,7 +6,7 @@
 import type { Readable } from "node:stream";
 import type { DepotConfig, Peers } from "../domain/depot/config.ts";
 import type { ProposedConfig } from "../domain/depot/check-config.ts";
-import { FLOOR, type Floor } from "../domain/depot/trickle.ts";
+import { FLOOR, type Floor } from "../domain/depot/slow-transfer.ts";
 import { failure } from "../domain/errors.ts";
 import { ConfigState } from "./config-state.ts";
 import { createDisk, type Disk } from "./disk/disk.ts";

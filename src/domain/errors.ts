@@ -3,7 +3,7 @@
  * not help, "retry": it may, "wait": the error clears at a known time or after a user acts). `tell` is who needs to
  * act. A test checks that docs/reference/errors.md lists exactly these codes.
  */
-import type { MissingRole } from "./rest/auth/roles.ts";
+import type { MissingRole } from "./access/roles.ts";
 
 type Entry = {
   status: number;

@@ -25,7 +25,7 @@ test("only these files build an HTTP client; all others use createDispatcher or 
     "updater/container/relay.ts", // calls createProxyAgent
     "updater/credential/call-server.ts", // calls createProxyAgent
     "updater/enroll/probe-server.ts", // calls createProxyAgent
-    "updater/flow/scrape.ts", // reads this host's collector
+    "updater/data-flow/scrape.ts", // reads this host's collector
     "updater/install/health.ts", // probes this host
   ]);
 });

@@ -1,8 +1,8 @@
 /** The custom messages of the data flow capability: an updater's reports, and the server's requests for more of them. */
 import { BRAND } from "../domain/brand.ts";
-import { maskError } from "../domain/flow/error-text.ts";
-import type { FlowReport } from "../domain/flow/summary.ts";
-import { decodeReport, decodeWatch, encodeReport, FLOW_LIMITS, type WatchRequest } from "../domain/flow/wire.ts";
+import { maskError } from "../domain/data-flow/error-text.ts";
+import type { FlowReport } from "../domain/data-flow/summary.ts";
+import { decodeReport, decodeWatch, encodeReport, FLOW_LIMITS, type WatchRequest } from "../domain/data-flow/wire.ts";
 import type { CustomMessage } from "./messages.ts";
 
 const { capability, reportType, watchType } = BRAND.dataFlow;

@@ -1,7 +1,7 @@
 /** The custom messages of the diagnostics capability. */
 import { BRAND } from "../domain/brand.ts";
 import { LIMITS, MESSAGES, type Messages } from "../domain/diagnostics/wire.ts";
-import { parseObject } from "../domain/flow/wire.ts";
+import { parseObject } from "../domain/data-flow/wire.ts";
 import type { CustomMessage } from "./messages.ts";
 
 const capability = BRAND.diagnosticsCapability;

@@ -2,7 +2,7 @@
  * A package offer in the form that the host's rules check, with hashes in hexadecimal. Shared by the updater and the
  * simulator.
  */
-import type { OfferedSet } from "../domain/update/offer.ts";
+import type { OfferedSet } from "../domain/updater/offer.ts";
 import { PACKAGE_TYPE, type PackagesAvailable } from "./messages.ts";
 
 const hexOf = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString("hex");

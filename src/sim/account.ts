@@ -1,5 +1,5 @@
 /** The simulator's own record of its hosts, which the server's view must eventually match. */
-import type { UpdateAttempt } from "../domain/update/health-report.ts";
+import type { UpdateAttempt } from "../domain/updater/health-report.ts";
 import { REMOTE_CONFIG_STATUS } from "../protocol/messages.ts";
 import type { Answer, HostMemory } from "./memory.ts";
 

@@ -1,11 +1,11 @@
 /** The command line of myriarch-sim. */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
-import { withoutV } from "../domain/update/version.ts";
+import { withoutV } from "../domain/updater/version.ts";
 import { FAULT_KINDS, parseFault, type Fault } from "./fault.ts";
-import { SIGNALS, type Signal } from "../domain/flow/summary.ts";
-import { DEFAULT_TRAFFIC } from "./flow/sim-flow.ts";
-import { TRAFFIC_PATTERNS, type TrafficSpec } from "./flow/traffic.ts";
+import { SIGNALS, type Signal } from "../domain/data-flow/summary.ts";
+import { DEFAULT_TRAFFIC } from "./data-flow/sim-flow.ts";
+import { TRAFFIC_PATTERNS, type TrafficSpec } from "./data-flow/traffic.ts";
 import { MAX_HOSTS, type Scenario } from "./scenario.ts";
 import type { Spread } from "./spread.ts";
 

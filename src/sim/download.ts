@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
 import { Agent, request, type Dispatcher } from "undici";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
-import { StepError } from "../domain/update/step-error.ts";
+import { StepError } from "../domain/updater/step-error.ts";
 import { retryAfterMs } from "../protocol/backoff.ts";
 import type { Download } from "./context.ts";
 

@@ -3,7 +3,7 @@
  * `<host pattern>:<kind>[@<step>][=<version>]`, for example `sim-0003:fail@verifying` or `sim-*:silent=0.162.0`.
  */
 import { STEPS, type FailureClass, type Step } from "../domain/brand.ts";
-import { normalizeVersion } from "../domain/update/version.ts";
+import { normalizeVersion } from "../domain/updater/version.ts";
 
 /** What each kind does, as `--help` says it. */
 export const FAULT_KINDS = {

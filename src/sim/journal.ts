@@ -1,5 +1,5 @@
 /** A log of what happens to simulated hosts, for checking a server without reading its database. */
-import type { AttemptOutcome } from "../domain/update/attempt.ts";
+import type { AttemptOutcome } from "../domain/updater/attempt.ts";
 
 export type HostEvent =
   /** An offer of a package arrived, a repeated one too. */

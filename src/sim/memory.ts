@@ -3,8 +3,8 @@
  * file, which is replaced atomically.
  */
 import { open, readFile, rename } from "node:fs/promises";
-import type { AttemptOutcome } from "../domain/update/attempt.ts";
-import type { UpdateAttempt } from "../domain/update/health-report.ts";
+import type { AttemptOutcome } from "../domain/updater/attempt.ts";
+import type { UpdateAttempt } from "../domain/updater/health-report.ts";
 import type { ConfigMap } from "../protocol/messages.ts";
 import { uuidV7 } from "../protocol/uid.ts";
 import { drawBytes } from "./draw.ts";

@@ -1,6 +1,6 @@
 import { BRAND } from "../domain/brand.ts";
-import { validateUrl } from "../domain/update/allowed-url.ts";
-import { evaluateVersion } from "../domain/update/downgrade.ts";
+import { validateUrl } from "../domain/updater/allowed-url.ts";
+import { evaluateVersion } from "../domain/updater/downgrade.ts";
 import type { PackagesAvailable } from "../protocol/messages.ts";
 import type { HostMemory } from "./memory.ts";
 

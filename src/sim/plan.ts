@@ -2,7 +2,7 @@
 import type { Step } from "../domain/brand.ts";
 import { shuffled } from "./draw.ts";
 import type { Fault } from "./fault.ts";
-import type { TrafficSettings } from "./flow/sim-flow.ts";
+import type { TrafficSettings } from "./data-flow/sim-flow.ts";
 import type { Group, Scenario } from "./scenario.ts";
 import type { Spread } from "./spread.ts";
 

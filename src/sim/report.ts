@@ -1,9 +1,9 @@
 /** The state of a simulated updater, as the real one reports it (docs/internals/updater-protocol.md). */
 import { BRAND } from "../domain/brand.ts";
-import { serverEndpointAttribute } from "../domain/update/allowed-url.ts";
-import { toComponentHealth } from "../domain/update/health-report.ts";
-import { boundedText } from "../domain/update/step-error.ts";
-import { withV } from "../domain/update/version.ts";
+import { serverEndpointAttribute } from "../domain/updater/allowed-url.ts";
+import { toComponentHealth } from "../domain/updater/health-report.ts";
+import { boundedText } from "../domain/updater/step-error.ts";
+import { withV } from "../domain/updater/version.ts";
 import type { AgentState } from "../protocol/agent-client.ts";
 import { PACKAGE_STATUS, type ComponentHealth, type PackageStatuses } from "../protocol/messages.ts";
 import type { HostMemory } from "./memory.ts";

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import { Agent } from "undici";
 import { BRAND } from "../domain/brand.ts";
-import { defaultPrefixes } from "../domain/update/allowed-url.ts";
+import { defaultPrefixes } from "../domain/updater/allowed-url.ts";
 import type { AgentLog } from "../protocol/agent-client.ts";
 import { DEFAULT_MAX_MESSAGE_BYTES } from "../protocol/codec.ts";
 import { accountOf, type HostAccount } from "./account.ts";

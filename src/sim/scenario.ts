@@ -2,11 +2,11 @@
 import { z } from "zod";
 import { FAILURE_CLASSES, STEPS } from "../domain/brand.ts";
 import { readStrictYaml, type ConfigIssue, type Locate } from "../domain/config/strict-yaml.ts";
-import { SIGNALS } from "../domain/flow/summary.ts";
-import { normalizeVersion } from "../domain/update/version.ts";
+import { SIGNALS } from "../domain/data-flow/summary.ts";
+import { normalizeVersion } from "../domain/updater/version.ts";
 import { ANY_HOST, FAULT_NAMES, type Fault } from "./fault.ts";
-import { DEFAULT_TRAFFIC } from "./flow/sim-flow.ts";
-import { FLOW_FAULTS, TRAFFIC_PATTERNS } from "./flow/traffic.ts";
+import { DEFAULT_TRAFFIC } from "./data-flow/sim-flow.ts";
+import { FLOW_FAULTS, TRAFFIC_PATTERNS } from "./data-flow/traffic.ts";
 import { countsOf, type Timing } from "./plan.ts";
 import { duration, spread } from "./spread.ts";
 

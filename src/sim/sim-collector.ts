@@ -8,7 +8,7 @@ import { startedNanos } from "./clock.ts";
 import { availableComponents, collectorHealth, pipelinesIn } from "./collector-report.ts";
 import { connectCollector } from "./connect.ts";
 import type { SimContext } from "./context.ts";
-import { SimFlow } from "./flow/sim-flow.ts";
+import { SimFlow } from "./data-flow/sim-flow.ts";
 import type { HostMemory } from "./memory.ts";
 import type { HostProfile } from "./plan.ts";
 

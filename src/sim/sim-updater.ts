@@ -4,12 +4,12 @@
  */
 import { setTimeout as wait } from "node:timers/promises";
 import { UPDATER_CAPABILITIES, type Step } from "../domain/brand.ts";
-import { beginAttempt, stepDone, stepFailed, supervisorStopping, withdraw } from "../domain/update/attempt.ts";
-import type { Attempt, EndedAttempt, RunningAttempt, Versions } from "../domain/update/attempt.ts";
-import { beginReport, closeInterrupted, isOutcome, reportTransition } from "../domain/update/health-report.ts";
-import { decideOffer, type OfferedPackage, type OfferedSet } from "../domain/update/offer.ts";
-import { asStepError, CLASS_OF_STEP, failureClassOf, StepError } from "../domain/update/step-error.ts";
-import { normalizeVersion } from "../domain/update/version.ts";
+import { beginAttempt, stepDone, stepFailed, supervisorStopping, withdraw } from "../domain/updater/attempt.ts";
+import type { Attempt, EndedAttempt, RunningAttempt, Versions } from "../domain/updater/attempt.ts";
+import { beginReport, closeInterrupted, isOutcome, reportTransition } from "../domain/updater/health-report.ts";
+import { decideOffer, type OfferedPackage, type OfferedSet } from "../domain/updater/offer.ts";
+import { asStepError, CLASS_OF_STEP, failureClassOf, StepError } from "../domain/updater/step-error.ts";
+import { normalizeVersion } from "../domain/updater/version.ts";
 import type { CustomSender, CuttableClient } from "../protocol/agent-client.ts";
 import { handedOverConfig } from "../protocol/config-handover.ts";
 import type { PackagesAvailable, ServerToAgent } from "../protocol/messages.ts";

@@ -11,7 +11,7 @@
  * - Pass a batch of keys as `unnest((select $1))`. The planner then assumes ten, looks each up, and keeps the plan.
  * - A subquery after `not in`, or after `in` within an OR, is hashed once.
  *
- * `test/integration/rollout-growth.test.ts` checks the plans, and `scripts/planner-hints.test.ts` limits the hints.
+ * `test/integration/rollouts/rollout-growth.test.ts` checks the plans, and `scripts/planner-hints.test.ts` limits the hints.
  */
 import type { Db } from "./database.ts";
 

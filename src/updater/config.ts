@@ -10,10 +10,10 @@ import { listen } from "../domain/config/listen.ts";
 import { durationMs, sizeBytes } from "../domain/config/units.ts";
 import { readStrictYaml, type ConfigIssue, type Locate } from "../domain/config/strict-yaml.ts";
 import { refusedPattern } from "../domain/identity-pattern.ts";
-import { defaultPrefixes, checkPrefix } from "../domain/update/allowed-url.ts";
-import { configFileOf } from "../domain/update/collector-launch.ts";
-import { IMAGE_PRECEDENCES } from "../domain/update/image-seed.ts";
-import { normalizeVersion } from "../domain/update/version.ts";
+import { defaultPrefixes, checkPrefix } from "../domain/updater/allowed-url.ts";
+import { configFileOf } from "../domain/updater/collector-launch.ts";
+import { IMAGE_PRECEDENCES } from "../domain/updater/image-seed.ts";
+import { normalizeVersion } from "../domain/updater/version.ts";
 
 const duration = (otherwise: number) => durationMs.default(otherwise);
 const DEFAULTS = CONTRACT_DEFAULTS;

@@ -2,18 +2,18 @@
 import { describe, expect, it } from "vitest";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { failure } from "../domain/errors.ts";
-import { checkRedirect } from "../domain/update/allowed-url.ts";
+import { checkRedirect } from "../domain/updater/allowed-url.ts";
 import {
   beginAttempt,
   stepDone,
   stepFailed,
   supervisorStopping,
   type RunningAttempt,
-} from "../domain/update/attempt.ts";
-import { evaluateVersion } from "../domain/update/downgrade.ts";
-import { beginReport, closeInterrupted, toComponentHealth } from "../domain/update/health-report.ts";
-import { decideOffer } from "../domain/update/offer.ts";
-import { boundedText } from "../domain/update/step-error.ts";
+} from "../domain/updater/attempt.ts";
+import { evaluateVersion } from "../domain/updater/downgrade.ts";
+import { beginReport, closeInterrupted, toComponentHealth } from "../domain/updater/health-report.ts";
+import { decideOffer } from "../domain/updater/offer.ts";
+import { boundedText } from "../domain/updater/step-error.ts";
 import { describeUpdater } from "./opamp/attributes.ts";
 import { parseUpdaterConfig, type UpdaterSettings } from "./config.ts";
 import { Layout } from "./disk/layout.ts";

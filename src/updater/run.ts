@@ -6,7 +6,7 @@ import { startWhatIsThere } from "./install/swap.ts";
 import { systemClock } from "./clock.ts";
 import { reportCrashes } from "./host/collector-watch.ts";
 import { wireUpdater, connectorOf } from "./wiring.ts";
-import { isHanging, type StepTimes } from "../domain/update/step-limits.ts";
+import { isHanging, type StepTimes } from "../domain/updater/step-limits.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { openContainer } from "./container/mode.ts";
 import type { QuickStart } from "./container/quick-start.ts";

@@ -1,6 +1,6 @@
 /** `myriarch-updater wait-healthy`: the health check of an update, for scripts that have restarted the collector. */
 import { pino } from "pino";
-import { StepError } from "../domain/update/step-error.ts";
+import { StepError } from "../domain/updater/step-error.ts";
 import type { UpdaterSettings } from "./config.ts";
 import { systemPorts } from "./host-ports.ts";
 import { waitHealthy } from "./install/health.ts";

@@ -4,10 +4,10 @@
  */
 import { join } from "node:path";
 import { failure } from "../domain/errors.ts";
-import { PARTIAL_SUCCESS } from "../domain/flow/rejection-log.ts";
+import { PARTIAL_SUCCESS } from "../domain/data-flow/rejection-log.ts";
 import { headerProblem } from "../domain/text/secret-text.ts";
-import { healthUrlOf } from "../domain/update/health-endpoint.ts";
-import { collectorProblem } from "../domain/update/supervisor-support.ts";
+import { healthUrlOf } from "../domain/updater/health-endpoint.ts";
+import { collectorProblem } from "../domain/updater/supervisor-support.ts";
 import { createProxyAgent } from "../net/proxy-agent.ts";
 import { createAgentClient, type AgentClientOptions } from "../protocol/agent-client.ts";
 import { createJournal } from "./recovery/attempt-journal.ts";
@@ -18,10 +18,10 @@ import { createConfigHandover } from "./install/config-handover.ts";
 import type { UpdaterSettings } from "./config.ts";
 import type { Downloader } from "./install/download.ts";
 import type { Perform } from "./disk/effect.ts";
-import { fileTail, journalTail, type JournalOptions, type LogTail } from "./flow/log-tail.ts";
-import { createRejectionSource } from "./flow/rejection-source.ts";
-import { createMetricsSource } from "./flow/metrics-source.ts";
-import { FlowReporting } from "./flow/report-flow.ts";
+import { fileTail, journalTail, type JournalOptions, type LogTail } from "./data-flow/log-tail.ts";
+import { createRejectionSource } from "./data-flow/rejection-source.ts";
+import { createMetricsSource } from "./data-flow/metrics-source.ts";
+import { FlowReporting } from "./data-flow/report-flow.ts";
 import type { HostPorts } from "./host-ports.ts";
 import { readForeignFile, type Files } from "./disk/files.ts";
 import { findHolders } from "./host/ports.ts";

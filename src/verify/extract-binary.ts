@@ -6,7 +6,7 @@
 import { createReadStream } from "node:fs";
 import { createGunzip } from "node:zlib";
 import { extract, type Header } from "tar-stream";
-import { StepError } from "../domain/update/step-error.ts";
+import { StepError } from "../domain/updater/step-error.ts";
 
 export type Extraction = {
   archive: string;

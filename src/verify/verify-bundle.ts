@@ -13,7 +13,7 @@ import { formatTime } from "../domain/format-time.ts";
 import { readPublicKeys } from "../domain/artifact/public-keys.ts";
 import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { isFailure } from "../domain/errors.ts";
-import { checkPrefix } from "../domain/update/allowed-url.ts";
+import { checkPrefix } from "../domain/updater/allowed-url.ts";
 import { readPem } from "../files/read.ts";
 import { hashFile } from "./hash-file.ts";
 import { loadTrustedRoot, type IdentityRule } from "./policy.ts";

@@ -14,7 +14,7 @@ import { FLEET, FLEET_FILE, setVersion } from "../../src/demo/tour/parts.ts";
 import { DEFAULT_LIMITS } from "../../src/domain/gitops/repository-files.ts";
 import { validateRevision } from "../../src/domain/gitops/validate.ts";
 import { readFolder } from "../../src/git/reader/read-folder.ts";
-import { keyOfFleet } from "../../src/store/flow/forecasts.ts";
+import { keyOfFleet } from "../../src/store/data-flow/forecasts.ts";
 import { BROWSER, isWider, launchBrowser, noBrowser, seriousFindings, shot } from "../support/worlds/browser-pages.ts";
 import { dialogAnswer, fact, openAction } from "../support/page-parts.ts";
 import { eventually } from "../support/eventually.ts";

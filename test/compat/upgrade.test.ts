@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { editYaml } from "../../src/demo/stage/repository.ts";
-import type { CommitStatus } from "../../src/domain/rest/commit.ts";
+import type { CommitStatus } from "../../src/domain/api-schemas/commit.ts";
 import { eventually } from "../support/eventually.ts";
 import { myrctl } from "../support/myrctl.ts";
 import { answerTo, comparable, type Answers } from "./support/answers.ts";

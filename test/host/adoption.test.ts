@@ -2,7 +2,7 @@
 import { describe, it, type TestContext } from "vitest";
 import { stringify } from "yaml";
 import type { z } from "zod";
-import type { targetDetail } from "../../src/domain/rest/rollout.ts";
+import type { targetDetail } from "../../src/domain/api-schemas/rollout.ts";
 import { connectedHost, editSettings, settled } from "./support/enrolled-host.ts";
 import { openFleet } from "./support/fleet.ts";
 import { bootHost, DOWNLOADS, type Host, type HostOptions } from "./support/host.ts";

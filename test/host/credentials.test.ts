@@ -1,7 +1,7 @@
 /** Two real hosts enroll with one token, and one of them is revoked. */
 import { describe, it } from "vitest";
 import { PATHS } from "../../src/domain/agents/enrollment-snippet.ts";
-import { TESTED_SUPERVISORS } from "../../src/domain/update/supervisor-support.ts";
+import { TESTED_SUPERVISORS } from "../../src/domain/updater/supervisor-support.ts";
 import { settled } from "./support/enrolled-host.ts";
 import { collectorConfig, openFleet } from "./support/fleet.ts";
 import { bootHost, type Host } from "./support/host.ts";

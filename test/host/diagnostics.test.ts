@@ -1,6 +1,6 @@
 /** Variables, files and logs of a host, without a shell on it. */
 import { describe, it } from "vitest";
-import type { FailureLogs, HostLogs } from "../../src/domain/rest/diagnostics.ts";
+import type { FailureLogs, HostLogs } from "../../src/domain/api-schemas/diagnostics.ts";
 import { connectedHost, editSettings, settled } from "./support/enrolled-host.ts";
 import { collectorConfig, filesOf, openFleet, type Rollout } from "./support/fleet.ts";
 import { BACKEND_URL, REFUSE_ME } from "./support/network.ts";

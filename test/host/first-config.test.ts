@@ -2,7 +2,7 @@
 import { describe, it, type TestContext } from "vitest";
 import type { z } from "zod";
 import { BASE_CONFIG } from "../../src/domain/agents/base-config.ts";
-import type { targetDetail } from "../../src/domain/rest/rollout.ts";
+import type { targetDetail } from "../../src/domain/api-schemas/rollout.ts";
 import { connectedHost, settled } from "./support/enrolled-host.ts";
 import { collectorConfig, openFleet, type Fleet } from "./support/fleet.ts";
 import type { Host } from "./support/host.ts";

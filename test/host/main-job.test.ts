@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import { parseDocument } from "yaml";
 import type { z } from "zod";
-import type { agentFlow } from "../../src/domain/rest/flow.ts";
+import type { agentFlow } from "../../src/domain/api-schemas/data-flow.ts";
 import { alarmsOf } from "./support/alarms.ts";
 import { connectedHost, settled } from "./support/enrolled-host.ts";
 import { openFleet } from "./support/fleet.ts";

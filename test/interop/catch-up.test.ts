@@ -10,7 +10,7 @@ import { stringify } from "yaml";
 import type { z } from "zod";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import type { Target, TourApi } from "../../src/demo/tour/api.ts";
-import type { agentFlow } from "../../src/domain/rest/flow.ts";
+import type { agentFlow } from "../../src/domain/api-schemas/data-flow.ts";
 import { openPool, type Pool } from "../../src/store/database.ts";
 import { eventually } from "../support/eventually.ts";
 import { lowPort } from "../support/low-port.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { agentErrorText, RETRY_FOR_CAUSE, SEE_HOST_LOG } from "../../src/domain/agents/agent-error.ts";
-import { editYaml } from "../../src/domain/update/supervisor-config.ts";
+import { editYaml } from "../../src/domain/updater/supervisor-config.ts";
 import { REMOTE_CONFIG_STATUS } from "../../src/protocol/messages.ts";
 import { systemClock } from "../../src/updater/clock.ts";
 import { createProcessManager } from "../../src/updater/host/process.ts";

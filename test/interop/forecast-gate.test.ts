@@ -17,7 +17,7 @@ import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import type { TourApi } from "../../src/demo/tour/api.ts";
 import { enrollmentSnippet } from "../../src/domain/agents/enrollment-snippet.ts";
-import type { agentFlow } from "../../src/domain/rest/flow.ts";
+import type { agentFlow } from "../../src/domain/api-schemas/data-flow.ts";
 import { draw } from "../../src/sim/draw.ts";
 import { eventually } from "../support/eventually.ts";
 import { myrctl } from "../support/myrctl.ts";

@@ -13,7 +13,7 @@ import { editYaml } from "../../src/demo/stage/repository.ts";
 import type { Stage } from "../../src/demo/stage/stage.ts";
 import type { Agent, TourApi } from "../../src/demo/tour/api.ts";
 import { createFacts } from "../../src/demo/tour/facts.ts";
-import type { GitopsStatus } from "../../src/domain/rest/gitops.ts";
+import type { GitopsStatus } from "../../src/domain/api-schemas/gitops.ts";
 import { openSigningAuthority } from "../../src/demo/signing/authority.ts";
 import { publishRelease } from "../../src/demo/signing/release.ts";
 import { myrctl } from "../support/myrctl.ts";

@@ -1,8 +1,8 @@
 /** From a real collector's Prometheus endpoint, through the updater, to the server's rows. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { FlowSample } from "../../src/domain/flow/summary.ts";
-import { readFlowSamples } from "../../src/store/flow/flow-reports.ts";
-import { watchFlow } from "../../src/store/flow/flow-watches.ts";
+import type { FlowSample } from "../../src/domain/data-flow/summary.ts";
+import { readFlowSamples } from "../../src/store/data-flow/flow-reports.ts";
+import { watchFlow } from "../../src/store/data-flow/flow-watches.ts";
 import { eventually } from "../support/eventually.ts";
 import { metricsArgs, OLD, openPeers, skipPeers } from "../support/processes/peers.ts";
 import { InteropHost } from "../support/worlds/interop-host.ts";

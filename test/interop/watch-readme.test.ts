@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { Agent, fetch } from "undici";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
-import type { WatchedReport } from "../../src/domain/rest/watched.ts";
+import type { WatchedReport } from "../../src/domain/api-schemas/watched.ts";
 import { logTail, type Child } from "../../src/embedded/child.ts";
 import { ensureTemporal } from "../../src/embedded/temporal-program.ts";
 import { openPool } from "../../src/store/database.ts";

@@ -1,7 +1,7 @@
 /** Plain collectors that have only the `opamp` extension, with the snippet that myrctl prints for upstream's chart. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import type { WatchedReport } from "../../src/domain/rest/watched.ts";
+import type { WatchedReport } from "../../src/domain/api-schemas/watched.ts";
 import { withMark } from "../containers/support/guide.ts";
 import { importUpstreamImage } from "../containers/support/images.ts";
 import { until, writeFiles } from "../containers/support/shell.ts";

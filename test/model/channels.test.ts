@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { situationOf } from "../support/rows/situation.ts";
 import { seededChance } from "../support/seeded-chance.ts";
 import { progressParts } from "../../web/src/features/rollouts/progress.ts";
-import { ROLLOUT_COLUMNS } from "../../src/cli/commands/rollouts.ts";
+import { ROLLOUT_COLUMNS } from "../../src/cli/commands/rollout/rollouts.ts";
 import { countsText } from "../../src/cli/output/rollout-text.ts";
 import { FAILURE_CLASSES } from "../../src/domain/brand.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { whyNow } from "../../src/api/views/explain-agent.ts";
 import { showDetail } from "../../src/api/views/show-rollout.ts";
-import { ROLLOUT_COLUMNS } from "../../src/cli/commands/rollouts.ts";
+import { ROLLOUT_COLUMNS } from "../../src/cli/commands/rollout/rollouts.ts";
 import { countsText } from "../../src/cli/output/rollout-text.ts";
 import { describeNext } from "../../src/domain/explain/describe-next.ts";
 import { describeNotification } from "../../src/domain/notify/describe.ts";

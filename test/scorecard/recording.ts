@@ -5,8 +5,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import type { Reading } from "../../src/domain/flow/meter.ts";
-import type { UnavailableReason } from "../../src/domain/flow/summary.ts";
+import type { Reading } from "../../src/domain/data-flow/meter.ts";
+import type { UnavailableReason } from "../../src/domain/data-flow/summary.ts";
 
 /** `held-out` was recorded after the gate was tuned. */
 export type RecordingSet = "tuning" | "held-out";

@@ -1,14 +1,14 @@
 /** Runs a recording through the updater's reporter and the gate, as the canary of a rollout with the starter policy. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { rejectionIn } from "../../src/domain/flow/rejection-log.ts";
-import { FlowReporter } from "../../src/domain/flow/reporter.ts";
-import { activeStreams } from "../../src/domain/flow/streams.ts";
-import { HISTORY_SAMPLES, type FlowSample } from "../../src/domain/flow/summary.ts";
-import { topologyOf } from "../../src/domain/flow/topology.ts";
+import { rejectionIn } from "../../src/domain/data-flow/rejection-log.ts";
+import { FlowReporter } from "../../src/domain/data-flow/reporter.ts";
+import { activeStreams } from "../../src/domain/data-flow/streams.ts";
+import { HISTORY_SAMPLES, type FlowSample } from "../../src/domain/data-flow/summary.ts";
+import { topologyOf } from "../../src/domain/data-flow/topology.ts";
 import { dataFlow } from "../../src/domain/gitops/kinds/data-flow.ts";
 import type { GateVerdict } from "../../src/domain/rollout/decide-wave.ts";
-import { baselineOf, NO_BASELINE } from "../../src/domain/rollout/flow/baseline.ts";
+import { baselineOf, NO_BASELINE } from "../../src/domain/rollout/data-flow-gate/baseline.ts";
 import {
   carriersOf,
   decideOnKept,
@@ -17,17 +17,17 @@ import {
   trafficOf,
   type Traffic,
   type UnchangedHost,
-} from "../../src/domain/rollout/flow/carriers.ts";
-import { checkHost, lookbackMs, watchEveryMs } from "../../src/domain/rollout/flow/check-host.ts";
-import { changeBetween, type FlowChange } from "../../src/domain/rollout/flow/flow-change.ts";
-import { startCheck, type FlowCheck } from "../../src/domain/rollout/flow/flow-check.ts";
+} from "../../src/domain/rollout/data-flow-gate/carriers.ts";
+import { checkHost, lookbackMs, watchEveryMs } from "../../src/domain/rollout/data-flow-gate/check-host.ts";
+import { changeBetween, type FlowChange } from "../../src/domain/rollout/data-flow-gate/flow-change.ts";
+import { startCheck, type FlowCheck } from "../../src/domain/rollout/data-flow-gate/flow-check.ts";
 import {
   declaredAllowances,
   freezeFlowPolicy,
   reportEveryMs,
   type FlowPolicy,
-} from "../../src/domain/rollout/flow/flow-policy.ts";
-import { streamsOf } from "../../src/domain/rollout/flow/touched-streams.ts";
+} from "../../src/domain/rollout/data-flow-gate/flow-policy.ts";
+import { streamsOf } from "../../src/domain/rollout/data-flow-gate/touched-streams.ts";
 import { valueAt } from "../../src/domain/value-at.ts";
 import type { HostRecording, Recording } from "./recording.ts";
 

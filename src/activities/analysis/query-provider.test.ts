@@ -1,4 +1,4 @@
-/** Cases that a real Prometheus does not produce. test/integration/analysis.test.ts has the rest. */
+/** Cases that a real Prometheus does not produce. test/integration/rollouts/analysis.test.ts has the rest. */
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,6 +1,6 @@
 /** Reads what each host without a collector is to install. Fleets and archives are read once, however many hosts wait. */
 import { assetName, type ArtifactRef } from "../../domain/artifact/asset.ts";
-import { chosenIn } from "../../domain/choice/choice.ts";
+import { chosenIn } from "../../domain/version-choice/choice.ts";
 import { carrierOf, executorOf } from "../../domain/executor/executors.ts";
 import { chooseRelease, type Chosen } from "../../domain/first-install/choose-release.ts";
 import { archiveOf, goalOf, whyWait, type Archive, type Goal } from "../../domain/first-install/goal.ts";

@@ -1,5 +1,5 @@
 /** Drops the version choices that a newly applied revision does not allow. */
-import { markDrops, planDrops, type Drop, type DropMark } from "../../domain/choice/plan-drops.ts";
+import { markDrops, planDrops, type Drop, type DropMark } from "../../domain/version-choice/plan-drops.ts";
 import { assignAgents } from "../../domain/fleet/assign.ts";
 import type { Objects } from "../../domain/gitops/snapshot.ts";
 import type { AuditEntry } from "../../store/auth/audit.ts";

@@ -1,6 +1,6 @@
 /** A user may stop a commit before it is applied. Its stop reaches the fleets in the transaction that applies it. */
 import { reachable } from "../../domain/commit/ancestry.ts";
-import { hasAny } from "../../domain/commit/fate.ts";
+import { hasAny } from "../../domain/commit/change-outcome.ts";
 import { isFailure } from "../../domain/errors.ts";
 import { readImpact, type Compared } from "../../store/commit/commit-impact.ts";
 import {

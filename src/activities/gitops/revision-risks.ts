@@ -1,6 +1,6 @@
 /** Finds a revision's risks for the preview, and reports its weakened gates when it is applied. */
 import type { Objects } from "../../domain/gitops/snapshot.ts";
-import type { PlanRisks } from "../../domain/rest/plan.ts";
+import type { PlanRisks } from "../../domain/api-schemas/plan.ts";
 import { findRisks, mayHaveRisks } from "../../domain/risks/find-risks.ts";
 import type { AuditEntry } from "../../store/auth/audit.ts";
 import type { Db } from "../../store/database.ts";

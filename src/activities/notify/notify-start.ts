@@ -6,7 +6,7 @@ import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Pool } from "../../store/database.ts";
-import { FORGOTTEN_KINDS, KEPT_MS } from "../../domain/notify/kept.ts";
+import { FORGOTTEN_KINDS, KEPT_MS } from "../../domain/notify/retention.ts";
 import { forgetSettled, noteStarted, unstartedNotifications } from "../../store/notify/deliveries.ts";
 import type { Listener } from "../../store/listen.ts";
 import { QUEUES, WORKFLOW_IDS } from "../../temporal/messages.ts";

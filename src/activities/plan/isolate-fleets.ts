@@ -1,7 +1,7 @@
 /** Keeps an error in one fleet's plan from stopping the others. That fleet is stored as broken, and marked for the next round. */
 import type { Assignment } from "../../domain/fleet/assign.ts";
 import { maskInText } from "../../domain/secrets/mask.ts";
-import { boundedText } from "../../domain/update/step-error.ts";
+import { boundedText } from "../../domain/updater/step-error.ts";
 import { transaction } from "../../store/database.ts";
 import { noteNotification } from "../../store/notify/notifications.ts";
 import { clearBroken, markBroken, readBrokenFleets } from "../../store/plan/broken-fleets.ts";

@@ -4,8 +4,8 @@
  */
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
 import { needsOf } from "../../domain/agents/config-needs.ts";
-import type { Choice } from "../../domain/choice/choice.ts";
-import { dropText } from "../../domain/choice/plan-drops.ts";
+import type { Choice } from "../../domain/version-choice/choice.ts";
+import { dropText } from "../../domain/version-choice/plan-drops.ts";
 import { carrierOf, executorOf } from "../../domain/executor/executors.ts";
 import { assignAgents, type Assignment } from "../../domain/fleet/assign.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
@@ -15,7 +15,7 @@ import { findSuccessors } from "../../domain/fleet/successors.ts";
 import type { GitObject } from "../../domain/gitops/kinds.ts";
 import { leadersOf, upstreamOf } from "../../domain/promotion/follows.ts";
 import type { PreviewedFleet } from "../../domain/diagnostics/previewed-fleet.ts";
-import type { PlanRisks } from "../../domain/rest/plan.ts";
+import type { PlanRisks } from "../../domain/api-schemas/plan.ts";
 import { previewFleet, type FleetPreview, type PreviewInput } from "../../domain/rollout/plan/preview.ts";
 import { buildKey, pairingKey, readComponentNames, type Pairing } from "../../store/agent/agent-components.ts";
 import { readChoices, readOpenDrops } from "../../store/fleet/choices.ts";

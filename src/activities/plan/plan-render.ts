@@ -1,6 +1,6 @@
 /** Computes each agent's desired state: assigns a fleet, renders, and checks that its build has the components. */
 import { hash } from "node:crypto";
-import { chosenIn, type Choice, type Choices } from "../../domain/choice/choice.ts";
+import { chosenIn, type Choice, type Choices } from "../../domain/version-choice/choice.ts";
 import { identifier, type Assignment } from "../../domain/fleet/assign.ts";
 import { desiredVersion, type DesiredVersion } from "../../domain/fleet/desired-version.ts";
 import { labelOf, matches } from "../../domain/fleet/selector.ts";
@@ -9,7 +9,7 @@ import { fleets, policyOf, type Objects } from "../../domain/gitops/snapshot.ts"
 import type { WantedState } from "../../domain/rollout/plan/plan.ts";
 import { freezePolicy, type FrozenPolicy } from "../../domain/rollout/policy.ts";
 import { pairingKey, type Pairing } from "../../store/agent/agent-components.ts";
-import { withConfiguration } from "../../store/flow/forecasts.ts";
+import { withConfiguration } from "../../store/data-flow/forecasts.ts";
 import { renderInto, type Configs } from "../../store/plan/baseline-states.ts";
 import type { PlanAgent } from "../../store/fleet/desired-state.ts";
 

@@ -8,7 +8,7 @@ import {
   referenceEffect,
   type Compared,
 } from "../../domain/forecast/fleet-effects.ts";
-import type { FleetEffect } from "../../domain/rest/plan.ts";
+import type { FleetEffect } from "../../domain/api-schemas/plan.ts";
 import type { PlanTarget } from "../../domain/rollout/plan/plan.ts";
 import type { Db } from "../../store/database.ts";
 import { readReferenceReports } from "../../store/diagnostics/references.ts";

@@ -1,24 +1,24 @@
 /** The data flow warnings of a fleet's preview, and the streams that each host would test, from its hosts' latest reports. */
-import { BASELINE_MS, baselineOf } from "../../domain/rollout/flow/baseline.ts";
-import { testsByHost, trafficOf } from "../../domain/rollout/flow/carriers.ts";
-import { UNKNOWN_CHANGE } from "../../domain/rollout/flow/flow-change.ts";
-import { declaredAllowances, type FlowPolicy } from "../../domain/rollout/flow/flow-policy.ts";
-import { declaredForecasts } from "../../domain/rollout/flow/forecasts.ts";
+import { BASELINE_MS, baselineOf } from "../../domain/rollout/data-flow-gate/baseline.ts";
+import { testsByHost, trafficOf } from "../../domain/rollout/data-flow-gate/carriers.ts";
+import { UNKNOWN_CHANGE } from "../../domain/rollout/data-flow-gate/flow-change.ts";
+import { declaredAllowances, type FlowPolicy } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
+import { declaredForecasts } from "../../domain/rollout/data-flow-gate/forecasts.ts";
 import {
   declarationWarnings,
   flowWarnings,
   forecastWarnings,
   trafficWarnings,
   type FlowPreview,
-} from "../../domain/rollout/flow/preview-flow.ts";
-import { streamsOf } from "../../domain/rollout/flow/touched-streams.ts";
+} from "../../domain/rollout/data-flow-gate/preview-flow.ts";
+import { streamsOf } from "../../domain/rollout/data-flow-gate/touched-streams.ts";
 import type { FleetPreview } from "../../domain/rollout/plan/preview.ts";
 import type { Db } from "../../store/database.ts";
-import { readFlowChanges } from "../../store/flow/flow-changes.ts";
-import { readHostPasts } from "../../store/flow/flow-checks.ts";
-import { readFlowSamples } from "../../store/flow/flow-reports.ts";
-import { readActive } from "../../store/flow/flow-streams.ts";
-import { readUsedDeclarations } from "../../store/flow/forecasts.ts";
+import { readFlowChanges } from "../../store/data-flow/flow-changes.ts";
+import { readHostPasts } from "../../store/data-flow/flow-checks.ts";
+import { readFlowSamples } from "../../store/data-flow/flow-reports.ts";
+import { readActive } from "../../store/data-flow/flow-streams.ts";
+import { readUsedDeclarations } from "../../store/data-flow/forecasts.ts";
 import type { Configs } from "../../store/plan/baseline-states.ts";
 
 /** Larger fleets are sampled evenly. */

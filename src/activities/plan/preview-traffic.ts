@@ -1,11 +1,11 @@
 /** What the hosts whose configuration a preview changes send now. */
 import type { PreviewedFleet } from "../../domain/diagnostics/previewed-fleet.ts";
 import { hostTraffic, slotsFor, sumTraffic, TRAFFIC_MS, withHistory } from "../../domain/forecast/live-traffic.ts";
-import type { ExporterTraffic } from "../../domain/rest/plan.ts";
+import type { ExporterTraffic } from "../../domain/api-schemas/plan.ts";
 import type { Db } from "../../store/database.ts";
 import { readPeriods } from "../../store/delivery/history.ts";
 import { readWatched } from "../../store/delivery/settle-minutes.ts";
-import { readFleetPast, readSpreadSamples } from "../../store/flow/preview-traffic.ts";
+import { readFleetPast, readSpreadSamples } from "../../store/data-flow/preview-traffic.ts";
 
 /** Samples in one query. Decoding more at once would block the process. */
 const BATCH = 2_000;

@@ -3,7 +3,7 @@
  * runs for all of them when a fleet in a chain changes, when a soak ends, and at an interval for the hosts' health.
  */
 import { isDeepStrictEqual } from "node:util";
-import { chosenIn } from "../../domain/choice/choice.ts";
+import { chosenIn } from "../../domain/version-choice/choice.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
 import { fleets as fleetsOf } from "../../domain/gitops/snapshot.ts";

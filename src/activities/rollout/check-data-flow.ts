@@ -1,16 +1,16 @@
 /** Runs the data flow checks that are due. A check is due when its host's next report is, so idle time costs nothing. */
-import { FLOW_TIMING } from "../../domain/flow/summary.ts";
-import { hadTraffic } from "../../domain/rollout/flow/baseline.ts";
-import { checkHost, lookbackMs, watchEveryMs } from "../../domain/rollout/flow/check-host.ts";
-import { MAX_CONTROLS, type Control } from "../../domain/rollout/flow/controls.ts";
-import { figuresOf } from "../../domain/rollout/flow/figures.ts";
-import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/flow/flow-change.ts";
-import { endCheck, isSettled } from "../../domain/rollout/flow/flow-check.ts";
-import { reportEveryMs, type FlowPolicy } from "../../domain/rollout/flow/flow-policy.ts";
-import { periodsOf } from "../../domain/rollout/flow/totals.ts";
+import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
+import { hadTraffic } from "../../domain/rollout/data-flow-gate/baseline.ts";
+import { checkHost, lookbackMs, watchEveryMs } from "../../domain/rollout/data-flow-gate/check-host.ts";
+import { MAX_CONTROLS, type Control } from "../../domain/rollout/data-flow-gate/comparison-hosts.ts";
+import { figuresOf } from "../../domain/rollout/data-flow-gate/figures.ts";
+import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/data-flow-gate/flow-change.ts";
+import { endCheck, isSettled } from "../../domain/rollout/data-flow-gate/flow-check.ts";
+import { reportEveryMs, type FlowPolicy } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
+import { periodsOf } from "../../domain/rollout/data-flow-gate/totals.ts";
 import { isFinalPhase } from "../../domain/rollout/phases.ts";
 import { transaction, type Db, type Pool } from "../../store/database.ts";
-import { readFlowChanges } from "../../store/flow/flow-changes.ts";
+import { readFlowChanges } from "../../store/data-flow/flow-changes.ts";
 import {
   nextCheckMs,
   readDueChecks,
@@ -18,16 +18,16 @@ import {
   writeChecks,
   type CheckResult,
   type DueCheck,
-} from "../../store/flow/flow-checks.ts";
+} from "../../store/data-flow/flow-checks.ts";
 import {
   readControls,
   readPeers,
   writeControlFigures,
   type ControlFigures,
   type ControlHost,
-} from "../../store/flow/flow-controls.ts";
-import { readFlowSamples } from "../../store/flow/flow-reports.ts";
-import { markTested } from "../../store/flow/flow-streams.ts";
+} from "../../store/data-flow/comparison-hosts.ts";
+import { readFlowSamples } from "../../store/data-flow/flow-reports.ts";
+import { markTested } from "../../store/data-flow/flow-streams.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
 import { readRollout, readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
 import { watchHosts } from "./start-flow-checks.ts";

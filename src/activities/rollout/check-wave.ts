@@ -1,7 +1,7 @@
 /** One check of a wave: is it over, must a decision be carried out, or can offers be opened? */
 import type { QueueFacts } from "../../domain/rollout/admission/admit.ts";
 import { blockersOf } from "../../domain/rollout/blockers.ts";
-import { reportEveryMs } from "../../domain/rollout/flow/flow-policy.ts";
+import { reportEveryMs } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
 import { heldBy, holdsText } from "../../domain/rollout/holds.ts";
 import { offerQueues } from "../../domain/rollout/offer-queues.ts";
 import { hasInFlight, isFinalState, type Direction, type Phase } from "../../domain/rollout/phases.ts";
@@ -10,7 +10,7 @@ import { findAdmittedHosts } from "../../store/admission/admitted-hosts.ts";
 import { readQueueFacts } from "../../store/admission/queue-facts.ts";
 import { readNextDueMs } from "../../store/admission/waiting-hosts.ts";
 import { indexTransaction, transaction, type Db, type Pool } from "../../store/database.ts";
-import { endFlowRound } from "../../store/flow/catch-up-flow.ts";
+import { endFlowRound } from "../../store/data-flow/catch-up-flow.ts";
 import { countByPhase } from "../../store/rollout/counts.ts";
 import { readReportDueMs, recordRound } from "../../store/rollout/decisions.ts";
 import { noteArtifacts } from "../../store/rollout/needed-artifacts.ts";

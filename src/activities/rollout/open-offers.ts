@@ -9,7 +9,7 @@ import { allows, blockersOf, intentOf, type Blocker, CHECKED_INTENTS } from "../
 import { offerQueues } from "../../domain/rollout/offer-queues.ts";
 import { isFinalState, type Direction, type Part } from "../../domain/rollout/phases.ts";
 import { fallbackConfigOf } from "../../domain/rollout/attempt/revert.ts";
-import type { StepBack } from "../../domain/rollout/way-back.ts";
+import type { StepBack } from "../../domain/rollout/rollback-target.ts";
 import { findAdmittedHosts } from "../../store/admission/admitted-hosts.ts";
 import { readQueueFacts } from "../../store/admission/queue-facts.ts";
 import { changeAttempts } from "../../store/attempts/write-attempts.ts";

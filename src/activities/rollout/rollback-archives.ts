@@ -1,6 +1,6 @@
 /** Requests the archives that a rollback would need. A missing one never fails a rollout. */
 import { platformText, type ArtifactRef } from "../../domain/artifact/asset.ts";
-import type { ArtifactsNote } from "../../domain/artifact/describe-stands.ts";
+import type { ArtifactsNote } from "../../domain/artifact/describe-availability.ts";
 import { archiveOf, nextFetchStep, ROLLBACK_FETCH } from "../../domain/artifact/rollback-fetch.ts";
 import { claimRetries, noteAsked, readRollbackFetches } from "../../store/artifact/rollback-fetches.ts";
 import type { Needed } from "../../store/rollout/needed-artifacts.ts";

@@ -6,17 +6,17 @@ import {
   NO_BASELINE,
   type Baseline,
   wasFailing,
-} from "../../domain/rollout/flow/baseline.ts";
-import { chooseBaseline } from "../../domain/rollout/flow/choose-baseline.ts";
-import { MAX_CONTROLS } from "../../domain/rollout/flow/controls.ts";
-import { startCheck } from "../../domain/rollout/flow/flow-check.ts";
-import { reportEveryMs } from "../../domain/rollout/flow/flow-policy.ts";
+} from "../../domain/rollout/data-flow-gate/baseline.ts";
+import { chooseBaseline } from "../../domain/rollout/data-flow-gate/choose-baseline.ts";
+import { MAX_CONTROLS } from "../../domain/rollout/data-flow-gate/comparison-hosts.ts";
+import { startCheck } from "../../domain/rollout/data-flow-gate/flow-check.ts";
+import { reportEveryMs } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
 import type { Db } from "../../store/database.ts";
-import { readAccepted } from "../../store/flow/catch-up-flow.ts";
-import { insertChecks, readHostPasts } from "../../store/flow/flow-checks.ts";
-import { dropControls, findControls, insertControls, type WaveName } from "../../store/flow/flow-controls.ts";
-import { readFlowSamples, readLatestFlow } from "../../store/flow/flow-reports.ts";
-import { watchFlow } from "../../store/flow/flow-watches.ts";
+import { readAccepted } from "../../store/data-flow/catch-up-flow.ts";
+import { insertChecks, readHostPasts } from "../../store/data-flow/flow-checks.ts";
+import { dropControls, findControls, insertControls, type WaveName } from "../../store/data-flow/comparison-hosts.ts";
+import { readFlowSamples, readLatestFlow } from "../../store/data-flow/flow-reports.ts";
+import { watchFlow } from "../../store/data-flow/flow-watches.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
 
 export const watchHosts = (db: Db, hosts: readonly string[], everyMs: number): Promise<void> =>

@@ -1,14 +1,14 @@
 /** Reads the verdict of each gate. Gates cover all hosts that the rollout has updated, also those of earlier waves. */
-import { FLOW_TIMING } from "../../domain/flow/summary.ts";
+import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
 import { analysisVerdict } from "../../domain/rollout/analysis/progress.ts";
 import { strictest, type GateVerdict, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
-import { decideOnKept, decideOnRemovals, untestedOf } from "../../domain/rollout/flow/carriers.ts";
-import { decideFlowGate, decideOnDoubts } from "../../domain/rollout/flow/wave-flow.ts";
+import { decideOnKept, decideOnRemovals, untestedOf } from "../../domain/rollout/data-flow-gate/carriers.ts";
+import { decideFlowGate, decideOnDoubts } from "../../domain/rollout/data-flow-gate/wave-flow.ts";
 import type { Db } from "../../store/database.ts";
-import { nextCheckMs } from "../../store/flow/flow-checks.ts";
-import { readKept, readStreams } from "../../store/flow/flow-streams.ts";
-import { hasOpenCheck, readDoubts, readGateFacts } from "../../store/flow/wave-flow.ts";
+import { nextCheckMs } from "../../store/data-flow/flow-checks.ts";
+import { readKept, readStreams } from "../../store/data-flow/flow-streams.ts";
+import { hasOpenCheck, readDoubts, readGateFacts } from "../../store/data-flow/wave-flow.ts";
 import type { RolloutRow, WaveRow } from "../../store/rollout/rollouts.ts";
 import { readUpdatedHostsGate } from "../../store/rollout/updated-hosts-gate.ts";
 

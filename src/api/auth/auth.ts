@@ -5,13 +5,13 @@
 import "@fastify/rate-limit";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { failure, isFailure } from "../../domain/errors.ts";
-import type { Role } from "../../domain/rest/auth/roles.ts";
+import type { Role } from "../../domain/access/roles.ts";
 import { audit, type ActingToken, type AuditScope } from "../../store/auth/audit.ts";
 import type { Pool } from "../../store/database.ts";
 import { findSession, type SessionWay } from "../../store/auth/sessions.ts";
 import { findApiToken } from "../../store/auth/tokens.ts";
 import { sessionSecretOf } from "./session-cookie.ts";
-import { rightsOf, type Rights } from "../../domain/rest/auth/rights.ts";
+import { rightsOf, type Rights } from "../../domain/access/rights.ts";
 import { authorizeFleet, authorizeRoute, fleetInBody, isSafe } from "./authorize.ts";
 
 /** `open`: no credential, or one that the route checks itself (webhook, downloads, OpAMP). */

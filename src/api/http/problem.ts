@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { hasZodFastifySchemaValidationErrors, isResponseSerializationError } from "fastify-type-provider-zod";
 import { failure, isFailure, type ErrorCode, type Failure } from "../../domain/errors.ts";
-import type { Problem } from "../../domain/rest/problem.ts";
+import type { Problem } from "../../domain/api-schemas/problem.ts";
 
 /**
  * PostgreSQL and socket errors that mean that the database is unavailable: connection lost or refused, starting,

@@ -1,31 +1,31 @@
 /** The schemas that get a name in the OpenAPI document, so that clients can refer to them. All others are inlined. */
 import { z } from "zod";
-import * as agentConfig from "../../domain/rest/agent-config.ts";
-import * as agent from "../../domain/rest/agent.ts";
-import * as artifact from "../../domain/rest/artifact.ts";
-import * as audit from "../../domain/rest/auth/audit.ts";
-import * as commit from "../../domain/rest/commit.ts";
-import * as depot from "../../domain/rest/depot.ts";
-import * as fleet from "../../domain/rest/fleet.ts";
-import * as flow from "../../domain/rest/flow.ts";
-import * as freeze from "../../domain/rest/freeze.ts";
-import * as gitObjects from "../../domain/rest/gitops-objects.ts";
-import * as gitops from "../../domain/rest/gitops.ts";
-import * as notice from "../../domain/rest/notice.ts";
-import * as notification from "../../domain/rest/notification.ts";
-import * as overview from "../../domain/rest/overview.ts";
-import * as plan from "../../domain/rest/plan.ts";
-import { problem } from "../../domain/rest/problem.ts";
-import { rollbackPreview } from "../../domain/rest/rollback.ts";
-import * as release from "../../domain/rest/release.ts";
-import * as retention from "../../domain/rest/retention.ts";
-import * as pages from "../../domain/rest/rollout-pages.ts";
-import * as rollout from "../../domain/rest/rollout.ts";
-import * as system from "../../domain/rest/system.ts";
-import * as token from "../../domain/rest/auth/token.ts";
-import * as upload from "../../domain/rest/upload.ts";
-import * as choice from "../../domain/rest/version-choice.ts";
-import * as watched from "../../domain/rest/watched.ts";
+import * as agentConfig from "../../domain/api-schemas/agent-config.ts";
+import * as agent from "../../domain/api-schemas/agent.ts";
+import * as artifact from "../../domain/api-schemas/artifact.ts";
+import * as audit from "../../domain/access/audit.ts";
+import * as commit from "../../domain/api-schemas/commit.ts";
+import * as depot from "../../domain/api-schemas/depot.ts";
+import * as fleet from "../../domain/api-schemas/fleet.ts";
+import * as flow from "../../domain/api-schemas/data-flow.ts";
+import * as freeze from "../../domain/api-schemas/freeze.ts";
+import * as gitObjects from "../../domain/api-schemas/gitops-objects.ts";
+import * as gitops from "../../domain/api-schemas/gitops.ts";
+import * as notice from "../../domain/api-schemas/notice.ts";
+import * as notification from "../../domain/api-schemas/notification.ts";
+import * as overview from "../../domain/api-schemas/overview.ts";
+import * as plan from "../../domain/api-schemas/plan.ts";
+import { problem } from "../../domain/api-schemas/problem.ts";
+import { rollbackPreview } from "../../domain/api-schemas/rollback.ts";
+import * as release from "../../domain/api-schemas/release.ts";
+import * as retention from "../../domain/api-schemas/retention.ts";
+import * as pages from "../../domain/api-schemas/rollout-pages.ts";
+import * as rollout from "../../domain/api-schemas/rollout.ts";
+import * as system from "../../domain/api-schemas/system.ts";
+import * as token from "../../domain/access/token.ts";
+import * as upload from "../../domain/api-schemas/upload.ts";
+import * as choice from "../../domain/api-schemas/version-choice.ts";
+import * as watched from "../../domain/api-schemas/watched.ts";
 
 /** Response schemas only. Request schemas are inlined. */
 const NAMED = {

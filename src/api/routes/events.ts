@@ -4,12 +4,12 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../domain/errors.ts";
-import { problems } from "../../domain/rest/problem.ts";
+import { problems } from "../../domain/api-schemas/problem.ts";
 import { formatPosition, parsePosition } from "../../store/events.ts";
 import type { EventHub, HubEvent } from "../observe/event-hub.ts";
 import { visibleFleets } from "../auth/authorize.ts";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
-import { eventVisibility } from "../../domain/rest/auth/visible-events.ts";
+import { eventVisibility } from "../../domain/access/visible-events.ts";
 
 export type EventRouteDeps = {
   hub: EventHub;

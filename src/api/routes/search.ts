@@ -2,8 +2,8 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { fleets } from "../../domain/gitops/snapshot.ts";
-import * as rest from "../../domain/rest/overview.ts";
-import { problems } from "../../domain/rest/problem.ts";
+import * as rest from "../../domain/api-schemas/overview.ts";
+import { problems } from "../../domain/api-schemas/problem.ts";
 import type { Db, Pool } from "../../store/database.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
 import {

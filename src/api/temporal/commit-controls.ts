@@ -5,7 +5,7 @@ import { nameOf } from "../../domain/commit/fleet-progress.ts";
 import { companionsText, doubtText } from "../../domain/commit/own-change.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
-import type { CommitControlAnswer } from "../../domain/rest/commit.ts";
+import type { CommitControlAnswer } from "../../domain/api-schemas/commit.ts";
 import type { StopCause } from "../../domain/rollout/plan/stops.ts";
 import { plural } from "../../domain/plural.ts";
 import { readCompanions } from "../../store/commit/find-commit.ts";

@@ -7,7 +7,7 @@ import { evaluateHealth, type HealthVerdict } from "../../domain/agents/evaluate
 import { namesText } from "../../domain/explain/explain-host.ts";
 import { refusalText, stallText } from "../../domain/explain/explain-outage.ts";
 import { instantText } from "../../domain/explain/explain-time.ts";
-import { decodeReport } from "../../domain/flow/wire.ts";
+import { decodeReport } from "../../domain/data-flow/wire.ts";
 import { formatTime } from "../../domain/format-time.ts";
 import { decodeHealth } from "../../protocol/codec.ts";
 import type { AgentDetailView, AgentView } from "../../store/agent/agent-list.ts";

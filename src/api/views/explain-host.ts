@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { carrierOf } from "../../domain/executor/executors.ts";
 import { explainFirstInstall } from "../../domain/first-install/explain.ts";
-import type { explanation } from "../../domain/rest/agent.ts";
+import type { explanation } from "../../domain/api-schemas/agent.ts";
 import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { withBrokenFleet } from "../../domain/explain/explain-broken-fleet.ts";
 import { explainHost, type HostExplained, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";

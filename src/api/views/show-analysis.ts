@@ -1,6 +1,6 @@
 /** A wave's analysis checks as the API shows them. */
 import type { z } from "zod";
-import type { analysisCheck } from "../../domain/rest/analysis.ts";
+import type { analysisCheck } from "../../domain/api-schemas/analysis.ts";
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
 import { startCheck } from "../../domain/rollout/analysis/progress.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";

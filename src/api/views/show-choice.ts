@@ -1,8 +1,8 @@
 /** A fleet's version choice as the API shows it: the allowed range, who chose what and why, and any dropped choice. */
 import type { z } from "zod";
-import { chosenIn, type Choice, type Choices } from "../../domain/choice/choice.ts";
+import { chosenIn, type Choice, type Choices } from "../../domain/version-choice/choice.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
-import type * as rest from "../../domain/rest/version-choice.ts";
+import type * as rest from "../../domain/api-schemas/version-choice.ts";
 import type { DroppedChoice } from "../../store/fleet/choices.ts";
 
 type View = z.output<typeof rest.versionChoice>;

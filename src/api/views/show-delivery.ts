@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { chartOf, HOUR_MS, rangeStart, stepMinutes } from "../../domain/delivery/history.ts";
 import { incidentAdvice, incidentText } from "../../domain/delivery/incident.ts";
-import type * as rest from "../../domain/rest/delivery.ts";
+import type * as rest from "../../domain/api-schemas/delivery.ts";
 import type { Pool } from "../../store/database.ts";
 import { readMarkers, readPeriods } from "../../store/delivery/history.ts";
 import type { OpenIncident } from "../../store/delivery/incidents.ts";

@@ -1,6 +1,6 @@
 /** Rows of depots as the API shows them. */
 import type { z } from "zod";
-import type * as rest from "../../domain/rest/depot.ts";
+import type * as rest from "../../domain/api-schemas/depot.ts";
 import type { DepotRow } from "../../store/depot/depots.ts";
 import type { Running, Stock } from "../../store/depot/depot-view.ts";
 

@@ -1,7 +1,7 @@
 /** The first install of a host, from its updater's row. */
 import type { z } from "zod";
 import { retryAtOf, undecidedStatus, type FirstInstall } from "../../domain/first-install/explain.ts";
-import type { agent } from "../../domain/rest/agent.ts";
+import type { agent } from "../../domain/api-schemas/agent.ts";
 import type { AgentView } from "../../store/agent/agent-list.ts";
 
 /** Null: the agent is no updater, or its host has a collector. */

@@ -1,6 +1,6 @@
 /** Freezes as the API shows them. A policy's period is one item, however many fleets use the policy. */
 import type { z } from "zod";
-import type { freeze } from "../../domain/rest/freeze.ts";
+import type { freeze } from "../../domain/api-schemas/freeze.ts";
 import { isActive, liftText, type Freeze } from "../../domain/rollout/freeze.ts";
 
 type Shown = z.output<typeof freeze>;

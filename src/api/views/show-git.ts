@@ -1,6 +1,6 @@
 /** The state of the sync in short, as the server and the overview show it. */
 import type { z } from "zod";
-import type { system } from "../../domain/rest/system.ts";
+import type { system } from "../../domain/api-schemas/system.ts";
 import type { GitSummary } from "../../store/views/system.ts";
 
 export const showGit = (git: GitSummary): z.output<typeof system>["git"] => ({

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { LOSS_ADVICE, lossText, lostText } from "../../domain/explain/explain-loss.ts";
 import type { FleetLosses } from "../../domain/fleet/host-losses.ts";
-import type { lostHosts } from "../../domain/rest/host-losses.ts";
+import type { lostHosts } from "../../domain/api-schemas/host-losses.ts";
 
 const MOST = 10;
 

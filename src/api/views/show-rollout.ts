@@ -1,15 +1,15 @@
 /** Rollouts as the API shows them: list summaries and details. */
 import type { z } from "zod";
-import type * as rest from "../../domain/rest/rollout.ts";
-import { CONTROL_NAMES } from "../../domain/rest/rollout.ts";
+import type * as rest from "../../domain/api-schemas/rollout.ts";
+import { CONTROL_NAMES } from "../../domain/api-schemas/rollout.ts";
 import { allowDown, type Share } from "../../domain/gitops/share.ts";
 import { promotionWait, type Promotion } from "../../domain/promotion/promotion.ts";
 import { controlButtons } from "../../domain/rollout/control-view.ts";
 import { affectedHosts, type EffectFacts } from "../../domain/explain/describe-effect.ts";
 import { advise, mayOf, type Signs } from "../../domain/explain/advise-controls.ts";
 import { countHosts, deriveStatus } from "../../domain/explain/rollout-status.ts";
-import { describeForecast } from "../../domain/rollout/flow/forecasts.ts";
-import type { WaveFlow } from "../../domain/rollout/flow/wave-flow.ts";
+import { describeForecast } from "../../domain/rollout/data-flow-gate/forecasts.ts";
+import type { WaveFlow } from "../../domain/rollout/data-flow-gate/wave-flow.ts";
 import { isDelayedByCheck, withCheckReason } from "../../domain/restore/notice.ts";
 import { groupCauses } from "../../domain/explain/explain-groups.ts";
 import type { SignIn } from "../../domain/rollout/check-control.ts";
@@ -19,9 +19,9 @@ import { previewCounts, previewWaves, type MemberCounts } from "../../domain/rol
 import { showWindow } from "../../domain/rollout/window/window-text.ts";
 import type { Pool } from "../../store/database.ts";
 import { readRolloutDelivery } from "../../store/delivery/rollout-delivery.ts";
-import { readDrops } from "../../store/flow/accept-drops.ts";
-import { readForecastResults } from "../../store/flow/forecasts.ts";
-import { readWaveFlows } from "../../store/flow/wave-flow.ts";
+import { readDrops } from "../../store/data-flow/accept-drops.ts";
+import { readForecastResults } from "../../store/data-flow/forecasts.ts";
+import { readWaveFlows } from "../../store/data-flow/wave-flow.ts";
 import { readTroubles } from "../../store/rollout/host-watches.ts";
 import { readSlots } from "../../store/rollout/slots.ts";
 import { readWaveFacts, type WaveFacts } from "../../store/views/rollout-facts.ts";

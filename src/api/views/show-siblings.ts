@@ -1,7 +1,7 @@
 /** Adds to a rollback's preview or answer the fleets that it leaves alone. */
 import type { FastifyRequest } from "fastify";
 import { isWithin } from "../../domain/fleet/fleet-patterns.ts";
-import type { SiblingFleet } from "../../domain/rest/commit.ts";
+import type { SiblingFleet } from "../../domain/api-schemas/commit.ts";
 import { readSiblingRollouts, readSiblings } from "../../store/commit/siblings.ts";
 import type { Pool } from "../../store/database.ts";
 import type { RolloutName } from "../../store/rollout/rollouts.ts";

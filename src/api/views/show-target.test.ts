@@ -1,6 +1,6 @@
 /** A target's view matches its schema in every phase, so that no row breaks a screen. */
 import { expect, test } from "vitest";
-import { targetDetail } from "../../domain/rest/rollout.ts";
+import { targetDetail } from "../../domain/api-schemas/rollout.ts";
 import type { ExplainRollout } from "../../domain/explain/explain-situation.ts";
 import { PHASES, type Phase } from "../../domain/rollout/phases.ts";
 import type { AttemptView, TargetView } from "../../store/rollout/rollouts.ts";

@@ -1,7 +1,7 @@
 /** One target as the API shows it: phase, since when, what it waits for or why it ended so, and all its attempts. */
 import type { z } from "zod";
 import { isFailureClass } from "../../domain/brand.ts";
-import type { attempt, target, targetDetail } from "../../domain/rest/rollout.ts";
+import type { attempt, target, targetDetail } from "../../domain/api-schemas/rollout.ts";
 import { withRefusal } from "../../domain/explain/explain-refused-target.ts";
 import type { Explained, ExplainRollout } from "../../domain/explain/explain-situation.ts";
 import { explainTarget } from "../../domain/explain/explain-target.ts";

@@ -1,5 +1,5 @@
 /** The pending hosts of a rollout that are known to lack a variable or file. */
-import type { UnresolvedReference } from "../../domain/rest/diagnostics.ts";
+import type { UnresolvedReference } from "../../domain/api-schemas/diagnostics.ts";
 import type { Pool } from "../../store/database.ts";
 import { readPendingChanges, readUnresolved } from "../../store/diagnostics/references.ts";
 import type { RolloutSummary } from "../../store/rollout/rollouts.ts";

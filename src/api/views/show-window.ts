@@ -1,6 +1,6 @@
 /** A maintenance window as the API shows it. */
 import type { z } from "zod";
-import type { windowShown } from "../../domain/rest/window.ts";
+import type { windowShown } from "../../domain/api-schemas/window.ts";
 import type { WindowShown } from "../../domain/rollout/window/window-text.ts";
 
 const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());

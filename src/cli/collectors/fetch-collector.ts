@@ -16,7 +16,7 @@ import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
 import { sourceUrlProblem } from "../../domain/config/distributions.ts";
 import { FIRST_SIGNED } from "../../domain/gitops/checks/check-upstream.ts";
 import { refusedPattern } from "../../domain/identity-pattern.ts";
-import { compareVersions } from "../../domain/update/version.ts";
+import { compareVersions } from "../../domain/updater/version.ts";
 import { readPem, readText } from "../../files/read.ts";
 import { extractBinary } from "../../verify/extract-binary.ts";
 import { hashFile } from "../../verify/hash-file.ts";

@@ -1,6 +1,6 @@
 /** Text output for artifacts: a summary, then a table with the least healthy first. */
 import type { Schemas } from "../../client/client.ts";
-import type { ReplicationHealth } from "../../domain/artifact/replication-word.ts";
+import type { ReplicationHealth } from "../../domain/artifact/replication-state.ts";
 import { plural } from "../../domain/plural.ts";
 import { fields, sections, shortTime, sizeText, table, type Column, type Fit } from "./print.ts";
 

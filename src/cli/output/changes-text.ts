@@ -1,5 +1,5 @@
 /** What a rollout changes, for a terminal. */
-import type { RolloutChanges } from "../../domain/rest/rollout-pages.ts";
+import type { RolloutChanges } from "../../domain/api-schemas/rollout-pages.ts";
 import { paintPatch } from "./patch.ts";
 import { visible, type Paint } from "./terminal.ts";
 

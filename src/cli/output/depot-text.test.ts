@@ -1,9 +1,9 @@
 /** Golden files for the depot and artifact commands. */
 import { expect, test } from "vitest";
 import type { z } from "zod";
-import type { artifact } from "../../domain/rest/artifact.ts";
-import type { depot, depotList, replicationHistory } from "../../domain/rest/depot.ts";
-import type { retentionList } from "../../domain/rest/retention.ts";
+import type { artifact } from "../../domain/api-schemas/artifact.ts";
+import type { depot, depotList, replicationHistory } from "../../domain/api-schemas/depot.ts";
+import type { retentionList } from "../../domain/api-schemas/retention.ts";
 import { artifactsText, artifactText, historyText, matrixText, retentionText } from "./artifact-text.ts";
 import { depotsText, explanationText } from "./depot-text.ts";
 

@@ -1,6 +1,6 @@
 /** The hosts that lack a variable or file, for `plan` and a rollout's status. */
 import { plural } from "../../domain/plural.ts";
-import type { UnresolvedReference } from "../../domain/rest/diagnostics.ts";
+import type { UnresolvedReference } from "../../domain/api-schemas/diagnostics.ts";
 
 const MAX_NAMED = 10;
 

@@ -1,7 +1,7 @@
 /** Golden files for the text of a rollout. */
 import { expect, test } from "vitest";
 import type { z } from "zod";
-import type { rolloutDetail, target } from "../../domain/rest/rollout.ts";
+import type { rolloutDetail, target } from "../../domain/api-schemas/rollout.ts";
 import { groupCauses, type EndCount } from "../../domain/explain/explain-groups.ts";
 import { countHosts } from "../../domain/explain/rollout-status.ts";
 import { noCounts } from "../../domain/rollout/phases.ts";

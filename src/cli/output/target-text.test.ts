@@ -1,7 +1,7 @@
 /** Golden files for the text of a target. */
 import { expect, test } from "vitest";
 import type { z } from "zod";
-import type { targetDetail } from "../../domain/rest/rollout.ts";
+import type { targetDetail } from "../../domain/api-schemas/rollout.ts";
 import { targetText } from "./target-text.ts";
 
 const golden = (name: string, text: string) => expect(`${text}\n`).toMatchFileSnapshot(`../golden/${name}.txt`);

@@ -12,7 +12,7 @@ import {
   type SharedFinding,
 } from "../../domain/explain/summarize-watched.ts";
 import { listText, plural } from "../../domain/plural.ts";
-import type { WatchedReport as Report, WatchedReportGroup as Group } from "../../domain/rest/watched.ts";
+import type { WatchedReport as Report, WatchedReportGroup as Group } from "../../domain/api-schemas/watched.ts";
 import { sections, table, wrap, type Column, type Fit } from "./print.ts";
 import { visible, type Paint } from "./terminal.ts";
 

@@ -1,9 +1,9 @@
 /** What the tour asks the server: over HTTP with a token, like any script. */
 import { randomUUID } from "node:crypto";
 import type { z } from "zod";
-import type { agentDetail, agentPage } from "../../domain/rest/agent.ts";
-import type { fleets } from "../../domain/rest/fleet.ts";
-import type { controlAnswer, rolloutDetail, rolloutPage, targetPage } from "../../domain/rest/rollout.ts";
+import type { agentDetail, agentPage } from "../../domain/api-schemas/agent.ts";
+import type { fleets } from "../../domain/api-schemas/fleet.ts";
+import type { controlAnswer, rolloutDetail, rolloutPage, targetPage } from "../../domain/api-schemas/rollout.ts";
 
 export type Rollout = z.output<typeof rolloutDetail>;
 export type Target = z.output<typeof targetPage>["items"][number];

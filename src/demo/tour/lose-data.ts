@@ -1,7 +1,7 @@
 /** A chapter of the tour: a configuration is valid and healthy but loses data, and gets no further than the canary. */
 import { join } from "node:path";
 import type { z } from "zod";
-import type { agentFlow } from "../../domain/rest/flow.ts";
+import type { agentFlow } from "../../domain/api-schemas/data-flow.ts";
 import { editYaml } from "../stage/repository.ts";
 import { describeRollout, FLEET, FLEET_FILE, rolloutCount, type Tour } from "./parts.ts";
 

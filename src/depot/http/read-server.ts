@@ -7,7 +7,7 @@ import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { rangeOf } from "../../domain/artifact/range.ts";
 import { TRANSFER_CLASSES, type TransferClass } from "../../domain/depot/token-bucket.ts";
-import { flowed, FLOOR, NO_TRICKLE, type Floor } from "../../domain/depot/trickle.ts";
+import { flowed, FLOOR, NO_TRICKLE, type Floor } from "../../domain/depot/slow-transfer.ts";
 import { failure } from "../../domain/errors.ts";
 import { baseServer, digestOf, type ListenerOptions } from "./listener.ts";
 import type { Meter } from "../transfer/meter.ts";

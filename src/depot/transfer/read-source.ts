@@ -1,7 +1,7 @@
 /** Streams bytes from a source or a sender into an upload, within our bandwidth limit and above a minimum rate. */
 import type { Readable } from "node:stream";
 import { failure, type Failure } from "../../domain/errors.ts";
-import { flowed, NO_TRICKLE, type Floor } from "../../domain/depot/trickle.ts";
+import { flowed, NO_TRICKLE, type Floor } from "../../domain/depot/slow-transfer.ts";
 import type { ReadAnswer } from "../client.ts";
 import type { RateLimit } from "./rate-limit.ts";
 import type { Upload } from "./upload.ts";

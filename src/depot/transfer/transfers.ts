@@ -1,6 +1,6 @@
 /** Incoming transfers. An interrupted copy resumes from any source. Admission is checked again at commit. */
 import type { Readable } from "node:stream";
-import { FLOOR, type Floor } from "../../domain/depot/trickle.ts";
+import { FLOOR, type Floor } from "../../domain/depot/slow-transfer.ts";
 import { bufferBody, type BufferedBody } from "./buffer-body.ts";
 import type { DiskStore } from "../disk/disk-store.ts";
 import { drainInto, drainSource, sourceOf, type Drain, type ReadSource } from "./read-source.ts";

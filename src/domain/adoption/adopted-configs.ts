@@ -1,7 +1,12 @@
 /** Turns a collector's own configuration files into copies that mean the same under the supervisor. */
 import { isMap as isMapNode, isScalar, isSeq, parseDocument, type Document } from "yaml";
 import { isMap } from "../agents/config-compare.ts";
-import { enabledExtensions, expandVariables, mergeConfigLayers, type Environment } from "../update/collector-launch.ts";
+import {
+  enabledExtensions,
+  expandVariables,
+  mergeConfigLayers,
+  type Environment,
+} from "../updater/collector-launch.ts";
 import { valueAt } from "../value-at.ts";
 
 export type ConfigFacts = {

@@ -2,7 +2,7 @@
 import { isSeq } from "yaml";
 import { hostFiles } from "../agents/enrollment-snippet.ts";
 import type { HostLayout } from "../agents/host-layout.ts";
-import { editYaml } from "../update/supervisor-config.ts";
+import { editYaml } from "../updater/supervisor-config.ts";
 
 /** The supervisor sets this gate only for the start in which it identifies the collector. */
 const NO_PIPELINES = "--feature-gates=service.AllowNoPipelines";

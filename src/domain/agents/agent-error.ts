@@ -2,7 +2,7 @@
  * An agent's error as the server stores and shows it. A supervisor can append the tail of the collector's log, which may
  * hold telemetry and expanded `${env:X}` values. Only the cause is taken from it, redacted; the tail is never stored.
  */
-import { boundedText } from "../update/step-error.ts";
+import { boundedText } from "../updater/step-error.ts";
 import { isMap } from "./config-compare.ts";
 import { redactLogText } from "../secrets/logs.ts";
 import { maskInText } from "../secrets/mask.ts";

@@ -4,7 +4,7 @@
  * until it restarts, even after the setting is removed.
  */
 import { parse } from "yaml";
-import { normalizeVersion } from "../update/version.ts";
+import { normalizeVersion } from "../updater/version.ts";
 import { hasExpression, isMap, resourceAttributes } from "./config-compare.ts";
 
 const KEYS = ["service.name", "service.version"] as const;

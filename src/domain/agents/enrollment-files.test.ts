@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { parse } from "yaml";
 import { GITLAB_RULE, newTestKey } from "../../../test/support/fakes/signers.ts";
 import { parseUpdaterConfig } from "../../updater/config.ts";
-import { agentSettingsOf, variablesFileOf } from "../update/collector-launch.ts";
+import { agentSettingsOf, variablesFileOf } from "../updater/collector-launch.ts";
 import { enrollmentFiles, type EnrollmentChoices, type ExistingFiles } from "./enrollment-files.ts";
 import { WINDOWS_LAYOUT } from "./host-layout.ts";
 

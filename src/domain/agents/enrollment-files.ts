@@ -1,6 +1,6 @@
 /** The files that `myriarch-updater enroll` writes: the snippet's on a new host, and edited ones on an enrolled host. */
 import { isMap, parseDocument, Scalar, type Document } from "yaml";
-import { editYaml, setDefault, settingIn } from "../update/supervisor-config.ts";
+import { editYaml, setDefault, settingIn } from "../updater/supervisor-config.ts";
 import {
   hostFiles,
   TOKEN_VARIABLE,

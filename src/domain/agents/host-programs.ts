@@ -1,6 +1,6 @@
 /** Which versions of the updater and the supervisor need attention. */
 import semver from "semver";
-import { isUntestedSupervisor, supervisorProblem, TESTED_SUPERVISORS } from "../update/supervisor-support.ts";
+import { isUntestedSupervisor, supervisorProblem, TESTED_SUPERVISORS } from "../updater/supervisor-support.ts";
 
 /** Updaters send it since 0.3.0. */
 export const SUPERVISOR_VERSION_ATTRIBUTE = "dev.myriarch.updater.supervisor_version";

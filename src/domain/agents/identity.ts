@@ -2,7 +2,7 @@
  * Per-agent OpAMP rules: when a sequence number requires a full status report, and who owns an instance UID. A UID
  * belongs to the credential that registered it.
  */
-import { isOtherHost } from "../update/link.ts";
+import { isOtherHost } from "../updater/link.ts";
 
 /**
  * Sequence numbers this low may be from either a restarted agent or its previous process. A restarted agent needs

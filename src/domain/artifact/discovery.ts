@@ -4,7 +4,7 @@
  * version names are taken from the list; archives are verified when they are fetched. Drafts and pre-releases are
  * ignored.
  */
-import { compareVersions, normalizeVersion } from "../update/version.ts";
+import { compareVersions, normalizeVersion } from "../updater/version.ts";
 
 /** A fleet that Git gives a collector version. */
 export type FleetUse = { fleet: string; distribution: string; version: string };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { changesBetween, settingsOf } from "../rollout/plan/config-changes.ts";
 import { arrivals, newEntries } from "./ancestry.ts";
-import { fateOfSettings, linePairSum } from "./fate.ts";
+import { fateOfSettings, linePairSum } from "./change-outcome.ts";
 import { countHosts, progressOf, type FleetFacts, type FleetRollout } from "./fleet-progress.ts";
 
 const settings = (tree: object) => settingsOf(tree, (text) => text);

@@ -1,9 +1,9 @@
 /** How far a commit's change has come in one fleet, and which rollouts carry it. */
 import { plural } from "../plural.ts";
-import type { CommitFleet, RolloutRef } from "../rest/commit.ts";
+import type { CommitFleet, RolloutRef } from "../api-schemas/commit.ts";
 import { heldBy, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "../rollout/phases.ts";
-import type { Fate } from "./fate.ts";
+import type { Fate } from "./change-outcome.ts";
 
 export type FleetRollout = {
   fleet: string;

@@ -2,7 +2,7 @@
 import { plural } from "../plural.ts";
 import { isFinalState } from "../rollout/phases.ts";
 import type { CommitControl } from "./commit-state.ts";
-import { hasAny } from "./fate.ts";
+import { hasAny } from "./change-outcome.ts";
 import { isStopped, nameOf, type FleetFacts, type FleetRollout } from "./fleet-progress.ts";
 
 export type Carrier = Pick<FleetRollout, "fleet" | "n" | "state" | "ending" | "holds" | "isUndone">;

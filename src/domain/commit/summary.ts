@@ -1,6 +1,6 @@
 /** A commit's state across fleets. Messages name no fleet, because the reader may have no right to see it. */
 import { plural } from "../plural.ts";
-import type { CommitFleet } from "../rest/commit.ts";
+import type { CommitFleet } from "../api-schemas/commit.ts";
 import { withheldText, type Withheld } from "../teams/violation.ts";
 import { countHosts } from "./fleet-progress.ts";
 import { shortId, type CommitState } from "./commit-state.ts";

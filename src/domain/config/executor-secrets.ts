@@ -1,6 +1,6 @@
 /** `executors.secrets`: which secrets executors may use, and below which URLs each may be sent. */
 import type { SecretRules } from "../gitops/checks/check-secret-names.ts";
-import { checkPrefix } from "../update/allowed-url.ts";
+import { checkPrefix } from "../updater/allowed-url.ts";
 import type { ServerFile } from "./server-schema.ts";
 
 type Problem = { path: string[]; message: string; severity: "error" | "warning" };

@@ -1,6 +1,6 @@
 /** `auth.oidc` of the server's configuration: the identity provider, and which of its groups have which role. */
 import type { SignInRules } from "../users/evaluate-sign-in.ts";
-import { ROLES } from "../rest/auth/roles.ts";
+import { ROLES } from "../access/roles.ts";
 import type { Secret } from "./secret.ts";
 import type { ServerFile } from "./server-schema.ts";
 import type { ConfigIssue } from "./strict-yaml.ts";

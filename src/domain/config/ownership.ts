@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { isExporterEntry, isHostEntry } from "../fleet/destinations.ts";
 import { NAME } from "../gitops/kinds/fields.ts";
-import { fleetPatterns } from "../rest/auth/fleet-roles.ts";
+import { fleetPatterns } from "../access/fleet-roles.ts";
 import { overlaps } from "../fleet/fleet-patterns.ts";
 import { isInFolder, RULES, SHARED, UNOWNED, type Ownership } from "../teams/ownership.ts";
 

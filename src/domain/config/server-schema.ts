@@ -14,7 +14,7 @@ import { notificationTargets } from "./notifications.ts";
 import { releaseIndexKeys } from "./release-index.ts";
 import { listen } from "./listen.ts";
 import { durationMs, rate, sizeBytes } from "./units.ts";
-import { fleetRole } from "../rest/auth/fleet-roles.ts";
+import { fleetRole } from "../access/fleet-roles.ts";
 
 const duration = (text: string) => durationMs.prefault(text);
 const size = (bytes: number) => sizeBytes.prefault(bytes);

@@ -1,5 +1,5 @@
 /** A fleet's throughput history: periods that grow longer with their age, and the series of its chart. */
-import { SIGNALS, type Signal } from "../flow/summary.ts";
+import { SIGNALS, type Signal } from "../data-flow/summary.ts";
 import { keyOf, MINUTE_MS, startOf, type MinuteSums } from "./minute-sums.ts";
 import { otherSeries, receivedSeries, signalOfSeries, type Stream } from "./watch-streams.ts";
 

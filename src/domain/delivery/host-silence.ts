@@ -1,6 +1,6 @@
 /** Whether a host without traffic has stopped receiving, or is only idle. */
 import { instantText, lengthText } from "../explain/explain-time.ts";
-import type { FlowReport } from "../flow/summary.ts";
+import type { FlowReport } from "../data-flow/summary.ts";
 import { receivedRate, type Period } from "./history.ts";
 import { MINUTE_MS } from "./minute-sums.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { ExporterFlow } from "../flow/summary.ts";
+import type { ExporterFlow } from "../data-flow/summary.ts";
 import { chartOf, periodOf } from "./history.ts";
 import { followIncident, type Incident } from "./incident.ts";
 import { MINUTE_MS, MinuteTotals, type FleetSample } from "./minute-sums.ts";

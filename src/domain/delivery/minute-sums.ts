@@ -1,6 +1,6 @@
 /** Adds up hosts' flow reports by fleet and minute. */
-import { streamKey } from "../flow/streams.ts";
-import { FLOW_TIMING, type FlowSummary, type Signal } from "../flow/summary.ts";
+import { streamKey } from "../data-flow/streams.ts";
+import { FLOW_TIMING, type FlowSummary, type Signal } from "../data-flow/summary.ts";
 
 export const MINUTE_MS = 60_000;
 export const startOf = (ms: number, stepMs: number): number => Math.floor(ms / stepMs) * stepMs;

@@ -1,5 +1,5 @@
 /** An exporter or a signal that a commit or a rollback removed is no loss. */
-import type { Topology } from "../flow/topology.ts";
+import type { Topology } from "../data-flow/topology.ts";
 import type { StreamName } from "./minute-sums.ts";
 import { lossOf, type Stream } from "./watch-streams.ts";
 

@@ -2,7 +2,7 @@
  * Follows a fleet's signals and exporters minute by minute, and finds those that have stopped. Only minutes with reports
  * count, so an outage of the server or the loss of its reports neither starts nor ends a loss.
  */
-import { SIGNALS, type Signal } from "../flow/summary.ts";
+import { SIGNALS, type Signal } from "../data-flow/summary.ts";
 import { keyOf, MINUTE_MS, OTHER, type MinuteSums, type StreamName, type StreamSums } from "./minute-sums.ts";
 
 const DAY_MINUTES = 1_440;

@@ -1,6 +1,6 @@
 /** Parses a host's logs into lines, and selects those that are sent to the server. */
-import { withoutSupervisor } from "../flow/log-record.ts";
-import { parseObject } from "../flow/wire.ts";
+import { withoutSupervisor } from "../data-flow/log-record.ts";
+import { parseObject } from "../data-flow/wire.ts";
 import { LIMITS, MAX_TIME_MS, type LogLine, type LogSource } from "./wire.ts";
 
 export type LogRecord = { text: string; atMs?: number };

@@ -1,7 +1,7 @@
 /** A fleet's plan, with the facts that only a preview adds. */
-import type { UnresolvedReference } from "../rest/diagnostics.ts";
-import type { ExporterTraffic, FleetEffect } from "../rest/plan.ts";
-import type { RolloutChanges } from "../rest/rollout-pages.ts";
+import type { UnresolvedReference } from "../api-schemas/diagnostics.ts";
+import type { ExporterTraffic, FleetEffect } from "../api-schemas/plan.ts";
+import type { RolloutChanges } from "../api-schemas/rollout-pages.ts";
 import type { FleetPreview } from "../rollout/plan/preview.ts";
 
 export type PreviewedFleet = FleetPreview & {

@@ -1,6 +1,6 @@
 /** Causes that come before all others: the server refuses a host, the host has left, or the host's data does not arrive. */
 import { silenceText, type Silence } from "../delivery/host-silence.ts";
-import type { FlowReport } from "../flow/summary.ts";
+import type { FlowReport } from "../data-flow/summary.ts";
 import { namesText, type HostExplained } from "./explain-host.ts";
 import { instantText } from "./explain-time.ts";
 

@@ -1,12 +1,12 @@
 /** The inputs and the result of explaining a target. Times in ms since 1970, hashes hexadecimal. */
-import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import type { ArtifactsNote } from "../artifact/describe-availability.ts";
 import { isBaseConfig } from "../agents/base-config.ts";
 import type { FailureClass } from "../brand.ts";
 import type { Admission } from "../rollout/admission/admit.ts";
 import type { May } from "./advise-controls.ts";
 import type { Intent } from "../rollout/blockers.ts";
 import type { ControlName } from "../rollout/check-control.ts";
-import { describeCheck, type ShownCheck } from "../rollout/flow/wave-flow.ts";
+import { describeCheck, type ShownCheck } from "../rollout/data-flow-gate/wave-flow.ts";
 import type { Frozen } from "../rollout/freeze.ts";
 import type { Holds } from "../rollout/holds.ts";
 import type { Direction, Ending, Part, Phase, RolloutState, WaveState } from "../rollout/phases.ts";

@@ -1,7 +1,7 @@
 /** The state of a watched host, and the steps that make it a managed one. */
 import type { HealthVerdict } from "../agents/evaluate-health.ts";
-import { collectorProblem, TESTED_SUPERVISORS } from "../update/supervisor-support.ts";
-import { isSemver } from "../update/version.ts";
+import { collectorProblem, TESTED_SUPERVISORS } from "../updater/supervisor-support.ts";
+import { isSemver } from "../updater/version.ts";
 import type { HostExplained } from "./explain-host.ts";
 import { instantText } from "./explain-time.ts";
 

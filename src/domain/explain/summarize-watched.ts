@@ -1,6 +1,6 @@
 /** Condenses the report on watched collectors, so that it stays short with many groups. */
-import type { WatchedReport, WatchedReportGroup as Group } from "../rest/watched.ts";
-import { compareVersions } from "../update/version.ts";
+import type { WatchedReport, WatchedReportGroup as Group } from "../api-schemas/watched.ts";
+import { compareVersions } from "../updater/version.ts";
 
 export const hostsIn = (groups: readonly Group[]): number => groups.reduce((sum, { hosts }) => sum + hosts, 0);
 

@@ -1,5 +1,5 @@
 /** The desired collector version of a fleet: Git's target, or a user's choice within the allowed range. */
-import { chosenIn, type Choice } from "../choice/choice.ts";
+import { chosenIn, type Choice } from "../version-choice/choice.ts";
 import type { Fleet } from "../gitops/kinds.ts";
 
 export type DesiredVersion = { distribution: string; version: string; allowDowngrade: boolean };

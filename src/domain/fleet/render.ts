@@ -12,7 +12,7 @@ import { componentsOf, type Component } from "./components.ts";
 import { renderTree, type Leaf, type Origin } from "./config-tree.ts";
 import { destinationsOf, isAllowed, refusalText, type Destination } from "./destinations.ts";
 import { emitYaml } from "./emit-yaml.ts";
-import { createKept, type Kept } from "./kept-renderings.ts";
+import { createKept, type Kept } from "./rendering-cache.ts";
 import { findReordered, insertProcessors } from "./processor-order.ts";
 import { dataOf, parametersFor, readKey, scopeFor } from "./scope.ts";
 import { findMistyped } from "./template-types.ts";

@@ -1,5 +1,5 @@
 /** The forecast for one signal of one exporter. It has figures only where the user's sample supports them. */
-import { selects } from "../flow/components.ts";
+import { selects } from "../data-flow/components.ts";
 import { CONVERTING_CONNECTORS, isSpanMetrics, typeOf } from "../pipeline-test/components.ts";
 import { findingsOf, largestLosses, MIN_ITEMS, type Comparison, type Finding } from "./findings.ts";
 import { keyOf, type End, type Route } from "./routes.ts";

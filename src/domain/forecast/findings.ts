@@ -1,5 +1,5 @@
 /** What disappears from one exporter's data, or changes in it. The texts hold no values but service and metric names. */
-import { changeText } from "../rollout/flow/forecasts.ts";
+import { changeText } from "../rollout/data-flow-gate/forecasts.ts";
 import { BUILT_IN_SERVICE } from "./built-in-sample.ts";
 import type { Signal } from "../pipeline-test/test-schema.ts";
 import { SERVICE_FIELD, type Tally } from "./tally.ts";

@@ -4,7 +4,7 @@ import type { ReferenceReport } from "../diagnostics/wire.ts";
 import { parseRendered } from "../fleet/parse-rendered.ts";
 import { isPlainMap, type PlainMap } from "../gitops/parse/plain-json.ts";
 import { plural } from "../plural.ts";
-import type { FleetEffect } from "../rest/plan.ts";
+import type { FleetEffect } from "../api-schemas/plan.ts";
 import { configEffects, needText, NEW_REFERENCE, newReferences, type ConfigEffect } from "./config-effects.ts";
 
 /** Hosts with the same two configurations. `effects` null: they have none from Myriarch yet. */

@@ -1,9 +1,9 @@
 /** The average rates of the exporters of some hosts, by which a forecast's shares are scaled. */
 import { HOUR_MS, mergePeriods, type Period } from "../delivery/history.ts";
 import type { Stream } from "../delivery/watch-streams.ts";
-import { joinRecent } from "../flow/rates.ts";
-import { FLOW_TIMING, HISTORY_SAMPLES, perSecond, type FlowSample } from "../flow/summary.ts";
-import type { ExporterTraffic } from "../rest/plan.ts";
+import { joinRecent } from "../data-flow/rates.ts";
+import { FLOW_TIMING, HISTORY_SAMPLES, perSecond, type FlowSample } from "../data-flow/summary.ts";
+import type { ExporterTraffic } from "../api-schemas/plan.ts";
 
 export const TRAFFIC_MS = 24 * HOUR_MS;
 /** For all fleets of a preview, besides each host's latest report. */

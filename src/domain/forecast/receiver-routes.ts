@@ -1,5 +1,5 @@
 /** The ways that a receiver's data takes to the exporters, through pipelines and connectors. */
-import { selects, typeOf } from "../flow/components.ts";
+import { selects, typeOf } from "../data-flow/components.ts";
 import { canonicalJson } from "../gitops/parse/plain-json.ts";
 import { valueAt } from "../value-at.ts";
 import { isConnector, type Pipeline, type Wiring } from "./used-components.ts";

@@ -10,7 +10,7 @@ import { renderText, type RenderedText } from "../fleet/render.ts";
 import { matches } from "../fleet/selector.ts";
 import { originOf } from "../lint/config-origin.ts";
 import { findRemoved } from "../lint/removed-components.ts";
-import { compareVersions, normalizeVersion } from "../update/version.ts";
+import { compareVersions, normalizeVersion } from "../updater/version.ts";
 import { validateComponents, type ComponentProblem } from "./component-list.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { Blueprint, Fleet } from "./kinds.ts";

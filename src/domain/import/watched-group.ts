@@ -2,7 +2,7 @@
 import { isMap, resourceAttributes } from "../agents/config-compare.ts";
 import { DEFAULT_DISTRIBUTION } from "../artifact/asset.ts";
 import { FIRST_SIGNED } from "../gitops/checks/check-upstream.ts";
-import { compareVersions, normalizeVersion } from "../update/version.ts";
+import { compareVersions, normalizeVersion } from "../updater/version.ts";
 import { valueAt } from "../value-at.ts";
 import { mapLeaves, placeText, type Config, type Path } from "./collector-file.ts";
 import { HOST_TEMPLATES, type TemplatedValue } from "./host-templates.ts";

@@ -1,9 +1,9 @@
 /** Finds what a collector accepts but its author rarely means, in a rendered configuration. */
 import { componentsOf, type Component } from "../fleet/components.ts";
-import { whyBlind } from "../flow/components.ts";
-import { disablesMetrics } from "../flow/metrics-endpoint.ts";
-import { UNAVAILABLE_TEXT } from "../flow/summary.ts";
-import { topologyOf } from "../flow/topology.ts";
+import { whyBlind } from "../data-flow/components.ts";
+import { disablesMetrics } from "../data-flow/metrics-endpoint.ts";
+import { UNAVAILABLE_TEXT } from "../data-flow/summary.ts";
+import { topologyOf } from "../data-flow/topology.ts";
 import { isPlainMap, type Plain } from "../gitops/parse/plain-json.ts";
 import { pathText, type Path } from "../gitops/parse/yaml-convert.ts";
 import { valueAt } from "./config-origin.ts";

@@ -2,7 +2,7 @@
 import { definitionOf, typeOf, type Component, type ComponentSection } from "../fleet/components.ts";
 import type { ComponentProblem } from "../gitops/component-list.ts";
 import type { Blueprint } from "../gitops/kinds.ts";
-import { compareVersions, normalizeVersion } from "../update/version.ts";
+import { compareVersions, normalizeVersion } from "../updater/version.ts";
 
 export const REMOVALS_KNOWN_UP_TO = "0.161.0";
 

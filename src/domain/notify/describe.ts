@@ -1,8 +1,8 @@
 /** The text of each kind of notification: a title, what to do, and a link. A kind without a rule does not compile. */
 import { markInvisible } from "../text/unshown.ts";
 import { incidentAdvice, lossesText, RECOVERY_MINUTES, stoppedVerb } from "../delivery/incident.ts";
-import { describeForecast } from "../rollout/flow/forecasts.ts";
-import { describeWaveFlow } from "../rollout/flow/wave-flow.ts";
+import { describeForecast } from "../rollout/data-flow-gate/forecasts.ts";
+import { describeWaveFlow } from "../rollout/data-flow-gate/wave-flow.ts";
 import { oneOf } from "../explain/advise-controls.ts";
 import { hostNamesText, LOSS_ADVICE, lossTitle } from "../explain/explain-loss.ts";
 import type { ControlName } from "../rollout/check-control.ts";

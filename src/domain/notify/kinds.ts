@@ -6,8 +6,8 @@ import type { RolloutDelivery } from "../delivery/rollout-delivery.ts";
 import type { Loss } from "../delivery/watch-streams.ts";
 import type { HostLoss } from "../fleet/host-losses.ts";
 import type { ControlName } from "../rollout/check-control.ts";
-import type { ForecastResult } from "../rollout/flow/forecasts.ts";
-import type { WaveFlow } from "../rollout/flow/wave-flow.ts";
+import type { ForecastResult } from "../rollout/data-flow-gate/forecasts.ts";
+import type { WaveFlow } from "../rollout/data-flow-gate/wave-flow.ts";
 import type { GateChange } from "../risks/gate-change.ts";
 
 /** The controls that the rollout accepted when the notification was written. Absent up to 0.3.0. */

@@ -8,7 +8,7 @@
  */
 import { lengthText } from "../explain/explain-time.ts";
 import { plural } from "../plural.ts";
-import { compareVersions } from "../update/version.ts";
+import { compareVersions } from "../updater/version.ts";
 import { isOverdue, overdueText, type Backlog } from "./backlog.ts";
 import type { Follows } from "./follows.ts";
 import { isSettled, stopOf, type FleetStanding, type LeaderStop, type Release } from "./leader.ts";

@@ -1,6 +1,6 @@
 /** The soak clock: how long a leader has been healthy, as one follower has observed it. Times in ms since 1970. */
 import { allowDown, type Share } from "../gitops/share.ts";
-import { compareVersions } from "../update/version.ts";
+import { compareVersions } from "../updater/version.ts";
 import type { Follows } from "./follows.ts";
 import { isSettled, stopOf, type FleetStanding, type Release } from "./leader.ts";
 

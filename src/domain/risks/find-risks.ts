@@ -9,7 +9,7 @@ import { canonicalJson, compareText } from "../gitops/parse/plain-json.ts";
 import { allowDown } from "../gitops/share.ts";
 import { findObject, fleets, inventories, policyOf, type Objects } from "../gitops/snapshot.ts";
 import { followsOf } from "../promotion/follows.ts";
-import type { PlanRisks } from "../rest/plan.ts";
+import type { PlanRisks } from "../api-schemas/plan.ts";
 import { changed, ifHigher, ifLaxer, ifShorter, removed, type GateChange } from "./gate-change.ts";
 import { comparePolicies } from "./policy-gates.ts";
 import type { Freezes } from "./time-gates.ts";

@@ -1,5 +1,5 @@
 /** Compares two rollout policies. The tables list every field, so a new field does not compile without a rule. */
-import { SIGNALS } from "../flow/summary.ts";
+import { SIGNALS } from "../data-flow/summary.ts";
 import type { RolloutPolicy } from "../gitops/kinds.ts";
 import {
   DEFAULT_FORECAST_MARGIN,

@@ -1,5 +1,5 @@
 /** Derives a rollout's state, reason and next step from its rows. It happens in one place so that writers cannot disagree. */
-import type { ArtifactsNote } from "../artifact/describe-stands.ts";
+import type { ArtifactsNote } from "../artifact/describe-availability.ts";
 import { adviseControls, oneOf } from "../explain/advise-controls.ts";
 import { printableName } from "../explain/describe-headline.ts";
 import { plural } from "../plural.ts";
@@ -7,7 +7,7 @@ import { describeMeasuring, mayRecover, type StartedCheck } from "./analysis/pro
 import { nextOfWait, promotionWait } from "../promotion/promotion.ts";
 import { allows, blockersOf, describeHolds, holdsAgainst } from "./blockers.ts";
 import { stepOf } from "./decide.ts";
-import { mayFlowAgain } from "./flow/wave-flow.ts";
+import { mayFlowAgain } from "./data-flow-gate/wave-flow.ts";
 import { isHeld, type Holds, type Lack } from "./holds.ts";
 import type { ApprovalEntry, ControlName } from "./check-control.ts";
 import { controlViewOf, type ControlFacts } from "./control-view.ts";

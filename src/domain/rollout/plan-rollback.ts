@@ -1,7 +1,7 @@
 /** The steps of `decideReturn`: which values of a host a rollback undoes, and what it returns to. Also groups the answers. */
 import { plural } from "../plural.ts";
 import type { WantedState } from "./plan/plan-target.ts";
-import { describeObstacle, wayBackTo, type Downgrades, type Obstacle } from "./way-back.ts";
+import { describeObstacle, wayBackTo, type Downgrades, type Obstacle } from "./rollback-target.ts";
 
 export type RollbackHost = Downgrades & {
   uid: string;

@@ -2,7 +2,7 @@
 import type { FleetAgent } from "../fleet/agent.ts";
 import { isWithin } from "../fleet/fleet-patterns.ts";
 import { fleets as fleetsOf, type Objects } from "../gitops/snapshot.ts";
-import type { PlanRisks } from "../rest/plan.ts";
+import type { PlanRisks } from "../api-schemas/plan.ts";
 import { definitionOf, indexOf } from "./object-index.ts";
 
 /** The hosts of these fleets, and unassigned hosts that can join no other fleet. */

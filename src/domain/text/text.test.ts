@@ -4,7 +4,7 @@ import { tokenValues } from "../config/rotation.ts";
 import { durationMs } from "../config/units.ts";
 import { readYaml } from "../gitops/parse/yaml-source.ts";
 import { duration } from "../gitops/kinds/fields.ts";
-import { agentQuery } from "../rest/agent.ts";
+import { agentQuery } from "../api-schemas/agent.ts";
 import { decodePem, decodeText, isIntact } from "./decode.ts";
 import { decodeKey, decodeSecret, headerProblem, tokenProblem } from "./secret-text.ts";
 import { misplacedSpace } from "./yaml-spaces.ts";

@@ -1,6 +1,6 @@
 /** Derives a user's name and role from the identity provider's claims. */
-import { ROLES, type Role } from "../rest/auth/roles.ts";
-import { rightsFrom, type FleetRole, type Rights } from "../rest/auth/rights.ts";
+import { ROLES, type Role } from "../access/roles.ts";
+import { rightsFrom, type FleetRole, type Rights } from "../access/rights.ts";
 
 export type SignInRules = {
   /** The claim whose text is the principal's name. */

@@ -4,7 +4,7 @@ import { ISSUE_CODES } from "../gitops/issue-codes.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
 import { pathText } from "../gitops/parse/yaml-convert.ts";
 import { findMistakes, type Mistake } from "../lint/classic-mistakes.ts";
-import { MAX_DIFFERENCES, type WatchedReportGroup } from "../rest/watched.ts";
+import { MAX_DIFFERENCES, type WatchedReportGroup } from "../api-schemas/watched.ts";
 import { valueAt } from "../value-at.ts";
 import { findDifferences, type Differences } from "./differences.ts";
 import { dumpOf, rawOf, type ReportedFile } from "./reported-config.ts";

@@ -3,8 +3,8 @@ import { componentsOf, typeOf, type Component } from "../fleet/components.ts";
 import { renameOf } from "../fleet/renamed-components.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
 import { findRemoved, REMOVALS_KNOWN_UP_TO } from "../lint/removed-components.ts";
-import type { WatchedReportGroup } from "../rest/watched.ts";
-import { compareVersions, normalizeVersion } from "../update/version.ts";
+import type { WatchedReportGroup } from "../api-schemas/watched.ts";
+import { compareVersions, normalizeVersion } from "../updater/version.ts";
 import { valueAt } from "../value-at.ts";
 
 type Finding = WatchedReportGroup["upgrade"][number];

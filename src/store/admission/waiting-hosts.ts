@@ -1,11 +1,11 @@
 /** Finds the pending attempts of a rollout, with the facts that `admit` needs about each host. */
 import { BRAND } from "../../domain/brand.ts";
-import { FLOW_TIMING } from "../../domain/flow/summary.ts";
-import { decodeReport } from "../../domain/flow/wire.ts";
+import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
+import { decodeReport } from "../../domain/data-flow/wire.ts";
 import type { HostReadiness } from "../../domain/rollout/admission/admit.ts";
 import type { Intent } from "../../domain/rollout/blockers.ts";
-import { LONGEST_BASELINE_WAIT_MS, type BaselineFacts } from "../../domain/rollout/flow/await-baseline.ts";
-import { BASELINE_MS } from "../../domain/rollout/flow/baseline.ts";
+import { LONGEST_BASELINE_WAIT_MS, type BaselineFacts } from "../../domain/rollout/data-flow-gate/await-baseline.ts";
+import { BASELINE_MS } from "../../domain/rollout/data-flow-gate/baseline.ts";
 import type { Direction } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";

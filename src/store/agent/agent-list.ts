@@ -4,11 +4,11 @@ import { SUPERVISOR_VERSION_ATTRIBUTE, type HostProgram } from "../../domain/age
 import type { Silence } from "../../domain/delivery/host-silence.ts";
 import type { Refusal } from "../../domain/explain/explain-outage.ts";
 import type { FirstInstall } from "../../domain/first-install/explain.ts";
-import type { AgentGroup } from "../../domain/rest/agent.ts";
+import type { AgentGroup } from "../../domain/api-schemas/agent.ts";
 import { REFUSAL, TOKEN_NAME } from "../auth/refusal.ts";
 import type { Db } from "../database.ts";
 import { AGENT_SILENCE, IS_AGENT_NOT_RECEIVING } from "../delivery/host-silence.ts";
-import { IS_AGENT_NOT_DELIVERING, isNotDelivering } from "../flow/flow-reports.ts";
+import { IS_AGENT_NOT_DELIVERING, isNotDelivering } from "../data-flow/flow-reports.ts";
 import { agentKind, isWatched, reportsHealth, watchedGroup } from "./agent-kind.ts";
 import { hasDeparted } from "./departures.ts";
 import { IS_HEALTHY_AGENT } from "./is-healthy.ts";

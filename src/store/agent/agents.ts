@@ -7,7 +7,7 @@ import type { BuildIdentity } from "../../domain/agents/build-identity.ts";
 import type { AgentKind } from "../../domain/agents/classify.ts";
 import type { HistoryRow } from "../../domain/agents/connection-history.ts";
 import { CHANNELS } from "../../domain/channels.ts";
-import { evaluateLink, type Link } from "../../domain/update/link.ts";
+import { evaluateLink, type Link } from "../../domain/updater/link.ts";
 import { SAME_HOST_CREDENTIAL } from "../auth/host-credentials.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";

@@ -1,5 +1,5 @@
 /** Connected watched collectors, grouped by build and configuration. */
-import { MAX_EXAMPLES, type WatchedReport } from "../../domain/rest/watched.ts";
+import { MAX_EXAMPLES, type WatchedReport } from "../../domain/api-schemas/watched.ts";
 import type { Db } from "../database.ts";
 import { isWatched, reportsHealth, watchedGroup } from "./agent-kind.ts";
 

@@ -3,11 +3,11 @@
  * after two idle hours, with the API token that opened it, or when an admin revokes it. This takes effect on the next
  * request.
  */
-import type { Role } from "../../domain/rest/auth/roles.ts";
+import type { Role } from "../../domain/access/roles.ts";
 import type { ActingToken } from "./audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { hashSecret, newSecret } from "./tokens.ts";
-import { rightsOf, type Rights } from "../../domain/rest/auth/rights.ts";
+import { rightsOf, type Rights } from "../../domain/access/rights.ts";
 import { jsonb } from "../jsonb.ts";
 
 export const SESSION_MS = 12 * 3_600_000;

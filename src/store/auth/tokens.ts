@@ -3,7 +3,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { CHANNELS } from "../../domain/channels.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import type { Rights } from "../../domain/rest/auth/rights.ts";
+import type { Rights } from "../../domain/access/rights.ts";
 
 export const hashSecret = (secret: string): Buffer => createHash("sha256").update(secret).digest();
 /** 256 random bits; the prefix lets scanners recognize a leaked one. */

@@ -1,6 +1,6 @@
 /** The hosts that a commit changes, by fleet, and what the head of the branch has kept of that change. */
-import type { Choice } from "../../domain/choice/choice.ts";
-import { hasAny, type Fate } from "../../domain/commit/fate.ts";
+import type { Choice } from "../../domain/version-choice/choice.ts";
+import { hasAny, type Fate } from "../../domain/commit/change-outcome.ts";
 import { inputsOf, isRedefined } from "../../domain/commit/fleet-inputs.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import { compareObjects } from "../../domain/gitops/change.ts";

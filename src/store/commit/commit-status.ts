@@ -12,7 +12,7 @@ import {
   withheldFleets,
   type Summary,
 } from "../../domain/commit/summary.ts";
-import type { CommitStatus } from "../../domain/rest/commit.ts";
+import type { CommitStatus } from "../../domain/api-schemas/commit.ts";
 import { withheldByCommit, type Withheld } from "../../domain/teams/violation.ts";
 import { readWithheld } from "../gitops/withheld.ts";
 import type { Pool } from "../database.ts";

@@ -1,5 +1,5 @@
 /** Reads the rollouts and hosts of the fleets that a commit changes. */
-import { combineFates } from "../../domain/commit/fate.ts";
+import { combineFates } from "../../domain/commit/change-outcome.ts";
 import {
   carriersOf,
   countHosts,

@@ -1,6 +1,12 @@
 /** Renders what a commit gives each of today's hosts, and compares such states setting by setting. */
-import { combineFates, fateOfSettings, fateOfValue, linePairSum, type Fate } from "../../domain/commit/fate.ts";
-import type { Choices } from "../../domain/choice/choice.ts";
+import {
+  combineFates,
+  fateOfSettings,
+  fateOfValue,
+  linePairSum,
+  type Fate,
+} from "../../domain/commit/change-outcome.ts";
+import type { Choices } from "../../domain/version-choice/choice.ts";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import { fleets, type Objects } from "../../domain/gitops/snapshot.ts";

@@ -1,7 +1,7 @@
 /** The other fleets that have or will get the commits that a rollout carries. */
-import { hasAny } from "../../domain/commit/fate.ts";
+import { hasAny } from "../../domain/commit/change-outcome.ts";
 import { progressOf, withRolloutRef, type FleetFacts } from "../../domain/commit/fleet-progress.ts";
-import type { SiblingFleet } from "../../domain/rest/commit.ts";
+import type { SiblingFleet } from "../../domain/api-schemas/commit.ts";
 import type { Pool } from "../database.ts";
 import type { RolloutName } from "../rollout/rollouts.ts";
 import { traceCommit } from "./commit-status.ts";

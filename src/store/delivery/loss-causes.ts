@@ -4,7 +4,7 @@ import { findKnown, ROLLOUT_WINDOW, type Incident, type TracedLoss } from "../..
 import { isConfigured, mayBeRemoved } from "../../domain/delivery/removed-streams.ts";
 import { retire, type Loss, type Stream } from "../../domain/delivery/watch-streams.ts";
 import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
-import { topologyOf } from "../../domain/flow/topology.ts";
+import { topologyOf } from "../../domain/data-flow/topology.ts";
 import type { Db } from "../database.ts";
 
 /** Each host can have a configuration of its own, and parsing is slow. */

@@ -1,6 +1,6 @@
 /** Reads what the updated hosts of a rollout have reported since their update. */
 import { summarizeDelivery, type RolloutDelivery, type UpdatedHosts } from "../../domain/delivery/rollout-delivery.ts";
-import { FLOW_TIMING } from "../../domain/flow/summary.ts";
+import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 

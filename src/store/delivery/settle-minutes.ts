@@ -6,7 +6,7 @@ import { periodOf, type Period } from "../../domain/delivery/history.ts";
 import { followIncident, type Incident } from "../../domain/delivery/incident.ts";
 import { MINUTE_MS, MinuteTotals, type MinuteSums } from "../../domain/delivery/minute-sums.ts";
 import { findLosses, observeMinute, type Stream } from "../../domain/delivery/watch-streams.ts";
-import { FLOW_TIMING } from "../../domain/flow/summary.ts";
+import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { appendEvent } from "../events.ts";

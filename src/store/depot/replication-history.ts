@@ -8,7 +8,7 @@ import {
   type CopyCounts,
   type Happened,
   type ReplicationHealth,
-} from "../../domain/artifact/replication-word.ts";
+} from "../../domain/artifact/replication-state.ts";
 import type { FindingKind, NodeStatus } from "../../domain/depot/node-status.ts";
 import type { Db } from "../database.ts";
 import { appendEvent } from "../events.ts";

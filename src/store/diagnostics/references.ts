@@ -3,7 +3,7 @@ import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { asWritten, referencesOf, unresolvedOf } from "../../domain/diagnostics/references.ts";
 import type { ReferenceReport } from "../../domain/diagnostics/wire.ts";
-import type { UnresolvedReference } from "../../domain/rest/diagnostics.ts";
+import type { UnresolvedReference } from "../../domain/api-schemas/diagnostics.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";

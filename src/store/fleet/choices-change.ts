@@ -1,5 +1,5 @@
 /** Sets and clears a fleet's version choice. The allowed range is checked in the transaction that writes the row. */
-import { refuseChoice, type Choice } from "../../domain/choice/choice.ts";
+import { refuseChoice, type Choice } from "../../domain/version-choice/choice.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";

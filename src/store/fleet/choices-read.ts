@@ -1,7 +1,7 @@
 /** The known versions that a fleet allows, with their stored archives and revocations. */
-import type { Frame } from "../../domain/choice/choice.ts";
+import type { Frame } from "../../domain/version-choice/choice.ts";
 import { isAllowedChoice } from "../../domain/gitops/kinds/fleet.ts";
-import { compareVersions, normalizeVersion } from "../../domain/update/version.ts";
+import { compareVersions, normalizeVersion } from "../../domain/updater/version.ts";
 import type { Db } from "../database.ts";
 
 export type ChoosableVersion = {

@@ -1,6 +1,6 @@
 /** Version choices (docs/adr/0013), including those that a commit has dropped. */
-import type { Choice, Choices } from "../../domain/choice/choice.ts";
-import { dropText, type DropMark } from "../../domain/choice/plan-drops.ts";
+import type { Choice, Choices } from "../../domain/version-choice/choice.ts";
+import { dropText, type DropMark } from "../../domain/version-choice/plan-drops.ts";
 import type { AuditEntry } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { appendEvent } from "../events.ts";

@@ -4,7 +4,7 @@ import { NOT_AS_WANTED } from "../agent/agent-list.ts";
 import { IS_HEALTHY_AGENT } from "../agent/is-healthy.ts";
 import { REFUSAL } from "../auth/refusal.ts";
 import type { Db } from "../database.ts";
-import { isNotDelivering } from "../flow/flow-reports.ts";
+import { isNotDelivering } from "../data-flow/flow-reports.ts";
 
 export type FleetGap = NewHostGap & { fleet: string };
 

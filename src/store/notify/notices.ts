@@ -2,7 +2,7 @@
 import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import type { FleetUse } from "../../domain/artifact/discovery.ts";
 import { fleets } from "../../domain/gitops/snapshot.ts";
-import { compareVersions } from "../../domain/update/version.ts";
+import { compareVersions } from "../../domain/updater/version.ts";
 import {
   SUBJECT_KEYS,
   type NoticeFacts,

@@ -6,8 +6,8 @@ import type { NotificationData } from "../../domain/notify/kinds.ts";
 import type { FinalState } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { readRolloutDelivery } from "../delivery/rollout-delivery.ts";
-import { readForecastResults } from "../flow/forecasts.ts";
-import { readLatestWaveFlow } from "../flow/wave-flow.ts";
+import { readForecastResults } from "../data-flow/forecasts.ts";
+import { readLatestWaveFlow } from "../data-flow/wave-flow.ts";
 import { noteNotification } from "./notifications.ts";
 import {
   readControlView,

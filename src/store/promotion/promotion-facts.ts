@@ -1,5 +1,5 @@
 /** What the promotion rule reads. Each query covers all fleets that are involved. */
-import { FLOW_TIMING } from "../../domain/flow/summary.ts";
+import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import type { FleetStanding, Release } from "../../domain/promotion/leader.ts";
 import type { Promotion } from "../../domain/promotion/promotion.ts";
 import type { LeaderHealth } from "../../domain/promotion/soak.ts";
@@ -8,7 +8,7 @@ import type { Holds } from "../../domain/rollout/holds.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
-import { isStalled } from "../flow/flow-reports.ts";
+import { isStalled } from "../data-flow/flow-reports.ts";
 import { jsonb } from "../jsonb.ts";
 import type { RolloutName } from "../rollout/rollouts.ts";
 

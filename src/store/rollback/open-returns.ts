@@ -1,7 +1,7 @@
 /** Stores the returns of a rollback. Each target's `from` becomes the state that its host returns to. */
 import type { AttemptPatch } from "../../domain/rollout/attempt/transition.ts";
 import type { HostReturn } from "../../domain/rollout/plan-rollback.ts";
-import { describeObstacle } from "../../domain/rollout/way-back.ts";
+import { describeObstacle } from "../../domain/rollout/rollback-target.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { putConfigs } from "../fleet/desired-state.ts";

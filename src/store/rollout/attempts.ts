@@ -18,7 +18,7 @@ import type {
 } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
 import type { Direction, InFlightPhase, Part } from "../../domain/rollout/phases.ts";
-import type { StepReport, UpdateAttempt } from "../../domain/update/health-report.ts";
+import type { StepReport, UpdateAttempt } from "../../domain/updater/health-report.ts";
 import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { HANDOVER, HANDOVER_JOIN, withdrawFromJobs } from "../offer/executor-jobs.ts";

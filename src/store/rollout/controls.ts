@@ -17,7 +17,7 @@ import {
 import { isFinalPhase, isFinalState, type Phase, type RolloutState } from "../../domain/rollout/phases.ts";
 import { overridden } from "../../domain/promotion/promotion.ts";
 import type { ControlDecision } from "../../domain/story/decisions.ts";
-import { waiveFlowGate } from "../flow/wave-flow.ts";
+import { waiveFlowGate } from "../data-flow/wave-flow.ts";
 import { setPromotion } from "../promotion/promotions.ts";
 import { appendAudit, type ActingToken } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
@@ -26,7 +26,7 @@ import { mayRepeatRollback } from "../rollback/failed-returns.ts";
 import { overrideHoldingChecks, refreshChecks, resetChecks } from "./analysis.ts";
 import { recordControl } from "./decisions.ts";
 import { readEvidence, waiveEvidence } from "./evidence.ts";
-import { acceptDrops, refreshFlowPolicy } from "../flow/accept-drops.ts";
+import { acceptDrops, refreshFlowPolicy } from "../data-flow/accept-drops.ts";
 import { resetWindows } from "./follow-windows.ts";
 import { jsonb } from "../jsonb.ts";
 import { acceptOfflineHosts } from "./host-watches.ts";

@@ -2,7 +2,7 @@
 import { BRAND } from "../../domain/brand.ts";
 import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
-import type { Downgrades } from "../../domain/rollout/way-back.ts";
+import type { Downgrades } from "../../domain/rollout/rollback-target.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import type { FleetRow, RolloutName } from "./rollouts.ts";

@@ -4,7 +4,7 @@ import {
   describeStands,
   type ArtifactsNote,
   type ArtifactAvailability,
-} from "../../domain/artifact/describe-stands.ts";
+} from "../../domain/artifact/describe-availability.ts";
 import { CONTRACT_DEFAULTS } from "../../domain/brand.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";

@@ -3,7 +3,7 @@ import type { AttemptFields } from "../../domain/rollout/attempt/transition.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
-import { restartChecks } from "../flow/flow-checks.ts";
+import { restartChecks } from "../data-flow/flow-checks.ts";
 import { checkPromotionAgain } from "../promotion/promotions.ts";
 import { restoreBaseline } from "../rollback/begin-rollback.ts";
 import { readUndone } from "../rollback/rollback-scope.ts";

@@ -1,5 +1,5 @@
 /** Rollouts as pages, myrctl and workflows read them: state, waves, counts per phase, targets with their attempts. */
-import type { ArtifactsNote } from "../../domain/artifact/describe-stands.ts";
+import type { ArtifactsNote } from "../../domain/artifact/describe-availability.ts";
 import type { Share } from "../../domain/gitops/share.ts";
 import type { StartedCheck } from "../../domain/rollout/analysis/progress.ts";
 import type { Promotion } from "../../domain/promotion/promotion.ts";
@@ -22,13 +22,13 @@ import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import type { Approval, FrozenPolicy } from "../../domain/rollout/policy.ts";
 import type { HostAccess } from "../../domain/explain/explain-refused-target.ts";
 import type { ShownHandover } from "../../domain/explain/explain-situation.ts";
-import type { StepBack } from "../../domain/rollout/way-back.ts";
-import type { StepReport } from "../../domain/update/health-report.ts";
-import type { ShownCheck } from "../../domain/rollout/flow/wave-flow.ts";
+import type { StepBack } from "../../domain/rollout/rollback-target.ts";
+import type { StepReport } from "../../domain/updater/health-report.ts";
+import type { ShownCheck } from "../../domain/rollout/data-flow-gate/wave-flow.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import { REFUSAL, TOKEN_NAME } from "../auth/refusal.ts";
 import type { Db } from "../database.ts";
-import { TARGET_FLOW, toShownCheck, type StoredCheck } from "../flow/target-flow.ts";
+import { TARGET_FLOW, toShownCheck, type StoredCheck } from "../data-flow/target-flow.ts";
 import {
   IN_FLIGHT_PHASES,
   ITS_TARGET,

@@ -4,7 +4,7 @@ import type { OfferedHost, Refusal } from "../../domain/rollout/admission/plan-o
 import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
 import type { Intent } from "../../domain/rollout/blockers.ts";
 import { hasInFlight, type Phase } from "../../domain/rollout/phases.ts";
-import type { StepBack } from "../../domain/rollout/way-back.ts";
+import type { StepBack } from "../../domain/rollout/rollback-target.ts";
 import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";

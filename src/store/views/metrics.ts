@@ -3,11 +3,11 @@
  * uses one connection. A select may read a table that grows with history only through an index.
  */
 import { agentKind } from "../agent/agent-kind.ts";
-import { REPLICATION_WORDS } from "../../domain/artifact/replication-word.ts";
+import { REPLICATION_WORDS } from "../../domain/artifact/replication-state.ts";
 import { FINAL_STATES, ROLLOUT_STATES } from "../../domain/rollout/phases.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
-import { FLOW_METRIC_ROWS } from "../flow/flow-views.ts";
+import { FLOW_METRIC_ROWS } from "../data-flow/flow-views.ts";
 import { isListening } from "../listen.ts";
 
 export type DatabaseMetric = {

@@ -1,6 +1,6 @@
 /** The hosts that a rollout's next wave would update if it started now. */
 import type { z } from "zod";
-import { NEXT_HOSTS_LISTED, type nextWave } from "../../domain/rest/rollout-pages.ts";
+import { NEXT_HOSTS_LISTED, type nextWave } from "../../domain/api-schemas/rollout-pages.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { readWaves, type RolloutRow } from "../rollout/rollouts.ts";

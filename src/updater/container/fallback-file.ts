@@ -1,6 +1,6 @@
 /** Reads and validates `container.fallbackConfigFile`. */
 import { join } from "node:path";
-import { hasRealPipelines } from "../../domain/update/readiness.ts";
+import { hasRealPipelines } from "../../domain/updater/readiness.ts";
 import { readText } from "../../files/read.ts";
 import { ownerOf } from "../host/account.ts";
 import type { Log } from "../host/service.ts";

@@ -1,8 +1,8 @@
 /** Reads the hash and the version of the collector in a container image. */
 import { join } from "node:path";
-import type { Collector } from "../../domain/update/image-seed.ts";
-import { StepError } from "../../domain/update/step-error.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+import type { Collector } from "../../domain/updater/image-seed.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { HostDeps } from "../install/install.ts";
 import { cannotRun } from "../install/preflight.ts";
 import { runProgram } from "../host/run-program.ts";

@@ -1,8 +1,8 @@
 /** Finds out whether the collector can start before its binary, which has hundreds of megabytes, is hashed or copied. */
 import { readFile } from "node:fs/promises";
-import { configFileOf } from "../../domain/update/collector-launch.ts";
-import { mayReplace } from "../../domain/update/image-seed.ts";
-import { settingIn } from "../../domain/update/supervisor-config.ts";
+import { configFileOf } from "../../domain/updater/collector-launch.ts";
+import { mayReplace } from "../../domain/updater/image-seed.ts";
+import { settingIn } from "../../domain/updater/supervisor-config.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { CannotStart } from "../disk/host-folder.ts";
 import { readSupervisorBuild } from "../host/supervisor-version.ts";

@@ -1,6 +1,6 @@
 /** Answers the readiness probe, and takes the container out of its load balancer before a planned restart. */
-import { runningId } from "../../domain/update/collector-runs.ts";
-import { drainLeftMs, isCrashLooping, leave, type Membership } from "../../domain/update/readiness.ts";
+import { runningId } from "../../domain/updater/collector-runs.ts";
+import { drainLeftMs, isCrashLooping, leave, type Membership } from "../../domain/updater/readiness.ts";
 import type { Clock } from "../clock.ts";
 import type { CollectorWatch } from "../host/collector-watch.ts";
 import type { Log } from "../host/service.ts";

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
 import { createTestAuthority } from "../../../test/support/fakes/certificates.ts";
-import type { SupervisorConnection } from "../../domain/update/container-supervisor.ts";
+import type { SupervisorConnection } from "../../domain/updater/container-supervisor.ts";
 import { openRelay, type RelayDeps } from "./relay.ts";
 
 const ignore = (): void => undefined;

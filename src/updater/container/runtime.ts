@@ -1,9 +1,9 @@
 /** Connects a container's probes, relay and fallback to its supervisor. Loaded only in container mode. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { configFileOf } from "../../domain/update/collector-launch.ts";
-import { connectionOf, editForContainer, RELAY_VARIABLE } from "../../domain/update/container-supervisor.ts";
-import { hasRealPipelines } from "../../domain/update/readiness.ts";
+import { configFileOf } from "../../domain/updater/collector-launch.ts";
+import { connectionOf, editForContainer, RELAY_VARIABLE } from "../../domain/updater/container-supervisor.ts";
+import { hasRealPipelines } from "../../domain/updater/readiness.ts";
 import { decodeRemoteConfig } from "../../protocol/remote-config.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { readForeignFile } from "../disk/files.ts";

@@ -3,7 +3,7 @@
  * binary, because neither an image tag nor a file time identifies its contents.
  */
 import { z } from "zod";
-import type { Collector, SeedHistory } from "../../domain/update/image-seed.ts";
+import type { Collector, SeedHistory } from "../../domain/updater/image-seed.ts";
 import { readState, writeState, type StateFolder } from "../disk/state-file.ts";
 
 export const SEED_MEMORY_FILE = "image-seed.json";

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import type { ImagePrecedence } from "../../domain/update/image-seed.ts";
-import { evaluateVersion } from "../../domain/update/downgrade.ts";
+import type { ImagePrecedence } from "../../domain/updater/image-seed.ts";
+import { evaluateVersion } from "../../domain/updater/downgrade.ts";
 import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   BINARY,

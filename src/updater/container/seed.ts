@@ -5,8 +5,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { decideSeed, type Collector, type ImagePrecedence } from "../../domain/update/image-seed.ts";
-import { asStepError, StepError } from "../../domain/update/step-error.ts";
+import { decideSeed, type Collector, type ImagePrecedence } from "../../domain/updater/image-seed.ts";
+import { asStepError, StepError } from "../../domain/updater/step-error.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
 import type { StagedBinary } from "../install/install.ts";
 import { STAGING_PREFIX } from "../disk/layout.ts";

@@ -7,7 +7,7 @@ import type { HostRequest, HostResponse, Messages, ReferenceReport } from "../..
 import type { CustomSender } from "../../protocol/agent-client.ts";
 import { diagnosticsIn, diagnosticsMessage } from "../../protocol/diagnostics.ts";
 import type { ServerToAgent } from "../../protocol/messages.ts";
-import type { Redaction } from "../flow/error-source.ts";
+import type { Redaction } from "../data-flow/error-source.ts";
 import { stampOf } from "../host/collector-watch.ts";
 import { readLogs, type HostLogs } from "./host-logs.ts";
 import { readEffectiveConfig, readHostValues, reportOf, type HostAccess, type HostValues } from "./host-values.ts";

@@ -1,9 +1,9 @@
 /** The logs that operators may read. Their places come from the host's own configuration, never from a request. */
 import { inOrder, linesOf, type LogRecord } from "../../domain/diagnostics/log-lines.ts";
 import type { LogLine, LogSource } from "../../domain/diagnostics/wire.ts";
-import { parseObject } from "../../domain/flow/wire.ts";
+import { parseObject } from "../../domain/data-flow/wire.ts";
 import { systemClock } from "../clock.ts";
-import { fileTail } from "../flow/log-tail.ts";
+import { fileTail } from "../data-flow/log-tail.ts";
 import { runProgram } from "../host/run-program.ts";
 import type { Log } from "../host/service.ts";
 

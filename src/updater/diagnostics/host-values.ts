@@ -4,7 +4,7 @@ import { access, readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { hasValue } from "../../domain/diagnostics/references.ts";
 import { LIMITS, type ReferenceReport } from "../../domain/diagnostics/wire.ts";
-import type { Environment } from "../../domain/update/collector-launch.ts";
+import type { Environment } from "../../domain/updater/collector-launch.ts";
 import { readForeignFile } from "../disk/files.ts";
 import { asAccount, canActAs, ownerOf } from "../host/account.ts";
 import { runProgram } from "../host/run-program.ts";

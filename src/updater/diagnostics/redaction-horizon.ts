@@ -4,7 +4,7 @@
  */
 import { createHmac, randomUUID } from "node:crypto";
 import { z } from "zod";
-import { parseObject } from "../../domain/flow/wire.ts";
+import { parseObject } from "../../domain/data-flow/wire.ts";
 import type { Files } from "../disk/files.ts";
 
 const stored = z.object({ salt: z.string(), digests: z.array(z.string()), sinceMs: z.number() });

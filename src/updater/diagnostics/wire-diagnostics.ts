@@ -1,10 +1,10 @@
 /** Builds the diagnostics from the updater's settings. */
 import { join } from "node:path";
 import { BRAND } from "../../domain/brand.ts";
-import { ERROR_PATTERN } from "../../domain/flow/error-log.ts";
+import { ERROR_PATTERN } from "../../domain/data-flow/error-log.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { systemFiles } from "../disk/files.ts";
-import { createErrorSource, type ErrorSource } from "../flow/error-source.ts";
+import { createErrorSource, type ErrorSource } from "../data-flow/error-source.ts";
 import { readToken } from "../setup/credentials.ts";
 import { agentLogOf, childLogOf, collectorTailsOf } from "../wiring.ts";
 import { Diagnostics, type DiagnosticsDeps } from "./diagnostics.ts";

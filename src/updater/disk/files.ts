@@ -6,7 +6,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { constants, createReadStream } from "node:fs";
 import { lstat, open, readdir, readFile, readlink, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isNoSpace } from "../../domain/update/step-error.ts";
+import { isNoSpace } from "../../domain/updater/step-error.ts";
 import { mountPointOf } from "./find-filesystem.ts";
 import type { Perform } from "./effect.ts";
 import { performed, systemCalls, type FileCalls } from "./file-calls.ts";

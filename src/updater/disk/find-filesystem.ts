@@ -1,7 +1,7 @@
 /** Finds the file system that holds a path. The path need not exist: its nearest existing parent counts. */
 import { readFile, realpath, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { noexecMountIn } from "../../domain/update/noexec.ts";
+import { noexecMountIn } from "../../domain/updater/noexec.ts";
 
 async function nearestExisting(path: string): Promise<string> {
   try {

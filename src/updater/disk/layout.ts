@@ -7,8 +7,8 @@
  */
 import { join } from "node:path";
 import { z } from "zod";
-import { StepError } from "../../domain/update/step-error.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import { TEMPORARY, type Files } from "./files.ts";
 
 /** Name of the install marker in each version folder. */

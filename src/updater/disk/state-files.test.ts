@@ -2,7 +2,7 @@
 import { readFileSync, unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isOutcome } from "../../domain/update/health-report.ts";
+import { isOutcome } from "../../domain/updater/health-report.ts";
 import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   makeArchive,

@@ -4,8 +4,8 @@
  */
 import { z } from "zod";
 import { STEPS } from "../../domain/brand.ts";
-import { OUTCOMES } from "../../domain/update/attempt.ts";
-import type { UpdateAttempt } from "../../domain/update/health-report.ts";
+import { OUTCOMES } from "../../domain/updater/attempt.ts";
+import type { UpdateAttempt } from "../../domain/updater/health-report.ts";
 import { readUid, uuidV7 } from "../../protocol/uid.ts";
 import type { Clock } from "../clock.ts";
 import { readState, writeState, type StateFolder, type StateRead } from "./state-file.ts";

@@ -15,7 +15,7 @@ import {
 import { inlineEnvironment, serviceSettings, withWordsOf } from "../../domain/adoption/systemd-text.ts";
 import { editEnvironmentFile } from "../../domain/agents/environment-file.ts";
 import { parseComponentList, type ComponentList } from "../../domain/gitops/component-list.ts";
-import { editYaml } from "../../domain/update/supervisor-config.ts";
+import { editYaml } from "../../domain/updater/supervisor-config.ts";
 import { systemClock } from "../clock.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { versionIn } from "../container/image.ts";

@@ -1,6 +1,6 @@
 /** `myriarch-updater enroll`: checks everything, applies the plan, and undoes it unless the host ends up connected. */
 import { pino } from "pino";
-import { isUntestedSupervisor, TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
+import { isUntestedSupervisor, TESTED_SUPERVISORS } from "../../domain/updater/supervisor-support.ts";
 import { systemClock } from "../clock.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { systemFiles } from "../disk/files.ts";

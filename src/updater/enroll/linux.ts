@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { chown } from "node:fs/promises";
 import { basename } from "node:path";
 import { PATHS } from "../../domain/agents/enrollment-snippet.ts";
-import { TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
+import { TESTED_SUPERVISORS } from "../../domain/updater/supervisor-support.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { systemFiles } from "../disk/files.ts";
 import { prepareFolder } from "../disk/host-folder.ts";

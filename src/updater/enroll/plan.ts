@@ -9,9 +9,9 @@ import type { SnippetTransport } from "../../domain/agents/enrollment-snippet.ts
 import type { VariableChanges } from "../../domain/agents/environment-file.ts";
 import { hostLayoutOf } from "../../domain/agents/host-layout.ts";
 import { formatIssue } from "../../domain/config/strict-yaml.ts";
-import { configFileOf } from "../../domain/update/collector-launch.ts";
-import { adaptSupervisorConfig, settingIn, type SupervisorBuild } from "../../domain/update/supervisor-config.ts";
-import { collectorProblem, supervisorProblem, TESTED_SUPERVISORS } from "../../domain/update/supervisor-support.ts";
+import { configFileOf } from "../../domain/updater/collector-launch.ts";
+import { adaptSupervisorConfig, settingIn, type SupervisorBuild } from "../../domain/updater/supervisor-config.ts";
+import { collectorProblem, supervisorProblem, TESTED_SUPERVISORS } from "../../domain/updater/supervisor-support.ts";
 import { readPem, readText } from "../../files/read.ts";
 import { isProxied, type Environment } from "../../net/proxy-settings.ts";
 import { loadTrustedRoot } from "../../verify/policy.ts";

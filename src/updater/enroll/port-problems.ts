@@ -2,8 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { adoptCommand } from "../../domain/adoption/retired-units.ts";
 import { serviceOfCgroup } from "../../domain/adoption/systemd-text.ts";
-import { configFileOf } from "../../domain/update/collector-launch.ts";
-import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
+import { configFileOf } from "../../domain/updater/collector-launch.ts";
+import { METRICS_PORT } from "../../domain/updater/listening-ports.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { findHolders, holderText } from "../host/ports.ts";
 import { isCollectorOf } from "../host/processes.ts";

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { readFile, realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { configFileOf } from "../../domain/update/collector-launch.ts";
-import { adaptSupervisorConfig, settingIn } from "../../domain/update/supervisor-config.ts";
-import { collectorProblem } from "../../domain/update/supervisor-support.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+import { configFileOf } from "../../domain/updater/collector-launch.ts";
+import { adaptSupervisorConfig, settingIn } from "../../domain/updater/supervisor-config.ts";
+import { collectorProblem } from "../../domain/updater/supervisor-support.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { systemFiles } from "../disk/files.ts";
 import { CannotStart } from "../disk/host-folder.ts";

@@ -5,8 +5,8 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
-import { configFileOf } from "../../domain/update/collector-launch.ts";
-import { adaptSupervisorConfig } from "../../domain/update/supervisor-config.ts";
+import { configFileOf } from "../../domain/updater/collector-launch.ts";
+import { adaptSupervisorConfig } from "../../domain/updater/supervisor-config.ts";
 import { systemFiles } from "../disk/files.ts";
 import { ownerOf } from "./account.ts";
 import type { Log, ServiceAccount } from "./service.ts";

@@ -1,6 +1,6 @@
 /** Samples the collector's process. While it lives, a sample costs two signals 0 and a `stat`, not a scan of all processes. */
 import { statSync } from "node:fs";
-import { NO_RUNS, observeCollector, type CollectorRuns } from "../../domain/update/collector-runs.ts";
+import { NO_RUNS, observeCollector, type CollectorRuns } from "../../domain/updater/collector-runs.ts";
 import type { Clock } from "../clock.ts";
 import { listProcesses, type HostProcess } from "./processes.ts";
 import type { Log } from "./service.ts";

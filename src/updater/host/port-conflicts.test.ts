@@ -1,7 +1,7 @@
 /** Conflicts between the ports that a collector will open and existing listeners. */
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { listeningPorts, METRICS_PORT } from "../../domain/update/listening-ports.ts";
+import { listeningPorts, METRICS_PORT } from "../../domain/updater/listening-ports.ts";
 import { mentioning } from "../../../test/support/mentioning.ts";
 import { findPortConflict } from "./port-conflicts.ts";
 import type { PortHolder } from "./ports.ts";

@@ -1,5 +1,5 @@
 /** Checks whether another process holds a port that the supervisor or its new collector will open. */
-import { METRICS_PORT, type ListeningPort } from "../../domain/update/listening-ports.ts";
+import { METRICS_PORT, type ListeningPort } from "../../domain/updater/listening-ports.ts";
 import { holderText, type PortHolder } from "./ports.ts";
 import type { HostProcess } from "./processes.ts";
 

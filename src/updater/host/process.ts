@@ -7,7 +7,7 @@ import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { open, rename, stat } from "node:fs/promises";
 import { promisify } from "node:util";
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { FollowOutput } from "../container/supervisor-output.ts";
 import { performDirectly, type Perform } from "../disk/effect.ts";

@@ -7,7 +7,7 @@ import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import platformPath from "node:path";
 import { promisify } from "node:util";
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import { performDirectly, type Perform } from "../disk/effect.ts";
 import { systemClock, type Clock } from "../clock.ts";
 import { runProgram } from "./run-program.ts";

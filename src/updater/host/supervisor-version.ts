@@ -1,7 +1,7 @@
 /** Identifies an upstream supervisor from its binary: it has no `--version`, and OpAMP does not report its version. */
 import { open, type FileHandle } from "node:fs/promises";
 import { basename } from "node:path";
-import type { SupervisorBuild } from "../../domain/update/supervisor-config.ts";
+import type { SupervisorBuild } from "../../domain/updater/supervisor-config.ts";
 
 /** Lines of the build information that Go embeds, and a struct tag. */
 const MARKS = {

@@ -2,7 +2,7 @@
  * Controls the supervisor as a systemd service, through `systemctl` and `journalctl`. The supervisor stops its
  * collector only on SIGINT, so a unit with another KillSignal first gets SIGINT and time to finish.
  */
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Perform } from "../disk/effect.ts";
 import type { ProgramResult } from "./run-program.ts";

@@ -1,5 +1,5 @@
 /** Lists processes and listeners on Windows through PowerShell, because the output of other tools is localized. */
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import type { PortHolder } from "./ports.ts";
 import type { HostProcess } from "./processes.ts";
 import type { RunCommand } from "./systemd.ts";

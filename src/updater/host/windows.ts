@@ -2,7 +2,7 @@
  * Controls the supervisor as a Windows service, through `sc.exe` and PowerShell. Windows locks a running executable,
  * so a stop waits until no process runs from the installation.
  */
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Files } from "../disk/files.ts";
 import type { ProgramResult } from "./run-program.ts";

@@ -11,9 +11,9 @@ import {
   type Attempt,
   type RunningAttempt,
   type Versions,
-} from "../../domain/update/attempt.ts";
-import { beginReport, reportTransition, type UpdateAttempt } from "../../domain/update/health-report.ts";
-import { asStepError, StepError } from "../../domain/update/step-error.ts";
+} from "../../domain/updater/attempt.ts";
+import { beginReport, reportTransition, type UpdateAttempt } from "../../domain/updater/health-report.ts";
+import { asStepError, StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Log } from "../host/service.ts";
 

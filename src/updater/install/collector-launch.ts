@@ -7,7 +7,7 @@ import {
   mergeConfigLayers,
   REMOTE_CONFIG,
   variablesFileOf,
-} from "../../domain/update/collector-launch.ts";
+} from "../../domain/updater/collector-launch.ts";
 import type { AgentRemoteConfig } from "../../protocol/messages.ts";
 import type { Clock } from "../clock.ts";
 import { readAsAccount } from "../host/account.ts";

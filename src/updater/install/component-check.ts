@@ -2,7 +2,7 @@
 import { parse } from "yaml";
 import { lackingComponents, needsOf } from "../../domain/agents/config-needs.ts";
 import { parseComponentList } from "../../domain/gitops/component-list.ts";
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import { readForeignFile } from "../disk/files.ts";
 import type { Log } from "../host/service.ts";
 import type { RunBinary } from "../host/run-program.ts";

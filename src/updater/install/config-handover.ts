@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { isMap, parseDocument } from "yaml";
 import { z } from "zod";
-import { StepError } from "../../domain/update/step-error.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import { REMOTE_CONFIG_STATUS } from "../../protocol/messages.ts";
 import { decodeRemoteConfig } from "../../protocol/remote-config.ts";
 import type { Clock } from "../clock.ts";

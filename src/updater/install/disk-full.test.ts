@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { UpdateAttempt } from "../../domain/update/health-report.ts";
+import type { UpdateAttempt } from "../../domain/updater/health-report.ts";
 import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   makeArchive,

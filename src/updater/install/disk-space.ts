@@ -3,7 +3,7 @@
  * in the installation. The two may share a file system.
  */
 import type { Step } from "../../domain/brand.ts";
-import { diskFull } from "../../domain/update/step-error.ts";
+import { diskFull } from "../../domain/updater/step-error.ts";
 import { deviceOf, mountPointOf } from "../disk/find-filesystem.ts";
 import type { Files } from "../disk/files.ts";
 

@@ -5,8 +5,8 @@
  */
 import { dirname } from "node:path";
 import { request, type Dispatcher } from "undici";
-import { checkRedirect, validateUrl } from "../../domain/update/allowed-url.ts";
-import { StepError } from "../../domain/update/step-error.ts";
+import { checkRedirect, validateUrl } from "../../domain/updater/allowed-url.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import { createDispatcher } from "../../net/dispatcher.ts";
 import { ProxyError } from "../../net/proxy-error.ts";
 import type { Clock } from "../clock.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { virtualClock } from "../../../test/support/worlds/updater-host.ts";
-import { NO_RUNS, observeCollector } from "../../domain/update/collector-runs.ts";
+import { NO_RUNS, observeCollector } from "../../domain/updater/collector-runs.ts";
 import { mentioning } from "../../../test/support/mentioning.ts";
 import { checkOnce, requireReadableHealth, waitHealthy, type HealthDeps, type HealthSettings } from "./health.ts";
 

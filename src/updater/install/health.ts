@@ -2,8 +2,8 @@
  * The health check: the supervisor's service is running, and the health endpoints of the supervisor and the collector
  * return 200, several times in a row with the same collector process.
  */
-import { crashLoopOf, hasOutlivedLastRun, runningId } from "../../domain/update/collector-runs.ts";
-import { StepError } from "../../domain/update/step-error.ts";
+import { crashLoopOf, hasOutlivedLastRun, runningId } from "../../domain/updater/collector-runs.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import { SAMPLE_EVERY_MS, type CollectorWatch } from "../host/collector-watch.ts";
 import { throwIfShuttingDown, type ShutdownProbe } from "../host/shutdown.ts";

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import type { UpdateAttempt } from "../../domain/update/health-report.ts";
+import type { UpdateAttempt } from "../../domain/updater/health-report.ts";
 import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   BINARY,

@@ -4,10 +4,10 @@
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { validateUrl } from "../../domain/update/allowed-url.ts";
-import { evaluateVersion, type DowngradePolicy } from "../../domain/update/downgrade.ts";
-import { StepError } from "../../domain/update/step-error.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+import { validateUrl } from "../../domain/updater/allowed-url.ts";
+import { evaluateVersion, type DowngradePolicy } from "../../domain/updater/downgrade.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
 import type { AttemptTracker } from "./attempt-tracker.ts";
 import type { Clock } from "../clock.ts";

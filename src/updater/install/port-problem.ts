@@ -1,6 +1,6 @@
 /** Looks for port conflicts before the supervisor is stopped. */
 import { parse } from "yaml";
-import { listeningPorts, METRICS_PORT, type ListeningPort } from "../../domain/update/listening-ports.ts";
+import { listeningPorts, METRICS_PORT, type ListeningPort } from "../../domain/updater/listening-ports.ts";
 import { readForeignFile } from "../disk/files.ts";
 import { findPortConflict } from "../host/port-conflicts.ts";
 import { findHolders } from "../host/ports.ts";

@@ -3,9 +3,9 @@
  * required components and accept its configuration. The supervisor must also be able to restart. The collector's
  * output stays in the host's log.
  */
-import { StepError } from "../../domain/update/step-error.ts";
-import { validationCause, type ValidationCause } from "../../domain/update/validation-cause.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+import { StepError } from "../../domain/updater/step-error.ts";
+import { validationCause, type ValidationCause } from "../../domain/updater/validation-cause.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { Clock } from "../clock.ts";
 import type { CollectorLaunch } from "./collector-launch.ts";
 import { lacks, missingComponents } from "./component-check.ts";

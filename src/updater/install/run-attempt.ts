@@ -1,6 +1,6 @@
 /** Runs one attempt to its end: install, rollback if needed, and cleanup. Never throws for a failed update. */
-import type { UpdateAttempt } from "../../domain/update/health-report.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+import type { UpdateAttempt } from "../../domain/updater/health-report.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
 import { AttemptTracker, type TrackerDeps } from "./attempt-tracker.ts";
 import { install, type HostDeps, type Offer } from "./install.ts";

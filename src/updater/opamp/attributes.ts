@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { basename, join } from "node:path";
 import { SUPERVISOR_VERSION_ATTRIBUTE } from "../../domain/agents/host-programs.ts";
 import { BRAND } from "../../domain/brand.ts";
-import { serverEndpointAttribute } from "../../domain/update/allowed-url.ts";
+import { serverEndpointAttribute } from "../../domain/updater/allowed-url.ts";
 import type { AgentDescription, AnyValue } from "../../protocol/messages.ts";
 import { readUid } from "../../protocol/uid.ts";
 import type { UpdaterSettings } from "../config.ts";

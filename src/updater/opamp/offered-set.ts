@@ -1,7 +1,7 @@
 /** The stored answer to an offered set of packages. */
-import type { UpdateAttempt } from "../../domain/update/health-report.ts";
-import type { OfferedSet } from "../../domain/update/offer.ts";
-import { boundedText, failureClassOf } from "../../domain/update/step-error.ts";
+import type { UpdateAttempt } from "../../domain/updater/health-report.ts";
+import type { OfferedSet } from "../../domain/updater/offer.ts";
+import { boundedText, failureClassOf } from "../../domain/updater/step-error.ts";
 import type { PackagesAvailable } from "../../protocol/messages.ts";
 import type { DownloadHeaders } from "../install/download.ts";
 import type { PackageAnswer, PackageMemory } from "../disk/state.ts";

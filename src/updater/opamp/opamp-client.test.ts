@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { BRAND } from "../../domain/brand.ts";
-import { beginReport, readUpdateComponent, type UpdateAttempt } from "../../domain/update/health-report.ts";
+import { beginReport, readUpdateComponent, type UpdateAttempt } from "../../domain/updater/health-report.ts";
 import type { AgentClient, AgentClientOptions, AgentState, StateKey } from "../../protocol/agent-client.ts";
 import {
   PACKAGE_STATUS,

@@ -1,12 +1,12 @@
 /**
  * The updater's OpAMP side: takes offers one at a time, runs the attempts and reports health and package statuses.
- * `domain/update/offer.ts` decides what to do with an offer.
+ * `domain/updater/offer.ts` decides what to do with an offer.
  */
 import { BRAND, UPDATER_CAPABILITIES } from "../../domain/brand.ts";
-import { decideOffer, type OfferDecision, type OfferedPackage, type OfferedSet } from "../../domain/update/offer.ts";
-import { isOutcome, type UpdateAttempt } from "../../domain/update/health-report.ts";
-import type { Activity } from "../../domain/update/step-limits.ts";
-import { failureClassOf } from "../../domain/update/step-error.ts";
+import { decideOffer, type OfferDecision, type OfferedPackage, type OfferedSet } from "../../domain/updater/offer.ts";
+import { isOutcome, type UpdateAttempt } from "../../domain/updater/health-report.ts";
+import type { Activity } from "../../domain/updater/step-limits.ts";
+import { failureClassOf } from "../../domain/updater/step-error.ts";
 import type { AgentClient, AgentClientOptions } from "../../protocol/agent-client.ts";
 import { handedOverConfig } from "../../protocol/config-handover.ts";
 import type { PackagesAvailable, ServerToAgent } from "../../protocol/messages.ts";

@@ -1,8 +1,8 @@
 /** Health and package statuses of the updater as plain data for the wire. */
 import { BRAND } from "../../domain/brand.ts";
-import { toComponentHealth, type UpdateAttempt } from "../../domain/update/health-report.ts";
-import { boundedText } from "../../domain/update/step-error.ts";
-import { withV } from "../../domain/update/version.ts";
+import { toComponentHealth, type UpdateAttempt } from "../../domain/updater/health-report.ts";
+import { boundedText } from "../../domain/updater/step-error.ts";
+import { withV } from "../../domain/updater/version.ts";
 import { PACKAGE_STATUS, type ComponentHealth, type PackageStatuses } from "../../protocol/messages.ts";
 import type { PackageMemory } from "../disk/state.ts";
 

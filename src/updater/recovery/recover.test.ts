@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { beginReport, isOutcome, reportTransition, type UpdateAttempt } from "../../domain/update/health-report.ts";
+import { beginReport, isOutcome, reportTransition, type UpdateAttempt } from "../../domain/updater/health-report.ts";
 import type { SigningAuthority } from "../../demo/signing/authority.ts";
 import {
   makeArchive,

@@ -2,7 +2,7 @@
  * Recovery after a hard kill. One table maps the journal and the binary on disk to a repair. Afterwards either the
  * host is healthy on one version and the journal is gone, or the repair failed and the next start retries it.
  */
-import { asStepError } from "../../domain/update/step-error.ts";
+import { asStepError } from "../../domain/updater/step-error.ts";
 import type { JournalEntry } from "./attempt-journal.ts";
 import type { FailedHashes } from "../install/failed-hashes.ts";
 import { checkOnce, waitHealthy } from "../install/health.ts";

@@ -5,9 +5,9 @@ import {
   isOutcome,
   reportTransition,
   type UpdateAttempt,
-} from "../../domain/update/health-report.ts";
-import { asStepError } from "../../domain/update/step-error.ts";
-import { normalizeVersion } from "../../domain/update/version.ts";
+} from "../../domain/updater/health-report.ts";
+import { asStepError } from "../../domain/updater/step-error.ts";
+import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { JournalEntry } from "./attempt-journal.ts";
 import type { Clock } from "../clock.ts";
 import type { Active, Layout } from "../disk/layout.ts";

@@ -11,7 +11,7 @@ import { mentioning } from "../../../test/support/mentioning.ts";
 import { systemClock } from "../clock.ts";
 import { systemFiles } from "../disk/files.ts";
 import { waitHealthy } from "../install/health.ts";
-import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
+import { METRICS_PORT } from "../../domain/updater/listening-ports.ts";
 import { findHolders, type PortHolder } from "../host/ports.ts";
 import { isCollectorOf, type HostProcess } from "../host/processes.ts";
 import { createStartupRepair, type StartupRepairDeps } from "./startup-repair.ts";

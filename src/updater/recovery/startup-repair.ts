@@ -2,11 +2,11 @@
  * Repairs a supervisor that does not start: quarantines a saved configuration that it cannot read, stops an orphaned
  * collector, or names the unknown process that holds a port.
  */
-import { asStepError } from "../../domain/update/step-error.ts";
+import { asStepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Files } from "../disk/files.ts";
 import { readForeignFile } from "../disk/files.ts";
-import { METRICS_PORT } from "../../domain/update/listening-ports.ts";
+import { METRICS_PORT } from "../../domain/updater/listening-ports.ts";
 import { holderText, type FindHolders, type PortHolder } from "../host/ports.ts";
 import { endLeftovers, listProcesses, treeOf, type HostProcess } from "../host/processes.ts";
 import type { Log, ServiceManager } from "../host/service.ts";

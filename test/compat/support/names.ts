@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Command } from "commander";
 import { metricsPage } from "../../../scripts/generate-metrics.ts";
-import { KINDS } from "../../../src/cli/commands/kinds.ts";
+import { KINDS } from "../../../src/cli/commands/general/kinds.ts";
 import { variableOf } from "../../../src/domain/config/server-config.ts";
 import { serverSchema } from "../../../src/domain/config/server-schema.ts";
 import { overridablePaths } from "../../../src/domain/config/strict-yaml.ts";

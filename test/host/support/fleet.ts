@@ -1,7 +1,7 @@
 /** A fleet of one host, with a blueprint and a rollout policy of its own. All four have the same name. */
 import type { z } from "zod";
 import { stringify } from "yaml";
-import type { rolloutDetail, rolloutPage, targetPage } from "../../../src/domain/rest/rollout.ts";
+import type { rolloutDetail, rolloutPage, targetPage } from "../../../src/domain/api-schemas/rollout.ts";
 import { isFinalState } from "../../../src/domain/rollout/phases.ts";
 import { BACKEND_URL } from "./network.ts";
 import { DISTRIBUTION } from "./releases.ts";

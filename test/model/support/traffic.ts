@@ -1,7 +1,7 @@
 /** Every configured or adopted host receives even traffic, and reports its flow as its updater would. */
-import type { FlowSummary } from "../../../src/domain/flow/summary.ts";
+import type { FlowSummary } from "../../../src/domain/data-flow/summary.ts";
 import type { Pool } from "../../../src/store/database.ts";
-import { storeFlowReports, type ReceivedFlow } from "../../../src/store/flow/flow-reports.ts";
+import { storeFlowReports, type ReceivedFlow } from "../../../src/store/data-flow/flow-reports.ts";
 import type { Host } from "./hosts.ts";
 import { isLossy } from "./repository.ts";
 

@@ -1,7 +1,7 @@
 /** One host: its collector, its backend and its readings. Times are epoch milliseconds. */
 import { request } from "undici";
-import { parseMetrics } from "../../../src/domain/flow/prometheus-text.ts";
-import { FLOW_TIMING } from "../../../src/domain/flow/summary.ts";
+import { parseMetrics } from "../../../src/domain/data-flow/prometheus-text.ts";
+import { FLOW_TIMING } from "../../../src/domain/data-flow/summary.ts";
 import { valueAt } from "../../../src/domain/value-at.ts";
 import type { HostRecording } from "../recording.ts";
 import { PORTS, startBackend } from "./backend.ts";

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { WebSocket } from "ws";
 import { SUPERVISOR_VERSION_ATTRIBUTE } from "../../../src/domain/agents/host-programs.ts";
 import { BRAND, STEPS, UPDATER_CAPABILITIES } from "../../../src/domain/brand.ts";
-import { OUTCOMES } from "../../../src/domain/update/attempt.ts";
+import { OUTCOMES } from "../../../src/domain/updater/attempt.ts";
 import { decodeServerToAgent, encodeAgentToServer } from "../../../src/protocol/codec.ts";
 import type * as opamp from "../../../src/protocol/messages.ts";
 import { uidFromBytes } from "../../../src/protocol/uid.ts";

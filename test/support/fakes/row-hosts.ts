@@ -6,7 +6,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { mayLeave } from "../../../src/domain/agents/offer-gate.ts";
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import type { Step } from "../../../src/domain/brand.ts";
-import type { UpdateAttempt } from "../../../src/domain/update/health-report.ts";
+import type { UpdateAttempt } from "../../../src/domain/updater/health-report.ts";
 import { notify, transaction, type Pool } from "../../../src/store/database.ts";
 import { createListener } from "../../../src/store/listen.ts";
 import { gateOf, lockOpenOffer, markSent, type OpenOffer } from "../../../src/store/offer/offers-delivery.ts";

@@ -9,10 +9,10 @@ import { retryResolved } from "../../../src/store/diagnostics/retry-resolved.ts"
 import { countByCommit } from "../../../src/store/fleet/applied-configs.ts";
 import { readAgentsOf } from "../../../src/store/fleet/desired-state.ts";
 import { countGaps } from "../../../src/store/fleet/fleet-gaps.ts";
-import { readDueChecks, readHostPasts } from "../../../src/store/flow/flow-checks.ts";
-import { readControls } from "../../../src/store/flow/flow-controls.ts";
-import { readForecastCounts } from "../../../src/store/flow/forecasts.ts";
-import { readGateFacts, readWaveFlows } from "../../../src/store/flow/wave-flow.ts";
+import { readDueChecks, readHostPasts } from "../../../src/store/data-flow/flow-checks.ts";
+import { readControls } from "../../../src/store/data-flow/comparison-hosts.ts";
+import { readForecastCounts } from "../../../src/store/data-flow/forecasts.ts";
+import { readGateFacts, readWaveFlows } from "../../../src/store/data-flow/wave-flow.ts";
 import {
   pruneCatchUpAttempts,
   pruneCatchUpTargets,
@@ -23,7 +23,7 @@ import { withOpenOffers, readUnsentOffers } from "../../../src/store/offer/offer
 import { closeWithdrawals } from "../../../src/store/offer/offers.ts";
 import { withdrawUnsentOffers } from "../../../src/store/offer/withdraw-offers.ts";
 import { dataFlow } from "../../../src/domain/gitops/kinds/data-flow.ts";
-import { freezeFlowPolicy } from "../../../src/domain/rollout/flow/flow-policy.ts";
+import { freezeFlowPolicy } from "../../../src/domain/rollout/data-flow-gate/flow-policy.ts";
 import { blocker } from "../../../src/domain/rollout/blockers.ts";
 import { offerBatch } from "../../../src/activities/rollout/open-offers.ts";
 import { readEarlier } from "../../../src/store/plan/plan-history.ts";

@@ -23,7 +23,7 @@ import { join } from "node:path";
 import { WebSocketServer, type WebSocket } from "ws";
 import { stringify } from "yaml";
 import { BRAND } from "../../../src/domain/brand.ts";
-import { readUpdateComponent, type UpdateAttempt } from "../../../src/domain/update/health-report.ts";
+import { readUpdateComponent, type UpdateAttempt } from "../../../src/domain/updater/health-report.ts";
 import { demoBinary, runningPlatform, writeDemoBinary } from "../../../src/demo/host/binary.ts";
 import { decodeAgentToServer, encodeServerToAgent } from "../../../src/protocol/codec.ts";
 import {

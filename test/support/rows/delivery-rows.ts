@@ -1,9 +1,9 @@
 /** Minutes of flow reports, stored and settled as an API process does it, without waiting for them. */
 import { MINUTE_MS, MinuteTotals, startOf } from "../../../src/domain/delivery/minute-sums.ts";
-import type { FlowSummary, Signal } from "../../../src/domain/flow/summary.ts";
+import type { FlowSummary, Signal } from "../../../src/domain/data-flow/summary.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { SETTLED_AFTER_MS, settleMinutes, storeSums } from "../../../src/store/delivery/settle-minutes.ts";
-import { storeFlowReports } from "../../../src/store/flow/flow-reports.ts";
+import { storeFlowReports } from "../../../src/store/data-flow/flow-reports.ts";
 
 export const minutesAgo = (minutes: number): number => startOf(Date.now(), MINUTE_MS) - minutes * MINUTE_MS;
 

@@ -1,8 +1,8 @@
 /** Fleet `gateway` in the middle of a configuration rollout, with flow reports, a version history and a promotion chain. */
 import { createHash } from "node:crypto";
-import type { FlowSummary } from "../../../src/domain/flow/summary.ts";
+import type { FlowSummary } from "../../../src/domain/data-flow/summary.ts";
 import type { Pool } from "../../../src/store/database.ts";
-import { storeFlowReports } from "../../../src/store/flow/flow-reports.ts";
+import { storeFlowReports } from "../../../src/store/data-flow/flow-reports.ts";
 import { SECRET } from "./fleet-rows.ts";
 
 export const COMMITS = { old: "a".repeat(40), next: "b".repeat(40), head: "c".repeat(40) };

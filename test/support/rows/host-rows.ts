@@ -1,6 +1,6 @@
 /** Rows for the host page: flow reports, and hosts that are not a plain pair of collector and updater. */
 import type { Pool } from "../../../src/store/database.ts";
-import { storeFlowReports } from "../../../src/store/flow/flow-reports.ts";
+import { storeFlowReports } from "../../../src/store/data-flow/flow-reports.ts";
 import { HOSTS } from "./api-rows.ts";
 
 export const ODD_HOSTS = {

@@ -1,5 +1,5 @@
 /** Reports on watched collectors, as the API returns them. */
-import type { WatchedReport, WatchedReportGroup as Group } from "../../../src/domain/rest/watched.ts";
+import type { WatchedReport, WatchedReportGroup as Group } from "../../../src/domain/api-schemas/watched.ts";
 
 const idOf = (n: number): string => `${(n + 0xa00).toString(16)}f2a9c0b71`;
 

@@ -6,7 +6,7 @@ import { createEventHub, type EventHub } from "../../../src/api/observe/event-hu
 import { createLogger } from "../../../src/api/http/logger.ts";
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import { resolveGitLinks } from "../../../src/domain/config/git-web.ts";
-import type { Role } from "../../../src/domain/rest/auth/roles.ts";
+import type { Role } from "../../../src/domain/access/roles.ts";
 import type { Pool } from "../../../src/store/database.ts";
 import { createListener } from "../../../src/store/listen.ts";
 import { createApiToken } from "../../../src/store/auth/tokens.ts";

@@ -9,7 +9,7 @@ import { createGitopsActivities } from "../../../src/activities/gitops/gitops.ts
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { validateRevision } from "../../../src/domain/gitops/validate.ts";
-import type { CommitStatus } from "../../../src/domain/rest/commit.ts";
+import type { CommitStatus } from "../../../src/domain/api-schemas/commit.ts";
 import { createGitRemote } from "../../../src/git/remote.ts";
 import { readCommitStatus } from "../../../src/store/commit/commit-status.ts";
 import { readHistoryState } from "../../../src/store/commit/git-history.ts";

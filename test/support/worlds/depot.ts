@@ -9,7 +9,7 @@ import { nodeFs, type DepotFile, type DepotFs } from "../../../src/depot/disk/fi
 import { createDepotNode, type DepotNode, type Fence } from "../../../src/depot/node.ts";
 import { createGate } from "../../../src/depot/disk/locks.ts";
 import type { ReadSource } from "../../../src/depot/transfer/read-source.ts";
-import type { Floor } from "../../../src/domain/depot/trickle.ts";
+import type { Floor } from "../../../src/domain/depot/slow-transfer.ts";
 import { failure } from "../../../src/domain/errors.ts";
 import type { ForgetfulDisks } from "../fakes/forgetful-disks.ts";
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { onTestFailed, onTestFinished } from "vitest";
 import { stringify } from "yaml";
-import { editYaml } from "../../../src/domain/update/supervisor-config.ts";
+import { editYaml } from "../../../src/domain/updater/supervisor-config.ts";
 import { eventually } from "../eventually.ts";
 import { lowPort } from "../low-port.ts";
 import { replaceEach } from "../page-steps.ts";

@@ -2,18 +2,18 @@
  * The API's response types, derived from its schemas. The imports are type-only, so no server code reaches the bundle.
  */
 import type { z } from "zod";
-import type { agent, agentPage } from "../../../src/domain/rest/agent.ts";
-import type { fleet, fleets } from "../../../src/domain/rest/fleet.ts";
-import type { gitopsStatus, issue } from "../../../src/domain/rest/gitops.ts";
-import type { artifact, depotStatus } from "../../../src/domain/rest/artifact.ts";
-import type * as depotRest from "../../../src/domain/rest/depot.ts";
-import type { release } from "../../../src/domain/rest/release.ts";
-import type { retentionItem, retentionList } from "../../../src/domain/rest/retention.ts";
-import type { Problem as ProblemBody } from "../../../src/domain/rest/problem.ts";
-import type * as rest from "../../../src/domain/rest/rollout.ts";
-import type { me, ready, system } from "../../../src/domain/rest/system.ts";
-import type { overview, searchResult } from "../../../src/domain/rest/overview.ts";
-import type * as pages from "../../../src/domain/rest/rollout-pages.ts";
+import type { agent, agentPage } from "../../../src/domain/api-schemas/agent.ts";
+import type { fleet, fleets } from "../../../src/domain/api-schemas/fleet.ts";
+import type { gitopsStatus, issue } from "../../../src/domain/api-schemas/gitops.ts";
+import type { artifact, depotStatus } from "../../../src/domain/api-schemas/artifact.ts";
+import type * as depotRest from "../../../src/domain/api-schemas/depot.ts";
+import type { release } from "../../../src/domain/api-schemas/release.ts";
+import type { retentionItem, retentionList } from "../../../src/domain/api-schemas/retention.ts";
+import type { Problem as ProblemBody } from "../../../src/domain/api-schemas/problem.ts";
+import type * as rest from "../../../src/domain/api-schemas/rollout.ts";
+import type { me, ready, system } from "../../../src/domain/api-schemas/system.ts";
+import type { overview, searchResult } from "../../../src/domain/api-schemas/overview.ts";
+import type * as pages from "../../../src/domain/api-schemas/rollout-pages.ts";
 
 export type { Phase, RolloutState, WaveState } from "../../../src/domain/rollout/phases.ts";
 export type { Step } from "../../../src/domain/brand.ts";
@@ -50,7 +50,7 @@ export type ShortRows = z.output<typeof pages.shortRows>;
 export type Failures = z.output<typeof pages.failures>;
 export type FailureGroup = Failures["groups"][number];
 export type RolloutLog = z.output<typeof pages.rolloutLog>;
-export type { ReplicationHealth } from "../../../src/domain/artifact/replication-word.ts";
+export type { ReplicationHealth } from "../../../src/domain/artifact/replication-state.ts";
 export type Artifact = z.output<typeof artifact>;
 export type Release = z.output<typeof release>;
 export type RetentionItem = z.output<typeof retentionItem>;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { isWithin } from "../../../src/domain/fleet/fleet-patterns.ts";
-import { permissionsOf } from "../../../src/domain/rest/auth/access.ts";
-import { rightsFrom } from "../../../src/domain/rest/auth/rights.ts";
+import { permissionsOf } from "../../../src/domain/access/access.ts";
+import { rightsFrom } from "../../../src/domain/access/rights.ts";
 import { refusalOf } from "./permissions.ts";
 
 it.each(["web", "web-*", "*-eu", "w**b*u", "*"])("permits the same fleets as the server for %s", (pattern) => {

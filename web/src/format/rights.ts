@@ -1,5 +1,5 @@
 /** The roles of a token or session as text. */
-import type { Rights } from "../../../src/domain/rest/auth/rights.ts";
+import type { Rights } from "../../../src/domain/access/rights.ts";
 
 export function rightsText({ role, fleetRoles = [], fleetsOnly = false }: Rights): string {
   if (fleetRoles.length === 0) return role;

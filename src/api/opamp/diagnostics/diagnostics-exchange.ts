@@ -2,7 +2,7 @@
 import { BRAND } from "../../../domain/brand.ts";
 import { CHANNELS } from "../../../domain/channels.ts";
 import type { ReferenceReport } from "../../../domain/diagnostics/wire.ts";
-import { hasFeature } from "../../../domain/update/features.ts";
+import { hasFeature } from "../../../domain/updater/features.ts";
 import { decodeAgentToServer, Malformed } from "../../../protocol/codec.ts";
 import { diagnosticsIn, diagnosticsMessage } from "../../../protocol/diagnostics.ts";
 import type { AgentToServer } from "../../../protocol/messages.ts";

@@ -11,8 +11,8 @@ import { pipelinesOf } from "../../../domain/agents/evaluate-health.ts";
 import { receivesData } from "../../../domain/agents/receives-data.ts";
 import { platformOf } from "../../../domain/artifact/asset.ts";
 import { BRAND, CONTRACT_DEFAULTS } from "../../../domain/brand.ts";
-import { isOutcome, readUpdateComponent, type UpdateAttempt } from "../../../domain/update/health-report.ts";
-import { normalizeVersion } from "../../../domain/update/version.ts";
+import { isOutcome, readUpdateComponent, type UpdateAttempt } from "../../../domain/updater/health-report.ts";
+import { normalizeVersion } from "../../../domain/updater/version.ts";
 import { encodeHealth } from "../../../protocol/codec.ts";
 import { PACKAGE_STATUS, REMOTE_CONFIG_STATUS, textAttribute } from "../../../protocol/messages.ts";
 import type {

@@ -1,7 +1,7 @@
 /** Provides the agents' live state, as opposed to their rows, for detecting an unannounced restore. */
 import { BRAND } from "../../../domain/brand.ts";
-import type { UpdateAttempt } from "../../../domain/update/health-report.ts";
-import { normalizeVersion } from "../../../domain/update/version.ts";
+import type { UpdateAttempt } from "../../../domain/updater/health-report.ts";
+import { normalizeVersion } from "../../../domain/updater/version.ts";
 import { AGENT_CAPABILITY, hasBit, SERVER_FLAG } from "../../../protocol/messages.ts";
 import type { Returned } from "../../../store/restore-check/compare-agents.ts";
 import type { Connection } from "../transport/connection.ts";

@@ -2,7 +2,7 @@
  * The fast path for messages without changes: a heartbeat, or a health report that differs from the previous one in
  * timestamps at most. An updater may add a flow report, which is decoded later. It sends the smallest possible response.
  */
-import { FLOW_LIMITS } from "../../../domain/flow/wire.ts";
+import { FLOW_LIMITS } from "../../../domain/data-flow/wire.ts";
 import { isSameButTimes } from "../../../protocol/health-bytes.ts";
 import { scanAgentToServer } from "../../../protocol/scan.ts";
 import { uidToBytes } from "../../../protocol/uid.ts";

@@ -11,7 +11,7 @@ import { BRAND } from "../../../domain/brand.ts";
 import { CHANNELS } from "../../../domain/channels.ts";
 import { keyInUse, type Keys } from "../../../domain/config/rotation.ts";
 import { acceptsHandover } from "../../../domain/rollout/attempt/config-handover.ts";
-import type { UpdateAttempt } from "../../../domain/update/health-report.ts";
+import type { UpdateAttempt } from "../../../domain/updater/health-report.ts";
 import { AGENT_CAPABILITY, hasBit, REMOTE_CONFIG_STATUS } from "../../../protocol/messages.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";
 import {

@@ -4,7 +4,7 @@ import type { Pool } from "../../../store/database.ts";
 import type { Listener } from "../../../store/listen.ts";
 import { createComponentRequests } from "./request-components.ts";
 import { createDriftChecker } from "../effective-config/check-drift.ts";
-import { createFlowExchange } from "../flow/flow-exchange.ts";
+import { createFlowExchange } from "../data-flow/flow-exchange.ts";
 import { createHeartbeatPush } from "./push-heartbeat.ts";
 import type { Agent, Registry } from "../ingest/registry.ts";
 import { createCommands } from "./run-commands.ts";

@@ -1,6 +1,6 @@
 /** Builds the OpAMP message for an open offer. Pure: the token and the base URL are arguments. */
 import { BRAND } from "../../../domain/brand.ts";
-import { withV } from "../../../domain/update/version.ts";
+import { withV } from "../../../domain/updater/version.ts";
 import { handoverMessage } from "../../../protocol/config-handover.ts";
 import { PACKAGE_TYPE } from "../../../protocol/messages.ts";
 import type { AgentRemoteConfig, ServerToAgent } from "../../../protocol/messages.ts";

@@ -6,9 +6,9 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { CHANNELS } from "../../../domain/channels.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/rest/agent-config.ts";
-import { uid } from "../../../domain/rest/common.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/api-schemas/agent-config.ts";
+import { uid } from "../../../domain/api-schemas/common.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import {
   addCommand,
   giveUpCommand,

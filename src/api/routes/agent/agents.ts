@@ -8,9 +8,9 @@ import { maskSpec } from "../../../domain/gitops/mask-spec.ts";
 import { BRAND } from "../../../domain/brand.ts";
 import { silenceText } from "../../../domain/delivery/host-silence.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/rest/agent.ts";
-import { uid } from "../../../domain/rest/common.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/api-schemas/agent.ts";
+import { uid } from "../../../domain/api-schemas/common.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import type { HostAttempt } from "../../../domain/explain/explain-walk.ts";
 import {
   countFacets,

@@ -5,7 +5,7 @@ import { CHANNELS } from "../../../domain/channels.ts";
 import { printable } from "../../../domain/secrets/logs.ts";
 import type { HostRequest, HostResponse } from "../../../domain/diagnostics/wire.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import { hasFeature } from "../../../domain/update/features.ts";
+import { hasFeature } from "../../../domain/updater/features.ts";
 import { lockCommandTarget } from "../../../store/agent/agent-commands.ts";
 import { appendAudit, audit } from "../../../store/auth/audit.ts";
 import { transaction, type Db, type Pool } from "../../../store/database.ts";

@@ -14,8 +14,8 @@ import { LINUX_LAYOUT } from "../../../domain/agents/host-layout.ts";
 import { DEFAULT_DISTRIBUTION } from "../../../domain/artifact/asset.ts";
 import { resolveDistribution, type DistributionSettings } from "../../../domain/artifact/distribution.ts";
 import { failure } from "../../../domain/errors.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/auth/token.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/access/token.ts";
 import { privateCaOf } from "./private-ca.ts";
 import { watchSnippetRoute } from "./watch-snippet.ts";
 

@@ -2,10 +2,10 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import type { deleteBody } from "../../../domain/rest/agent.ts";
-import { dnsName, uid } from "../../../domain/rest/common.ts";
-import * as rest from "../../../domain/rest/host.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import type { deleteBody } from "../../../domain/api-schemas/agent.ts";
+import { dnsName, uid } from "../../../domain/api-schemas/common.ts";
+import * as rest from "../../../domain/api-schemas/host.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import { hasFleet, readHostAgents, readOfflineHosts, type HostAgent } from "../../../store/agent/hosts.ts";
 import {
   findHostCredentials,

@@ -3,8 +3,8 @@ import { randomUUID } from "node:crypto";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { failure } from "../../../domain/errors.ts";
 import { ImportRefused } from "../../../domain/import/refused.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import { watchSnippetRequest, watchSnippetResponse } from "../../../domain/rest/watch-snippet.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import { watchSnippetRequest, watchSnippetResponse } from "../../../domain/api-schemas/watch-snippet.ts";
 import { readSnippetBase } from "../../../domain/watch/snippet-base.ts";
 import { watchSnippet, type SnippetRequest } from "../../../domain/watch/snippet.ts";
 

@@ -2,11 +2,11 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { platformText } from "../../../domain/artifact/asset.ts";
-import { replicationWord, type CopyCounts } from "../../../domain/artifact/replication-word.ts";
+import { replicationWord, type CopyCounts } from "../../../domain/artifact/replication-state.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/rest/artifact.ts";
-import * as depotRest from "../../../domain/rest/depot.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/api-schemas/artifact.ts";
+import * as depotRest from "../../../domain/api-schemas/depot.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import type { DepotClient } from "../../../depot/client.ts";
 import { artifactById, listArtifacts, type ArtifactRow } from "../../../store/artifact/artifacts.ts";
 import { copiesOf, type CopyRow } from "../../../store/artifact/artifact-copies.ts";

@@ -1,8 +1,8 @@
 /** The distributions that the server's configuration declares. `myrctl` needs their file names for uploads. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { Distribution } from "../../../domain/artifact/distribution.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/release.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/api-schemas/release.ts";
 
 export const distributionRoutes =
   (distributions: readonly Distribution[]): FastifyPluginAsyncZod =>

@@ -1,8 +1,8 @@
 /** Releases: list, delete, revoke and unrevoke. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { failure } from "../../../domain/errors.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/release.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/api-schemas/release.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import {

@@ -6,7 +6,7 @@ import type { z } from "zod";
 import { resolveDistribution, type DistributionSettings } from "../../../domain/artifact/distribution.ts";
 import { describeUpload, checkUploadSpace } from "../../../domain/artifact/upload.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import type * as rest from "../../../domain/rest/upload.ts";
+import type * as rest from "../../../domain/api-schemas/upload.ts";
 import { appendAudit, audit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { listDepots } from "../../../store/depot/depots.ts";

@@ -5,8 +5,8 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { Readable } from "node:stream";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import { problem, problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/upload.ts";
+import { problem, problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/api-schemas/upload.ts";
 import { principalOf } from "../../auth/auth.ts";
 import { finish, open, receive, type UploadDeps } from "./upload-steps.ts";
 

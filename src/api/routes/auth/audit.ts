@@ -3,10 +3,10 @@ import { Readable } from "node:stream";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
-import { visibleDetail } from "../../../domain/rest/auth/visible-audit.ts";
-import { auditPage, auditVerdict } from "../../../domain/rest/auth/audit.ts";
-import { pageQuery } from "../../../domain/rest/common.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import { visibleDetail } from "../../../domain/access/visible-audit.ts";
+import { auditPage, auditVerdict } from "../../../domain/access/audit.ts";
+import { pageQuery } from "../../../domain/api-schemas/common.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import {
   exportAudit,
   listAudit,

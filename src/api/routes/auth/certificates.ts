@@ -2,8 +2,8 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { CHANNELS } from "../../../domain/channels.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/auth/token.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/access/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import {
   listCertificateLimits,

@@ -2,9 +2,9 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/rest/auth/token.ts";
-import { uid } from "../../../domain/rest/common.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/access/token.ts";
+import { uid } from "../../../domain/api-schemas/common.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import {
   findHostCredentials,

@@ -2,9 +2,9 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import { uid } from "../../../domain/rest/common.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/auth/session.ts";
+import { uid } from "../../../domain/api-schemas/common.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/access/session.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import {
@@ -18,7 +18,7 @@ import {
 import { principalOf } from "../../auth/auth.ts";
 import { sessionSecretOf, setSessionCookie } from "../../auth/session-cookie.ts";
 import type { Identity } from "./sign-in.ts";
-import { rightsOf } from "../../../domain/rest/auth/rights.ts";
+import { rightsOf } from "../../../domain/access/rights.ts";
 
 type SessionDeps = {
   pool: Pool;

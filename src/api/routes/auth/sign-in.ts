@@ -9,7 +9,7 @@ import type { ServerSettings } from "../../../domain/config/server-config.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
 import { isLocalPath } from "../../../domain/users/return-path.ts";
 import { evaluateSignIn, type SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
-import { signInWays } from "../../../domain/rest/auth/session.ts";
+import { signInWays } from "../../../domain/access/session.ts";
 import { appendAudit, audit, type AuditEntry } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { beginSignIn, bindUser, SIGN_IN_MS, takeSignIn } from "../../../store/auth/users.ts";
@@ -25,7 +25,7 @@ import {
   signInSecretOf,
 } from "../../auth/session-cookie.ts";
 import { SIGN_IN_STYLE, signInProblemPage } from "../../auth/sign-in-page.ts";
-import { rightsOf } from "../../../domain/rest/auth/rights.ts";
+import { rightsOf } from "../../../domain/access/rights.ts";
 
 export type Identity = { provider: IdentityProvider; rules: SignInRules };
 export type SignInDeps = {

@@ -2,9 +2,9 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import { uid } from "../../../domain/rest/common.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/auth/token.ts";
+import { uid } from "../../../domain/api-schemas/common.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/access/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { countTokenHosts, NO_HOSTS } from "../../../store/auth/token-members.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
@@ -18,7 +18,7 @@ import {
   type EnrollmentTokenRow,
 } from "../../../store/auth/tokens.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
-import { rightsFrom, rightsOf } from "../../../domain/rest/auth/rights.ts";
+import { rightsFrom, rightsOf } from "../../../domain/access/rights.ts";
 
 type TokenDeps = { pool: Pool; now: () => Date };
 const config = { access: "admin" } as const;

@@ -2,8 +2,8 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/rest/artifact.ts";
-import { badGateway, problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/api-schemas/artifact.ts";
+import { badGateway, problems } from "../../../domain/api-schemas/problem.ts";
 import type { DepotClient } from "../../../depot/client.ts";
 import type { NodeStatus } from "../../../domain/depot/node-status.ts";
 import { audit } from "../../../store/auth/audit.ts";

@@ -3,8 +3,8 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { explainNode } from "../../../domain/depot/explain-node.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/rest/depot.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+import * as rest from "../../../domain/api-schemas/depot.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction } from "../../../store/database.ts";
 import {

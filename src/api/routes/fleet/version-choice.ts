@@ -1,11 +1,11 @@
 /** Version choices: list the allowed versions, choose one, and clear the choice. */
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
-import { frameText } from "../../../domain/choice/choice.ts";
+import { frameText } from "../../../domain/version-choice/choice.ts";
 import { failure } from "../../../domain/errors.ts";
 import { findObject } from "../../../domain/gitops/snapshot.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import * as rest from "../../../domain/rest/version-choice.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import * as rest from "../../../domain/api-schemas/version-choice.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { chooseVersion, unchooseVersion, type ChoiceChange } from "../../../store/fleet/choices-change.ts";
 import { choosableVersions } from "../../../store/fleet/choices-read.ts";

@@ -12,8 +12,8 @@ import {
   gitopsStatus,
   syncAsked,
   type GitopsStatus,
-} from "../../../domain/rest/gitops.ts";
-import { problems } from "../../../domain/rest/problem.ts";
+} from "../../../domain/api-schemas/gitops.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import {

@@ -4,8 +4,8 @@ import type { FastifyRequest } from "fastify";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import { rolloutParams } from "../../../domain/rest/rollout.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import { rolloutParams } from "../../../domain/api-schemas/rollout.ts";
 import { checkControl } from "../../../domain/rollout/check-control.ts";
 import type { RollbackChoice } from "../../../domain/rollout/choose-rollback.ts";
 import { groupReturns } from "../../../domain/rollout/plan-rollback.ts";
@@ -18,7 +18,7 @@ import { getRollout, readFleet, type RolloutName } from "../../../store/rollout/
 import { principalOf } from "../../auth/auth.ts";
 import { showSiblings } from "../../views/show-siblings.ts";
 import type { RolloutRouteDeps } from "./rollouts.ts";
-import * as rest from "../../../domain/rest/rollback.ts";
+import * as rest from "../../../domain/api-schemas/rollback.ts";
 
 type Preview = z.output<typeof rest.rollbackPreview>;
 const tags = ["rollouts"];

@@ -4,9 +4,9 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { FAILURE_CLASSES, STEPS } from "../../../domain/brand.ts";
 import { failure } from "../../../domain/errors.ts";
-import { problems } from "../../../domain/rest/problem.ts";
-import { rolloutParams } from "../../../domain/rest/rollout.ts";
-import * as rest from "../../../domain/rest/rollout-pages.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import { rolloutParams } from "../../../domain/api-schemas/rollout.ts";
+import * as rest from "../../../domain/api-schemas/rollout-pages.ts";
 import { describeLog, LOG_KINDS } from "../../../domain/explain/describe-log.ts";
 import {
   groupFailures,

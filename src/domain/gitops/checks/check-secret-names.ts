@@ -3,7 +3,7 @@
  * for its URL prefixes: Git may name a secret but must not choose where it is sent. This is a warning, because CI
  * does not know the server's configuration.
  */
-import { checkPrefix } from "../../update/allowed-url.ts";
+import { checkPrefix } from "../../updater/allowed-url.ts";
 import type { Issue } from "../issue-codes.ts";
 import { locatedOf, report, type LocatedOf, type Revision } from "../revision.ts";
 

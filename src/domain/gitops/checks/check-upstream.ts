@@ -6,7 +6,7 @@ import { resolveDistribution, type DistributionSettings } from "../../artifact/d
 import { CONTRACT_DEFAULTS } from "../../brand.ts";
 import { definitionOf, typeOf, type Component } from "../../fleet/components.ts";
 import { renameOf } from "../../fleet/renamed-components.ts";
-import { compareVersions, normalizeVersion } from "../../update/version.ts";
+import { compareVersions, normalizeVersion } from "../../updater/version.ts";
 import type { ComponentList, ComponentProblem } from "../component-list.ts";
 import type { Issue } from "../issue-codes.ts";
 import type { Blueprint } from "../kinds.ts";

@@ -1,6 +1,6 @@
 /** The `dataFlow` field of a RolloutPolicy. */
 import { z } from "zod";
-import { SIGNALS } from "../../flow/summary.ts";
+import { SIGNALS } from "../../data-flow/summary.ts";
 import { parseDuration } from "../duration.ts";
 import { duration, refuse } from "./fields.ts";
 

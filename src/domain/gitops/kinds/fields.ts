@@ -1,7 +1,7 @@
 /** Fields that several kinds share. One definition yields the type, strict validation and the editors' JSON Schema. */
 import { parse as parseSemver } from "semver";
 import { z } from "zod";
-import { withoutV } from "../../update/version.ts";
+import { withoutV } from "../../updater/version.ts";
 import { parseDuration } from "../duration.ts";
 import type { IssueCode } from "../issue-codes.ts";
 import { isPlainMap, type PlainMap } from "../parse/plain-json.ts";

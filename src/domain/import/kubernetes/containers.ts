@@ -1,6 +1,6 @@
 /** Finds the containers that run a configuration, and the collector version of their image. */
-import { collectorProblem, TESTED_SUPERVISORS } from "../../update/supervisor-support.ts";
-import { normalizeVersion } from "../../update/version.ts";
+import { collectorProblem, TESTED_SUPERVISORS } from "../../updater/supervisor-support.ts";
+import { normalizeVersion } from "../../updater/version.ts";
 import { valueAt } from "../../value-at.ts";
 import type { ImageVersion } from "../plan-import.ts";
 import { RESOURCE, type Embedded } from "./embedded.ts";

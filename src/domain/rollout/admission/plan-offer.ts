@@ -6,7 +6,7 @@ import { refuseOffer, type OfferHost } from "../attempt/check-offer.ts";
 import { acceptsHandover, isPaired, isStaleHalf } from "../attempt/config-handover.ts";
 import type { CancelCode } from "../attempt/transition.ts";
 import type { Direction, Part } from "../phases.ts";
-import { stepBackOf, type GoodVersion, type StepBack } from "../way-back.ts";
+import { stepBackOf, type GoodVersion, type StepBack } from "../rollback-target.ts";
 
 export type OfferedHost = OfferHost & {
   /** Null: the platform's artifact is not there yet, or its release was revoked. */

@@ -1,7 +1,7 @@
 /** The inputs for evaluating one attempt: its row, its open offer, and the host's reports. Times in ms. */
 import type { FailureClass } from "../../brand.ts";
-import type { StepReport, UpdateAttempt } from "../../update/health-report.ts";
-import { compareVersions } from "../../update/version.ts";
+import type { StepReport, UpdateAttempt } from "../../updater/health-report.ts";
+import { compareVersions } from "../../updater/version.ts";
 import type { Direction, InFlightPhase, Part, Phase } from "../phases.ts";
 
 /** RemoteConfigStatuses of OpAMP. */

@@ -3,7 +3,7 @@ import { platformOf } from "../../artifact/asset.ts";
 import type { ErrorCode } from "../../errors.ts";
 import { failure } from "../../errors.ts";
 import { NEEDS_UPDATER, type CarrierKind } from "../../executor/executors.ts";
-import { compareVersions } from "../../update/version.ts";
+import { compareVersions } from "../../updater/version.ts";
 import type { Goal } from "./attempt-facts.ts";
 import { isPaired } from "./config-handover.ts";
 

@@ -5,7 +5,7 @@
 import { BRAND } from "../../brand.ts";
 import type { CarrierKind } from "../../executor/executors.ts";
 import type { Goal, TargetChange } from "./attempt-facts.ts";
-import { hasFeature } from "../../update/features.ts";
+import { hasFeature } from "../../updater/features.ts";
 
 /** `features`: the value of the updater's attribute; updaters of 0.1.0 send none. */
 export const acceptsHandover = (features: unknown): boolean => hasFeature(features, BRAND.features.configHandover);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { BASE_CONFIG, BASE_CONFIG_WITHOUT_NOP } from "../../agents/base-config.ts";
-import type { UpdateAttempt } from "../../update/health-report.ts";
+import type { UpdateAttempt } from "../../updater/health-report.ts";
 import {
   CONFIG_STATUS,
   openingOf,

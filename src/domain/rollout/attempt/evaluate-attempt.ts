@@ -11,8 +11,8 @@
 import { DateTime } from "luxon";
 import { incompatibleText } from "../../agents/config-state.ts";
 import { BRAND, CONTRACT_DEFAULTS, type FailureClass, type Step } from "../../brand.ts";
-import { failureClassOf, isOutcome, type UpdateAttempt } from "../../update/health-report.ts";
-import { CLASS_OF_STEP } from "../../update/step-error.ts";
+import { failureClassOf, isOutcome, type UpdateAttempt } from "../../updater/health-report.ts";
+import { CLASS_OF_STEP } from "../../updater/step-error.ts";
 import {
   CONFIG_STATUS,
   goalOf,

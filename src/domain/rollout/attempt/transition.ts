@@ -2,7 +2,7 @@
 import type { ErrorCode } from "../../errors.ts";
 import type { Intent } from "../blockers.ts";
 import { isFinalPhase, isInFlight, type Direction, type Part, type Phase } from "../phases.ts";
-import type { StepBack } from "../way-back.ts";
+import type { StepBack } from "../rollback-target.ts";
 import type { AttemptFacts, AttemptFlow, Transition } from "./attempt-facts.ts";
 
 /** Why an attempt ends without a result. None of these is a failure. */

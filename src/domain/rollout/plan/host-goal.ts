@@ -1,6 +1,6 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
-import { compareVersions, isSemver } from "../../update/version.ts";
-import { closesWayBack, describeObstacle, wayBackTo, type Downgrades } from "../way-back.ts";
+import { compareVersions, isSemver } from "../../updater/version.ts";
+import { closesWayBack, describeObstacle, wayBackTo, type Downgrades } from "../rollback-target.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 
 /** What became of the fleet's desired state. */

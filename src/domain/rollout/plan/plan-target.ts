@@ -1,10 +1,10 @@
 /** Plans one host: what must change to reach a state, or why the host is skipped. */
 import type { FailureClass } from "../../brand.ts";
 import { failure } from "../../errors.ts";
-import { compareVersions, isSemver } from "../../update/version.ts";
+import { compareVersions, isSemver } from "../../updater/version.ts";
 import type { Intent } from "../blockers.ts";
 import type { Freeze } from "../freeze.ts";
-import type { Downgrades } from "../way-back.ts";
+import type { Downgrades } from "../rollback-target.ts";
 
 export type WantedState = {
   version: string | null;

@@ -8,7 +8,7 @@ import { isHeld, type HoldEntry } from "../holds.ts";
 import { runsConfig, type FleetGoal, type KnownGood, type Stage } from "./host-goal.ts";
 import { HELD_STATES, type Ending } from "../phases.ts";
 import { desiredOf, leftOutOf, planChange, type Change } from "./plan-change.ts";
-import { planStragglers } from "./plan-stragglers.ts";
+import { planStragglers } from "./plan-other-hosts.ts";
 import { targetOf, withoutDeparted, type LeftOut, type PlanHost, type PlanTarget } from "./plan-target.ts";
 import { markStop, type Compared, type ReadSettings, type RolloutChange, type Stop } from "./stops.ts";
 import { canProveNow, lacksWitness, wantsUnproven, type ProofFacts } from "./unproven.ts";

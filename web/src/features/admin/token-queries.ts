@@ -1,8 +1,8 @@
 /** Queries of the tokens page. No event announces these changes, so each visit reloads them. A new secret is never cached. */
 import { queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { sessions } from "../../../../src/domain/rest/auth/session.ts";
-import type * as token from "../../../../src/domain/rest/auth/token.ts";
+import type { sessions } from "../../../../src/domain/access/session.ts";
+import type * as token from "../../../../src/domain/access/token.ts";
 import { get } from "../../api/api.ts";
 
 export type ApiToken = z.output<typeof token.apiTokens>["items"][number];

@@ -1,5 +1,5 @@
 /** Commands to a host's agents. The server confirms delivery; the agent's next report shows the result. */
-import type { ReloadResult } from "../../../../src/domain/rest/diagnostics.ts";
+import type { ReloadResult } from "../../../../src/domain/api-schemas/diagnostics.ts";
 import { sendChange } from "../../api/api.ts";
 import { reasonFlag, reasonOf } from "../../ui/action-dialog.tsx";
 import { Actions, type Action } from "../../ui/actions.tsx";

@@ -1,7 +1,7 @@
 /** A host's log lines. Each read is audited, so only a click loads them, never an event or a timer. */
 import { useMutation } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
-import type { FailureLogs, HostLogs as Logs } from "../../../../src/domain/rest/diagnostics.ts";
+import type { FailureLogs, HostLogs as Logs } from "../../../../src/domain/api-schemas/diagnostics.ts";
 import { get } from "../../api/api.ts";
 import { Callout } from "../../ui/callout.tsx";
 import { Card } from "../../ui/card.tsx";

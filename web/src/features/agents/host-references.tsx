@@ -1,6 +1,6 @@
 /** The variables and files that a host's configuration needs, and whether the host has them. */
 import { useQuery } from "@tanstack/react-query";
-import type { HostReferences as References } from "../../../../src/domain/rest/diagnostics.ts";
+import type { HostReferences as References } from "../../../../src/domain/api-schemas/diagnostics.ts";
 import { get } from "../../api/api.ts";
 import { Card } from "../../ui/card.tsx";
 import { DataTable, type Column } from "../../ui/data-table.tsx";

@@ -1,9 +1,9 @@
 /** Queries of the host list and the host page. Keys that start with `agents` are reloaded by events. */
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { agentConfig, commandAnswer } from "../../../../src/domain/rest/agent-config.ts";
-import type { agentAttempts, agentDetail, explanation } from "../../../../src/domain/rest/agent.ts";
-import type { agentFlow } from "../../../../src/domain/rest/flow.ts";
+import type { agentConfig, commandAnswer } from "../../../../src/domain/api-schemas/agent-config.ts";
+import type { agentAttempts, agentDetail, explanation } from "../../../../src/domain/api-schemas/agent.ts";
+import type { agentFlow } from "../../../../src/domain/api-schemas/data-flow.ts";
 import { get, Problem } from "../../api/api.ts";
 import type { AgentPage } from "../../api/api-types.ts";
 import { hostOf, partnerOf, type Host } from "./host.ts";

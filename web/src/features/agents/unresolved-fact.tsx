@@ -2,7 +2,7 @@
 import { Fragment } from "react";
 import { Link } from "react-router";
 import { plural } from "../../format/counts.ts";
-import type { UnresolvedReference } from "../../../../src/domain/rest/diagnostics.ts";
+import type { UnresolvedReference } from "../../../../src/domain/api-schemas/diagnostics.ts";
 import { Fact } from "../../ui/facts.tsx";
 import { hostPath } from "./host-path.ts";
 

@@ -1,7 +1,7 @@
 /** Queries of the audit page. No event announces new entries, so the list is refetched on each visit. */
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { auditPage, auditVerdict } from "../../../../src/domain/rest/auth/audit.ts";
+import type { auditPage, auditVerdict } from "../../../../src/domain/access/audit.ts";
 import { get } from "../../api/api.ts";
 
 type AuditPage = z.output<typeof auditPage>;

@@ -1,7 +1,7 @@
 /** The distinct configuration changes of a rollout, and the hosts that none of them covers. */
 import { useMemo, useState } from "react";
 import { Link } from "react-router";
-import type { RolloutChanges } from "../../../../src/domain/rest/rollout-pages.ts";
+import type { RolloutChanges } from "../../../../src/domain/api-schemas/rollout-pages.ts";
 import { number, plural } from "../../format/counts.ts";
 import { diffRows } from "../../format/diff-lines.ts";
 import { DiffView } from "../../ui/diff-view.tsx";

@@ -1,6 +1,6 @@
 /** What a rollout changes: its commit, the versions, and the configuration diffs grouped by distinct change. */
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import type { RolloutChanges as Changes } from "../../../../src/domain/rest/rollout-pages.ts";
+import type { RolloutChanges as Changes } from "../../../../src/domain/api-schemas/rollout-pages.ts";
 import { get, rolloutPath } from "../../api/api.ts";
 import type { Rollout } from "../../api/api-types.ts";
 import { readRollout } from "../../api/reads.ts";

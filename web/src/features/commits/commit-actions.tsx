@@ -1,7 +1,7 @@
 /** Pause, abort and rollback for every fleet of a commit. Each dialog shows a dry run first. */
 import { useQuery } from "@tanstack/react-query";
 import type { CommitControl } from "../../../../src/domain/commit/commit-state.ts";
-import type { CommitControlAnswer, CommitStatus } from "../../../../src/domain/rest/commit.ts";
+import type { CommitControlAnswer, CommitStatus } from "../../../../src/domain/api-schemas/commit.ts";
 import { newIdempotencyKey, sendChange } from "../../api/api.ts";
 import { useMe } from "../../app/me.ts";
 import { refusalOf } from "../../app/permissions.ts";

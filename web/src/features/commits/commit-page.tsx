@@ -1,7 +1,7 @@
 /** One commit, and how far it has come in each fleet. */
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
-import type { CommitFleet, CommitStatus } from "../../../../src/domain/rest/commit.ts";
+import type { CommitFleet, CommitStatus } from "../../../../src/domain/api-schemas/commit.ts";
 import { get } from "../../api/api.ts";
 import { NotFound } from "../../app/error-pages.tsx";
 import { number, plural } from "../../format/counts.ts";

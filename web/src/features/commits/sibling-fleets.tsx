@@ -1,5 +1,5 @@
 /** Warns that a rollback leaves the same commit in other fleets. */
-import type { SiblingFleet } from "../../../../src/domain/rest/commit.ts";
+import type { SiblingFleet } from "../../../../src/domain/api-schemas/commit.ts";
 import { plural } from "../../format/counts.ts";
 import { Callout } from "../../ui/callout.tsx";
 import { CommitStatusLink } from "./commit-link.tsx";

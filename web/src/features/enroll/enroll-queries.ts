@@ -1,9 +1,9 @@
 /** Queries for enrolling a host. No key or response here contains a token. */
 import { queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type * as token from "../../../../src/domain/rest/auth/token.ts";
-import type { gitObjectDetail } from "../../../../src/domain/rest/gitops-objects.ts";
-import type { distributionList } from "../../../../src/domain/rest/release.ts";
+import type * as token from "../../../../src/domain/access/token.ts";
+import type { gitObjectDetail } from "../../../../src/domain/api-schemas/gitops-objects.ts";
+import type { distributionList } from "../../../../src/domain/api-schemas/release.ts";
 import type { AgentPage } from "../../api/api-types.ts";
 import { get, newIdempotencyKey, sendChange } from "../../api/api.ts";
 import { queries } from "../../api/live.ts";

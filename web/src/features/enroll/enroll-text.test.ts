@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { DEFAULT_DISTRIBUTION as SERVER_DEFAULT } from "../../../../src/domain/artifact/asset.ts";
-import { newEnrollmentToken } from "../../../../src/domain/rest/auth/token.ts";
+import { newEnrollmentToken } from "../../../../src/domain/access/token.ts";
 import { enrollCommand } from "./enroll-command.ts";
 import { DEFAULT_DISTRIBUTION, defaultTokenName, labelLines, parseLabels } from "./enroll-text.ts";
 

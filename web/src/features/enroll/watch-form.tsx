@@ -1,7 +1,7 @@
 /** The first step of watching a collector: where it runs, and the lists that the snippet must keep. */
 import { useState, type FormEvent } from "react";
 import type { z } from "zod";
-import type { watchSnippetResponse } from "../../../../src/domain/rest/watch-snippet.ts";
+import type { watchSnippetResponse } from "../../../../src/domain/api-schemas/watch-snippet.ts";
 import type { SnippetTarget } from "../../../../src/domain/watch/snippet-base.ts";
 import { newIdempotencyKey, problemOf, sendChange } from "../../api/api.ts";
 import { failureText } from "../../api/failure-text.ts";

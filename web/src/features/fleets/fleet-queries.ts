@@ -1,10 +1,10 @@
 /** Queries of the fleet pages. Events refresh the keys that begin with `fleets`: see `api/stream/topics.ts`. */
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { flowHistory } from "../../../../src/domain/rest/delivery.ts";
-import type * as rest from "../../../../src/domain/rest/fleet.ts";
-import type { fleetFlow } from "../../../../src/domain/rest/flow.ts";
-import type { choiceChange, choosableList } from "../../../../src/domain/rest/version-choice.ts";
+import type { flowHistory } from "../../../../src/domain/api-schemas/delivery.ts";
+import type * as rest from "../../../../src/domain/api-schemas/fleet.ts";
+import type { fleetFlow } from "../../../../src/domain/api-schemas/data-flow.ts";
+import type { choiceChange, choosableList } from "../../../../src/domain/api-schemas/version-choice.ts";
 import { get } from "../../api/api.ts";
 import type { AgentPage, Fleet } from "../../api/api-types.ts";
 import { readFleets } from "../../api/reads.ts";

@@ -2,7 +2,7 @@
 import { queryOptions, useQuery } from "@tanstack/react-query";
 import { Snowflake } from "lucide-react";
 import type { z } from "zod";
-import type * as rest from "../../../../src/domain/rest/freeze.ts";
+import type * as rest from "../../../../src/domain/api-schemas/freeze.ts";
 import { get, sendChange } from "../../api/api.ts";
 import { readFleets } from "../../api/reads.ts";
 import { useNow } from "../../app/clock.ts";

@@ -1,9 +1,9 @@
 /** Queries of the Git pages. A `gitops` event refetches all of them, except a plan preview. */
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { appliedCommits, gitopsIssues } from "../../../../src/domain/rest/gitops.ts";
-import type { gitObjectDetail, gitObjects } from "../../../../src/domain/rest/gitops-objects.ts";
-import type { PlanPreview } from "../../../../src/domain/rest/plan.ts";
+import type { appliedCommits, gitopsIssues } from "../../../../src/domain/api-schemas/gitops.ts";
+import type { gitObjectDetail, gitObjects } from "../../../../src/domain/api-schemas/gitops-objects.ts";
+import type { PlanPreview } from "../../../../src/domain/api-schemas/plan.ts";
 import { get, newIdempotencyKey, sendChange } from "../../api/api.ts";
 
 export type AppliedCommit = z.output<typeof appliedCommits>["items"][number];

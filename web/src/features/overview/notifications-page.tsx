@@ -1,7 +1,7 @@
 /** Notifications, newest first. No event announces new ones, so the list is refetched on each visit. */
 import { infiniteQueryOptions, useInfiniteQuery } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { notificationPage } from "../../../../src/domain/rest/notification.ts";
+import type { notificationPage } from "../../../../src/domain/api-schemas/notification.ts";
 import { get } from "../../api/api.ts";
 import { pathOfHashLink } from "../../app/hash-links.ts";
 import { useMe } from "../../app/me.ts";

@@ -1,7 +1,7 @@
 /** Queries of the notices page and of the count in the navigation. */
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { noticePage } from "../../../../src/domain/rest/notice.ts";
+import type { noticePage } from "../../../../src/domain/api-schemas/notice.ts";
 import { get } from "../../api/api.ts";
 
 export type NoticePage = z.output<typeof noticePage>;

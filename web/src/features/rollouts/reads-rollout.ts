@@ -1,8 +1,8 @@
 /** Queries of the rollout pages. */
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
-import type { rollbackPreview } from "../../../../src/domain/rest/rollback.ts";
-import type { nextWave } from "../../../../src/domain/rest/rollout-pages.ts";
+import type { rollbackPreview } from "../../../../src/domain/api-schemas/rollback.ts";
+import type { nextWave } from "../../../../src/domain/api-schemas/rollout-pages.ts";
 import { get, rolloutPath } from "../../api/api.ts";
 import type { RolloutLog, RolloutPage, RolloutState } from "../../api/api-types.ts";
 

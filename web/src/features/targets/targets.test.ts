@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { FAILURE_CLASSES, STEPS } from "../../../../src/domain/brand.ts";
-import { MARKS } from "../../../../src/domain/rest/rollout-pages.ts";
+import { MARKS } from "../../../../src/domain/api-schemas/rollout-pages.ts";
 import { PHASES } from "../../../../src/domain/rollout/phases.ts";
 import type { ShortRows } from "../../api/api-types.ts";
 import { cutMiddle, filterOf, filterRows, filterText, queryOf, unpackRows, withCause } from "./targets.ts";

@@ -1,5 +1,5 @@
 /** What the page concludes from the report on watched collectors. Pure. Its test compares it with myrctl's. */
-import type { WatchedReport, WatchedReportGroup } from "../../../../src/domain/rest/watched.ts";
+import type { WatchedReport, WatchedReportGroup } from "../../../../src/domain/api-schemas/watched.ts";
 import { plural } from "../../format/counts.ts";
 
 export type Report = WatchedReport;

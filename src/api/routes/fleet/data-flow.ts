@@ -1,0 +1,133 @@
+/** Data flow of a host and of a fleet. */
+import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
+import { z } from "zod";
+import { failure } from "../../../domain/errors.ts";
+import { joinRecent, SHOWN_MS, sumRates, type FlowRates } from "../../../domain/data-flow/rates.ts";
+import { collectorStartMs, UNAVAILABLE_TEXT, type FlowSample } from "../../../domain/data-flow/summary.ts";
+import { fleets as fleetsOf } from "../../../domain/gitops/snapshot.ts";
+import { dnsName, uid } from "../../../domain/api-schemas/common.ts";
+import { flowHistory, flowHistoryQuery } from "../../../domain/api-schemas/delivery.ts";
+import * as rest from "../../../domain/api-schemas/data-flow.ts";
+import { problems } from "../../../domain/api-schemas/problem.ts";
+import type { Pool } from "../../../store/database.ts";
+import { readFlowSamples } from "../../../store/data-flow/flow-reports.ts";
+import { hasHosts, readFleetFlow, readHostFlow, type FlowState } from "../../../store/data-flow/flow-views.ts";
+import { readSnapshot } from "../../../store/gitops/gitops.ts";
+import { showFlowHistory } from "../../views/show-delivery.ts";
+
+export const flowRoutes =
+  ({ pool, now }: { pool: Pool; now: () => Date }): FastifyPluginAsyncZod =>
+  async (app) => {
+    app.route({
+      method: "GET",
+      url: "/agents/:uid/flow",
+      schema: {
+        tags: ["agents"],
+        summary: "Get a collector's data flow and its recent history",
+        params: z.object({ uid }),
+        response: { ...problems, 200: rest.agentFlow },
+      },
+      handler: (request) => showHost(pool, request.params.uid),
+    });
+    app.route({
+      method: "GET",
+      url: "/fleets/:name/flow",
+      schema: {
+        tags: ["fleets"],
+        summary: "Get a fleet's data flow by signal and component",
+        params: z.object({ name: dnsName }),
+        response: { ...problems, 200: rest.fleetFlow },
+      },
+      handler: (request) => showFleet(pool, request.params.name),
+    });
+    app.route({
+      method: "GET",
+      url: "/fleets/:name/flow-history",
+      schema: {
+        tags: ["fleets"],
+        summary: "Get a fleet's throughput by exporter over time, with its rollouts",
+        params: z.object({ name: dnsName }),
+        querystring: flowHistoryQuery,
+        response: { ...problems, 200: flowHistory },
+      },
+      handler: async ({ params: { name }, query }) => {
+        const history = await showFlowHistory(pool, name, query.hours, now().getTime());
+        if (history.times.length === 0) await mustExist(pool, name);
+        return history;
+      },
+    });
+  };
+
+const STATE_TEXT: Readonly<Record<FlowState, string>> = {
+  reporting: "the updater reports the collector's metrics",
+  stalled: "an exporter has data but sends none",
+  unavailable: "the updater cannot read the collector's metrics",
+  stale: "the updater has stopped reporting",
+  not_reported: "no updater has reported; this needs a linked updater newer than 0.1.0",
+};
+
+const hasSample = (state: FlowState): boolean => state === "reporting" || state === "stalled";
+
+async function showHost(pool: Pool, agent: string): Promise<z.output<typeof rest.agentFlow>> {
+  const found = await readHostFlow(pool, agent);
+  if (found === undefined) throw failure("not_found", { what: `agent ${agent}` });
+  const { host, state, latest } = found;
+  const samples = (await readFlowSamples(pool, [host], 0)).get(host) ?? [];
+  const current = hasSample(state) ? joinRecent(samples, SHOWN_MS) : undefined;
+  const reason = state === "unavailable" && latest !== undefined && "unavailable" in latest ? latest.unavailable : null;
+  return {
+    uid: host,
+    state,
+    reason,
+    message: reason === null ? STATE_TEXT[state] : UNAVAILABLE_TEXT[reason],
+    reportedAt: latest === undefined ? null : new Date(latest.atMs).toISOString(),
+    current: current === undefined ? null : showWindow(current),
+    history: samples.map(showWindow),
+  };
+}
+
+const showWindow = (sample: FlowSample): z.output<typeof rest.agentFlow>["history"][number] => ({
+  at: new Date(sample.atMs).toISOString(),
+  windowSeconds: sample.windowMs / 1_000,
+  collectorStartedAt: new Date(collectorStartMs(sample)).toISOString(),
+  memoryBytes: sample.memoryBytes,
+  restarts: sample.restarts,
+  rates: sumRates([sample]),
+});
+
+/** Hosts choose their component IDs, so a fleet can have as many as it has hosts. */
+const MAX_COMPONENTS = 500;
+
+async function showFleet(pool: Pool, fleet: string): Promise<z.output<typeof rest.fleetFlow>> {
+  const hosts = await readFleetFlow(pool, fleet);
+  if (hosts.length === 0) await mustExist(pool, fleet);
+  const samples = hosts.flatMap(({ state, latest }) => (hasSample(state) && latest && "run" in latest ? latest : []));
+  const count = (wanted: FlowState): number => hosts.filter(({ state }) => state === wanted).length;
+  const { signals, receivers, processors, exporters }: FlowRates = sumRates(samples);
+  return {
+    fleet,
+    hosts: {
+      total: hosts.length,
+      reporting: samples.length,
+      stalled: count("stalled"),
+      unavailable: count("unavailable"),
+    },
+    rates: {
+      signals,
+      receivers: mostUsed(receivers),
+      processors: mostUsed(processors),
+      exporters: mostUsed(exporters),
+    },
+    truncated: [receivers, processors, exporters].some(({ length }) => length > MAX_COMPONENTS),
+  };
+}
+
+const mostUsed = <C extends { hosts: number }>(components: C[]): C[] =>
+  components.toSorted((a, b) => b.hosts - a.hosts).slice(0, MAX_COMPONENTS);
+
+async function mustExist(pool: Pool, fleet: string): Promise<void> {
+  if (await hasHosts(pool, fleet)) return;
+  const snapshot = await readSnapshot(pool);
+  if (snapshot === undefined || !fleetsOf(snapshot).some(({ name }) => name === fleet))
+    throw failure("not_found", { what: `fleet ${fleet}` });
+}

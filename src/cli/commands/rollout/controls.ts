@@ -1,0 +1,72 @@
+/** `myrctl approve|pause|resume|retry|rollback|abort|promote|skip-window`, and the same below `rollouts`. */
+import { Option, type Command } from "commander";
+import { CONTROL_NAMES, type ControlName } from "../../../domain/api-schemas/rollout.ts";
+import type { Context } from "../../command.ts";
+import { approve } from "./approve.ts";
+import { COMMIT_OPTION, sendCommitControl } from "./commit-control.ts";
+import { asRollback } from "./rollback.ts";
+import { sendControl, type ControlOptions } from "./send-control.ts";
+
+export function addControls(parent: Command, context: Context): void {
+  for (const control of CONTROL_NAMES) {
+    const command = parent
+      .command(control)
+      .summary(HELP[control])
+      .description([HELP[control], DETAILS[control]].filter(Boolean).join("\n\n"))
+      .option("--reason <text>", REASON_HELP[control] ?? "Reason, recorded in the audit log")
+      .addOption(
+        new Option("--wave <name>", "Fail unless this is the wave that is waiting").hideHelp(control !== "approve"),
+      )
+      .option("--idempotency-key <key>", "Repeat an earlier request; requests with the same key take effect once");
+    if (control === "retry")
+      command.option("--reapply", "Roll the change out again, although its rollback has failed on some hosts");
+    if (control === "rollback") asRollback(command, context);
+    else if (control === "pause" || control === "abort")
+      command
+        .argument("[rollout]", "Rollout as FLEET/N, for example edge/9")
+        .option(...COMMIT_OPTION)
+        .action(async (name: string | undefined, options: ControlOptions & { commit?: string }) =>
+          name === undefined || options.commit !== undefined
+            ? sendCommitControl(context, control, name, options)
+            : sendControl(context, control, name, options),
+        );
+    else
+      command
+        .argument("<rollout>", "Rollout as FLEET/N, for example edge/9")
+        .action(async (name: string, options: ControlOptions) =>
+          control === "approve" ? approve(context, name, options) : sendControl(context, control, name, options),
+        );
+  }
+}
+
+const HELP: Record<ControlName, string> = {
+  approve: "Approve the wave that is waiting for approval",
+  pause: "Pause a rollout; updates in progress finish",
+  resume: "Resume a paused rollout",
+  retry: "Retry the hosts that did not succeed",
+  rollback: "Roll updated hosts back to the last known good state",
+  abort: "Abort a rollout; updated hosts keep the change",
+  promote: "Skip a rollout's wait for the fleet that it follows",
+  "skip-window": "Let a rollout run outside its maintenance windows",
+};
+const REASON_HELP: Partial<Record<ControlName, string>> = {
+  resume:
+    "Reason, recorded in the audit log; required after the failure threshold was exceeded or a wave had no healthy host",
+  rollback: "Reason, recorded in the audit log (required)",
+  abort: "Reason, recorded in the audit log (required)",
+  promote: "Reason, recorded in the audit log (required)",
+  "skip-window": "Reason, recorded in the audit log (required)",
+};
+/** Details that do not fit in the list of commands. */
+const DETAILS: Partial<Record<ControlName, string>> = {
+  approve: "It first prints whether the updated hosts deliver data. It does not ask for confirmation.",
+  pause: "No new offers are made until you resume. This also stops a rollback.",
+  retry:
+    "If a rollback has failed on some hosts, this repeats the rollback. After any other rollback, it rolls the change out again.",
+  promote: "This covers one rollout. A new stop in the leading fleet holds the rollout again.",
+  "skip-window": "This covers one rollout, and lifts no freeze. The next rollout and the catch-up keep their windows.",
+  rollback:
+    "With a fleet, this undoes the newest change that reached a host. With a rollout, it undoes that rollout and all later ones. It prints a preview first, and does not ask for confirmation.",
+  abort:
+    "Pending hosts are cancelled and offers are withdrawn where possible. The change stays blocked until a retry or a new commit.",
+};

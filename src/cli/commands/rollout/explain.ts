@@ -1,0 +1,57 @@
+/** `myrctl explain agent`: a host's state in one sentence, then the origin of its version and configuration. */
+import type { Command } from "commander";
+import { answered, type Schemas } from "../../../client/client.ts";
+import type { Context } from "../../command.ts";
+import { uidOf } from "../../host-name.ts";
+import { fields, plain, sections, type Field, type Fit } from "../../output/print.ts";
+import { stepsText } from "../../output/steps-text.ts";
+import { nextFields } from "../../output/target-text.ts";
+
+type Explanation = Schemas["Explanation"];
+
+export function addExplain(program: Command, context: Context): void {
+  program
+    .command("explain")
+    .description("Explain why an agent is or is not up to date")
+    .command("agent")
+    .argument("<host>", "Host name or agent UID")
+    .description("Explain why a host is not updated, and trace its version and configuration to their source")
+    .action(async (host: string) => explainAgent(context, host));
+}
+
+export async function explainAgent(context: Context, host: string): Promise<void> {
+  const api = await context.api();
+  const uid = await uidOf(context, host);
+  const answer = await answered(api.GET("/api/v1/agents/{uid}/explain", { params: { path: { uid } } }));
+  context.show(answer, (fit) => explanationText(answer, fit));
+}
+
+export function explanationText(it: Explanation, fit?: Fit): string {
+  const details = fields(it.because.map(detailField), "  ");
+  return sections(
+    plain(it.says),
+    fields(nextFields(it)),
+    stepsText("To manage this host:", it.steps ?? [], fit),
+    walkText("Version", it.version),
+    walkText("Configuration", it.configuration),
+    details === "" ? "" : `Details:\n${details}`,
+  );
+}
+
+/** Most statements have the form `Label: value`. A reason that only repeats the statement is left out. */
+function detailField({ what, why }: Explanation["because"][number]): Field {
+  const [, label = "Note", value = what] = /^([A-Z][\w ]{0,24}): (.+)$/s.exec(what) ?? [];
+  return [label, what.toLowerCase().includes(why.toLowerCase()) ? value : `${value} (${why})`];
+}
+
+/** Consecutive lines of one step share a label. */
+function walkText(title: string, lines: Explanation["version"]): string {
+  const rows: [label: string, values: string[]][] = [];
+  for (const { step, says } of lines) {
+    const label = step.charAt(0).toUpperCase() + step.slice(1).replace("_", " ");
+    const last = rows.at(-1);
+    if (last?.[0] === label) last[1].push(says);
+    else rows.push([label, [says]]);
+  }
+  return rows.length === 0 ? "" : `${title}:\n${fields(rows, "  ")}`;
+}

@@ -1,0 +1,139 @@
+/** `myrctl watch snippet`: the configuration that connects an existing collector. The user's files stay on this machine. */
+import { randomBytes, randomUUID } from "node:crypto";
+import { Option, type Command } from "commander";
+import { answered, type Api } from "../../../client/client.ts";
+import { ImportRefused } from "../../../domain/import/refused.ts";
+import type { Input } from "../../../domain/import/yaml/parse-input.ts";
+import { readSnippetBase, SNIPPET_TARGETS, type SnippetTarget } from "../../../domain/watch/snippet-base.ts";
+import { watchSnippet, type SnippetRequest, type WatchSnippet } from "../../../domain/watch/snippet.ts";
+import { readSecretText, readText } from "../../../files/read.ts";
+import { collect, type Context, type Globals } from "../../command.ts";
+import { findConnection } from "../../connection.ts";
+import { UsageError } from "../../usage-error.ts";
+import { readLabel } from "../access/tokens.ts";
+
+type Options = {
+  for: SnippetTarget;
+  config?: string[];
+  name?: string;
+  label?: string[];
+  watchTokenFile?: string;
+  rawConfig?: boolean;
+};
+
+const HELP = `
+The snippet goes to standard output, and the next steps to standard error. For Kubernetes, the token is only in those
+steps. A snippet replaces your list of extensions, so pass --config to keep its entries.
+
+Examples:
+  myrctl watch snippet --config config.yaml > watch.yaml
+  helm get values RELEASE -o yaml | myrctl watch snippet --for helm --config - > watch.yaml
+  myrctl watch snippet --for operator --config collector.yaml > watch.yaml`;
+
+export function addWatchSnippet(watch: Command, context: Context): void {
+  watch
+    .command("snippet")
+    .description("Create a watch-only token, and print the configuration that connects a collector")
+    .addOption(
+      new Option("--for <target>", "A configuration file, upstream's Helm chart, or an OpenTelemetryCollector resource")
+        .choices(SNIPPET_TARGETS)
+        .default("file"),
+    )
+    .option("--config <file>", "Your configuration, values or resource, or - for standard input (repeatable)", collect)
+    .option("--raw-config", "Also report the configuration as written, for exact imports (old collectors reject this)")
+    .option("--name <name>", "Name of the new token (default: watch-DATE-RANDOM)")
+    .option("--label <key=value...>", "Labels for the collectors that use the new token")
+    .option("--watch-token-file <file>", "Use the watch-only token in this file instead of creating one")
+    .addHelpText("after", HELP)
+    .action(async (options: Options, command: Command) =>
+      printSnippet(context, options, command.optsWithGlobals<Globals>()).catch((error: unknown) => {
+        throw error instanceof ImportRefused ? new UsageError(error.message) : error;
+      }),
+    );
+}
+
+async function printSnippet(context: Context, options: Options, globals: Globals): Promise<void> {
+  const base = readSnippetBase(options.for, await readFiles(options.config ?? [], context));
+  const given = await readGivenToken(options);
+  const labels = Object.fromEntries((options.label ?? []).map(readLabel));
+  const api = await context.api();
+  const request = {
+    target: options.for,
+    base,
+    instanceUid: randomUUID(),
+    reportsRaw: options.rawConfig === true,
+    server: await serverOf(api, globals, context),
+  };
+  // Refuses before a token exists, so that a failure leaves no unused one.
+  watchSnippet(request);
+  const name = options.name ?? defaultName();
+  const { token, id } =
+    given ?? (await answered(api.POST("/api/v1/tokens/enrollment", { body: { name, labels, watchOnly: true } })));
+  const snippet = watchSnippet(request, token);
+  context.showFile(
+    { for: options.for, ...snippet, token, ...(id !== undefined && { tokenId: id, tokenName: name }) },
+    () => {
+      if (id !== undefined) context.io.err(`Created watch-only token ${name} (${id}). It cannot be shown again.`);
+      context.io.err(stepsText(snippet, base !== undefined, context.self));
+      return snippet.content.trimEnd();
+    },
+  );
+}
+
+const defaultName = (): string =>
+  `watch-${new Date().toISOString().slice(0, 10).replaceAll("-", "")}-${randomBytes(3).toString("hex")}`;
+
+/** Commands are not indented, because one of them has a here-document. */
+function stepsText({ warnings, steps }: WatchSnippet, hasFiles: boolean, self: string): string {
+  const all = [...steps, { text: "See the collectors.", command: `${self} watch report` }];
+  return [
+    ...warnings.map((warning) => `Warning: ${warning}`),
+    ...(hasFiles ? [] : ["With --config FILE, this command merges the lists for you."]),
+    ...all.flatMap(({ text, command }, index) => ["", `${index + 1}. ${text}`].concat(command ?? [])),
+  ].join("\n");
+}
+
+async function readFiles(files: readonly string[], context: Context): Promise<Input[]> {
+  const read = async (file: string): Promise<Input> => {
+    if (file !== "-") return { label: file, text: await readText(file.replace(/^file:/, "")) };
+    const text = await context.input();
+    // The command before the pipe has failed, and empty values would mean the chart's defaults.
+    if (text.trim() === "") throw new Error("standard input is empty");
+    return { label: "standard input", text };
+  };
+  return await Promise.all(
+    files.map((file) =>
+      read(file).catch((error: Error) => {
+        throw new UsageError(`cannot read --config ${file}: ${error.message}`);
+      }),
+    ),
+  );
+}
+
+/** The errors do not repeat the path, because a token may have been passed in its place. */
+async function readGivenToken({
+  watchTokenFile,
+  name,
+  label,
+}: Options): Promise<{ token: string; id?: never } | undefined> {
+  if (watchTokenFile === undefined) return undefined;
+  if (name !== undefined || label !== undefined)
+    throw new UsageError("--name and --label describe a new token, so they exclude --watch-token-file");
+  const text = await readSecretText(watchTokenFile).catch(({ code }: NodeJS.ErrnoException) => {
+    throw new UsageError(`the file named by --watch-token-file cannot be read (${code})`);
+  });
+  if (/^myr_enroll_[\w-]+$/.test(text.trim())) return { token: text.trim() };
+  throw new UsageError(
+    "--watch-token-file must contain a token from: myrctl tokens create enrollment NAME --watch-only",
+  );
+}
+
+/** Behind a proxy the server does not know its CA, so the one that myrctl trusts for the same address is used. */
+async function serverOf(api: Api, globals: Globals, { env }: Context): Promise<SnippetRequest["server"]> {
+  const { server: url, ca } = (await answered(api.GET("/api/v1/tokens/enrollment/snippet"))).enroll;
+  const own = await findConnection(globals, env);
+  if (ca !== undefined || own.ca === undefined || own.server !== new URL(url).origin) return { url, ca };
+  // The file could also hold a private key.
+  const certificates = own.ca.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return { url, ca: `${certificates.join("\n")}\n`, mayBePublic: true };
+}

@@ -1,0 +1,69 @@
+/** What the data flow check found in a wave and on a target. */
+import { z } from "zod";
+import { SIGNALS } from "../data-flow/summary.ts";
+import { FLOW_STATES, type FlowState } from "../rollout/data-flow-gate/flow-check.ts";
+import { time } from "./common.ts";
+
+const rates = z
+  .object({ accepted: z.number(), sent: z.number(), failed: z.number() })
+  .describe("Items per second. `sent` and `failed` are summed over the exporters.");
+export const flowFigures = z.object({
+  traces: rates,
+  metrics: rates,
+  logs: rates,
+  queueFill: z.number().describe("How full the fullest exporter queue is, from 0 to 1."),
+  memoryBytes: z.number().nullable().describe("Resident memory of the collector. Null if it is not reported."),
+});
+
+const measuredAt = time
+  .exactOptional()
+  .describe("The time of the latest report in `after`. For several hosts, the oldest such time.");
+const group = z.object({ hosts: z.int(), before: flowFigures, after: flowFigures, measuredAt }).nullable();
+const perState = Object.fromEntries(FLOW_STATES.map((it) => [it, z.int()])) as Record<FlowState, z.ZodInt>;
+
+export const waveFlow = z
+  .object({
+    counts: z.object(perState).describe("Hosts that were offered the change, by the state of their check."),
+    updated: group.describe(
+      "The wave's hosts that have figures. Rates are sums; queue and memory are the highest of any host.",
+    ),
+    others: group.describe("Up to 10 hosts that this wave has not changed, at the same times. Null if there are none."),
+    finding: z.string().describe("The most important finding, with its host. Empty if there is none."),
+    error: z.string().exactOptional().describe("The error of that host's exporter, if the host shares its logs."),
+    untested: z
+      .array(z.string())
+      .exactOptional()
+      .describe("What the change touches and no changed host has delivered, by signal. Only in the latest wave."),
+  })
+  .describe("Data flow before and after the change. Absent if the policy has no `dataFlow` or no host has started.");
+
+export const targetFlow = z
+  .object({
+    state: z.enum(FLOW_STATES),
+    says: z.string().describe("The finding. Empty if there is none."),
+    before: flowFigures.nullable(),
+    after: flowFigures.nullable(),
+    measuredAt,
+  })
+  .describe("The data flow check of the latest forward attempt. Absent if there is none.");
+
+const effect = z.object({
+  items: z.number().describe("The change of the items sent per accepted item. -0.38 is 38% less."),
+  bytes: z.number().exactOptional().describe("The change of their OTLP size, if it is known."),
+});
+
+export const forecastResults = z
+  .array(
+    z.object({
+      exporter: z.string(),
+      signal: z.enum(SIGNALS),
+      forecast: effect,
+      margin: z.number().describe("How far `items` may differ from the forecast. 0.1 is 10 percentage points."),
+      canary: effect
+        .extend({ wave: z.int(), hosts: z.int() })
+        .nullable()
+        .describe("The result on the hosts of the first wave that has measured it. Null until then."),
+      message: z.string().describe("The same as one line of text."),
+    }),
+  )
+  .describe("The forecasts that the data flow gate checks, with their results. Absent if there are none.");

@@ -1,0 +1,99 @@
+/** The report on watched collectors. */
+import { z } from "zod";
+import { withoutV } from "../updater/version.ts";
+import { uid } from "./common.ts";
+
+export const MAX_GROUPS = 100;
+export const MAX_EXAMPLES = 5;
+export const MAX_DIFFERENCES = 20;
+
+export const groupId = z.string().regex(/^[0-9a-f]{12}$/, "must be a group ID from the report: 12 hexadecimal digits");
+
+const finding = z.object({
+  code: z.string(),
+  path: z.string().describe("The setting or component, such as `exporters.loki`."),
+  message: z.string(),
+  advice: z.string(),
+});
+
+const difference = z.object({
+  path: z.string(),
+  here: z.string().nullable().describe("The value in this group, shortened. Null if it is not set."),
+  there: z.string().nullable().describe("The value in the group that it is compared with."),
+});
+
+const group = z.object({
+  id: groupId.describe("Stays the same while the group's build and configuration do."),
+  serviceName: z.string().describe("The distribution's name, unless the configuration overrides `service.name`."),
+  version: z.string(),
+  hosts: z.int().describe("Connected hosts."),
+  unhealthy: z.int().describe("Hosts that report a fault. Whether the others deliver data is unknown."),
+  examples: z
+    .array(z.object({ uid, hostName: z.string() }))
+    .describe(`Up to ${MAX_EXAMPLES} hosts, unhealthy ones first. \`GET /agents?watchedGroup=ID\` lists all.`),
+  hasConfiguration: z
+    .boolean()
+    .describe("False if the hosts report no readable configuration. Nothing was then compared or checked."),
+  pipelines: z.array(
+    z.object({
+      name: z.string(),
+      receivers: z.array(z.string()),
+      processors: z.array(z.string()),
+      exporters: z.array(z.string()),
+    }),
+  ),
+  comparison: z
+    .object({
+      group: groupId.describe("The most similar of the groups listed before this one."),
+      differences: z.array(difference).describe(`The first ${MAX_DIFFERENCES}.`),
+      count: z.int().describe("All differences, apart from the uncertain ones."),
+      uncertain: z
+        .int()
+        .describe(
+          "Settings that only one of two different builds reports. They may be mere defaults, and are not listed.",
+        ),
+    })
+    .nullable()
+    .describe("Null for the first group with a configuration, and for groups without one."),
+  isOutlier: z.boolean().describe("A few hosts that are almost like a much larger group: see `comparison`."),
+  findings: z.array(finding).describe("Likely mistakes in the configuration."),
+  upgrade: z
+    .array(finding.extend({ breaks: z.boolean().describe("The collector would not start. False for a deprecation.") }))
+    .describe("What changes with the version `upgradeTo`."),
+});
+
+export const watchedReport = z.object({
+  hosts: z.object({
+    connected: z.int(),
+    unhealthy: z.int().describe("Of the connected hosts."),
+    offline: z.int().describe("Offline hosts are in no group."),
+  }),
+  upgradeTo: z.string().describe("The version that `upgrade` is about."),
+  knownUpTo: z.string().describe("The newest release whose removals this server knows. Later ones are not checked."),
+  groups: z.array(group).describe(`The ${MAX_GROUPS} largest groups, largest first.`),
+  omitted: z.object({ groups: z.int(), hosts: z.int() }).describe("Smaller groups, which were not checked."),
+});
+
+export const watchedReportQuery = z.object({
+  upgradeTo: z
+    .string()
+    .max(100)
+    .overwrite(withoutV)
+    .regex(/^\d+\.\d+\.\d+$/, "must be a collector version, such as 0.161.0")
+    .optional()
+    .describe("Defaults to `knownUpTo`, or to a newer release that a watched host runs."),
+});
+
+export const watchedGroup = group.pick({ id: true, serviceName: true, version: true, hosts: true }).extend({
+  isKubernetes: z.boolean().describe("The hosts are pods."),
+  files: z
+    .array(z.object({ name: z.string(), yaml: z.string().nullable() }))
+    .describe(
+      "The configuration that the hosts share, like `effective.files` of an agent's configuration. Secrets are " +
+        "masked, and each value of a single host is replaced with a placeholder such as `<host.name>`.",
+    ),
+  hostValues: z.array(z.string()).describe("The placeholders that `files` contains, without their angle brackets."),
+});
+
+export type WatchedReport = z.output<typeof watchedReport>;
+export type WatchedReportGroup = z.output<typeof group>;

@@ -1,0 +1,266 @@
+/** The data flow check of one updated host, from the start of its health wait to the end of its rollout. */
+import { collectorStartMs, FLOW_TIMING, HISTORY_SAMPLES, SIGNALS, type FlowSample } from "../../data-flow/summary.ts";
+import { acceptable, attributeAll, blameBackend, doubt, type Context } from "./attribute.ts";
+import { hadTraffic, enoughItems, MIN_ITEMS, type Baseline } from "./baseline.ts";
+import { CURRENT_FOR_MS } from "./choose-baseline.ts";
+import { compare, type Comparison } from "./compare.ts";
+import { isShared, pollControls, type Control } from "./comparison-hosts.ts";
+import { SELECTION_WINDOW_MS } from "./delivery-probes.ts";
+import { figuresOf, type Figures } from "./figures.ts";
+import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
+import { BLIND_CHANGE, isUndecided, METRICS_OFF, NO_TRAFFIC, settle, type FlowCheck, isSettled } from "./flow-check.ts";
+import { reportEveryMs, type FlowPolicy } from "./flow-policy.ts";
+import { countForecasts, emptiedStreams } from "./forecast-probes.ts";
+import { isSameStream, type ForecastCounts } from "./forecasts.ts";
+import { rateWindowMs } from "./intake-probes.ts";
+import { LONGEST_WAIT_MS, type Symptom } from "./probe.ts";
+import type { Route } from "./routes.ts";
+import { deliveredStreams } from "./touched-streams.ts";
+import { periodsOf, totalsOf } from "./totals.ts";
+
+/** How far back a check reads samples. It has few distinct values, so that hosts can be read together. */
+export function lookbackMs(policy: FlowPolicy, baseline?: Baseline, change = UNKNOWN_CHANGE): number {
+  const leastMs = Math.max(8 * policy.windowMs, 2 * rateWindowMs(policy));
+  const isSparse = baseline?.signals.some(
+    ({ rate, activeShare }) => activeShare < 0.7 || enoughItems(rate) < MIN_ITEMS,
+  );
+  const needsMeans =
+    change.outputs.some((it) => it.selectsOtherwise === true) || change.inputs.some((it) => it.isChanged);
+  const selectionMs = needsMeans ? SELECTION_WINDOW_MS : 0;
+  const neededMs = Math.min(
+    LONGEST_WAIT_MS,
+    Math.max(selectionMs, slowestMs(change) * 4, isSparse === true ? 900_000 : 0),
+  );
+  return leastMs * 2 ** Math.ceil(Math.log2(Math.max(1, neededMs / leastMs)));
+}
+
+/** The longest time between two signs of life that the new configuration explains. */
+const slowestMs = ({ inputs, outputs }: FlowChange): number =>
+  Math.max(
+    0,
+    ...inputs.map(({ after }) => after?.everyMs ?? 0),
+    ...outputs.map(({ after }) => 2 * (after?.delayMs ?? 0)),
+  );
+
+/** How often a watched host reports: rarely enough that its history covers the lookback. */
+export const watchEveryMs = (policy: FlowPolicy, forMs: number): number =>
+  forMs <= lookbackMs(policy) ? reportEveryMs(policy) : Math.max(reportEveryMs(policy), forMs / HISTORY_SAMPLES);
+
+export type HostFacts = {
+  check: FlowCheck;
+  baseline: Baseline;
+  change: FlowChange;
+  offeredMs: number;
+  /** When its health wait began. */
+  changedMs: number;
+  /** When this check should have run. */
+  dueMs?: number;
+  samples: readonly FlowSample[];
+  controls: readonly Control[];
+  /** A person has overridden this wave's hold. */
+  isWaived: boolean;
+  wave?: number;
+  policy: FlowPolicy;
+  nowMs: number;
+};
+export type Checked = {
+  check: FlowCheck;
+  after: Figures | null;
+  /** The time of the latest report in `after`. */
+  afterMs: number | null;
+  /** The host and the controls should report often. */
+  isWatched: boolean;
+  /** When its next report is due. */
+  nextMs: number;
+};
+
+/** A change that cuts a host's intake does so at once. Later, a lower rate is the time of day. */
+const LATE_MS = 900_000;
+
+export function checkHost(facts: HostFacts): Checked {
+  const { baseline, change, changedMs, policy, nowMs } = facts;
+  const started = startClocks(facts);
+  const samples = samplesAfterChange(facts, started.fromMs ?? changedMs);
+  const last = samples.at(-1);
+
+  const isLate =
+    started.isLate === true ||
+    (isSettled(started.state) && nowMs - facts.offeredMs > Math.max(LATE_MS, 2 * waitMsOf(facts)));
+  const isDated = isLate || facts.offeredMs - (baseline.takenMs ?? nowMs) > CURRENT_FOR_MS;
+  const compared = compare({ ...facts, isDated }, samples);
+  const heard = [
+    ...new Set([...(started.heard ?? []), ...compared.streams.flatMap((it) => (it.hasTraffic ? it.key : []))]),
+  ];
+  const hasRestarted = last !== undefined && collectorStartMs(last) > changedMs;
+  const working = deliveredStreams(change, samples, emptiedStreams(compared.routes, samples, policy));
+  const delivered = [...new Set([...(started.delivered ?? []), ...working])];
+  const at: Context = { ...facts, check: { ...started, heard, delivered, isLate }, isLate, isDated, hasRestarted };
+  const isReporting = last !== undefined && nowMs - last.atMs <= FLOW_TIMING.staleAfterMs;
+  const own = withoutShared(compared, at);
+  const check = isReporting ? keepDoubt(at, decide(at, own, samples), own) : decideWithoutMetrics(at);
+  const isOpen = check.state === "backend" || check.waitsFromMs !== null;
+  const isWatched =
+    check.state === "checking" ||
+    (isOpen && (isReporting || nowMs - (check.waitsFromMs ?? 0) < FLOW_TIMING.restEveryMs));
+  const everyMs = reportEveryMs(policy);
+  const expectedMs = isWatched ? 0 : nextReportMs(last, nowMs);
+  const shownMs = compared.symptoms[0]?.probe.windowMs ?? lookbackMs(policy, baseline, change);
+  const shown = periodsOf(samples, shownMs, 1).flat();
+  return {
+    check: withCounts(check, countForecasts(compared.routes, shown, at)),
+    after: figuresOf(shown),
+    afterMs: last?.atMs ?? null,
+    isWatched,
+    nextMs: expectedMs > nowMs ? expectedMs + 1_000 : nowMs + (isWatched ? everyMs / 2 : everyMs),
+  };
+}
+
+/** A host that goes idle keeps its earlier figures. */
+function withCounts(check: FlowCheck, counts: readonly ForecastCounts[]): FlowCheck {
+  const all = [...counts, ...(check.forecasts ?? [])];
+  if (counts.length === 0) return check;
+  return { ...check, forecasts: all.filter((it) => all.find((other) => isSameStream(it, other)) === it) };
+}
+
+/** A step or growth that unchanged hosts show too comes from the senders. */
+function withoutShared(compared: Comparison, at: Context): Comparison {
+  const isOwn = (symptom: Symptom): boolean => {
+    if (symptom.probe.isHoldOnly !== true) return true;
+    const poll = pollControls(symptom, at.controls, at, at.nowMs);
+    return !(poll.clearsChange && isShared(poll));
+  };
+  return { ...compared, symptoms: compared.symptoms.filter(isOwn) };
+}
+
+function keepDoubt({ check, isWaived, nowMs }: Context, next: FlowCheck, { symptoms }: Comparison): FlowCheck {
+  const windowMs = symptoms.find(({ probe, isSustained }) => isSustained && probe.isHoldOnly === true)?.probe.windowMs;
+  if (next.state === "unconfirmed" && windowMs !== undefined) return { ...next, lastsUntilMs: nowMs + 2 * windowMs };
+  const isKept = check.state === "unconfirmed" && !isWaived && nowMs < (check.lastsUntilMs ?? 0);
+  return isKept && isSettled(next.state) ? check : next;
+}
+
+/** Time in which no worker ran the check does not count as waiting, because the server may have got no reports either. */
+function startClocks({ check, changedMs, nowMs, dueMs = nowMs }: HostFacts): FlowCheck {
+  if (check.fromMs === null)
+    return { ...check, fromMs: changedMs, waitsFromMs: isUndecided(check.state) ? nowMs : null };
+  return check.waitsFromMs !== null && nowMs - dueMs > FLOW_TIMING.restEveryMs
+    ? { ...check, waitsFromMs: nowMs }
+    : check;
+}
+
+/** How long a verdict is awaited. */
+const waitMsOf = ({ policy, change }: Pick<HostFacts, "policy" | "change">): number =>
+  Math.max(policy.maxWaitMs, Math.min(LONGEST_WAIT_MS, 2 * slowestMs(change)));
+
+/** A host that has gone silent is looked at as rarely as one at rest, so that a silent wave costs no more. */
+function nextReportMs(last: FlowSample | undefined, nowMs: number): number {
+  const { restEveryMs, staleAfterMs } = FLOW_TIMING;
+  if (last === undefined || nowMs - last.atMs > staleAfterMs) return nowMs + restEveryMs;
+  return last.atMs + Math.min(restEveryMs, last.windowMs);
+}
+
+/** A window of the old collector may arrive late. A collector that started after the offer and still runs counts whole. */
+function samplesAfterChange({ samples, baseline, offeredMs, changedMs }: HostFacts, fromMs: number): FlowSample[] {
+  const isNew = (it: FlowSample): boolean =>
+    it.atMs > fromMs && it.run !== baseline.run && collectorStartMs(it) >= offeredMs;
+  const newRuns = new Set(fromMs === changedMs ? samples.filter(isNew).map(({ run }) => run) : []);
+  return samples.filter(({ atMs, windowMs, run }) => atMs - windowMs >= fromMs || newRuns.has(run));
+}
+
+/** If the host reported metrics before, their absence is a bad sign. */
+function decideWithoutMetrics(at: Context): FlowCheck {
+  const { check, change, policy, nowMs } = at;
+  if (at.baseline.ms === 0 && check.state === "no_evidence") return check;
+  const sinceMs = nowMs - (check.fromMs ?? nowMs);
+  if (change.turnsMetricsOff && sinceMs >= policy.windowMs) return doubt(at, METRICS_OFF);
+  const says = check.state === "checking" ? "no metrics since the change" : "the collector's metrics have stopped";
+  if (check.state === "unconfirmed") return doubt(at, check.says);
+  // A host without traffic was not asked to report often.
+  if (check.state === "no_evidence" && sinceMs < FLOW_TIMING.staleAfterMs) return check;
+  return keepWaiting(at, says, policy.maxWaitMs) ?? doubt(at, says);
+}
+
+/** The host is no evidence, but its first sign of a total loss holds the rollout until that is decided. */
+function decideWithoutBaseline(at: Context, samples: readonly FlowSample[]): FlowCheck {
+  const why = at.baseline.ms === 0 ? "no metrics before the change" : NO_TRAFFIC;
+  const { signals, endMs } = totalsOf(samples);
+  const earlier = totalsOf(samples.filter(({ atMs }) => atMs <= endMs - at.policy.windowMs - slowestMs(at.change)));
+  for (const signal of SIGNALS)
+    for (const [id, { sent, failed, fill }] of signals[signal].exporters) {
+      const isStuck = Math.min(fill ?? 0, earlier.signals[signal].exporters.get(id)?.fill ?? 0) > 0;
+      const says = `${id} gets ${signal} and delivers none (${why})`;
+      // Only a delivery ends the doubt, not a pause in the traffic.
+      if (sent === 0 && (failed > 0 || isStuck || at.check.says === says)) return doubt(at, says);
+    }
+  return settle(at.check, "no_evidence", why);
+}
+
+function decide(at: Context, compared: Comparison, samples: readonly FlowSample[]): FlowCheck {
+  const { check, baseline, nowMs } = at;
+  const [symptom] = compared.symptoms;
+  if (check.state === "backend" && at.isWaived) return settle(check, "no_evidence", check.says);
+  if (symptom?.isSustained === true) return attributeAll(at, compared.symptoms);
+  if (!hadTraffic(baseline)) {
+    if (symptom === undefined) return decideWithoutBaseline(at, samples);
+    return check.state === "backend" ? check : reopen(at, decideWithoutBaseline(at, samples), symptom);
+  }
+  const silent = compared.streams.filter(
+    ({ key, quietMs }) => quietMs <= LONGEST_WAIT_MS && check.heard?.includes(key) !== true,
+  );
+  const lost = silent.find(({ quietMs }) => nowMs - (check.fromMs ?? nowMs) >= quietMs);
+  if (lost !== undefined && check.state !== "backend") return doubt(at, symptom?.says ?? lost.says);
+  if (symptom !== undefined) return decideOnSymptom(at, symptom);
+  // With other traffic to show, only a stream that is usually busy is waited for.
+  const awaited = silent.find(({ quietMs }) => compared.missing !== null || quietMs <= waitMsOf(at));
+  const missing = awaited?.says ?? compared.missing;
+  // A host that has passed may go idle.
+  if (missing === null || check.state === "passed") return pass(at, compared.routes);
+  const waiting =
+    check.state === "no_evidence"
+      ? undefined
+      : keepWaiting(at, missing, awaited === undefined ? waitMsOf(at) : Infinity);
+  return waiting ?? unverifiable(at, compared.routes) ?? settle(check, "no_evidence", missing);
+}
+
+/** The symptom has not lasted long enough for a verdict. */
+function decideOnSymptom(at: Context, symptom: Symptom): FlowCheck {
+  const { check, nowMs } = at;
+  const isExcused = symptom.isExcused || symptom.probe.wasFailing;
+  if (check.state === "no_evidence" && isExcused) return settle(check, "no_evidence", check.says);
+  const waiting = keepWaiting(at, symptom.says, waitMsOf(at));
+  if (waiting !== undefined) return reopen(at, waiting, symptom);
+  const poll = pollControls(symptom, at.controls, at, nowMs);
+  const named = { ...at, check: { ...check, error: symptom.error } };
+  if (isShared(poll) && symptom.probe.isHoldOnly !== true) return blameBackend(named, symptom, poll);
+  if (isExcused) return settle(check, "no_evidence", `inconclusive: ${symptom.says}`);
+  return doubt(named, symptom.says, acceptable(symptom));
+}
+
+/** The rollout must not end while a host that gave no evidence gets its first traffic and delivers none. */
+function reopen({ check, isWaived, nowMs }: Context, next: FlowCheck, symptom: Symptom): FlowCheck {
+  const waiting = { ...next, waitsFromMs: check.waitsFromMs ?? nowMs };
+  const isLoss = symptom.probe.of === "delivery" && symptom.isTotal === true && !symptom.probe.wasFailing;
+  return next.state === "no_evidence" && isLoss && !isWaived
+    ? { ...waiting, state: "checking", says: symptom.says }
+    : waiting;
+}
+
+/** Undefined: it has waited for `waitMs`. */
+function keepWaiting({ check, isWaived, nowMs }: Context, says: string, waitMs: number): FlowCheck | undefined {
+  const waitsFromMs = check.waitsFromMs ?? nowMs;
+  if (nowMs - waitsFromMs >= waitMs || (isWaived && check.state === "unconfirmed")) return undefined;
+  if (check.state !== "passed" && !isUndecided(check.state)) return { ...check, waitsFromMs };
+  return { ...check, state: check.state === "passed" ? "suspect" : check.state, says, waitsFromMs, sustainedMs: null };
+}
+
+/** The counters look good, which proves nothing for some exporters. */
+function pass(at: Context, routes: readonly Route[]): FlowCheck {
+  const blind = routes.flatMap((it) => it.blind ?? []);
+  const state = blind.length === routes.length ? "no_evidence" : "passed";
+  return unverifiable(at, routes) ?? settle(at.check, state, blind[0] === undefined ? "" : `not checked: ${blind[0]}`);
+}
+
+function unverifiable(at: Context, routes: readonly Route[]): FlowCheck | undefined {
+  const blind = routes.find((it) => it.blind !== null && it.isChanged)?.blind;
+  return blind == null ? undefined : doubt(at, `${BLIND_CHANGE}: ${blind}; check the backend yourself`);
+}

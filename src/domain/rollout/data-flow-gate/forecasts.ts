@@ -1,0 +1,103 @@
+/** The forecasts that a rollout checks, and how their results are shown. Changes are fractions: -0.38 is 38% less. */
+import type { Signal } from "../../data-flow/summary.ts";
+import { DEFAULT_FORECAST_MARGIN, type Declaration } from "../../gitops/kinds/data-flow.ts";
+import { ALMOST_ALL, fractionOf, unusedOf, type Allowance, type FlowPolicy } from "./flow-policy.ts";
+
+/** Of what an exporter sends per accepted item. */
+export type Effect = { items: number; bytes?: number };
+export type Forecast = Effect & {
+  /** Its ID after the change, or before it if it is removed. */
+  exporter: string;
+  signal: Signal;
+  margin: number;
+  /** The first wave that has measured it. Absent until a later wave starts. */
+  canaryWave?: number;
+};
+/** What a host has sent, and what it would have sent without the change. */
+export type Counted = { sent: number; usual: number };
+export type ForecastCounts = Pick<Forecast, "exporter" | "signal"> & { items: Counted; bytes?: Counted };
+
+export const hasForecast = ({ declared = [] }: FlowPolicy, fleet: string): boolean =>
+  declared.some((it) => it.forecast !== undefined && it.fleet === fleet);
+
+/** `used`: the declarations of the fleet's latest successful rollout. */
+export function declaredForecasts(policy: FlowPolicy, fleet: string, used: readonly Declaration[]): Forecast[] {
+  const current = unusedOf(policy, fleet, used).flatMap(({ exporter, signal, forecast }): Forecast[] => {
+    if (exporter === undefined || signal === undefined || forecast === undefined) return [];
+    const { items, bytes, margin = DEFAULT_FORECAST_MARGIN, configuration } = forecast;
+    if (configuration !== policy.configuration) return [];
+    const effect = { items: fractionOf(items), ...(bytes !== undefined && { bytes: fractionOf(bytes) }) };
+    return [{ exporter, signal, ...effect, margin: fractionOf(margin) }];
+  });
+  return current.filter((it) => current.findLast((other) => isSameStream(it, other)) === it);
+}
+
+type Stream = Pick<Forecast, "exporter" | "signal">;
+export const isSameStream = (a: Stream, b: Stream): boolean => a.exporter === b.exporter && a.signal === b.signal;
+
+/** For a host that catches up. It may have missed other changes too, so it is not held to the forecast. */
+export function allowancesOf({ exporter: component, signal, items, bytes = items, margin }: Forecast): Allowance[] {
+  const [drop, growth] = [items <= -1 ? 1 : Math.min(ALMOST_ALL, margin - items), Math.max(items, bytes)];
+  return [
+    ...(items < 0 ? [{ of: "delivery", signal, component, drop } as const] : []),
+    ...(growth > 0 ? [{ of: "growth", signal, component, drop: growth + margin } as const] : []),
+  ];
+}
+
+/** The sums over the hosts of one wave. `bytes` is absent unless they all report sizes. */
+export type WaveCounts = ForecastCounts & { wave: number; hosts: number };
+export type ForecastResult = Stream & {
+  forecast: Effect;
+  margin: number;
+  /** Null until a host has measured it. */
+  canary: (Effect & { wave: number; hosts: number }) | null;
+};
+
+export const effectOf = ({ items, bytes }: Pick<ForecastCounts, "items" | "bytes">): Effect => ({
+  items: items.sent / items.usual - 1,
+  ...(bytes !== undefined && { bytes: bytes.sent / bytes.usual - 1 }),
+});
+
+/** The canary is the first wave that has measured the forecast. */
+export function resultOf(forecast: Forecast, counts: readonly WaveCounts[]): ForecastResult {
+  const { exporter, signal, items, bytes, margin } = forecast;
+  const [first] = counts.filter((it) => isSameStream(it, forecast)).toSorted((a, b) => a.wave - b.wave);
+  return {
+    exporter,
+    signal,
+    forecast: { items, ...(bytes !== undefined && { bytes }) },
+    margin,
+    canary: first === undefined ? null : { wave: first.wave, hosts: first.hosts, ...effectOf(first) },
+  };
+}
+
+export function withCanary(forecast: Forecast, counts: readonly WaveCounts[]): Forecast {
+  const { canary } = resultOf(forecast, counts);
+  return canary === null ? forecast : { ...forecast, canaryWave: canary.wave };
+}
+
+/** Only a total loss reads −100%. */
+export function changeText(change: number): string {
+  const percent = change > -1 ? Math.max(-99, Math.round(change * 100)) : -100;
+  return percent === 0 ? "0%" : `${percent < 0 ? "−" : "+"}${Math.abs(percent)}%`;
+}
+
+export const marginText = (margin: number): string => `±${Number((margin * 100).toFixed(3))} points`;
+
+/** The lines of the results that wave `k` has measured. */
+export const describeCanary = (results: readonly ForecastResult[], k: number): string[] =>
+  results.flatMap((it) => (it.canary?.wave === k ? describeForecast(it) : []));
+
+/** For example "logs to otlp_http: forecast −38%, canary −36% (margin ±10 points)". */
+export function describeForecast(
+  { exporter, signal, forecast, margin, canary }: ForecastResult,
+  hasEnded = false,
+): string {
+  const pair = (unit: keyof Effect, missing: string): string => {
+    const measured = canary?.[unit];
+    return `forecast ${changeText(forecast[unit] ?? 0)}, ${measured === undefined ? missing : `canary ${changeText(measured)}`}`;
+  };
+  const missing = hasEnded || canary !== null ? "not measured" : "not measured yet";
+  const bytes = forecast.bytes === undefined ? "" : `; bytes: ${pair("bytes", missing)}`;
+  return `${signal} to ${exporter}: ${pair("items", missing)} (margin ${marginText(margin)})${bytes}`;
+}

@@ -1,0 +1,129 @@
+/** A probe is one comparison of a host with its baseline. This file decides when a bad reading is more than noise. */
+import type { FlowSample, Signal } from "../../data-flow/summary.ts";
+import type { Baseline } from "./baseline.ts";
+import type { FlowChange } from "./flow-change.ts";
+import type { Allowance, FlowPolicy } from "./flow-policy.ts";
+import { covers, periodsOf, totalsOf, type Totals } from "./totals.ts";
+
+/** `empty`: too little traffic to tell. */
+export type Reading = "good" | "bad" | "empty";
+export type Diagnosis = {
+  says: string;
+  /** Completes a headline that starts with the host, such as "stopped delivering logs and traces". */
+  harm: (signals: string) => string;
+  /** Nothing arrives or is delivered any more. */
+  isTotal?: boolean;
+  /** The change asks for this loss in so many words. It holds the rollout until a user confirms it. */
+  isOrdered?: boolean;
+  /** The exporter's own error. */
+  error?: string | undefined;
+  /** Another counter shows where the data went, so a buffer in the pipeline cannot be the reason. */
+  isConfirmed: boolean;
+  /** Something other than the change may explain it, such as more load. It then never fails a host. */
+  isExcused: boolean;
+  /** It is bad, but too little points to the change. It then holds the rollout, and reverts nothing. */
+  isUnsure: boolean;
+  /** What accepting it would allow; null for errors, which are never intended. */
+  allowance: Allowance | null;
+};
+export type Probe = {
+  of: "delivery" | "refusals" | "rate" | "step" | "surge" | "growth" | "forecast" | "memory";
+  signal: Signal | null;
+  /** The ID of the receiver or exporter in the baseline; null for other probes and for new exporters. */
+  component: string | null;
+  wasFailing: boolean;
+  /** The change gives its exporter another destination or other credentials. */
+  isRedirected?: boolean;
+  /** The shortest time for which a reading must be bad. */
+  windowMs: number;
+  /** Samples from this time after each start of the collector are left out. */
+  warmUpMs?: number;
+  /** It finds a fault that another probe may miss, but never shows that data flows. */
+  isExtra?: boolean;
+  /** It finds a change in volume that may be intended, so it never reverts a host. */
+  isHoldOnly?: boolean;
+  /** Data waits in the queue on purpose, so a short period without a delivery is normal. */
+  isQueueBatched?: boolean;
+  /** Reads a short period, however few items it has. */
+  read(period: Totals): Reading;
+  /** Reads a whole window, allowing for chance. */
+  conclude(window: Totals): Reading;
+  diagnose(window: Totals, periods: readonly Totals[]): Diagnosis;
+};
+/** `sinceMs`: it has certainly been bad since then. */
+export type Symptom = Diagnosis & { probe: Probe; isSustained: boolean; sinceMs: number };
+
+/** What all probes of a host are made from. */
+export type Setting = {
+  baseline: Baseline;
+  change: FlowChange;
+  policy: FlowPolicy;
+  /** The baseline is too old to compare volumes with, because traffic varies with the time of day. */
+  isDated: boolean;
+  /** A control host is asked about components that the change has left alone there. */
+  isControl?: boolean;
+  /** The number of the host's wave. */
+  wave?: number;
+};
+
+/** Slower components are not waited for. */
+export const LONGEST_WAIT_MS = 1_800_000;
+export const PERIODS = 3;
+/** Sparse traffic is read over longer windows. */
+const SCALES = [1, 2, 4, 8, 16, 32];
+
+/**
+ * A symptom is sustained when the window is bad as a whole, none of its three periods is good, and enough items came
+ * before the last period. Data that is only on its way through a batch therefore never looks lost.
+ */
+export function runProbe(probe: Probe, all: readonly FlowSample[]): Symptom | "good" | "empty" {
+  const samples = all.filter(({ uptimeMs, windowMs }) => uptimeMs - windowMs >= (probe.warmUpMs ?? -Infinity));
+  let doubt: Symptom | undefined;
+  for (const scale of SCALES) {
+    const periodMs = (probe.windowMs * scale) / PERIODS;
+    const groups = periodsOf(samples, periodMs, PERIODS);
+    const [window, periods] = [totalsOf(groups.flat()), groups.map(totalsOf)];
+    const [first, last] = [periods[0], periods.at(-1)];
+    if (first === undefined || last === undefined) break;
+    const isComplete = periods.length === PERIODS && covers(first.ms, periodMs);
+    // At rest, one report is longer than the window, and the two before it would hide a new problem.
+    const isLastBad = covers(last.ms, probe.windowMs) && probe.conclude(last) === "bad";
+    const reading = isLastBad ? "bad" : probe.conclude(window);
+    if (reading === "good") return doubt ?? "good";
+    if (reading === "bad") {
+      const diagnosis = probe.diagnose(window, periods);
+      const readings = periods.map((period) => probe.read(period));
+      const isUnbroken = !readings.includes("good") && readings.filter((it) => it === "bad").length >= 2;
+      const isProven = isComplete && isUnbroken && probe.conclude(totalsOf(groups.slice(0, -1).flat())) === "bad";
+      const isSustained = isProven && !diagnosis.isExcused && (diagnosis.isConfirmed || scale > 1);
+      const symptom = { ...diagnosis, probe, isSustained, sinceMs: first.endMs };
+      if (isSustained) return symptom;
+      doubt ??= symptom;
+      if (readings.includes("good")) break;
+    }
+    if (!isComplete) break;
+  }
+  return doubt ?? "empty";
+}
+
+/** Volumes are compared over this many windows. */
+export const GROWTH_WINDOWS = 4;
+
+export type Finding = { says: string; allowance: Allowance };
+type Parts = Pick<Probe, "of" | "signal" | "component" | "windowMs" | "read"> &
+  Partial<Pick<Probe, "conclude" | "warmUpMs">>;
+
+/** One normal period ends the doubt, so that uneven traffic does not keep a host waiting. */
+export const holdOnly = (parts: Parts, describe: (window: Totals) => Finding): Probe => ({
+  conclude: parts.read,
+  ...parts,
+  wasFailing: false,
+  isHoldOnly: true,
+  diagnose: (window, periods) => ({
+    ...describe(window),
+    harm: (signals) => `changed the volume of ${signals}`,
+    isConfirmed: true,
+    isUnsure: true,
+    isExcused: periods.some((it) => parts.read(it) === "good"),
+  }),
+});

@@ -1,0 +1,73 @@
+/** Receivers and exporters that carried traffic before a change, and none since. This needs no even rate. */
+import { streamKey } from "../../data-flow/streams.ts";
+import type { Signal } from "../../data-flow/summary.ts";
+import type { Baseline } from "./baseline.ts";
+import { rateText } from "./figures.ts";
+import type { Source } from "./intake-probes.ts";
+import type { Setting } from "./probe.ts";
+import { keptShare, type Route } from "./routes.ts";
+import { acceptedBy, exportedBy, type Totals } from "./totals.ts";
+
+export type Stream = {
+  key: string;
+  signal: Signal;
+  says: string;
+  hasTraffic: boolean;
+  /** Silence for this long is not a pause in the traffic. */
+  quietMs: number;
+};
+
+const MINUTE_MS = 60_000;
+/** The accepted chance that a pause is mistaken for a loss. */
+const FALSE_ALARM = 0.001;
+
+/** From the share of minutes with traffic. One more minute without any allows for a short baseline. */
+function longestPauseMs(activeShare: number, baseline: Baseline): number {
+  const minutes = Math.max(1, baseline.ms / MINUTE_MS);
+  return (MINUTE_MS * Math.log(FALSE_ALARM)) / Math.log(1 - (activeShare * minutes) / (minutes + 1));
+}
+
+export function inputStream(
+  { of: { signal }, before, ids, isChanged, everyMs }: Source,
+  after: Totals,
+  { baseline, policy }: Setting,
+): Stream {
+  const pauseMs = policy.maxRateDrop >= 1 ? Infinity : everyMs > 0 ? 0 : longestPauseMs(before.activeShare, baseline);
+  return {
+    key: streamKey("in", signal, before.id),
+    signal,
+    says: `no ${signal} accepted${ids === null ? "" : ` by ${before.id}`} since the change (${rateText(before.rate)} before)`,
+    hasTraffic: acceptedBy(after.signals[signal], ids) > 0,
+    // A changed receiver must show that it works, however rare its traffic is.
+    quietMs: Math.max(policy.maxWaitMs, 2 * everyMs, isChanged ? 0 : pauseMs),
+  };
+}
+
+/** `inputs`: the streams of the host's receivers. Empty for an exporter that need not deliver anything. */
+export function outputStreams(
+  route: Route,
+  inputs: readonly Stream[],
+  after: Totals,
+  { baseline, policy }: Setting,
+): Stream[] {
+  const { of, before, ids, delayMs, warmUpMs } = route;
+  const { signal } = of;
+  if (before === null || before.wasFailing) return [];
+  const rareMs = (-Math.log(FALSE_ALARM) * 1000) / (before.sentRate * keptShare(route, policy));
+  const sourcesMs = inputs.filter((it) => of.isDerived || it.signal === signal).map(({ quietMs }) => quietMs);
+  return [
+    {
+      key: streamKey("out", signal, before.id),
+      signal,
+      says: `no ${signal} sent by ${before.id} since the change (${rateText(before.sentRate)} before)`,
+      hasTraffic: exportedBy(after.signals[signal], ids).sent > 0,
+      quietMs: Math.max(
+        policy.maxWaitMs,
+        rareMs,
+        longestPauseMs(of.activeShare, baseline),
+        2 * (delayMs + warmUpMs),
+        ...sourcesMs,
+      ),
+    },
+  ];
+}

@@ -1,0 +1,157 @@
+/** The data flow of a wave: whether it may end, and how it is shown. */
+import { printableName } from "../../explain/describe-headline.ts";
+import { ageText } from "../../explain/explain-time.ts";
+import { SIGNALS } from "../../data-flow/summary.ts";
+import { plural } from "../../plural.ts";
+import type { GateVerdict } from "../decide-wave.ts";
+import { toleratedIn, type Threshold } from "../threshold.ts";
+import { REMOVES } from "./carriers.ts";
+import { memoryText, percentText, rateText, type Figures } from "./figures.ts";
+import { BLIND_CHANGE, findingOf, FLOW_STATES, METRICS_OFF, type FlowState } from "./flow-check.ts";
+import type { FlowPolicy } from "./flow-policy.ts";
+
+/** The hosts of a wave, ended or not, whose data flow is in doubt now. */
+export type Doubts = {
+  k: number;
+  size: number;
+  /** The message of the first host that saw an outage. */
+  outage: string | null;
+  unconfirmed: number;
+  /** The first of those. */
+  example: { hostName: string; says: string } | null;
+  suspect: number;
+  /** Regressed hosts whose revert has not ended. */
+  reverting: number;
+  hasPassed: boolean;
+  isWaived: boolean;
+};
+
+export function decideOnDoubts(it: Doubts, threshold: Threshold): GateVerdict {
+  const { size, outage, unconfirmed, example, suspect, reverting, hasPassed, isWaived } = it;
+  if (outage !== null && !isWaived) return { is: "hold", reason: outage };
+  if (example !== null && !isWaived && (!hasPassed || unconfirmed > toleratedIn(threshold, size))) {
+    const more = unconfirmed > 1 ? ` and ${plural(unconfirmed - 1, "other host")}` : "";
+    return { is: "hold", reason: `${printableName(example.hostName)}${more}: ${example.says}` };
+  }
+  // In a large wave, a few hosts are suspect at any time.
+  return reverting > 0 || suspect * 3 >= size ? { is: "wait", untilMs: null } : { is: "pass" };
+}
+
+/** Facts about the hosts that run the wave's change. */
+export type GateFacts = {
+  updated: number;
+  passed: number;
+  /**
+   * Hosts whose verdict was open when the wave could first have ended, or only waits for the control hosts. Other late
+   * doubts would keep a large wave forever.
+   */
+  undecided: number;
+  /** The most frequent reason for no evidence. */
+  whyNoEvidence: string | null;
+  /** What the change touches and other hosts carry, if no changed host has delivered any of it. */
+  untested?: readonly string[];
+};
+
+export function decideFlowGate(facts: GateFacts, { onNoEvidence }: FlowPolicy): GateVerdict {
+  if (facts.undecided > 0) return { is: "wait", untilMs: null };
+  // A wave without any updated host has its own hold.
+  if (facts.updated === 0 || onNoEvidence === "continue") return { is: "pass" };
+  const { passed, untested = [] } = facts;
+  if (passed > 0)
+    return untested.length === 0
+      ? { is: "pass" }
+      : { is: "hold", reason: `no changed host has delivered ${untested.join("; ")}` };
+  const why = facts.whyNoEvidence === null ? "" : ` (${facts.whyNoEvidence})`;
+  return { is: "hold", reason: `${NO_EVIDENCE} ${plural(facts.updated, "updated host")}${why}` };
+}
+
+const NO_EVIDENCE = "no evidence from";
+/** Whether the hold with this reason lifts when data flows again. A host without a baseline never gives evidence. */
+export const mayFlowAgain = (reason: string): boolean =>
+  ![NO_EVIDENCE, REMOVES].some((start) => reason.startsWith(start)) &&
+  ![METRICS_OFF, BLIND_CHANGE].some((part) => reason.includes(part));
+
+/** Rates are sums over `hosts`; `queueFill` and `memoryBytes` are the highest of any host. */
+export type GroupFlow = { hosts: number; before: Figures; after: Figures } & Measured;
+/** The time of the latest report in `after`; of a group, the oldest such time. Absent in rows of 0.2.0. */
+type Measured = { measuredAt?: string };
+export type WaveFlow = {
+  /** Hosts that were offered the change, by the state of their check. */
+  counts: Record<FlowState, number>;
+  /** Null until a host has figures from before and after. */
+  updated: GroupFlow | null;
+  /** The control hosts. */
+  others: GroupFlow | null;
+  /** The most important finding of a host; empty if there is none. */
+  finding: string;
+  /** The error of that host's exporter. Notifications leave it out. */
+  error?: string;
+  /** What the change touches and no changed host has delivered. Only the latest wave has it. */
+  untested?: string[];
+};
+
+export type ShownCheck = { state: FlowState; says: string; before: Figures | null; after: Figures | null } & Measured;
+
+const STATE_NAMES: Record<FlowState, string> = {
+  checking: "being checked",
+  passed: "passed",
+  suspect: "being checked again",
+  backend: "in an outage",
+  no_evidence: "without evidence",
+  regressed: "regressed",
+  unfinished: "not checked",
+  unconfirmed: "not confirmed",
+};
+
+/** For example "1 passed, 2 without evidence", then a line for the updated hosts, the others and the finding. */
+export function describeWaveFlow(flow: WaveFlow, nowMs?: number): string[] {
+  const { counts, updated, others, finding, error, untested = [] } = flow;
+  const states = FLOW_STATES.filter((state) => counts[state] > 0).map(
+    (state) => `${counts[state]} ${STATE_NAMES[state]}`,
+  );
+  return [
+    states.join(", "),
+    ...(updated === null ? [] : [`${plural(updated.hosts, "updated host")}: ${describeGroup(updated, nowMs)}`]),
+    ...(others === null ? [] : [`${plural(others.hosts, "other host")}: ${describeGroup(others, nowMs)}`]),
+    ...(finding === "" ? [] : [findingOf({ says: finding, error })]),
+    ...(untested.length === 0 ? [] : [`untested, because no changed host has delivered them: ${untested.join("; ")}`]),
+  ];
+}
+
+const VERDICTS: Record<FlowState, string> = {
+  checking: "data flow is being checked",
+  passed: "data still flows",
+  suspect: "data flow is being checked again",
+  backend: "data flow has dropped",
+  no_evidence: "no evidence of data flow",
+  regressed: "data flow has regressed",
+  unfinished: "the data flow check did not finish",
+  unconfirmed: "data flow is not confirmed",
+};
+
+/** One clause about a host, with its finding or else its figures. */
+export function describeCheck({ state, says, before, after, ...measured }: ShownCheck): string {
+  const detail =
+    says !== "" || before === null || after === null ? says : describeGroup({ before, after, ...measured });
+  return detail === "" ? VERDICTS[state] : `${VERDICTS[state]} (${detail})`;
+}
+
+/** `nowMs` undefined: the text is kept, so it gets a time instead of an age. */
+function describeGroup({ before, after, measuredAt }: Omit<GroupFlow, "hosts">, nowMs?: number): string {
+  const change = (text: (figures: Figures) => string): string => `${text(before)} → ${text(after)}`;
+  const signals = SIGNALS.filter((signal) => [before, after].some((it) => it[signal].accepted + it[signal].sent > 0));
+  const rates = signals.map((signal) => {
+    const [accepted, sent, failed] = (["accepted", "sent", "failed"] as const).map((key) =>
+      change((it) => rateText(it[signal][key])),
+    );
+    const hasFailed = before[signal].failed + after[signal].failed > 0;
+    return `${signal} accepted ${accepted}, sent ${sent}${hasFailed ? `, failed ${failed}` : ""}`;
+  });
+  const hasMemory = before.memoryBytes !== null && after.memoryBytes !== null;
+  return [
+    ...rates,
+    `queue ${change((it) => percentText(it.queueFill))}`,
+    ...(hasMemory ? [`memory ${change((it) => memoryText(it.memoryBytes ?? 0))}`] : []),
+    ...(measuredAt === undefined ? [] : [`measured ${ageText(measuredAt, nowMs)}`]),
+  ].join("; ");
+}

@@ -1,0 +1,94 @@
+/** How an intended drop gets into a rollout's frozen policy: Git declares it, or `resume` accepts it. */
+import { findObject } from "../../domain/gitops/snapshot.ts";
+import { pendingRemovals } from "../../domain/rollout/data-flow-gate/carriers.ts";
+import type { FlowState } from "../../domain/rollout/data-flow-gate/flow-check.ts";
+import {
+  declaredAllowances,
+  freezeFlowPolicy,
+  largest,
+  type Allowance,
+  type FlowPolicy,
+} from "../../domain/rollout/data-flow-gate/flow-policy.ts";
+import { declaredForecasts, hasForecast, withCanary } from "../../domain/rollout/data-flow-gate/forecasts.ts";
+import type { Db } from "../database.ts";
+import { readCommit, readSnapshot } from "../gitops/gitops.ts";
+import { jsonb } from "../jsonb.ts";
+import { ITS_ATTEMPT } from "../rollout/counts.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import { recheckAccepted } from "./flow-checks.ts";
+import { readStreams } from "./flow-streams.ts";
+import { readForecastCounts, readUsedDeclarations, withConfiguration } from "./forecasts.ts";
+
+/** `hosts` were reverted for these drops. */
+export type Drops = { allowances: Allowance[]; hosts: string[] };
+
+/** What `resume` would accept now. A person's pause alone needs no reason to resume, so it accepts nothing. */
+export async function readDrops(db: Db, row: RolloutRow): Promise<Drops> {
+  const { fleet, n, policy, holds, ending } = row;
+  const [isStopped, isHeld] = [(holds.threshold ?? holds.no_evidence) !== undefined, holds.data_flow !== undefined];
+  if (policy.dataFlow === undefined || ending !== null || !(isStopped || isHeld)) return { allowances: [], hosts: [] };
+  const { rows } = await db.query<{ host: string; state: FlowState; allowances: Allowance[] }>(
+    // A host whose revert still runs cannot be retried yet.
+    `select c.host, c.state, c.status->'allowances' as allowances from flow_checks c join targets t using (fleet, n, host) ${ITS_ATTEMPT}
+      where c.fleet = $1 and c.n = $2 and c.status->'allowances' <> '[]'
+        and ($3 and c.state = 'regressed' and a.finished_at is not null or $4 and c.state = 'unconfirmed' and c.due_at is not null)`,
+    [fleet, n, isStopped, isHeld],
+  );
+  const removals = isHeld ? pendingRemovals(await readStreams(db, row), policy.dataFlow) : [];
+  return {
+    allowances: largest([...removals, ...rows.flatMap((it) => it.allowances)]),
+    hosts: rows.flatMap(({ host, state }) => (state === "regressed" ? host : [])),
+  };
+}
+
+/** Allows the drops and the growth for the rest of the rollout. Hosts that were in doubt for them are checked again. */
+export async function acceptDrops(tx: Db, row: RolloutRow, now: Date): Promise<Drops> {
+  const drops = await readDrops(tx, row);
+  if (row.policy.dataFlow === undefined || drops.allowances.length === 0) return drops;
+  // The next plan would overwrite a catch-up's policy.
+  if (row.kind === "catch_up")
+    await tx.query("update rollouts set accepted_drops = accepted_drops || $2::jsonb where fleet = $1 and n = 0", [
+      row.fleet,
+      jsonb(drops.allowances),
+    ]);
+  else await setFlowPolicy(tx, row, row.policy.dataFlow, drops.allowances);
+  if (row.holds.data_flow !== undefined) await recheckAccepted(tx, row, drops.allowances, now);
+  return drops;
+}
+
+/** Turns the policy's unused declarations into allowances and forecasts. */
+export async function applyDeclarations(tx: Db, row: RolloutRow, policy = row.policy.dataFlow): Promise<void> {
+  if (policy === undefined || (policy === row.policy.dataFlow && policy.declared === undefined)) return;
+  const used = await readUsedDeclarations(tx, row.fleet, row.n);
+  // A catch-up takes the allowances of the rollouts that each host has missed.
+  const declared = row.kind === "catch_up" ? [] : declaredAllowances(policy, row.fleet, used);
+  const forecasts = row.kind === "catch_up" ? [] : declaredForecasts(policy, row.fleet, used);
+  const counts = forecasts.length === 0 ? [] : await readForecastCounts(tx, row);
+  const own = forecasts.length === 0 ? policy : { ...policy, forecasts: forecasts.map((it) => withCanary(it, counts)) };
+  await setFlowPolicy(tx, row, own, [...(row.policy.dataFlow?.allowances ?? []), ...declared]);
+}
+
+/** A rollout that has ended cannot be resumed, so a drop that was declared in Git since counts for its retry. */
+export async function refreshFlowPolicy(tx: Db, row: RolloutRow): Promise<void> {
+  if (row.policy.dataFlow === undefined) return;
+  const snapshot = await readSnapshot(tx);
+  const spec = snapshot && findObject(snapshot, "RolloutPolicy", row.policy.name)?.spec.dataFlow;
+  if (spec === undefined) return;
+  const policy = freezeFlowPolicy(spec);
+  // A forecast must be for the rollout's own commit, whatever Git has now.
+  const objects = hasForecast(policy, row.fleet) ? await readCommit(tx, row.commit) : undefined;
+  await applyDeclarations(tx, row, withConfiguration(policy, objects ?? [], row.fleet));
+}
+
+async function setFlowPolicy(
+  tx: Db,
+  { fleet, n }: RolloutRow,
+  policy: FlowPolicy,
+  more: readonly Allowance[],
+): Promise<void> {
+  await tx.query("update rollouts set policy = jsonb_set(policy, '{dataFlow}', $3) where fleet = $1 and n = $2", [
+    fleet,
+    n,
+    jsonb({ ...policy, allowances: largest([...policy.allowances, ...more]) }),
+  ]);
+}

@@ -1,0 +1,54 @@
+/** The data flow check of a catch-up, which has no waves and follows the policy that is in Git now. */
+import { strictest, type GateVerdict } from "../../domain/rollout/decide-wave.ts";
+import type { Allowance } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
+import { acceptedFor, type Accepted, type AcceptingRollout } from "../../domain/rollout/data-flow-gate/accepted.ts";
+import { decideOnDoubts } from "../../domain/rollout/data-flow-gate/wave-flow.ts";
+import type { Db } from "../database.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import { nextCheckMs } from "./flow-checks.ts";
+import { readDoubts } from "./wave-flow.ts";
+
+/** Hosts that passed earlier say nothing about the one in doubt now, so any doubt holds. */
+export async function readCatchUpFlowGate(db: Db, row: RolloutRow): Promise<GateVerdict> {
+  if (row.policy.dataFlow === undefined || (await nextCheckMs(db, row)) === null) return { is: "pass" };
+  const doubts = await readDoubts(db, row);
+  const verdicts = doubts.map((it) => decideOnDoubts({ ...it, hasPassed: false }, row.policy.threshold));
+  return strictest([...verdicts, { is: "wait", untilMs: null }]);
+}
+
+/** For each of these hosts, what users have accepted of the changes that it is catching up with. */
+export async function readAccepted(
+  db: Db,
+  { fleet }: RolloutRow,
+  hosts: readonly string[],
+): Promise<Map<string, Accepted>> {
+  const { rows } = await db.query<{ drops: Allowance[]; rollouts: AcceptingRollout[] }>(
+    `select accepted_drops as drops, to_json(array(
+          select jsonb_build_object('finishedMs', extract(epoch from r.finished_at) * 1000,
+              'allowances', coalesce(r.policy->'dataFlow'->'allowances', '[]'),
+              'forecasts', coalesce(r.policy->'dataFlow'->'forecasts', '[]'),
+              'isWaived', exists (select from waves w where (w.fleet, w.n) = (r.fleet, r.n) and 'data_flow' = any(w.waived_gates)))
+            from rollouts r where r.fleet = $1 and r.n > 0 and r.state = 'succeeded')) as rollouts
+       from rollouts where fleet = $1 and n = 0`,
+    [fleet],
+  );
+  const { drops = [], rollouts = [] } = rows[0] ?? {};
+  const updated = await db.query<{ host: string; updatedMs: number | null }>(
+    `select h.host, (select extract(epoch from max(greatest(a.finished_at,
+            (select finished_at from rollouts r where (r.fleet, r.n) = (a.fleet, a.n) and r.n > 0)))) * 1000
+          from attempts a where a.host = h.host and (a.phase = 'succeeded') is true)::float8 as "updatedMs"
+       from unnest($1::uuid[]) as h(host)`,
+    [hosts],
+  );
+  return new Map(updated.rows.map(({ host, updatedMs }) => [host, acceptedFor(updatedMs, rollouts, drops)]));
+}
+
+/** The next round chooses its own control hosts, and no override carries over to it. */
+export async function endFlowRound(db: Db, { fleet }: RolloutRow): Promise<void> {
+  await db.query(
+    `with controls as (delete from flow_controls where fleet = $1 and n = 0),
+       drops as (update rollouts set accepted_drops = '[]' where fleet = $1 and n = 0 and accepted_drops <> '[]')
+     update waves set waived_gates = '{}' where fleet = $1 and n = 0 and waived_gates <> '{}'`,
+    [fleet],
+  );
+}

@@ -1,0 +1,32 @@
+/** Figures as the `before` and `after` columns hold them: nine rates, then the queue and the memory. */
+import { SIGNALS } from "../../domain/data-flow/summary.ts";
+import type { Figures, Rates } from "../../domain/rollout/data-flow-gate/figures.ts";
+
+const RATES = 9;
+type FigureArray = readonly (number | null)[];
+
+export const toArray = (it: Figures | null): FigureArray | null =>
+  it && [
+    ...SIGNALS.flatMap((signal) => [it[signal].accepted, it[signal].sent, it[signal].failed]),
+    it.queueFill,
+    it.memoryBytes,
+  ];
+
+export function fromArray(values: FigureArray): Figures {
+  const ratesAt = (at: number): Rates => ({
+    accepted: values[at] ?? 0,
+    sent: values[at + 1] ?? 0,
+    failed: values[at + 2] ?? 0,
+  });
+  return {
+    traces: ratesAt(0),
+    metrics: ratesAt(3),
+    logs: ratesAt(6),
+    queueFill: values[RATES] ?? 0,
+    memoryBytes: values[RATES + 1] ?? null,
+  };
+}
+
+/** SQL for the figures of a group of rows: rates are summed, and the others are the highest. */
+export const combined = (column: "before" | "after"): string =>
+  `array[${Array.from({ length: RATES + 2 }, (_, at) => `${at < RATES ? "sum" : "max"}(${column}[${at + 1}])`).join(", ")}]`;

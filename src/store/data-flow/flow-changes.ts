@@ -1,0 +1,33 @@
+/** Reads what a change of the configuration means for the data flow gate. */
+import { setImmediate } from "node:timers/promises";
+import { parseRendered } from "../../domain/fleet/parse-rendered.ts";
+import { topologyOf, type Topology } from "../../domain/data-flow/topology.ts";
+import { changeBetween, UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/data-flow-gate/flow-change.ts";
+import type { Db } from "../database.ts";
+
+/** Hashes. Null: the host has no configuration from Myriarch. */
+export type ConfigPair = { before: string | null; after: string | null; keepsVersion: boolean };
+
+/** One for each pair. `rendered`: configurations that are not stored. Parsing is slow, so hold no lock. */
+export async function readFlowChanges(
+  db: Db,
+  pairs: readonly ConfigPair[],
+  rendered?: ReadonlyMap<string, Uint8Array>,
+): Promise<FlowChange[]> {
+  const hashes = new Set(pairs.flatMap(({ before, after }) => [before, after]).filter((hash) => hash !== null));
+  if (hashes.size === 0) return pairs.map(() => UNKNOWN_CHANGE);
+  const { rows } = await db.query<{ hash: string; body: Buffer | null }>(
+    "select h as hash, (select body from configs where hash = decode(h, 'hex')) from unnest($1::text[]) h",
+    [[...hashes]],
+  );
+  const topologies = new Map<string | null, Topology>();
+  for (const { hash, body } of rows) {
+    const bytes = body ?? rendered?.get(hash);
+    if (bytes !== undefined) topologies.set(hash, topologyOf(parseRendered(Buffer.from(bytes).toString("utf8"))));
+    await setImmediate();
+  }
+  return pairs.map(({ before, after, keepsVersion }) => {
+    const topology = topologies.get(after);
+    return topology === undefined ? UNKNOWN_CHANGE : changeBetween(topologies.get(before), topology, keepsVersion);
+  });
+}

@@ -1,0 +1,212 @@
+/** Each host's latest flow report and its ring of samples. `host` is always the collector's UID. */
+import { hasTraffic, SILENCE, type Quiet } from "../../domain/delivery/host-silence.ts";
+import type { FleetSample } from "../../domain/delivery/minute-sums.ts";
+import { OUTCOMES, signalRates } from "../../domain/data-flow/rates.ts";
+import { activeStreams } from "../../domain/data-flow/streams.ts";
+import {
+  deliveryOf,
+  FLOW_TIMING,
+  HISTORY_SAMPLES,
+  perSecond,
+  SIGNALS,
+  type FlowReport,
+  type FlowSample,
+  type LatestFlow,
+} from "../../domain/data-flow/summary.ts";
+import { decodeReport, encodeReport } from "../../domain/data-flow/wire.ts";
+import { notifyAgentChanges } from "../agent/agents.ts";
+import type { Db } from "../database.ts";
+import { noteSilences } from "../delivery/host-silence.ts";
+import { msOf } from "../epoch-ms.ts";
+import { jsonb } from "../jsonb.ts";
+
+export type ReceivedFlow = { host: string; atMs: number; report: FlowReport };
+
+/**
+ * Stores reports in the given order, and returns the samples of hosts that have a fleet. Reports of unknown hosts are
+ * dropped. Notifies only when a host stops or resumes delivering or receiving.
+ */
+export async function storeFlowReports(db: Db, reports: readonly ReceivedFlow[]): Promise<FleetSample[]> {
+  // One statement can change a row only once, so a host's second report goes into a second round.
+  const rounds: ReceivedFlow[][] = [];
+  const counts = new Map<string, number>();
+  for (const one of reports) {
+    const round = counts.get(one.host) ?? 0;
+    counts.set(one.host, round + 1);
+    (rounds[round] ??= []).push(one);
+  }
+  const samples: FleetSample[] = [];
+  for (const round of rounds) {
+    const { fleets, notable } = await storeRound(db, round);
+    const quiet = notable.flatMap((it) => (it.quiet === null ? [] : { ...it, quiet: it.quiet }));
+    const changed = notable.filter(({ hasChanged }) => hasChanged).map(({ host }) => host);
+    await notifyAgentChanges(db, [{ scope: "status", hosts: [...changed, ...(await noteSilences(db, quiet))] }]);
+    const actives = new Map(notable.map(({ host, active }) => [host, active]));
+    for (const [i, { host, atMs, report }] of round.entries()) {
+      const fleet = fleets[i] ?? null;
+      if (fleet !== null && !("unavailable" in report))
+        samples.push({ fleet, atMs, sample: report, active: actives.get(host) ?? null });
+    }
+  }
+  return samples;
+}
+
+/** Components that no longer exist are forgotten at this size. */
+const MAX_ACTIVE_BYTES = 8_000;
+
+/** A flagged silence counts only up to its limit, so that one outage does not hide the next. */
+const ENDED_PAUSE = `case when h.received_at is null then 0 when h.silence is null then h.quiet_ms
+  else greatest(${SILENCE.minQuietMs}, ${SILENCE.pauseFactor} * h.pause_ms) end`;
+const FADED_PAUSE = `floor(h.pause_ms * greatest(0, 1 - extract(epoch from excluded.at - h.at)::float8 * 1000 / ${SILENCE.forgetMs}))`;
+const RECEIVING = `received_at = coalesce(excluded.received_at, h.received_at),
+  received_count = h.received_count + excluded.received_count,
+  received_rate = case when excluded.received_at is null then h.received_rate
+    else round((0.8 * h.received_rate + 0.2 * excluded.received_rate) * 1e6) / 1e6 end,
+  quiet_ms = case when excluded.received_at is null then h.quiet_ms + excluded.quiet_ms else 0 end,
+  pause_ms = case when excluded.received_at is null then h.pause_ms else greatest(${ENDED_PAUSE}, ${FADED_PAUSE}) end,
+  silence = case when excluded.received_at is null then h.silence end`;
+
+/** `quiet`: set for a long silence that is not classified yet. */
+type Notable = Pick<FleetSample, "active"> & {
+  host: string;
+  fleet: string | null;
+  hasChanged: boolean;
+  quiet: Quiet | null;
+};
+
+/** `fleets`: one for each report. A row for each host would cost more than the sums do. */
+type Stored = { fleets: (string | null)[]; notable: Notable[] };
+
+async function storeRound(db: Db, reports: readonly ReceivedFlow[]): Promise<Stored> {
+  const { rows } = await db.query<Stored>(
+    `with received as (
+       select * from unnest($1::uuid[], $2::float8[], $3::text[], $4::text[], $5::text[], $6::jsonb[], $7::float8[], $8::float8[])
+         as r(host, at_ms, report, rates, delivery, active, accepted, quiet_ms)
+     ), latest as (
+       insert into flow_hosts as h (host, at, report, rates, samples, delivery, stalled_since, stalled_at, sent_at, active,
+           received_at, received_count, received_rate, quiet_ms)
+       select host, to_timestamp(at_ms / 1000), report, rates::float8[], (rates is not null)::int, delivery, s.at, s.at,
+           case delivery when 'delivering' then to_timestamp(at_ms / 1000) end, active,
+           case when accepted is not null then to_timestamp(at_ms / 1000) end, (accepted is not null)::int, coalesce(accepted, 0), quiet_ms
+         from received r, lateral (select case delivery when 'stalled' then to_timestamp(at_ms / 1000) end as at) s
+        where (select true from agents where uid = r.host) order by host
+       on conflict (host) do update set at = excluded.at, report = excluded.report, samples = h.samples + excluded.samples,
+         rates = excluded.rates, delivery = excluded.delivery, stalled_at = coalesce(excluded.stalled_at, h.stalled_at),
+         sent_at = coalesce(excluded.sent_at, h.sent_at), ${RECEIVING},
+         active = case when pg_column_size(h.active) > ${MAX_ACTIVE_BYTES} then excluded.active else h.active || excluded.active end,
+         stalled_since = case when excluded.delivery <> 'delivering' then coalesce(h.stalled_since, excluded.stalled_since) end
+       returning h.*, ${isNotDelivering("h", "h.at")} as stopped
+     ), sampled as (
+       insert into flow_samples (host, slot, at, report)
+       select host, samples % ${HISTORY_SAMPLES}, at, report from latest where rates is not null
+       on conflict (host, slot) do update set at = excluded.at, report = excluded.report
+     ), facts as (
+      select host, case delivery when 'stalled' then active end as active,
+        coalesce((select l.stopped <> ${isNotDelivering("b", "b.at")} or b.silence is distinct from l.silence
+          from flow_hosts b where b.host = l.host), stopped) as "hasChanged",
+        case when silence is null and received_at is not null and quiet_ms >= ${SILENCE.minQuietMs} then jsonb_build_object(
+          'sinceMs', ${msOf("received_at")}, 'quietMs', quiet_ms, 'pauseMs', pause_ms, 'reports', received_count, 'rate', received_rate) end as quiet
+       from latest l
+     )
+     select to_json(array(select (select fleet from wanted w where w.host = r.host) from unnest($1) with ordinality r(host, i) order by i)) as fleets,
+        (select coalesce(jsonb_agg(to_jsonb(f) || jsonb_build_object('fleet', (select fleet from wanted w where w.host = f.host))), '[]')
+          from facts f where "hasChanged" or active is not null or quiet is not null) as notable`,
+    [
+      reports.map(({ host }) => host),
+      reports.map(({ atMs }) => atMs),
+      reports.map(({ report }) => encodeReport(report)),
+      reports.map(({ report }) => ratesOf(report)),
+      reports.map(({ report }) => deliveryOf(report)),
+      reports.map(({ report, atMs }) =>
+        jsonb(Object.fromEntries(activeStreams(report).map((key) => [key, Math.floor(atMs / 1000)]))),
+      ),
+      reports.map(({ report }) => acceptedRate(report)),
+      reports.map(({ report }) => ("unavailable" in report || hasTraffic(report) ? 0 : report.windowMs)),
+    ],
+  );
+  return rows[0] ?? { fleets: [], notable: [] };
+}
+
+/** Null without traffic. */
+function acceptedRate(report: FlowReport): number | null {
+  if ("unavailable" in report || !hasTraffic(report)) return null;
+  return perSecond(
+    report.receivers.reduce((sum, { accepted }) => sum + accepted, 0),
+    report.windowMs,
+  );
+}
+
+/** The elements of the column `rates`, which lets SQL add up a fleet without decoding its reports. */
+export const RATE_COLUMNS = SIGNALS.flatMap((signal) => OUTCOMES.map((outcome) => ({ signal, outcome })));
+
+function ratesOf(report: FlowReport): string | null {
+  if ("unavailable" in report) return null;
+  const rates = signalRates(report);
+  const values = RATE_COLUMNS.map(
+    ({ signal, outcome }) => rates.find((it) => it.signal === signal)?.[outcome] ?? "null",
+  );
+  return `{${values.join(",")}}`;
+}
+
+type Row = { host: string; at: Date; report: string };
+
+export function flowOf({ at, report }: Omit<Row, "host">): LatestFlow {
+  return { atMs: at.getTime(), ...(decodeReport(report) ?? { unavailable: "unreadable" }) };
+}
+
+/** The samples whose windows ended after `sinceMs`, oldest first. A host without any is not in the map. */
+export async function readFlowSamples(
+  db: Db,
+  hosts: readonly string[],
+  sinceMs: number,
+): Promise<Map<string, FlowSample[]>> {
+  const samples = new Map<string, FlowSample[]>();
+  if (hosts.length === 0) return samples;
+  const { rows } = await db.query<Row>(
+    "select host, at, report from flow_samples where host = any($1::uuid[]) and at > $2 order by at",
+    [hosts, new Date(sinceMs)],
+  );
+  for (const row of rows) {
+    const sample = flowOf(row);
+    if ("unavailable" in sample) continue;
+    const ofHost = samples.get(row.host) ?? [];
+    ofHost.push(sample);
+    samples.set(row.host, ofHost);
+  }
+  return samples;
+}
+
+/** However old the report is. A host that has never reported is not in the map. */
+export async function readLatestFlow(db: Db, hosts: readonly string[]): Promise<Map<string, LatestFlow>> {
+  if (hosts.length === 0) return new Map();
+  const { rows } = await db.query<Row>("select host, at, report from flow_hosts where host = any($1::uuid[])", [hosts]);
+  return new Map(rows.map((row) => [row.host, flowOf(row)]));
+}
+
+/** An updater's reports count only for the collector that it is linked to. */
+export async function readLinkedCollectors(
+  db: Db,
+  updaters: readonly string[],
+): Promise<{ updater: string; host: string }[]> {
+  const { rows } = await db.query<{ updater: string; host: string }>(
+    "select uid as updater, collector_uid as host from agents where uid = any($1::uuid[]) and link = 'linked'",
+    [updaters],
+  );
+  return rows;
+}
+
+/**
+ * SQL for a row of `flow_hosts` with this alias: recent reports show that an exporter has had data for
+ * `stalledAfterMs` and sent none of it. Never null, so it also works behind an outer join.
+ */
+export const isStalled = (alias: string, now = "now()"): string =>
+  `coalesce(${alias}.stalled_at >= ${alias}.stalled_since + interval '${FLOW_TIMING.stalledAfterMs} ms'
+     and ${alias}.stalled_at > ${now} - interval '${FLOW_TIMING.staleAfterMs} ms', false)`;
+
+/** Like `isStalled`, but a host that has never delivered counts from its first failure. For display, not for gates. */
+export const isNotDelivering = (alias: string, now = "now()"): string =>
+  `(${alias}.stalled_since is not null and (${isStalled(alias, now)} or (${alias}.sent_at is null and ${alias}.rates is not null
+     and ${alias}.at > ${now} - interval '${FLOW_TIMING.staleAfterMs} ms')))`;
+
+/** SQL for agent `a`. */
+export const IS_AGENT_NOT_DELIVERING = `(a.connected and a.uid in (select fh.host from flow_hosts fh where ${isNotDelivering("fh")}))`;

@@ -1,0 +1,133 @@
+/** The streams that a rollout touches, the hosts that carry them, and whether a changed host has delivered them. */
+import {
+  carriersOf,
+  hostsToKeep,
+  type StreamState,
+  type Traffic,
+  type UnchangedHost,
+} from "../../domain/rollout/data-flow-gate/carriers.ts";
+import { streamsOf, type TouchedStream } from "../../domain/rollout/data-flow-gate/touched-streams.ts";
+import type { Db } from "../database.ts";
+import { jsonb } from "../jsonb.ts";
+import type { RolloutName, RolloutRow } from "../rollout/rollouts.ts";
+import { readFlowChanges, type ConfigPair } from "./flow-changes.ts";
+
+type Gated = RolloutName & { policy: Pick<RolloutRow["policy"], "dataFlow">; isRevert?: boolean };
+
+/** A catch-up brings a state that is tested already, and a revert has no gates. */
+const hasStreams = ({ n, policy, isRevert }: Gated): boolean =>
+  n > 0 && policy.dataFlow !== undefined && isRevert !== true;
+
+/** Hosts differ in values far more often than in pipelines, so configurations of different lengths are read first. */
+const MAX_CONFIGS = 20;
+
+/** Does nothing if they are recorded already. Parsing is slow, so hold no lock. */
+export async function recordStreams(db: Db, row: RolloutRow): Promise<void> {
+  if (!hasStreams(row) || (await readStreams(db, row)).length > 0) return;
+  const { rows: pairs } = await db.query<ConfigPair>(
+    `select encode(before, 'hex') as before, encode(after, 'hex') as after, "keepsVersion"
+       from (select coalesce(t.back_config_hash, t.from_config_hash, c.remote_config_hash) as before,
+                 coalesce(t.to_config_hash, c.remote_config_hash) as after, t.to_version is null as "keepsVersion", count(*) as hosts
+               from targets t join agents c on c.uid = t.host where t.fleet = $1 and t.n = $2 group by 1, 2, 3) p
+      order by row_number() over (partition by (select length(body) / 64 from configs where hash = p.after) order by hosts desc),
+        hosts desc limit $3`,
+    [row.fleet, row.n, MAX_CONFIGS],
+  );
+  const streams = streamsOf(await readFlowChanges(db, pairs));
+  await db.query(
+    `insert into flow_streams (fleet, n, key, stream) select $1, $2, it->>'key', it from jsonb_array_elements($3) it
+     on conflict do nothing`,
+    [row.fleet, row.n, jsonb(streams)],
+  );
+}
+
+export async function readStreams(db: Db, row: Gated): Promise<StreamState[]> {
+  if (!hasStreams(row)) return [];
+  const { rows } = await db.query<{ stream: TouchedStream } & Pick<StreamState, "isTested" | "hosts">>(
+    `select stream, is_tested as "isTested", hosts from flow_streams where fleet = $1 and n = $2 order by key`,
+    [row.fleet, row.n],
+  );
+  return rows.map(({ stream, ...state }) => ({ ...stream, ...state }));
+}
+
+/** Reads every unchanged host while a stream is untested, so hold no lock. */
+export async function readTraffic(db: Db, row: RolloutRow, now: Date): Promise<Traffic> {
+  const untested = (await readStreams(db, row)).filter(({ isTested }) => !isTested);
+  if (untested.length === 0) return { unchanged: 0, hasChanged: false, streams: [] };
+  const { rows } = await db.query<UnchangedHost & { phase: string | null }>(
+    `select t.host, a.phase, coalesce(h.active, '{}') as active from targets t
+        left join attempts a on (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt)
+        left join flow_hosts h on h.host = t.host and (a.phase is null or a.phase = 'pending')
+      where t.fleet = $1 and t.n = $2 and (select connected from agents where uid = t.host)`,
+    [row.fleet, row.n],
+  );
+  const hosts = rows.filter(({ phase }) => phase === null || phase === "pending");
+  return {
+    unchanged: hosts.length,
+    hasChanged: rows.some(({ phase }) => phase === "succeeded"),
+    streams: untested.map((it) => ({ ...it, carriers: carriersOf(it, hosts, now.getTime()) })),
+  };
+}
+
+/** For a rollout that is not planned yet. */
+export async function readActive(db: Db, hosts: readonly string[]): Promise<UnchangedHost[]> {
+  const { rows } = await db.query<UnchangedHost>(
+    "select host, active from flow_hosts h where host = any($1::uuid[]) and (select connected from agents where uid = h.host)",
+    [hosts],
+  );
+  return rows;
+}
+
+/** Call it when wave `k` has got its hosts. */
+export async function keepLastCarriers(tx: Db, { fleet, n }: RolloutName, k: number, traffic: Traffic): Promise<void> {
+  if (traffic.streams.length === 0) return;
+  const { rows } = await tx.query<{ host: string }>(
+    `select t.host from attempts a join targets t using (fleet, n, host)
+      where a.fleet = $1 and a.n = $2 and a.wave = $3 and a.finished_at is null and a.phase = 'pending'
+        and (select connected from agents where uid = t.host) order by t.ord`,
+    [fleet, n, k],
+  );
+  const kept = hostsToKeep(
+    traffic,
+    rows.map(({ host }) => host),
+  );
+  await tx.query(
+    `update flow_streams s set kept = x.kept, hosts = greatest(s.hosts, x.hosts)
+       from jsonb_to_recordset($3) as x(key text, kept uuid, hosts int) where (s.fleet, s.n, s.key) = ($1, $2, x.key)`,
+    [
+      fleet,
+      n,
+      jsonb(traffic.streams.map(({ key, carriers }) => ({ key, kept: kept.get(key), hosts: carriers.length }))),
+    ],
+  );
+}
+
+export type KeptStream = TouchedStream & { host: string; hostName: string };
+
+/** The untested streams whose kept host is connected and waits for its offer. */
+export async function readKept(db: Db, row: Gated): Promise<KeptStream[]> {
+  if (!hasStreams(row)) return [];
+  const { rows } = await db.query<{ stream: TouchedStream; host: string; hostName: string }>(
+    `select s.stream, t.host, t.host_name as "hostName" from flow_streams s
+        join targets t on (t.fleet, t.n, t.host) = (s.fleet, s.n, s.kept)
+      where s.fleet = $1 and s.n = $2 and not s.is_tested and (select connected from agents where uid = t.host)
+        and (select phase = 'pending' from attempts a where (a.fleet, a.n, a.host, a.attempt) = (t.fleet, t.n, t.host, t.attempt))
+      order by s.key`,
+    [row.fleet, row.n],
+  );
+  return rows.map(({ stream, ...host }) => ({ ...stream, ...host }));
+}
+
+export async function releaseKept(tx: Db, { fleet, n }: RolloutName): Promise<void> {
+  await tx.query("update flow_streams set kept = null where fleet = $1 and n = $2", [fleet, n]);
+}
+
+/** Returns whether any of these streams was untested. */
+export async function markTested(tx: Db, row: Gated, keys: readonly string[]): Promise<boolean> {
+  if (keys.length === 0 || !hasStreams(row)) return false;
+  const { rowCount } = await tx.query(
+    "update flow_streams set is_tested = true where fleet = $1 and n = $2 and key = any($3::text[]) and not is_tested",
+    [row.fleet, row.n, keys],
+  );
+  return (rowCount ?? 0) > 0;
+}

@@ -1,0 +1,90 @@
+/** Finds the running collector's metrics endpoint and reads its counters. */
+import { hostname, networkInterfaces } from "node:os";
+import { inspect } from "node:util";
+import type { TimedReading } from "../../domain/data-flow/meter.ts";
+import {
+  metricsEndpointOf,
+  metricsSettingsOf,
+  telemetrySettingsOf,
+  type MetricsEndpoint,
+} from "../../domain/data-flow/metrics-endpoint.ts";
+import { parseMetrics } from "../../domain/data-flow/prometheus-text.ts";
+import { DEFAULT_SAMPLING, logSamplingOf, type LogSampling } from "../../domain/data-flow/rejection-log.ts";
+import type { UnavailableReason } from "../../domain/data-flow/summary.ts";
+import type { Environment } from "../../domain/updater/collector-launch.ts";
+import { runningId } from "../../domain/updater/collector-runs.ts";
+import type { Clock } from "../clock.ts";
+import { readForeignFile } from "../disk/files.ts";
+import { isService, stampOf, type CollectorWatch } from "../host/collector-watch.ts";
+import { listensOn } from "../host/ports.ts";
+import { listProcesses, type HostProcess } from "../host/processes.ts";
+import { parseConfig } from "../install/collector-launch.ts";
+import { scrape } from "./scrape.ts";
+
+type Unavailable = { unavailable: UnavailableReason };
+type Located = MetricsEndpoint & { sampling: LogSampling };
+
+export type MetricsSource = {
+  /** Changes whenever the supervisor rewrites the effective configuration. */
+  configStamp(): string;
+  /** Of the collector that the last `read` found. */
+  logSampling(): LogSampling;
+  read(): Promise<(TimedReading & { restarts: number }) | Unavailable>;
+};
+
+export type MetricsSourceDeps = {
+  effectiveConfig: string;
+  isCollector: (it: HostProcess) => boolean;
+  /** Undefined on Windows. */
+  watch: CollectorWatch | undefined;
+  /** The collector's environment. */
+  environment: () => Promise<Environment>;
+  clock: Pick<Clock, "monotonicMs">;
+};
+
+export function createMetricsSource(deps: MetricsSourceDeps): MetricsSource {
+  const { effectiveConfig, watch, clock } = deps;
+  /** Finding the endpoint scans the process table, so it is done once for each process and configuration. */
+  let known: { key: string; endpoint: Located | Unavailable } | undefined;
+  return {
+    configStamp: () => stampOf(effectiveConfig),
+    logSampling: () =>
+      known !== undefined && "sampling" in known.endpoint ? known.endpoint.sampling : DEFAULT_SAMPLING,
+    async read() {
+      const runs = (await watch?.())?.runs;
+      const key = `${runs && runningId(runs)} ${stampOf(effectiveConfig)}`;
+      const endpoint = known?.key === key ? known.endpoint : await locate(deps);
+      const fromMs = clock.monotonicMs();
+      const scraped = "unavailable" in endpoint ? endpoint : await scrape(endpoint);
+      const toMs = clock.monotonicMs();
+      const reading = "unavailable" in scraped ? scraped : parseMetrics(scraped.text);
+      known = "unavailable" in reading && reading.unavailable !== "disabled" ? undefined : { key, endpoint };
+      return "unavailable" in reading ? reading : { ...reading, fromMs, toMs, restarts: runs?.crashesAtMs.length ?? 0 };
+    },
+  };
+}
+
+async function locate(deps: MetricsSourceDeps): Promise<Located | Unavailable> {
+  const collector = (await listProcesses()).find((it) => deps.isCollector(it) && isService(it));
+  const file = await readForeignFile(deps.effectiveConfig);
+  if (collector === undefined || file === undefined) return { unavailable: "unreachable" };
+  const config = parseConfig(file.toString("utf8"));
+  const settings = metricsSettingsOf(config, collector.args);
+  const endpoint = metricsEndpointOf(settings, {
+    environment: inspect(settings, { depth: 8 }).includes("${") ? await deps.environment() : {},
+    ownAddresses: ownAddresses(),
+    hostName: hostname(),
+  });
+  if ("unavailable" in endpoint) return endpoint;
+  // Another process on that port, such as a second collector, would be false evidence.
+  if (process.platform === "linux" && !listensOn(collector, endpoint.port)) return { unavailable: "unreachable" };
+  return { ...endpoint, sampling: logSamplingOf(telemetrySettingsOf(config, collector.args)) };
+}
+
+function ownAddresses(): string[] {
+  try {
+    return Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address));
+  } catch {
+    return []; // a sandbox may deny the netlink socket; loopback still works
+  }
+}

@@ -1,0 +1,88 @@
+import { expect, it, vi } from "vitest";
+import { BRAND } from "../../domain/brand.ts";
+import { DEFAULT_SAMPLING } from "../../domain/data-flow/rejection-log.ts";
+import { watchMessage } from "../../protocol/data-flow.ts";
+import type { ServerToAgent } from "../../protocol/messages.ts";
+import { systemClock } from "../clock.ts";
+import type { ErrorSource } from "./error-source.ts";
+import { FlowReporting } from "./report-flow.ts";
+
+type Controls = {
+  receive: (message: Partial<ServerToAgent>) => void;
+  disconnect: () => void;
+  host: { stamp: string; isUpdating: boolean; queueSize: number };
+};
+const announce = ({ receive }: Controls): void => receive({ customCapabilities: [BRAND.dataFlow.capability] });
+
+/** Runs for `endS` virtual seconds, with `events` by second. Returns the seconds at which a report was sent. */
+async function reportTimes(
+  endS: number,
+  events: Record<number, (controls: Controls) => void>,
+  errors?: ErrorSource,
+): Promise<number[]> {
+  const [sent, ending, host] = [[] as number[], new AbortController(), { stamp: "a", isUpdating: false, queueSize: 0 }];
+  let nowMs = 0;
+  let controls: Controls;
+  const sleep = async (ms: number, signal?: AbortSignal): Promise<void> => {
+    for (const untilMs = nowMs + ms; nowMs < untilMs && signal?.aborted !== true;) {
+      nowMs += 1_000;
+      events[nowMs / 1_000]?.(controls);
+      if (nowMs > endS * 1_000) ending.abort();
+    }
+  };
+  const counters = { receivers: [], processors: [], memoryBytes: null, restarts: 0 };
+  const exporter = { id: "kafka", signal: "logs", sent: 1, failed: 0, queueCapacity: 100 } as const;
+  const flow = new FlowReporting({
+    source: {
+      configStamp: () => host.stamp,
+      logSampling: () => DEFAULT_SAMPLING,
+      read: async () => ({
+        ...counters,
+        exporters: [{ ...exporter, queueSize: host.queueSize }],
+        fromMs: nowMs,
+        toMs: nowMs,
+        uptimeMs: nowMs,
+      }),
+    },
+    rejections: async () => ({ rejections: [] }),
+    clock: { ...systemClock, monotonicMs: () => nowMs, sleep },
+    log: { info: () => undefined, warn: () => undefined, error: () => undefined },
+  });
+  flow.attach(
+    (options: { onMessage: (message: ServerToAgent) => void; onDisconnected: () => void }) => {
+      const receive: Controls["receive"] = (message) =>
+        options.onMessage({ instanceUid: "", flags: 0n, capabilities: 0n, ...message });
+      controls = { receive, disconnect: options.onDisconnected, host };
+      return { sendCustom: () => void sent.push(nowMs / 1_000) };
+    },
+    { onMessage: () => undefined, onDisconnected: () => undefined },
+  );
+  await flow.run(() => host.isUpdating, ending.signal, errors);
+  return sent;
+}
+
+it("reports only while the connected server has announced the capability", async () => {
+  expect(await reportTimes(200, { 1: (it) => it.receive({}) })).toEqual([]);
+  expect(await reportTimes(300, { 1: announce, 100: (it) => it.disconnect(), 250: announce })).toEqual([1, 61, 250]);
+});
+
+it.each<[string, (controls: Controls) => void]>([
+  ["after the configuration changes", ({ host }) => void (host.stamp = "b")],
+  ["during an attempt", ({ host }) => void (host.isUpdating = true)],
+])("reports every five seconds %s", async (_, change) => {
+  expect(await reportTimes(32, { 1: announce, 18: change })).toEqual([1, 21, 26, 31]);
+});
+
+it("answers a watch at once, and returns to rest when it ends", async () => {
+  const watch = ({ receive }: Controls) => receive({ customMessage: watchMessage({ everyMs: 2_000, forMs: 5_000 }) });
+  expect(await reportTimes(90, { 1: announce, 18: watch })).toEqual([1, 18, 20, 22, 82]);
+});
+
+it("looks for errors only while an exporter is failing, and does not wait for a slow log", async () => {
+  const errors = vi.fn<ErrorSource>(() => new Promise(() => undefined));
+  expect(await reportTimes(130, { 1: announce }, errors)).toEqual([1, 61, 121]);
+  expect(errors).toHaveBeenCalledTimes(0);
+  const stall = ({ host }: Controls): void => void (host.queueSize = 1);
+  expect(await reportTimes(130, { 1: announce, 18: stall }, errors)).toEqual([1, 62, 122]);
+  expect(errors).toHaveBeenCalledTimes(1);
+});

@@ -1,0 +1,119 @@
+/** Sends flow reports over the updater's connection, while the server on the other end accepts them. */
+import { withListener, type Handlers } from "../connection-listener.ts";
+import { BRAND } from "../../domain/brand.ts";
+import { ExporterErrors, isFailing } from "../../domain/data-flow/exporter-errors.ts";
+import { FlowReporter } from "../../domain/data-flow/reporter.ts";
+import { FLOW_TIMING, type FlowReport, type FlowSummary } from "../../domain/data-flow/summary.ts";
+import type { CustomSender } from "../../protocol/agent-client.ts";
+import { reportMessage, watchIn } from "../../protocol/data-flow.ts";
+import type { ServerToAgent } from "../../protocol/messages.ts";
+import type { Clock } from "../clock.ts";
+import type { Log } from "../host/service.ts";
+import type { ErrorSource } from "./error-source.ts";
+import type { MetricsSource } from "./metrics-source.ts";
+import type { RejectionSource } from "./rejection-source.ts";
+
+type Deps = { source: MetricsSource; rejections: RejectionSource; clock: Clock; log: Log };
+
+/** A window ends when the server receives its report, so errors that take longer wait for the next one. */
+const ERRORS_WAIT_MS = 500;
+
+export class FlowReporting {
+  private readonly deps: Deps;
+  private readonly reporter = new FlowReporter();
+  private readonly errors = new ExporterErrors();
+  private readingErrors: Promise<void> | undefined;
+  private client: CustomSender | undefined;
+  private isAccepted = false;
+  private stamp: string | undefined;
+  private state = "";
+  private wake = new AbortController();
+
+  constructor(deps: Deps) {
+    this.deps = deps;
+  }
+
+  /** Opens the updater's connection with `connect`, and listens in on it. */
+  attach<O extends Handlers, C extends CustomSender>(connect: (options: O) => C, options: O): C {
+    const client = connect(
+      withListener(
+        options,
+        (message) => this.receive(message),
+        () => {
+          this.isAccepted = false;
+        },
+      ),
+    );
+    this.client = client;
+    return client;
+  }
+
+  /** Resolves when `signal` is aborted. Without `errors`, reports have no text from the log. */
+  async run(isUpdating: () => boolean, signal: AbortSignal, errors?: ErrorSource): Promise<void> {
+    const { clock, log } = this.deps;
+    signal.addEventListener("abort", () => this.wake.abort(), { once: true });
+    while (!signal.aborted) {
+      if (this.wake.signal.aborted) this.wake = new AbortController();
+      let waitMs: number = FLOW_TIMING.fastEveryMs;
+      try {
+        if (this.isAccepted) waitMs = Math.min(waitMs, await this.poll(isUpdating(), errors));
+      } catch (error) {
+        log.warn({ error: String(error) }, "cannot measure the data flow");
+        this.send(this.reporter.noteFailure(clock.monotonicMs(), "unreadable"));
+      }
+      await clock.sleep(waitMs, this.wake.signal).catch(() => undefined); // woken early
+    }
+  }
+
+  private receive(message: ServerToAgent): void {
+    const watch = watchIn(message);
+    if (watch === undefined && message.customCapabilities === undefined) return;
+    if (watch !== undefined) this.reporter.noteWatch(this.deps.clock.monotonicMs(), watch);
+    this.isAccepted = message.customCapabilities?.includes(BRAND.dataFlow.capability) ?? this.isAccepted;
+    this.wake.abort();
+  }
+
+  /** Reports if a reading is due. Returns the time until the next one. */
+  private async poll(isUpdating: boolean, errors: ErrorSource | undefined): Promise<number> {
+    const { source, rejections, clock } = this.deps;
+    const { reporter } = this;
+    const stamp = source.configStamp();
+    if (isUpdating || stamp !== (this.stamp ?? stamp)) reporter.noteChange(clock.monotonicMs());
+    this.stamp = stamp;
+    if (reporter.dueInMs(clock.monotonicMs()) === 0) {
+      const read = await source.read();
+      // After the counters, because the collector logs a response before it counts the items.
+      if (!("unavailable" in read) && reporter.needsLog(read))
+        reporter.noteLog({ ...(await rejections()), sampling: source.logSampling() });
+      const newRun = (clock.nowNanos() / 1_000_000n).toString(36);
+      if ("unavailable" in read) this.send(reporter.noteFailure(clock.monotonicMs(), read.unavailable));
+      else {
+        const report = reporter.noteReading(read, { newRun, restarts: read.restarts });
+        const isSummary = report !== undefined && "run" in report;
+        this.send(isSummary && errors !== undefined ? await this.withErrors(report, read.toMs, errors) : report);
+      }
+    }
+    return reporter.dueInMs(clock.monotonicMs());
+  }
+
+  private async withErrors(summary: FlowSummary, toMs: number, source: ErrorSource): Promise<FlowSummary> {
+    const { clock } = this.deps;
+    if (summary.exporters.some(isFailing)) {
+      this.readingErrors ??= source()
+        .then((found) => this.errors.note(found))
+        .finally(() => (this.readingErrors = undefined));
+      await Promise.race([this.readingErrors, clock.sleep(ERRORS_WAIT_MS)]);
+    }
+    return this.errors.addTo(summary, toMs, clock.monotonicMs());
+  }
+
+  private send(report: FlowReport | undefined): void {
+    if (report === undefined) return;
+    const problem = "unavailable" in report ? report.unavailable : undefined;
+    // Before its first install, a host has no collector that could be reached.
+    const state = problem === "unreachable" && this.stamp === "absent" ? "no_collector" : (problem ?? "measured");
+    if (state !== this.state) this.deps.log.info({ state }, "data flow");
+    this.state = state;
+    this.client?.sendCustom(reportMessage(report));
+  }
+}

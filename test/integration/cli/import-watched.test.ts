@@ -1,0 +1,123 @@
+/** myrctl against the real API: from the report on watched hosts to a fleet that is right for each of them. */
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { parse } from "yaml";
+import { watchedRoutes } from "../../../src/api/routes/agent/watched.ts";
+import type { ImportReport } from "../../../src/cli/import/import-text.ts";
+import type { WatchedReport } from "../../../src/domain/api-schemas/watched.ts";
+import { myrctl } from "../../support/myrctl.ts";
+import { TEST_KEYS } from "../../support/rows/fleet-rows.ts";
+import { insertWatchedHost, reportedConfig } from "../../support/rows/watched-hosts.ts";
+import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
+
+let api: TestApi;
+let folder: string;
+let env: NodeJS.ProcessEnv;
+let machines: string;
+let pods: string;
+
+async function json<T>(...argv: string[]): Promise<T> {
+  const { code, out, err } = await myrctl([...argv, "-o", "json"], env);
+  expect([code, err]).toEqual([0, ""]);
+  return JSON.parse(out) as T;
+}
+
+beforeAll(async () => {
+  api = await createTestApi({ guarded: (pool) => [watchedRoutes({ pool, keys: TEST_KEYS })] });
+  const { pool } = api.database;
+  for (const [k, hostName] of ["web-1", "web-2"].entries()) {
+    const id = `0190a000-0000-7000-8000-00000000000${k}`;
+    const config = reportedConfig(`10.0.0.${k + 1}`, { host: hostName, odd: `{{ a }} $ {${hostName}}`, id });
+    await insertWatchedHost(pool, { hostName, fingerprint: "web", config, attributes: { "service.instance.id": id } });
+  }
+  await insertWatchedHost(pool, {
+    hostName: "gateway-x7",
+    fingerprint: "gateway",
+    version: "0.150.0",
+    config: reportedConfig("10.1.0.7", { pod: "gateway-x7", node: "node-3" }),
+    attributes: { "k8s.pod.name": "gateway-x7", "k8s.pod.ip": "10.1.0.7", "k8s.node.name": "node-3" },
+  });
+  folder = await mkdtemp(join(tmpdir(), "myriarch-import-watched-"));
+  await writeFile(join(folder, "token"), api.tokens.viewer);
+  const server = await api.app.listen({ host: "127.0.0.1", port: 0 });
+  env = { MYRIARCH_SERVER: server, MYRIARCH_TOKEN_FILE: join(folder, "token") };
+  [machines = "", pods = ""] = (await json<WatchedReport>("watch", "report")).groups.map(({ id }) => id);
+});
+afterAll(async () => {
+  api.app.server.closeAllConnections();
+  await api.close();
+  await rm(folder, { recursive: true, force: true });
+});
+
+/** What the imported fleet gives a host that was not in the group. */
+async function renderFor(repo: string, fleet: string): Promise<unknown> {
+  const attributes = { "host.name": "web-9", "service.instance.id": "id-9" };
+  const agent = join(folder, `${fleet}.yaml`);
+  await writeFile(agent, JSON.stringify({ name: "new", attributes, tokenLabels: { imported: fleet } }));
+  return parse((await myrctl(["render", "--fleet", fleet, "--agent", agent, repo])).out);
+}
+
+function expectedConfig(address: string, attributes: Record<string, string>): unknown {
+  const { processors, exporters, service } = reportedConfig(address, attributes);
+  const receivers = { otlp: { protocols: { grpc: { endpoint: `${address}:4317` } } } };
+  return { receivers, processors, exporters, service: { ...service, extensions: [] } };
+}
+
+it("imports a group of machines, so that each host gets its own values", async () => {
+  const repo = join(folder, "machines");
+  const { fleets, watched, warnings } = await json<ImportReport>("import", "--group", machines, "--into", repo);
+  const name = `group-${machines}`;
+  const version = { distribution: "otelcol-contrib", target: "0.161.0" };
+  expect(fleets).toEqual([{ name, source: `group ${machines}`, label: `imported=${name}`, version }]);
+  expect(watched?.hostValues.filter(({ mustBeSet }) => mustBeSet)).toMatchObject([{ replacement: "${env:HOST_IP}" }]);
+  expect(warnings.filter(({ code }) => code === "unrendered_template")).toHaveLength(1);
+  expect(await renderFor(repo, name)).toEqual(
+    expectedConfig("${env:HOST_IP}", { host: "web-9", odd: "{{ a }} $$ {web-9}", id: "id-9" }),
+  );
+  // The host's page and the import must name the same fleet and label.
+  const { steps } = await json<{ steps: unknown[] }>("explain", "agent", "web-1");
+  expect(steps).toMatchObject([
+    { command: `myrctl import --group ${machines} --into fleet` },
+    ...(watched?.steps ?? []),
+  ]);
+});
+
+it("imports a watched pod by its name, with the chart's variables and without a version that is too old", async () => {
+  const repo = join(folder, "pods");
+  const { code, out } = await myrctl(["import", "--agent", "gateway-x7", "--name", "gateway", "--into", repo], env);
+  expect(code).toBe(0);
+  expect(out.replaceAll(repo, "fleet").replaceAll(pods, "ID")).toMatchSnapshot();
+  const { spec } = parse(await readFile(join(repo, "fleets/gateway.yaml"), "utf8")) as { spec: object };
+  expect(spec).toMatchObject({ hosts: { ephemeral: true } });
+  expect(spec).not.toHaveProperty("version");
+  expect(await renderFor(repo, "gateway")).toEqual(
+    expectedConfig("${env:MY_POD_IP}", { pod: "${env:OTEL_K8S_POD_NAME}", node: "${env:K8S_NODE_NAME}" }),
+  );
+});
+
+it.each([
+  [["import", "--group", "000000000000", "--dry-run"], 1],
+  [["import", "--group", "web"], 2],
+  [["import", "--group", "000000000000", "--agent", "web-1"], 2],
+  [["import", "--group", "000000000000", "--keep-secrets"], 2],
+  [["watch", "report", "--group", "000000000000"], 2],
+  [["watch", "report", "--upgrade-to", "latest"], 2],
+])("refuses %j with exit code %i", async (argv, code) =>
+  expect(await myrctl(argv, env)).toMatchObject({ code, out: "" }),
+);
+
+it.each([["agents list"], ["get agents"], ["get agent web-1"], ["describe agent web-1"], ["hosts versions"]])(
+  "%s shows a watched host, and never as healthy",
+  async (command) => {
+    const { out } = await myrctl(command.split(" "), env);
+    expect(out).toMatch(/web-1.*watched.*delivery unknown/s);
+    expect(out).not.toMatch(/healthy|unassigned/i);
+  },
+);
+
+it("lists the hosts of one group, and no watched host as a managed collector", async () => {
+  expect(await json("agents", "list", "--group", pods)).toMatchObject([{ hostName: "gateway-x7" }]);
+  expect(await json("agents", "list")).toEqual([]);
+});

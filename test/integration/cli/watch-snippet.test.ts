@@ -1,0 +1,77 @@
+/** `myrctl watch snippet` and its endpoint. test/interop/watch-readme.test.ts gives the output to real collectors. */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { findEnrollments } from "../../../src/store/auth/credentials.ts";
+import { hashSecret, listEnrollmentTokens } from "../../../src/store/auth/tokens.ts";
+import { myrctl } from "../../support/myrctl.ts";
+import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
+
+const CONFIG = "{exporters: {otlp: {password: planted}}, service: {pipelines: {}, extensions: [oidc]}}";
+let api: TestApi;
+let folder: string;
+
+beforeAll(async () => {
+  api = await createTestApi({ now: () => new Date() });
+  const server = await api.app.listen({ host: "127.0.0.1", port: 0 });
+  folder = await mkdtemp(join(tmpdir(), "myriarch-snippet-"));
+  await writeFile(join(folder, "admin"), api.tokens.admin);
+  await writeFile(join(folder, "cli.json"), JSON.stringify({ server, tokenFile: join(folder, "admin") }));
+});
+afterAll(async () => {
+  await api?.close();
+  await rm(folder, { recursive: true, force: true });
+});
+
+const run = (line: string, input = "") =>
+  myrctl(`watch snippet ${line.replace("FOLDER", folder)}`.split(" "), { MYRIARCH_DATA: folder }, false, input);
+const tokenIn = (text: string): string => /myr_enroll_[\w-]+/.exec(text)?.[0] ?? "";
+const countTokens = async (): Promise<number> => (await listEnrollmentTokens(api.database.pool)).length;
+
+it("creates a watch-only token, and can use it again", async () => {
+  const first = await run("--config - --name web --label site=a", CONFIG);
+  const token = tokenIn(first.out);
+  expect([first.code, tokenIn(first.err)], first.err).toEqual([0, ""]);
+  const found = await findEnrollments(api.database.pool, [hashSecret(token)], new Date());
+  expect([...found.values()]).toMatchObject([{ name: "web", labels: { site: "a" }, watchOnly: true }]);
+
+  const before = await countTokens();
+  await writeFile(join(folder, "watch"), `${token}\n`);
+  const helm = await run("--for helm --watch-token-file FOLDER/watch");
+  expect([helm.code, tokenIn(helm.out), tokenIn(helm.err), await countTokens()]).toEqual([0, "", token, before]);
+});
+
+it("with -o json, the token is only on standard output", async () => {
+  const { out, err } = await run("--for operator -o json");
+  const { token, secret } = JSON.parse(out) as { token: string; secret: string };
+  expect([tokenIn(secret), err]).toEqual([token, ""]);
+});
+
+it.each([
+  ["--config FOLDER/missing", "", "ENOENT"],
+  ["--for helm --config -", "", "empty"],
+  ["--for operator --config -", CONFIG, "OpenTelemetryCollector"],
+  ["--for compose", "", "compose"],
+  ["--label site", "", "key=value"],
+  ["--watch-token-file FOLDER/admin", "", "--watch-only"],
+  ["--watch-token-file FOLDER/watch --name x", "", "--name"],
+])("%s is refused, and creates no token", async (line, input, cause) => {
+  const before = await countTokens();
+  expect(await run(line, input)).toEqual({ code: 2, out: "", err: expect.stringContaining(cause) });
+  expect(await countTokens()).toBe(before);
+});
+
+it("the endpoint keeps the given extensions, names bad input, and logs none of it", async () => {
+  const post = (payload: object, role: "admin" | "operator" = "admin") => {
+    const headers = { authorization: `Bearer ${api.tokens[role]}` };
+    return api.app.inject({ method: "POST", url: "/api/v1/tokens/enrollment/watch-snippet", headers, payload });
+  };
+  expect((await post({ config: CONFIG })).json()).toMatchObject({
+    content: expect.stringMatching(/<enrollment token>.*- oidc/s),
+    warnings: [],
+  });
+  expect((await post({ for: "helm", config: CONFIG })).json()).toMatchObject({ status: 400, code: "invalid_request" });
+  expect((await post({}, "operator")).statusCode).toBe(403);
+  expect(api.log.filter((line) => line.includes("planted"))).toEqual([]);
+});

@@ -1,0 +1,244 @@
+/** Delivery that is watched without a gate: incidents, silent hosts, a rollout's updated hosts, and the history. */
+import { createHash } from "node:crypto";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { z } from "zod";
+import { createFlowBuffer } from "../../../src/api/opamp/data-flow/flow-buffer.ts";
+import type { Schemas } from "../../../src/client/client.ts";
+import { describeNotification } from "../../../src/domain/notify/describe.ts";
+import type { flowHistory } from "../../../src/domain/api-schemas/delivery.ts";
+import type { Pool } from "../../../src/store/database.ts";
+import { downsampleHistory } from "../../../src/store/delivery/history.ts";
+import { SETTLED_AFTER_MS, settleMinutes } from "../../../src/store/delivery/settle-minutes.ts";
+import { noteRolloutEnd } from "../../../src/store/notify/notify-rollout.ts";
+import { myrctl } from "../../support/myrctl.ts";
+import { POLICY } from "../../support/rows/api-rows.ts";
+import { feedMinutes, insertSucceeded, minuteReport, minutesAgo } from "../../support/rows/delivery-rows.ts";
+import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
+import { newUid } from "../../support/worlds/opamp.ts";
+
+let api: TestApi;
+let pool: Pool;
+beforeAll(async () => {
+  api = await createTestApi({ now: () => new Date() });
+  ({ pool } = api.database);
+});
+afterAll(() => api.close());
+
+const [GOOD, FAILING, IDLE] = [minuteReport(60, { a: 60 }), minuteReport(60, { a: -60 }), minuteReport(0, {})];
+
+const get = async <T>(path: string) =>
+  (await api.app.inject({ url: `/api/v1${path}`, headers: api.as.viewer })).json<T>();
+const fleetOf = (name: string) => get<Schemas["Fleet"]>(`/fleets/${name}`);
+const historyOf = (name: string, hours: number) =>
+  get<z.output<typeof flowHistory>>(`/fleets/${name}/flow-history?hours=${hours}`);
+const notes = async (fleet: string) =>
+  (
+    await pool.query<{ kind: string; data: Record<string, unknown> }>(
+      "select kind, data from notifications where data->>'fleet' = $1 order by id",
+      [fleet],
+    )
+  ).rows;
+
+async function addHost(fleet: string, name = fleet): Promise<string> {
+  const uid = newUid();
+  await pool.query(
+    `with a as (insert into agents (uid, kind, kind_reason, credential, host_name, connected, healthy)
+       values ($1, 'collector', '', '', $2, true, true))
+     insert into wanted (host, fleet, commit) values ($1, $3, 'c')`,
+    [uid, name, fleet],
+  );
+  return uid;
+}
+
+it("notifies once of a loss that began with a rollout, across a crash, and once of its end", async () => {
+  const hosts = [await addHost("lost", "lost-1"), await addHost("lost", "lost-2")];
+  const all = (report: typeof GOOD) => Object.fromEntries(hosts.map((host) => [host, report]));
+  let atMs = await feedMinutes(pool, minutesAgo(15), 5, all(GOOD));
+  const n = await insertSucceeded(pool, "lost", hosts, atMs, POLICY);
+  atMs = await feedMinutes(pool, atMs, 5, all(FAILING));
+  await pool.query("truncate flow_hosts, flow_samples, flow_sums");
+  const incident = {
+    rollout: n,
+    losses: [{ kind: "failing", signal: "logs", exporter: "a" }],
+    todo: expect.stringContaining(`rollback lost/${n}`) as string,
+  };
+  expect(await fleetOf("lost")).toMatchObject({ incident, proven: { warning: expect.any(String) as string } });
+  atMs = await feedMinutes(pool, atMs, 15, all(FAILING));
+  expect(await notes("lost")).toMatchObject([{ kind: "delivery_stopped", data: { n } }]);
+  expect(await get("/overview")).toMatchObject({ needs: [{ kind: "delivery_stopped", fleet: "lost", n }] });
+  expect(await get(`/rollouts/lost/${n}`)).toMatchObject({
+    checksDataFlow: false,
+    delivery: { verdict: "losing", hosts: { failing: 2 } },
+  });
+
+  atMs = await feedMinutes(pool, atMs, 2, all(GOOD));
+  const { incident: ended, proven } = await fleetOf("lost");
+  expect([ended, proven.warning, (await notes("lost")).length]).toEqual([undefined, undefined, 1]);
+  await feedMinutes(pool, atMs, 10, all(GOOD));
+  expect((await notes("lost")).map(({ kind }) => kind)).toEqual(["delivery_stopped", "delivery_resumed"]);
+});
+
+it("myrctl names the loss and its rollback, and warns an approver", async (test) => {
+  const folder = await mkdtemp(join(tmpdir(), "myriarch-delivery-"));
+  test.onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  await writeFile(join(folder, "token"), api.tokens.operator, { mode: 0o600 });
+  const env = {
+    MYRIARCH_CONFIG: join(folder, "none.yaml"),
+    MYRIARCH_SERVER: await api.app.listen({ host: "127.0.0.1", port: 0 }),
+    MYRIARCH_TOKEN_FILE: join(folder, "token"),
+  };
+  const host = await addHost("cli", "cli-1");
+  await insertSucceeded(pool, "cli", [host], minutesAgo(1), POLICY);
+  await feedMinutes(pool, minutesAgo(1), 15, { [host]: FAILING });
+  const { out } = await myrctl(["describe", "fleet", "cli"], env);
+  expect([out.includes("rollback cli/1"), out.includes("Last known good")]).toEqual([true, false]);
+  const message = (await get<Schemas["RolloutDetail"]>("/rollouts/cli/1")).delivery?.message ?? "no delivery";
+  expect((await myrctl(["describe", "rollout", "cli/1"], env)).out).toContain(message);
+  expect((await myrctl(["rollouts", "watch", "cli/1"], env)).out).toContain(message);
+  expect((await myrctl(["approve", "cli/1"], env)).err).toContain(message);
+});
+
+it("does not blame an earlier rollout", async () => {
+  const host = await addHost("backend");
+  await insertSucceeded(pool, "backend", [host], minutesAgo(60), POLICY);
+  await feedMinutes(pool, minutesAgo(10), 5, { [host]: FAILING });
+  expect((await fleetOf("backend")).incident).toMatchObject({ rollout: null });
+});
+
+it("does not announce a plain success while the updated hosts fail", async () => {
+  const host = await addHost("ended");
+  const n = await insertSucceeded(pool, "ended", [host], minutesAgo(1), POLICY);
+  await feedMinutes(pool, minutesAgo(-10), 1, { [host]: FAILING });
+  const row = { kind: "change", fleet: "ended", n, run: 1, version: null, commit: "d", notRolledBack: 0 } as const;
+  await noteRolloutEnd(pool, row, "succeeded", "", new Date());
+  const [note] = await notes("ended");
+  expect(note).toMatchObject({ kind: "rollout_succeeded", data: { delivery: { verdict: "losing" } } });
+  expect(describeNotification("rollout_succeeded", note?.data ?? {}).title).not.toContain("succeeded");
+  expect((await fleetOf("ended")).proven.warning).toBeDefined();
+});
+
+async function insertConfig(exporters: string): Promise<Buffer> {
+  const body = `exporters: {a: {}, b: {}}\nservice: {pipelines: {logs: {receivers: [otlp], exporters: [${exporters}]}}}`;
+  const hash = createHash("sha256").update(body).digest();
+  await pool.query("insert into configs (hash, body) values ($1, $2) on conflict do nothing", [
+    hash,
+    Buffer.from(body),
+  ]);
+  return hash;
+}
+
+it.each([
+  ["kept", "a, b", "a, b", [{ data: { losses: [{ kind: "not_sending", exporter: "b" }] } }]],
+  ["removed", "a", "a", []],
+  ["to-be-removed", "a", "a, b", [{ data: { losses: [{ kind: "not_sending", exporter: "b" }] } }]],
+  ["rolled-back", "a, b", "a", []],
+])("an exporter that falls silent and is %s", async (fleet, desired, applied, expected) => {
+  const host = await addHost(fleet);
+  await pool.query("update wanted set config_hash = $2 where host = $1", [host, await insertConfig(desired)]);
+  await pool.query("update agents set applied_config_hash = $2 where uid = $1", [host, await insertConfig(applied)]);
+  const atMs = await feedMinutes(pool, minutesAgo(30), 15, { [host]: minuteReport(60, { a: 60, b: 60 }) });
+  await feedMinutes(pool, atMs, 10, { [host]: GOOD });
+  expect(await notes(fleet)).toMatchObject(expected);
+  expect((await historyOf(fleet, 1)).signals[0]?.exporters.map(({ id }) => id)).toEqual(["a", "b"]);
+});
+
+it("flags a host that stopped receiving, but none that is unused, sparse, or whose senders moved", async () => {
+  const [stopped, steady, never] = [
+    await addHost("agents", "stopped"),
+    await addHost("agents", "steady"),
+    await addHost("agents", "never"),
+  ];
+  const [moved, taker, sparse] = [
+    await addHost("gateways", "moved"),
+    await addHost("gateways", "taker"),
+    await addHost("sparse"),
+  ];
+  let atMs = await feedMinutes(pool, minutesAgo(16), 16, {
+    [stopped]: GOOD,
+    [steady]: GOOD,
+    [never]: IDLE,
+    [moved]: GOOD,
+    [taker]: IDLE,
+  });
+  for (const minutes of [7, 4])
+    atMs = await feedMinutes(pool, atMs, minutes, {
+      [stopped]: IDLE,
+      [steady]: GOOD,
+      [never]: IDLE,
+      [moved]: IDLE,
+      [taker]: GOOD,
+    });
+  for (const [report, minutes] of [
+    [GOOD, 15],
+    [IDLE, 8],
+    [GOOD, 1],
+    [IDLE, 20],
+  ] as const)
+    atMs = await feedMinutes(pool, atMs, minutes, { [sparse]: report });
+
+  const shown = async (uid: string) => {
+    const { notReceiving, idle } = await get<Schemas["Agent"]>(`/agents/${uid}`);
+    const { verdict, says } = await get<Schemas["Explanation"]>(`/agents/${uid}/explain`);
+    return [verdict, notReceiving !== undefined, idle !== undefined && says.includes(idle.message)];
+  };
+  expect(await shown(stopped)).toEqual(["unhealthy", true, false]);
+  expect(await shown(steady)).toEqual(["in_sync", false, false]);
+  for (const uid of [never, moved, sparse]) expect(await shown(uid)).toEqual(["in_sync", false, true]);
+  expect(await get("/agents?view=not_receiving")).toMatchObject({ items: [{ uid: stopped }] });
+  expect([await fleetOf("agents"), await notes("agents"), await notes("gateways")]).toMatchObject([
+    { notReceiving: 1 },
+    [],
+    [],
+  ]);
+  await feedMinutes(pool, atMs, 1, { [stopped]: GOOD });
+  expect(await shown(stopped)).toEqual(["in_sync", false, false]);
+});
+
+it("keeps rates, gaps and rollouts while it downsamples, and deletes what is older than 30 days", async () => {
+  const host = await addHost("old");
+  const hourMs = Math.floor(Date.now() / 3_600_000) * 3_600_000;
+  for (const hours of [800, 100, 98, 5])
+    await feedMinutes(pool, hourMs - hours * 3_600_000, 12, { [host]: hours === 98 ? FAILING : GOOD });
+  const n = await insertSucceeded(pool, "old", [host], hourMs - 99 * 3_600_000, POLICY);
+  const { times, signals, rollouts } = await historyOf("old", 720);
+  expect([Date.parse(times[0] ?? ""), rollouts]).toMatchObject([hourMs - 100 * 3_600_000, [{ n }]]);
+  const start = async () => {
+    const [line] = (await historyOf("old", 720)).signals[0]?.exporters ?? [];
+    return [line?.sent.slice(0, 4), line?.failed.slice(0, 4)];
+  };
+  const expected = [
+    [1, null, 0, null],
+    [0, null, 1, null],
+  ];
+  expect([signals.length, await start()]).toEqual([1, expected]);
+  await Promise.all([downsampleHistory(pool, new Date()), downsampleHistory(pool, new Date())]);
+  expect(await start()).toEqual(expected);
+  const { rows } = await pool.query("select minutes, seconds from flow_history where fleet = 'old' order by at");
+  expect(rows.map((it) => Object.values(it as object))).toEqual([
+    [60, 720],
+    [60, 720],
+    [10, 600],
+    [10, 120],
+  ]);
+  expect([await historyOf("nobody", 1), await historyOf("old", 721)]).toMatchObject([{ status: 404 }, { status: 400 }]);
+});
+
+it("an API process sums the reports that it receives", async () => {
+  const [host, updater, atMs] = [await addHost("live"), newUid(), minutesAgo(10)];
+  await pool.query(
+    "insert into agents (uid, kind, kind_reason, credential, collector_uid, link) values ($1, 'updater', '', '', $2, 'linked')",
+    [updater, host],
+  );
+  const buffer = createFlowBuffer({
+    pool,
+    now: () => new Date(atMs),
+    onError: (error) => expect.unreachable(String(error)),
+  });
+  buffer.add(updater, () => minuteReport(60, { "a\u0000<b>": 120 }));
+  await buffer.stop();
+  await settleMinutes(pool, new Date(atMs + SETTLED_AFTER_MS));
+  expect((await historyOf("live", 1)).signals[0]?.exporters[0]?.sent.slice(0, 2)).toEqual([2, null]);
+});

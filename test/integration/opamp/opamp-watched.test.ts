@@ -1,0 +1,266 @@
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { createConfigCipher } from "../../../src/api/opamp/effective-config/encryption.ts";
+import { agentCommandRoutes } from "../../../src/api/routes/agent/agent-commands.ts";
+import { watchedRoutes } from "../../../src/api/routes/agent/watched.ts";
+import type { WatchedReport } from "../../../src/domain/api-schemas/watched.ts";
+import { FORGET_WATCHED_MS } from "../../../src/domain/watch/succession.ts";
+import { eventually } from "../../support/eventually.ts";
+import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
+import { description, health, newUid, startAgent, startOpamp } from "../../support/worlds/opamp.ts";
+import type { OpampSetup, TestAgent, Transport } from "../../support/worlds/opamp.ts";
+
+const EXTENSION = 0x6c05n;
+const SUPERVISOR = 0x7807n;
+const KEYS = [Buffer.alloc(32, 7)] as const;
+const SECRET = "hunter2-Zq81xLw7";
+
+let api: TestApi;
+let opamp: OpampSetup;
+let token: string;
+let aheadMs = 0;
+const agents: TestAgent[] = [];
+
+beforeAll(async () => {
+  const commands = {
+    now: () => new Date(),
+    get listener() {
+      return opamp.listener;
+    },
+  };
+  api = await createTestApi({
+    guarded: (pool) => [watchedRoutes({ pool, keys: KEYS }), agentCommandRoutes(Object.assign(commands, { pool }))],
+    now: () => new Date(),
+  });
+  const now = () => new Date(Date.now() + aheadMs);
+  opamp = await startOpamp(api.database, { sweepMs: 100, now, offlineAfterMs: 10 * FORGET_WATCHED_MS.machine });
+  ({ token } = await opamp.enroll("watch"));
+});
+afterEach(async () => {
+  await Promise.all(agents.splice(0).map((agent) => agent.stop()));
+  await eventually("no connected agent", async () => (await list("connected=true")).length === 0);
+  await api.database.pool.query("delete from agents");
+});
+afterAll(async () => {
+  await opamp?.stop();
+  await api?.close();
+});
+
+const configOf = (more = "", ip = "127.0.0.1"): string => `
+receivers: {otlp: {protocols: {grpc: {endpoint: "${ip}:4317"}}}}
+exporters: {otlp_http: {endpoint: "https://user:${SECRET}@backend.example.com"}${more}}
+service: {pipelines: {logs: {receivers: [otlp], exporters: [otlp_http]}}}`;
+
+type Options = {
+  version?: string;
+  config?: string;
+  attributes?: Record<string, string>;
+  token?: string;
+  capabilities?: bigint;
+  transport?: Transport;
+  uid?: string;
+};
+function start(host: string, { version = "0.161.0", config = configOf(), attributes, ...options }: Options = {}) {
+  const agent = startAgent({
+    endpoint: opamp.endpoint,
+    token,
+    capabilities: EXTENSION,
+    ...options,
+    state: {
+      agentDescription: description(
+        { "service.name": "otelcol-contrib", "service.version": version },
+        { "host.name": host, "os.type": "linux", "host.arch": "amd64", ...attributes },
+      ),
+      health: health(true),
+      effectiveConfig: { configMap: new Map([["", { body: Buffer.from(config), contentType: "text/yaml" }]]) },
+    },
+  });
+  agents.push(agent);
+  return agent;
+}
+
+async function get<T>(path: string): Promise<T> {
+  const answer = await api.app.inject({ url: `/api/v1${path}`, headers: api.as.viewer });
+  expect(answer.statusCode, answer.body).toBe(200);
+  return answer.json();
+}
+type Row = { uid: string; kind: string; hostName: string; version: string; connected: boolean; firstSeenAt: string };
+const list = async (query = ""): Promise<Row[]> => (await get<{ items: Row[] }>(`/agents?${query}`)).items;
+async function listed(count: number, query = "connected=true"): Promise<Row[]> {
+  await expect.poll(async () => (await list(query)).length, { timeout: 20_000 }).toBe(count);
+  return list(query);
+}
+
+describe("a watched collector", () => {
+  it("is listed with unknown delivery, is not planned, and takes no command", async () => {
+    const agent = start("web-1");
+    const [row] = await listed(1, "kind=watched");
+    expect(row).toMatchObject({
+      fleet: null,
+      health: { ok: true, because: expect.stringContaining("delivery unknown") as string },
+      watched: { group: expect.stringMatching(/^[0-9a-f]{12}$/) as string },
+    });
+    for (const query of ["kind=unknown", "view=unmanageable", "view=unassigned"]) expect(await list(query)).toEqual([]);
+    const marks = await api.database.pool.query("select from plan_marks where key = $1", [row?.uid]);
+    expect(marks.rowCount).toBe(0);
+    for (const command of ["restart", "resync"]) {
+      const url = `/api/v1/agents/${row?.uid}/${command}`;
+      const answer = await api.app.inject({ method: "POST", url, headers: api.as.admin, payload: {} });
+      expect(answer.json()).toMatchObject({ code: "host_is_watched" });
+    }
+    expect(agent.received.filter((it) => it.remoteConfig ?? it.command ?? it.packagesAvailable)).toEqual([]);
+  });
+
+  it("has no fault if it reports no health", async () => {
+    start("web-1", { capabilities: 0x5n }).report({ health: health(false) });
+    await listed(1);
+    expect(await list("healthy=true")).toMatchObject([{ health: { ok: true } }]);
+    expect(await get("/watched/report")).toMatchObject({ hosts: { connected: 1, unhealthy: 0 } });
+  });
+
+  it("has its secrets masked before they are stored, also if an earlier release stored them", async () => {
+    const agent = start("web-1");
+    const [row] = await listed(1);
+    const cipher = createConfigCipher(KEYS);
+    const stored = async (): Promise<string> => {
+      const { rows } = await api.database.pool.query<{ it: Buffer }>("select effective_config as it from agents");
+      return String(cipher.open(rows[0]?.it ?? Buffer.of()));
+    };
+    expect(await stored()).toContain("backend.example.com");
+    expect(await stored()).not.toContain(SECRET);
+
+    await agent.stop();
+    await listed(0);
+    const old = cipher.seal(Buffer.from(JSON.stringify([{ name: "", body: configOf() }])));
+    await api.database.pool.query("update agents set watched = false, watched_config = null, effective_config = $1", [
+      old,
+    ]);
+    start("web-1", { uid: row?.uid ?? "" });
+    await listed(1, "kind=watched");
+    expect(await stored()).not.toContain(SECRET);
+  });
+
+  it.each(["websocket", "http"] as const)("keeps its row and UID over restarts, with %s", async (transport) => {
+    let agent = start("web-1", { transport });
+    const [first] = await listed(1);
+    for (const version of ["0.162.0", "0.163.0", "0.164.0"]) {
+      await agent.stop();
+      agent = start("web-1", { version, transport });
+      await listed(1, `connected=true&version=${version}`);
+      expect(await list()).toMatchObject([{ uid: first?.uid, firstSeenAt: first?.firstSeenAt }]);
+    }
+  });
+
+  it("is not confused with another collector of its host, or with a namesake of another token", async () => {
+    const pair = [start("web-1"), start("web-1", { version: "0.150.0" })];
+    const before = await listed(2);
+    await Promise.all(pair.map((agent) => agent.stop()));
+    await listed(0);
+    start("web-1", { token: (await opamp.enroll("other")).token, version: "0.140.0" });
+    await listed(1);
+    start("web-1", { version: "0.150.0" });
+    start("web-1");
+    await listed(3);
+    expect(await list()).toEqual(
+      expect.arrayContaining(before.map(({ uid, version }) => expect.objectContaining({ uid, version }) as Row)),
+    );
+    expect(await list()).toHaveLength(3);
+  });
+
+  it("keeps its row if all hosts start with one copied instance_uid", async () => {
+    const uid = newUid();
+    start("web-1", { uid });
+    await listed(1);
+    const copies = [start("web-2", { uid }), start("web-3", { uid })];
+    const before = (await listed(3)).map((row) => ({ uid: row.uid, hostName: row.hostName }));
+    await Promise.all(copies.map((agent) => agent.stop()));
+    await listed(1);
+    for (const host of ["web-2", "web-3"]) start(host, { uid });
+    await listed(3);
+    expect(await list()).toMatchObject(before);
+  });
+
+  it("leaves no row behind if its earlier process still seemed connected at the restart", async () => {
+    const earlier = start("web-1");
+    const [first] = await listed(1);
+    const later = start("web-1");
+    await listed(2);
+    // As a host that lost power, it was last heard before the new process came.
+    await earlier.stop();
+    await listed(1);
+    await api.database.pool.query("update agents set last_seen_at = first_seen_at where uid = $1", [first?.uid]);
+    expect(await listed(1, "")).toMatchObject([{ uid: later.client.instanceUid, firstSeenAt: first?.firstSeenAt }]);
+  });
+
+  it("hands its history to the managed collector of its host", async () => {
+    const watched = start("web-1");
+    const [first] = await listed(1);
+    await watched.stop();
+    await listed(0);
+    const managed = start("WEB-1", { capabilities: SUPERVISOR, token: (await opamp.enroll("hosts")).token });
+    await listed(1, "kind=collector");
+    await listed(1, "");
+    expect(await get(`/agents/${managed.client.instanceUid}`)).toMatchObject({
+      firstSeenAt: first?.firstSeenAt,
+      connections: [{ event: "connected" }, { event: "disconnected" }, { event: "connected" }],
+    });
+  });
+
+  it("is forgotten soon if it was a pod or a container, and after a day otherwise", async () => {
+    const gone = [
+      start("web-1"),
+      start("otel-x7", { attributes: { "k8s.pod.name": "otel-x7" } }),
+      start("3f2a9c0d11be"),
+    ];
+    start("otel-y8", { attributes: { "k8s.pod.name": "otel-y8" } });
+    await listed(4);
+    await Promise.all(gone.map((agent) => agent.stop()));
+    await listed(1);
+    aheadMs += 3_600_000;
+    expect((await listed(2, "")).map(({ hostName }) => hostName)).toEqual(["otel-y8", "web-1"]);
+    aheadMs += FORGET_WATCHED_MS.machine;
+    expect(await listed(1, "")).toMatchObject([{ hostName: "otel-y8" }]);
+  });
+});
+
+describe("the report", () => {
+  it("groups hosts by version and configuration, and checks each group", async () => {
+    for (let n = 1; n <= 5; n++) start(`web-${n}`, { config: configOf("", `10.0.0.${n}`) });
+    start("web-6", { config: configOf(", loki: {}", "10.0.0.6"), version: "0.120.0" }).report({
+      health: health(false),
+    });
+    start("broken", { config: "a: [" });
+    const leaving = start("gone");
+    await listed(8);
+    await leaving.stop();
+    await listed(7);
+
+    const report = await get<WatchedReport>("/watched/report?upgradeTo=v0.140.0");
+    expect(report).toMatchObject({ hosts: { connected: 7, unhealthy: 1, offline: 1 }, upgradeTo: "0.140.0" });
+    const [main, ...small] = report.groups;
+    expect(main).toMatchObject({ hosts: 5, comparison: null, findings: [], pipelines: [{ name: "logs" }] });
+    expect(small.toSorted((a, b) => a.version.localeCompare(b.version))).toMatchObject([
+      {
+        examples: [{ hostName: "web-6" }],
+        unhealthy: 1,
+        isOutlier: true,
+        comparison: { group: main?.id, differences: [{ path: "exporters.loki", there: null }], count: 1 },
+        findings: [{ code: "unused_component" }],
+        upgrade: expect.arrayContaining([expect.objectContaining({ code: "component_removed", breaks: true })]) as [],
+      },
+      { examples: [{ hostName: "broken" }], hasConfiguration: false },
+    ]);
+    expect(await list(`watchedGroup=${main?.id}`)).toHaveLength(5);
+
+    const group = await get(`/watched/groups/${main?.id}`);
+    expect(group).toMatchObject({ hosts: 5, hostValues: ["host.ip"], isKubernetes: false });
+    expect(JSON.stringify([group, report])).not.toContain(SECRET);
+  });
+
+  it.each([
+    ["/watched/report?upgradeTo=latest", 400],
+    ["/watched/groups/nonsense", 400],
+    ["/watched/groups/0123456789ab", 404],
+  ])("answers %s with %i", async (path, status) => {
+    expect((await api.app.inject({ url: `/api/v1${path}`, headers: api.as.viewer })).statusCode).toBe(status);
+  });
+});

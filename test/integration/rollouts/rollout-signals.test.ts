@@ -1,0 +1,299 @@
+/** Signals and updates on a real Temporal server: resets, their order, unknown names and extra keys. */
+import { randomUUID } from "node:crypto";
+import type { WorkflowHandle } from "@temporalio/client";
+import proto, { type temporal } from "@temporalio/proto";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { QUEUES, WORKFLOW_IDS } from "../../../src/temporal/messages.ts";
+import { eventually } from "../../support/eventually.ts";
+import { createRolloutWorld, type World } from "../../support/worlds/rollout-world.ts";
+import { putArtifact } from "../../support/fakes/row-hosts.ts";
+
+const { ResetReapplyExcludeType, ResetReapplyType } = proto.temporal.api.enums.v1;
+type HistoryEvent = temporal.api.history.v1.IHistoryEvent;
+
+let world: World;
+let worker: { stop(): Promise<void> };
+/** The rollout that the test controls; 0 is the catch-up. */
+let n: number;
+beforeAll(async () => {
+  world = await createRolloutWorld();
+  for (const version of ["0.160.0", "0.161.0"]) await putArtifact(world.pool, version);
+  worker = await world.startWorker();
+});
+afterAll(() => world.close());
+beforeEach(async () => {
+  n = 1;
+  await world.begin("configured");
+});
+
+const workflow = (runId?: string): WorkflowHandle =>
+  world.client.workflow.getHandle(
+    n === 0 ? WORKFLOW_IDS.catchUp(world.fleet) : WORKFLOW_IDS.rollout(world.fleet, n),
+    runId,
+  );
+const currentRun = async (): Promise<string> => (await workflow().describe()).runId;
+
+type Entry = { action: string; outcome: string; claimed: string | null; detail: Record<string, unknown> };
+async function entries(): Promise<Entry[]> {
+  const { rows } = await world.pool.query<Entry>(
+    `select substr(action, 9) as action, outcome, claimed, detail from audit
+      where object = $1 and principal <> 'system' order by seq`,
+    [`rollout/${world.fleet}/${n}`],
+  );
+  return rows;
+}
+const audited = async (): Promise<string[]> =>
+  (await entries()).filter(({ claimed }) => claimed !== "barrier").map(({ action, outcome }) => `${action} ${outcome}`);
+
+/** Returns when all earlier controls are handled: they are handled in order, and this one is refused. */
+async function settle(): Promise<void> {
+  const barriers = async (): Promise<number> => (await entries()).filter(({ claimed }) => claimed === "barrier").length;
+  const before = await barriers();
+  await workflow().signal("approve", { by: "barrier", wave: "no-such-wave" });
+  await eventually("the barrier is handled", async () => (await barriers()) > before);
+}
+
+async function send(...names: string[]): Promise<void> {
+  for (const name of names) await workflow().signal(name, { by: "ops", reason: "test" });
+  await settle();
+}
+
+const waitsAt = (k: number): Promise<unknown> =>
+  world.until(`wave ${k} waits`, async () => (await world.rollout(1)).waves[k]?.state === "waiting_approval");
+
+/** Three waves of one host; each needs an approval. */
+async function startRollout(): Promise<void> {
+  for (const name of ["h0", "h1", "h2"]) await world.hosts.add(name);
+  const waves = [1, 2, "100%"].map((upTo, k) => ({ name: `w${k}`, upTo, approval: "required" }));
+  await world.commit("0.161.0", { waves });
+  // A worker that an earlier test stopped may have taken a task with it, which Temporal retries only after its timeout.
+  const waits = async (): Promise<boolean> =>
+    (await world.rollout(1).catch(() => undefined))?.state === "waiting_approval";
+  await world.until("it waits for an approval", waits, 200_000);
+}
+
+type ResetOptions = { run?: string; after?: (event: HistoryEvent) => unknown; excludeMessages?: boolean };
+/** The request that `temporal workflow reset` sends: to the first workflow task, or the first one after an event. */
+async function reset({ run, after = () => true, excludeMessages = false }: ResetOptions = {}): Promise<void> {
+  const runId = run ?? (await currentRun());
+  const events = (await workflow(runId).fetchHistory()).events ?? [];
+  const point = events.slice(events.findIndex(after)).find((event) => event.workflowTaskCompletedEventAttributes);
+  await world.client.workflowService.resetWorkflowExecution({
+    namespace: world.client.options.namespace,
+    workflowExecution: { workflowId: workflow().workflowId, runId },
+    workflowTaskFinishEventId: point?.eventId ?? null,
+    requestId: randomUUID(),
+    reason: "test",
+    resetReapplyType: ResetReapplyType.RESET_REAPPLY_TYPE_ALL_ELIGIBLE,
+    resetReapplyExcludeTypes: excludeMessages
+      ? [
+          ResetReapplyExcludeType.RESET_REAPPLY_EXCLUDE_TYPE_SIGNAL,
+          ResetReapplyExcludeType.RESET_REAPPLY_EXCLUDE_TYPE_UPDATE,
+        ]
+      : [],
+  });
+}
+const isSignal = (name: string) => (event: HistoryEvent) =>
+  event.workflowExecutionSignaledEventAttributes?.signalName === name;
+const isPaused = async (): Promise<boolean> => (await world.rollout(n)).holds.operator !== undefined;
+
+async function withoutWorker(work: () => Promise<void>): Promise<void> {
+  await worker.stop();
+  try {
+    await work();
+  } finally {
+    worker = await world.startWorker();
+  }
+}
+
+describe("a reset [V21]", () => {
+  test.each<[string, ResetOptions]>([
+    ["to the start", {}],
+    ["to the task that handled the signal", { after: isSignal("approve") }],
+  ])("%s does not let the approval of one wave approve the next, nor does a second reset", async (_to, options) => {
+    await startRollout();
+    await send("approve");
+    await waitsAt(1);
+    for (let resets = 0; resets < 2; resets += 1) {
+      await reset(options);
+      await settle();
+      expect(Object.keys((await world.rollout(1)).approvals)).toEqual(["0"]);
+    }
+    expect(await audited()).toEqual(["approve accepted"]);
+    await send("approve");
+    await waitsAt(2);
+  });
+
+  test("repeats no resume, pause or unknown signal, and an equal new signal is obeyed", async () => {
+    await startRollout();
+    await send("pause", "resume", "stop");
+    await eventually("the unknown signal is audited", async () => (await audited()).length === 3);
+    const before = await audited();
+    await reset();
+    await settle();
+    expect(await isPaused()).toBe(false);
+    await send("pause");
+    await reset();
+    await settle();
+    expect(await isPaused()).toBe(true);
+    expect(await audited()).toEqual([...before, "pause accepted"]);
+  });
+
+  test("that excludes signals does not make a new pause look like an old one", async () => {
+    await startRollout();
+    await send("pause", "resume");
+    await reset({ excludeMessages: true });
+    await send("pause");
+    expect(await isPaused()).toBe(true);
+  });
+
+  test("does not accept a refused signal or update that would be valid now", async () => {
+    await startRollout();
+    await workflow().signal("approve", { wave: "w1" });
+    await workflow().signal("rollback", {});
+    await expect(workflow().executeUpdate("approve", { args: [{ wave: "w1" }] })).rejects.toMatchObject({
+      cause: { type: "control_conflict" },
+    });
+    await world.control("approve");
+    await waitsAt(1);
+    await reset();
+    await settle();
+    expect(await world.rollout(1)).toMatchObject({ state: "waiting_approval", ending: null });
+    expect(await audited()).toEqual(["approve refused", "rollback refused", "approve refused", "approve accepted"]);
+  });
+
+  test("repeats no control of the API whose request row has expired", async () => {
+    await startRollout();
+    for (const control of ["pause", "resume", "approve"] as const) await world.control(control);
+    await waitsAt(1);
+    await world.pool.query("delete from control_requests");
+    await reset();
+    await settle();
+    expect((await world.rollout(1)).state).toBe("waiting_approval");
+    expect(await audited()).toEqual(["pause accepted", "resume accepted", "approve accepted"]);
+  });
+
+  test("obeys a pause that no worker had handled, and refuses a resume and an approval", async () => {
+    await startRollout();
+    await withoutWorker(async () => {
+      for (const name of ["pause", "resume", "approve"]) await workflow().signal(name, {});
+      await reset();
+    });
+    await settle();
+    expect(await audited()).toEqual(["pause accepted", "resume refused", "approve refused"]);
+    expect(await world.rollout(1)).toMatchObject({ state: "paused", approvals: {} });
+  });
+
+  test("of a run that continued as new after a flood of unknown signals repeats nothing [V33]", async () => {
+    await startRollout();
+    const first = await currentRun();
+    await send("pause", "resume");
+    // Without a worker: a run that continued as new in the middle of the flood would reach the limit a second time.
+    await withoutWorker(async () => {
+      await Promise.all(Array.from({ length: 200 }, () => workflow().signal("noise")));
+    });
+    await eventually("it has continued as new", async () => (await currentRun()) !== first);
+    const noise = (await entries()).filter(({ action }) => action === "signal");
+    expect(noise.filter(({ detail }) => detail["limitReached"] === true)).toHaveLength(1);
+
+    expect(noise.length).toBeLessThan(20);
+    await send("pause", "resume", "approve");
+    await waitsAt(1);
+    const controls = async (): Promise<string[]> => (await audited()).filter((entry) => entry !== "signal refused");
+    const before = await controls();
+    await reset({ run: first });
+    await settle();
+    expect(await controls()).toEqual(before);
+    expect((await world.rollout(1)).state).toBe("waiting_approval");
+  });
+
+  test("of an aborted run does not abort the reopened rollout", async () => {
+    await startRollout();
+    const first = await currentRun();
+    await send("approve");
+    await waitsAt(1);
+    await workflow().signal("abort", { reason: "test" });
+    await workflow(first).result();
+    await world.control("retry");
+    await world.state(1, "waiting_approval");
+    const scheduled = (await workflow(first).fetchHistory()).events ?? [];
+    const end = scheduled.findIndex(
+      (event) => event.activityTaskScheduledEventAttributes?.activityType?.name === "endRollout",
+    );
+    const decided = scheduled.slice(0, end).findLast((event) => event.workflowTaskStartedEventAttributes);
+    // From the start the abort is reapplied. From the last step the workflow has decided to end already.
+    for (const after of [() => true, (event: HistoryEvent) => String(event.eventId) === String(decided?.eventId)]) {
+      await reset({ run: first, after });
+      await settle();
+      expect(await world.rollout(1)).toMatchObject({ state: "waiting_approval", ending: null });
+    }
+    expect(await audited()).toEqual(["approve accepted", "abort accepted", "retry accepted"]);
+  });
+
+  test("of a catch-up does not let an old resume lift a newer pause", async () => {
+    await world.hosts.add("h0");
+    await world.commit("0.161.0", { targetTimeout: "300s" });
+    await world.state(1, "succeeded");
+    n = 0;
+    await world.hosts.add("late", "0.160.0", { script: { stopsAt: "installing" } });
+    await world.until("it installs", async () =>
+      (await world.targets(0)).some(({ attempts }) => attempts.at(-1)?.phase === "installing"),
+    );
+    await send("pause", "resume");
+    await world.control("pause", {}, 0);
+    await reset();
+    await settle();
+    expect(await isPaused()).toBe(true);
+    expect(await audited()).toEqual(["pause accepted", "resume accepted", "pause accepted"]);
+  });
+});
+
+test("signals that wait for the first workflow task are handled in their order [V21]", async () => {
+  await startRollout();
+  await withoutWorker(async () => {
+    await workflow().terminate();
+    const args = [{ fleet: world.fleet, n: 1 }];
+    await world.client.workflow.start("rollout", {
+      workflowId: workflow().workflowId,
+      taskQueue: QUEUES.control,
+      args,
+    });
+    for (const name of ["resume", "pause"]) await workflow().signal(name, {});
+  });
+  await settle();
+  expect(await audited()).toEqual(["resume accepted", "pause accepted"]);
+  expect(await isPaused()).toBe(true);
+});
+
+test("unknown, reserved and undecodable signals are refused; extra keys are recorded by name [V33]", async () => {
+  await startRollout();
+  const undecodable = (signalName: string): Promise<unknown> =>
+    world.client.workflowService.signalWorkflowExecution({
+      namespace: world.client.options.namespace,
+      workflowExecution: { workflowId: workflow().workflowId },
+      signalName,
+      input: { payloads: [{ metadata: { encoding: Buffer.from("json/plain") }, data: Buffer.from("{oops") }] },
+    });
+  await workflow().signal("Pause", { by: "ops", token: "s3cret" });
+  await workflow().signal("__temporal_stop");
+  await undecodable("halt");
+  await undecodable("approve");
+  await workflow().signal("refresh", { cause: "test" });
+  await workflow().signal("pause", { by: "alerts", ticket: "INC-1", token: "s3cret" });
+  await eventually("all are audited", async () => (await audited()).length === 5);
+  const all = await entries();
+  const unknown = all.filter(({ action }) => action === "signal");
+  expect(new Set(unknown.map(({ outcome, claimed, detail }) => [outcome, claimed, detail["signal"]]))).toEqual(
+    new Set([
+      ["refused", "ops", "Pause"],
+      ["refused", null, "_temporal_stop"],
+      ["refused", null, "halt"],
+    ]),
+  );
+  expect(all.filter(({ action }) => action !== "signal")).toMatchObject([
+    { action: "approve", outcome: "refused" },
+    { action: "pause", outcome: "accepted", detail: { extraKeys: ["ticket", "token"] } },
+  ]);
+  expect(JSON.stringify(all)).not.toContain("s3cret");
+  expect(await isPaused()).toBe(true);
+});
