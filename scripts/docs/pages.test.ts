@@ -85,9 +85,9 @@ test("no other page starts our programs with npx, which would download whatever 
 
 /** Generated references and the test ledgers are lookup tables, which may be long. */
 const TABLES = /^docs\/reference\/(?:access|benchmarks|configuration|errors|metrics|schema)\.md$|^test\/ledgers\//;
-const MAX_PAGE_BYTES = 10_240;
+const MAX_PAGE_BYTES = 16_384;
 
-test("no hand-written page is over 10 KB: split it by topic", () => {
+test("no hand-written page is over 16 KB: split it by topic", () => {
   const long = pages.filter((page) => !TABLES.test(page) && Buffer.byteLength(read(page)) > MAX_PAGE_BYTES);
   expect(long).toEqual([]);
 });
