@@ -21,7 +21,7 @@ export function moveText({ from, to, hosts, examples }: Risks["moves"][number]):
 
 /** What a plan leaves out for a caller with only fleet roles. */
 export function hiddenTexts({ hidden }: Pick<Schemas["PlanPreview"], "hidden">): string[] {
-  const { errors = 0, fleets = 0, hosts = 0 } = hidden ?? {};
+  const { errors = 0, fleets = 0, hosts = 0, leaving = 0 } = hidden ?? {};
   const texts = [
     [errors, `Errors in the files of other fleets: ${errors}.`],
     [fleets, `Other fleets that change, and that you have no role on: ${fleets}.`],
@@ -29,6 +29,16 @@ export function hiddenTexts({ hidden }: Pick<Schemas["PlanPreview"], "hidden">):
       hosts,
       `Hosts that would join your fleets, and that this plan leaves out because they are not yours yet: ${hosts}.`,
     ],
+    [
+      leaving,
+      `Hosts that would move to another team's fleet, and send their data where that fleet does: ${leaving}. Compare with myrctl diff.`,
+    ],
   ] as const;
   return texts.flatMap(([count, text]) => (count === 0 ? [] : text));
+}
+
+/** Ends a plan's summary, which would otherwise promise that these hosts stay as they are. */
+export function unplannedText({ hidden }: Pick<Schemas["PlanPreview"], "hidden">): string {
+  const moving = (hidden?.hosts ?? 0) + (hidden?.leaving ?? 0);
+  return moving === 0 ? "" : `, not counting the rollouts of ${hostCount(moving)} that would leave or join your fleets`;
 }

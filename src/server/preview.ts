@@ -11,6 +11,7 @@ import { redactGitText } from "../domain/gitops/remote-names.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
 import { applyTeams, keepStored } from "../activities/gitops/apply-teams.ts";
 import type { FleetLimit } from "../domain/fleet/fleet-patterns.ts";
+import { isInFolder, type Ownership } from "../domain/teams/ownership.ts";
 import { issueAccess } from "../domain/teams/issue-visibility.ts";
 import type { Pool } from "../store/database.ts";
 import { readCommit, readGitopsState, readIssues, readSnapshot } from "../store/gitops/gitops.ts";
@@ -46,7 +47,14 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     return { commit, ...(commit === null || commit === base ? admitted : await keepStored(pool, commit, admitted)) };
   };
   return {
-    validateFiles: (files, visible) => validateFiles(files, null, visible),
+    validateFiles: async (files, visible) => {
+      // Every file would seem to be outside the teams' folders.
+      if (ownership !== undefined && gitops.path !== "" && isRepositoryRoot(ownership, gitops.path, files))
+        throw failure("invalid_request", {
+          message: `the server reads only the folder ${gitops.path}; pass --path ${gitops.path}`,
+        });
+      return validateFiles(files, null, visible);
+    },
     validateRevision: async (revision, visible) => {
       // An applied revision is read from the database, so it works while the remote is unreachable. A stored one lacks withheld changes.
       const known =
@@ -66,6 +74,12 @@ export function createPreview(settings: PreviewSettings, pool: Pool, now: () => 
     plan: (revision) => previewPlan(pool, revision, now()),
   };
 }
+
+/** Whether uploaded files start at the root of the repository instead of at `gitops.path`. */
+const isRepositoryRoot = ({ teams }: Ownership, base: string, files: readonly RepositoryFile[]): boolean =>
+  teams.some(({ folders }) =>
+    folders.some((folder) => isInFolder(base, folder) && files.some(({ path }) => isInFolder(folder, path))),
+  );
 
 /** Fetches into a temporary folder, because only the worker may use the sync's clone. */
 async function readRemote({ gitops }: PreviewSettings, limits: Limits, ref: string) {

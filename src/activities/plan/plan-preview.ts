@@ -52,7 +52,7 @@ export type Preview = {
   /** Version choices that the revision does not allow. */
   dropped: (Choice & { because: string })[];
   /** With `visible`: changed fleets, and hosts that join the visible ones, which the plan leaves out. */
-  hidden?: { fleets: number; hosts: number };
+  hidden?: { fleets: number; hosts: number; leaving: number };
 };
 export type PreviewRevision = {
   /** Null: files that are no commit. */
@@ -103,6 +103,7 @@ async function previewAll(tx: Db, revision: PreviewRevision, now: Date): Promise
       hidden: {
         fleets: countHiddenFleets(visible, applied, snapshot),
         hosts: [...assigned].filter(([uid, it]) => isShown(it) && !hostNames.has(uid)).length,
+        leaving: [...assigned].filter(([uid, it]) => it.fleet !== null && !isShown(it) && hostNames.has(uid)).length,
       },
     }),
   };

@@ -1,6 +1,6 @@
 /** A plan as plain text. The Markdown form is built from the same parts. */
 import type { Schemas } from "../../client/client.ts";
-import { gatesTitle, hiddenTexts, moveText } from "../../client/risk-text.ts";
+import { gatesTitle, hiddenTexts, moveText, unplannedText } from "../../client/risk-text.ts";
 import { lengthText } from "../../domain/explain/explain-time.ts";
 import type { FleetForecast } from "../../domain/forecast/report.ts";
 import { plural } from "../../domain/plural.ts";
@@ -47,10 +47,11 @@ const list = (title: string, lines: readonly string[]): string =>
 export const planName = ({ revision, commit }: PlanPreview): string =>
   commit === null ? "the local folder" : `${revision} (${commit.slice(0, 7)})`;
 
-export function planSummary({ fleets, agents }: PlanPreview): string {
+export function planSummary(plan: PlanPreview): string {
+  const { fleets, agents } = plan;
   const rollouts = fleets.filter(({ targets }) => targets > 0);
   const hosts = rollouts.reduce((sum, { targets }) => sum + targets, 0);
-  return `${plural(rollouts.length, "rollout")}, affecting ${hosts} of ${plural(agents, "host")}`;
+  return `${plural(rollouts.length, "rollout")}, affecting ${hosts} of ${plural(agents, "host")}${unplannedText(plan)}`;
 }
 
 type Issue = Pick<PlanPreview["issues"][number], "file" | "line" | "column" | "message" | "code">;
@@ -74,7 +75,7 @@ const violationLine = (it: PlanPreview["issues"][number]): string =>
 export const withheldLines = ({ withheld = [], issues }: PlanPreview): string[] =>
   withheld.flatMap(({ team }) => [
     ...issues.filter((it) => it.team === team && it.severity === "error").map(violationLine),
-    `No change of ${ownerText(team)} would be applied, and this plan leaves them out.`,
+    `No change of ${ownerText(team)} would be applied, and this plan leaves them out.${issues.some((it) => it.team === team) ? "" : " Only that team and global roles can read why."}`,
   ]);
 
 export const warningLines = ({ issues, newWarnings = [], cancelled, dropped }: PlanPreview): string[] => [
@@ -102,7 +103,9 @@ export function unchangedLines(it: PlanPreview, all: boolean): string[] {
   const quiet = it.fleets.length - shownFleets(it, all).length;
   const hasRisks = it.risks !== undefined && it.risks.gates.length + it.risks.moves.length > 0;
   return [
-    ...(quiet > 0 ? [`${plural(quiet, "fleet")} ${hasRisks ? "without a rollout" : "unchanged"}.`] : []),
+    ...(quiet > 0 && (it.hidden?.hosts ?? 0) === 0
+      ? [`${plural(quiet, "fleet")} ${hasRisks ? "without a rollout" : "unchanged"}.`]
+      : []),
     ...(it.unassigned > 0 ? [`${plural(it.unassigned, "agent")} in no fleet, unchanged.`] : []),
     ...hiddenTexts(it),
   ];

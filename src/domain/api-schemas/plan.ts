@@ -219,6 +219,7 @@ export const planPreview = z.object({
       hosts: z
         .int()
         .describe("Hosts that would join the caller's fleets. They are not in the counts, waves and diffs."),
+      leaving: z.int().describe("The caller's hosts that would join other fleets. Their rollouts are not in the plan."),
     })
     .exactOptional()
     .describe("Present if the caller has only fleet roles: what the plan leaves out."),

@@ -1,7 +1,8 @@
 /** A commit's state across fleets. Messages name no fleet, because the reader may have no right to see it. */
-import { plural } from "../plural.ts";
+import { listText, plural } from "../plural.ts";
 import type { CommitFleet } from "../api-schemas/commit.ts";
-import { withheldText, type Withheld } from "../teams/violation.ts";
+import { ownerText } from "../teams/ownership.ts";
+import type { Withheld } from "../teams/violation.ts";
 import { countHosts } from "./fleet-progress.ts";
 import { shortId, type CommitState } from "./commit-state.ts";
 
@@ -42,13 +43,12 @@ export const summarizeInvalid = (error: string, appliedAs: string | null): Summa
 });
 
 /** `applied`: the number of fleets that do get a change of the commit. Their teams may not read another team's cause. */
-export function summarizeWithheld([first, ...more]: readonly Withheld[], applied: number): Summary {
-  const general = "it violates the rules for teams. To see why, run: myrctl gitops issues";
-  if (applied > 0) return { state: "stopped", message: `Applied only in part, because ${general}` };
-  return {
-    state: "invalid",
-    message: `Not applied: ${first === undefined || more.length > 0 ? general : first.cause}`,
-  };
+export function summarizeWithheld(withheld: readonly Withheld[], applied: number): Summary {
+  const owners = listText(withheld.map(({ team }) => ownerText(team)));
+  const general = `its changes for ${owners} were withheld for a violation. The owner sees why with: myrctl gitops issues`;
+  if (applied > 0) return { state: "stopped", message: `Applied only in part: ${general}` };
+  const [only, ...more] = withheld;
+  return { state: "invalid", message: `Not applied: ${only === undefined || more.length > 0 ? general : only.cause}` };
 }
 
 export function withheldFleets(applied: readonly CommitFleet[], withheld: readonly Withheld[]): CommitFleet[] {
@@ -58,7 +58,7 @@ export function withheldFleets(applied: readonly CommitFleet[], withheld: readon
       .map((fleet): CommitFleet => ({
         fleet,
         state: "stopped",
-        message: withheldText(it),
+        message: `withheld when this commit was applied: ${it.cause}`,
         rollout: null,
         rolloutRef: null,
         hosts: countHosts([]),

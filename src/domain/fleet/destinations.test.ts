@@ -21,6 +21,7 @@ function refused(exporter: string, more = "") {
 
 test.each([
   "debug: null",
+  "syslog: {endpoint: s.example.com, port: 4317}",
   "otlp: {endpoint: 'a.EXAMPLE.com:4317', headers: {referer: 'https://evil.org', token: '${env:T}'}}",
   "otlp_grpc/x: {endpoint: 'dns:///a.example.com:4317'}",
   "otlphttp: {endpoint: 'https://user:pw@logs.example.net/${env:TENANT}'}",

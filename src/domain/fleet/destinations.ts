@@ -45,12 +45,23 @@ function ofExporter(id: string, settings: unknown): Destination[] {
   const path = ["exporters", id];
   const type = currentType("exporters", id);
   if (LOCAL.has(type)) return [];
-  const addresses = typeof settings === "string" ? [readAddress(path, settings)] : addressesIn(settings, path, false);
+  const addresses =
+    typeof settings === "string"
+      ? [readAddress(path, settings)]
+      : addressesIn(type === "syslog" ? withPort(settings) : settings, path, false);
   // The resolver's addresses replace this one.
   const real = type === "loadbalancing" ? addresses.filter((it) => it.path.slice(2).join() !== PLACEHOLDER) : addresses;
   if (ADDRESSED.has(type) && real.length > 0) return real;
   return [{ kind: "exporter", name: EXPORTER_PREFIX + (id.split("/")[0] ?? ""), path, text: "" }, ...real];
 }
+/** The syslog exporter has its port in a setting of its own. */
+function withPort(settings: unknown): unknown {
+  const [endpoint, port = 514] = [valueAt(settings, ["endpoint"]), valueAt(settings, ["port"])];
+  return isMap(settings) && typeof endpoint === "string" && typeof port === "number"
+    ? { ...settings, endpoint: `${endpoint}:${port}` }
+    : settings;
+}
+
 const PLACEHOLDER = "protocol,otlp,endpoint";
 
 function addressesIn(value: unknown, path: string[], isAddress: boolean): Destination[] {

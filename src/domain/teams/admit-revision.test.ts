@@ -114,6 +114,14 @@ describe("a withheld team", () => {
     expect(fleetsOf(play([[...START, TAKER]], OWNERSHIP, before))).toEqual(["a-web", "b-web", "b-web"]);
   });
 
+  test("is told when its fleet's file has moved out of its folder", () => {
+    const moved = play([[base(), fleet("a-web", { team: "a" }, { priority: 1 }, "elsewhere"), B_WEB]]);
+    expect([moved.withheld, fleetsOf(moved)[0]]).toMatchObject([
+      [{ team: "unowned", changedFleets: ["a-web"] }],
+      "a-web",
+    ]);
+  });
+
   test("includes the teams that need a withheld change of a shared folder", () => {
     const own = [inFolder("b", "Blueprint", "own", BASE), fleet("b-web", { team: "b" }, { blueprint: "own" })];
     expect(teamsOf(play([[base("new:1"), A_WEB, ...own, fleet("a-x", { x: "y" }, {}, "shared")]]))).toEqual([

@@ -139,8 +139,9 @@ function describeWithheld(team: string, issues: readonly Issue[], versions: Vers
     objects.filter((it) => versions.ownerOf(it) === team && !isCopy(it));
   const [before, after] = [ownOf(versions.applied.objects), ownOf(versions.proposed)];
   const [findApplied, findProposed] = [indexOf(versions.applied.objects), indexOf(versions.proposed)];
-  // A fleet that takes another team's name is not shown to that team.
-  const isOwnName = (name: string): boolean => teamsOfFleet(input.ownership, name).every((it) => it.name === team);
+  // A new fleet that takes another team's name is not shown to that team. One whose file has moved is.
+  const isOwnName = (name: string): boolean =>
+    findApplied("Fleet", name) !== undefined || teamsOfFleet(input.ownership, name).every((it) => it.name === team);
   const named = [...before, ...after.filter(({ name }) => isOwnName(name))].filter(({ kind }) => kind === "Fleet");
   const fleets = [...new Set(named.map(({ name }) => name))].toSorted();
   const fleetIn = (find: typeof findApplied, name: string): string =>

@@ -193,6 +193,8 @@ describe("two teams without a global role", { timeout: PATIENCE_MS }, () => {
       (await site.db.pool.query("select from rollouts where fleet = 'web' and n > 0 and commit = $1", [bad])).rowCount,
     ).toBe(0);
 
+    const handover = await plan(bo, { "teams/payments/db.yaml": CONSENT }, "--json");
+    expect(JSON.parse(handover.out)).toMatchObject({ hidden: { leaving: 2 }, risks: { moves: [{ to: "shop-db" }] } });
     const consent = await finish(ana, await push({ "teams/payments/db.yaml": CONSENT }));
     expect(consent).toMatchObject({ state: "rolled_out", fleets: [{ fleet: "shop-db" }, { fleet: "web" }] });
     expect([await hostsOf(ana), await hostsOf(bo)]).toEqual([{ "shop-db": 2, web: 2 }, { "pay-db": 2 }]);

@@ -39,7 +39,7 @@ export const commitRoutes =
         if (visibleFleets(request) === null || status.fleets.length > 0) return status;
         // The subject and the validation error may be about another team's fleet.
         const message =
-          status.state === "invalid" ? "Invalid. To see the errors, run: myrctl plan --folder ." : status.message;
+          status.state === "invalid" ? "Invalid. To see the errors, run: myrctl gitops issues" : status.message;
         return { ...status, author: null, subject: null, message };
       },
     });

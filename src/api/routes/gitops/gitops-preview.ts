@@ -41,7 +41,7 @@ export type PreviewDeps = {
     fleets: readonly PreviewedFleet[];
     cancelled: { fleet: string; n: number }[];
     dropped: { fleet: string; version: string; by: string; reason: string; because: string }[];
-    hidden?: { fleets: number; hosts: number };
+    hidden?: { fleets: number; hosts: number; leaving: number };
   }>;
 };
 
@@ -93,7 +93,7 @@ async function preview(
   };
   if (validated.objects === undefined) {
     const errors = validated.issues.filter(isBlocking).length - issues.filter(isBlocking).length;
-    const hidden = visible !== null && { hidden: { errors, fleets: 0, hosts: 0 } };
+    const hidden = visible !== null && { hidden: { errors, fleets: 0, hosts: 0, leaving: 0 } };
     return { ...head, ...hidden, valid: false, agents: 0, unassigned: 0, fleets: [], cancelled: [], dropped: [] };
   }
   const { hostNames, hidden, ...plan } = await deps.plan({

@@ -1,6 +1,6 @@
 /** A plan preview: the fleets that a revision would change, and the rollouts and version choices that it would end. */
 import { Link } from "react-router";
-import { hiddenTexts } from "../../../../src/client/risk-text.ts";
+import { hiddenTexts, unplannedText } from "../../../../src/client/risk-text.ts";
 import { number, plural } from "../../format/counts.ts";
 import { Callout } from "../../ui/callout.tsx";
 import { Card } from "../../ui/card.tsx";
@@ -23,7 +23,7 @@ export function GitPlan({ plan }: { plan: Plan }) {
     <>
       <Callout
         tone={valid && withheld.length === 0 ? "ok" : "fail"}
-        title={planSummary(plan)}
+        title={planSummary(plan) + unplannedText(plan)}
         actions={commit !== null && <Commit commit={commit} />}
       >
         {!valid && <p>The applied commit would stay.</p>}
