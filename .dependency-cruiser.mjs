@@ -35,7 +35,7 @@ export default {
       from: { path: "^src/", pathNot: "\\.(test|d)\\.ts$" },
       to: { dependencyTypes: ["npm-dev", "npm-no-pkg"], dependencyTypesNot: ["type-only"] },
     },
-    { name: "no-cycles", severity: "error", comment: "A cycle has no top to read from.", from: {}, to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } } },
+    { name: "no-cycles", severity: "error", comment: "Type-only imports count too. Move the shared type or function to a file that both sides import.", from: {}, to: { circular: true } },
     only("domain-decides", "domain", [], "Decisions are pure: they load no other storey."),
     {
       name: "domain-has-no-effects",

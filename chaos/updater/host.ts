@@ -16,7 +16,8 @@ import {
 import { join } from "node:path";
 import { stringify } from "yaml";
 import type { FaultPoint } from "../../test/support/fakes/fault-points.ts";
-import { listProcesses, type HostProcess } from "../../src/updater/host/processes.ts";
+import { listProcesses } from "../../src/updater/host/processes.ts";
+import type { HostProcess } from "../../src/updater/host/host-process.ts";
 import { sha256, type Archive } from "../../test/support/worlds/updater-host.ts";
 import { BINARY, BY_HAND, collectorScript, SUPERVISOR_SCRIPT } from "./programs.ts";
 import { Session, type World } from "./world.ts";

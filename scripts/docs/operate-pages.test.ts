@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { enrollmentSnippet } from "../../src/domain/agents/enrollment-snippet.ts";
 import { BRAND, FAILURE_CLASSES, STEPS } from "../../src/domain/brand.ts";
 import { parseServerConfig } from "../../src/domain/config/server-config.ts";
-import { VERDICTS } from "../../src/domain/explain/explain-host.ts";
+import { VERDICTS } from "../../src/domain/explain/host-verdict.ts";
 import { evaluateSignIn } from "../../src/domain/users/evaluate-sign-in.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));

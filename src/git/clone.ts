@@ -9,7 +9,7 @@ import { gitAccess } from "./environment.ts";
 import { cloneFolderOf, removeAbandoned, type CloneFolder } from "./clone-folder.ts";
 import { fetchRefs } from "./fetch.ts";
 import { GitFailed, runGit } from "./process.ts";
-import type { GitRemoteSettings } from "./remote.ts";
+import type { GitRemoteSettings } from "./settings.ts";
 
 /** Where the fetched head stands in the clone. */
 export const HEAD_REF = "refs/myriarch/head";

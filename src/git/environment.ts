@@ -1,17 +1,7 @@
 /** The environment for git processes: no user configuration, no prompts, and a short list of allowed transports. */
 import { proxyOverrides } from "./proxy.ts";
-import type { GitRemoteSettings } from "./remote.ts";
+import type { GitCredentials, GitPeer } from "./settings.ts";
 
-export type GitCredentials = {
-  /** Read at each fetch, so that a rotated token works at once. */
-  token?: (() => Promise<string>) | undefined;
-  /** Called when the remote rejects the token, so that a cached one is replaced. */
-  forgetToken?: (() => void) | undefined;
-  sshKeyFile?: string | undefined;
-  knownHostsFile?: string | undefined;
-};
-/** A remote, and how long it may take. */
-export type GitPeer = Pick<GitRemoteSettings, "url" | "timeoutMs" | "credentials">;
 export type GitAccess = {
   env: Record<string, string>;
   config: string[];

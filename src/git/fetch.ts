@@ -1,7 +1,8 @@
 /** The fetch command, shared by the server's clone and `myrctl`. */
 import { isAccessDenied } from "../domain/gitops/git-failure.ts";
 import { redactGitText } from "../domain/gitops/remote-names.ts";
-import { gitAccess, type GitPeer } from "./environment.ts";
+import { gitAccess } from "./environment.ts";
+import type { GitPeer } from "./settings.ts";
 import { GitFailed, runGit } from "./process.ts";
 
 export type GitFetch = {

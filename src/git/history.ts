@@ -3,7 +3,7 @@ import type { HistoryEntry } from "../domain/commit/ancestry.ts";
 import { HEAD_REF, type Clone } from "./clone.ts";
 import { fetchRefs } from "./fetch.ts";
 import { hasCommit, readLog, readTreeId } from "./objects.ts";
-import type { GitRemoteSettings } from "./remote.ts";
+import type { GitRemoteSettings } from "./settings.ts";
 
 export type GitHistory = {
   /** `head` and its ancestors, newest first, fetched to `depth`. Empty if the remote no longer has `head`. */

@@ -8,7 +8,8 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createGitRepository, type GitRepository } from "../../test/support/worlds/git-repository.ts";
 import { DEFAULT_LIMITS } from "../domain/gitops/repository-files.ts";
 import { gitAccess } from "./environment.ts";
-import { createGitRemote, type GitRemote, type GitRemoteSettings } from "./remote.ts";
+import { createGitRemote, type GitRemote } from "./remote.ts";
+import type { GitRemoteSettings } from "./settings.ts";
 
 let repository: GitRepository;
 let closing: (() => void)[] = [];

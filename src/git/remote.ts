@@ -5,23 +5,12 @@
 import { failure, isFailure, type Failure } from "../domain/errors.ts";
 import type { Limits, RepositoryFile } from "../domain/gitops/repository-files.ts";
 import { validateBranch, validateGitPath, validateGitUrl } from "../domain/gitops/remote-names.ts";
-import type { GitCredentials } from "./environment.ts";
 import { HEAD_REF, openClone } from "./clone.ts";
 import { historyOf, type GitHistory } from "./history.ts";
 import { hasCommit, readFiles, readHead, type Head } from "./objects.ts";
 import { GitFailed } from "./process.ts";
+import type { GitRemoteSettings } from "./settings.ts";
 
-export type GitRemoteSettings = {
-  url: string;
-  branch: string;
-  /** `gitops.path`: only what lies at and below it is read. */
-  path: string;
-  /** Applies to each git process, including its helpers. */
-  timeoutMs: number;
-  /** A folder that no other process uses. */
-  cloneDir: string;
-  credentials?: GitCredentials | undefined;
-};
 export type GitRemote = GitHistory & {
   /** Fetches the branch's head. Throws `sync_failed`. */
   fetchHead(signal?: AbortSignal): Promise<Head>;

@@ -4,8 +4,7 @@ import { CONTRACT_DEFAULTS } from "../domain/brand.ts";
 import { withoutV } from "../domain/updater/version.ts";
 import { FAULT_KINDS, parseFault, type Fault } from "./fault.ts";
 import { SIGNALS, type Signal } from "../domain/data-flow/summary.ts";
-import { DEFAULT_TRAFFIC } from "./data-flow/sim-flow.ts";
-import { TRAFFIC_PATTERNS, type TrafficSpec } from "./data-flow/traffic.ts";
+import { TRAFFIC_PATTERNS, DEFAULT_TRAFFIC, type TrafficSpec } from "./data-flow/traffic.ts";
 import { MAX_HOSTS, type Scenario } from "./scenario.ts";
 import type { Spread } from "./spread.ts";
 

@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decideAttempt, decideConfig, decideLife, decideReaction, latencyMs, stepMs } from "./behavior.ts";
 import { hitBy, occurrencesOf } from "./events.ts";
-import { countsOf, planHosts, type HostProfile } from "./plan.ts";
-import { parseScenario, type Scenario } from "./scenario.ts";
+import { planHosts, type HostProfile } from "./plan.ts";
+import { parseScenario, countsOf, type Scenario } from "./scenario.ts";
 import { sample } from "./spread.ts";
 
 const scenarioOf = (text: string, seed = 1): Scenario => {

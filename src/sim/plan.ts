@@ -1,20 +1,9 @@
 /** The hosts of a scenario: the same ones for the same scenario and seed. */
-import type { Step } from "../domain/brand.ts";
 import { shuffled } from "./draw.ts";
 import type { Fault } from "./fault.ts";
-import type { TrafficSettings } from "./data-flow/sim-flow.ts";
-import type { Group, Scenario } from "./scenario.ts";
-import type { Spread } from "./spread.ts";
+import type { TrafficSettings } from "./data-flow/traffic.ts";
+import { countsOf, type Group, type Scenario, type Timing } from "./scenario.ts";
 
-export type Timing = {
-  latency: Spread;
-  step: Spread;
-  steps: Partial<Record<Step, Spread | undefined>>;
-  /** From the start of a collector until it is healthy; absent: as a step. */
-  start: Spread | undefined;
-  /** From the start with a new configuration until the verdict on it. */
-  apply: Spread;
-};
 export type HostProfile = {
   seed: number;
   /** In the whole scenario, from 0. */
@@ -47,18 +36,6 @@ export function planHosts(scenario: Scenario): HostProfile[] {
     .flatMap((group, i) => planGroup(scenario.seed, group, counts[i] ?? 0))
     .map((host, index) => ({ ...host, index }));
 }
-
-/** Groups with a count have it; the others get their share of `hosts`, in whole hosts that add up. */
-export function countsOf({ hosts, groups }: Scenario): number[] {
-  const exact = groups.map((group) => group.hosts ?? (hosts ?? 0) * (group.share ?? 0));
-  const counts = exact.map(Math.floor);
-  const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
-  const missing = Math.round(sum(exact)) - sum(counts);
-  const byRest = exact.map((_, i) => i).toSorted((a, b) => rest(exact[b]) - rest(exact[a]));
-  for (const i of byRest.slice(0, missing)) counts[i] = (counts[i] ?? 0) + 1;
-  return counts;
-}
-const rest = (number = 0): number => number - Math.floor(number);
 
 function planGroup(seed: number, group: Group, count: number): Omit<HostProfile, "index">[] {
   const names = Array.from({ length: count }, (_, i) => `${group.name}-${String(i + 1).padStart(4, "0")}`);

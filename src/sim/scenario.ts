@@ -1,14 +1,22 @@
 /** A scenario: one strict YAML file that says which hosts there are, how they behave, and what happens to them when. */
 import { z } from "zod";
-import { FAILURE_CLASSES, STEPS } from "../domain/brand.ts";
+import { FAILURE_CLASSES, STEPS, type Step } from "../domain/brand.ts";
 import { readStrictYaml, type ConfigIssue, type Locate } from "../domain/config/strict-yaml.ts";
 import { SIGNALS } from "../domain/data-flow/summary.ts";
 import { normalizeVersion } from "../domain/updater/version.ts";
 import { ANY_HOST, FAULT_NAMES, type Fault } from "./fault.ts";
-import { DEFAULT_TRAFFIC } from "./data-flow/sim-flow.ts";
-import { FLOW_FAULTS, TRAFFIC_PATTERNS } from "./data-flow/traffic.ts";
-import { countsOf, type Timing } from "./plan.ts";
-import { duration, spread } from "./spread.ts";
+import { FLOW_FAULTS, TRAFFIC_PATTERNS, DEFAULT_TRAFFIC } from "./data-flow/traffic.ts";
+import { duration, spread, type Spread } from "./spread.ts";
+
+export type Timing = {
+  latency: Spread;
+  step: Spread;
+  steps: Partial<Record<Step, Spread | undefined>>;
+  /** From the start of a collector until it is healthy; absent: as a step. */
+  start: Spread | undefined;
+  /** From the start with a new configuration until the verdict on it. */
+  apply: Spread;
+};
 
 export const MAX_HOSTS = 50_000;
 const text = z.string().min(1, "must not be empty");
@@ -283,3 +291,15 @@ function checkFault({ kind, step, class: failureClass, ...more }: z.output<typeo
     report(["step"], `a rollback happens only after the collector was stopped; use one of: ${AFTER_STOP.join(", ")}`);
   if (more.every === 0) report(["every"], "must be longer than 0");
 }
+
+/** Groups with a count have it; the others get their share of `hosts`, in whole hosts that add up. */
+export function countsOf({ hosts, groups }: Scenario): number[] {
+  const exact = groups.map((group) => group.hosts ?? (hosts ?? 0) * (group.share ?? 0));
+  const counts = exact.map(Math.floor);
+  const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
+  const missing = Math.round(sum(exact)) - sum(counts);
+  const byRest = exact.map((_, i) => i).toSorted((a, b) => rest(exact[b]) - rest(exact[a]));
+  for (const i of byRest.slice(0, missing)) counts[i] = (counts[i] ?? 0) + 1;
+  return counts;
+}
+const rest = (number = 0): number => number - Math.floor(number);

@@ -11,9 +11,8 @@ import { readPem, readSecretText, readText } from "../files/read.ts";
 import type { AgentLog } from "../protocol/agent-client.ts";
 import { scenarioOfFlags, type Flags } from "./command.ts";
 import { openFilesLimit } from "./open-files.ts";
-import { countsOf } from "./plan.ts";
 import { startSimulation, type SimOptions, type Simulation } from "./run.ts";
-import { parseScenario, type Scenario } from "./scenario.ts";
+import { parseScenario, countsOf, type Scenario } from "./scenario.ts";
 import { LONGEST_MS } from "./spread.ts";
 import { lineOf, redraw, tableOf } from "./table.ts";
 

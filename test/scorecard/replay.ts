@@ -7,7 +7,7 @@ import { activeStreams } from "../../src/domain/data-flow/streams.ts";
 import { HISTORY_SAMPLES, type FlowSample } from "../../src/domain/data-flow/summary.ts";
 import { topologyOf } from "../../src/domain/data-flow/topology.ts";
 import { dataFlow } from "../../src/domain/gitops/kinds/data-flow.ts";
-import type { GateVerdict } from "../../src/domain/rollout/decide-wave.ts";
+import type { GateVerdict } from "../../src/domain/rollout/verdict.ts";
 import { baselineOf, NO_BASELINE } from "../../src/domain/rollout/data-flow-gate/baseline.ts";
 import {
   carriersOf,

@@ -1,6 +1,6 @@
 /** What a plan takes over from earlier rollouts, also from those under a fleet's former name. */
 import { isFinalState } from "../../domain/rollout/phases.ts";
-import type { Bake, NewestRollout, PlanInput } from "../../domain/rollout/plan/plan.ts";
+import type { Bake, NewestRollout, PlanInput } from "../../domain/rollout/plan/plan-input.ts";
 import {
   CHANGE_WITHOUT_HOSTS,
   mergeStops,
@@ -12,7 +12,8 @@ import type { Db } from "../../store/database.ts";
 import { readBakingHosts, readEarlier, readNewest, type EarlierRollout } from "../../store/plan/plan-history.ts";
 import { readFleetRows } from "../../store/plan/plan-read.ts";
 import { readChanges, readStops } from "../../store/rollout/rollout-change.ts";
-import type { FleetRow, RolloutName } from "../../store/rollout/rollouts.ts";
+import type { FleetRow } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 
 export type AskedFleet = {
   row: FleetRow;

@@ -10,7 +10,7 @@ import { CHANNELS } from "../../domain/channels.ts";
 import { failure, isFailure, type Failure } from "../../domain/errors.ts";
 import { transaction } from "../../store/database.ts";
 import * as rows from "../../store/depot/depots.ts";
-import type { ReplicationDeps } from "./replication.ts";
+import type { ReplicationDeps } from "./replication-deps.ts";
 
 export type NodeWork = { execution: string; epoch: string; generation: number; node: string };
 

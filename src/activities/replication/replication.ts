@@ -2,8 +2,6 @@
  * Replication activities: query depots, plan transfers, release staged files, and wait for a reason to run again.
  * Inputs and outputs are references and counts; lists are stored as rows.
  */
-import type { Client } from "@temporalio/client";
-import type { Logger } from "pino";
 import type { FindingsMark } from "../../domain/depot/node-status.ts";
 import { planReplication, seededChoose } from "../../domain/depot/plan-replication.ts";
 import { failure, isFailure } from "../../domain/errors.ts";
@@ -16,18 +14,12 @@ import { depotPinsOf } from "../../store/artifact/depot-pins.ts";
 import { noteFindings, noteWords } from "../../store/depot/replication-history.ts";
 import { abandonHolder, stagingHolders } from "../../store/artifact/staging.ts";
 import { withActivityFailures } from "../artifact/artifact-failure.ts";
-import type { Staging } from "../artifact/artifact-staging.ts";
 import { pullNode, pushNode, pushStaged, type NodeWork } from "./replication-transfers.ts";
-import { createReplicationWatcher, type WatchDeps } from "./watch-replication.ts";
+import { createReplicationWatcher } from "./watch-replication.ts";
 import { startFetch } from "../start-workflows.ts";
 import { compareDepot } from "../../store/restore-check/compare-depot.ts";
+import type { ReplicationDeps } from "./replication-deps.ts";
 
-export type ReplicationDeps = WatchDeps & {
-  client: Client;
-  staging: Staging;
-  minCopies: number;
-  log: Pick<Logger, "info" | "warn" | "error">;
-};
 export type ReplicationActivities = ReturnType<typeof createReplicationActivities>;
 export type Execution = { execution: string; epoch: string; generation: number };
 export type Probe = { node: string; answer: "ok" | "silent" | "stale" | "superseded" };

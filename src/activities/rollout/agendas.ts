@@ -5,7 +5,7 @@
 import { readAgentChange, type AgentChange } from "../../domain/agents/agent-change.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { Agenda, slowdownOf } from "../../domain/rollout/agenda.ts";
-import type { RolloutName } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 import { timingsOf } from "./timings.ts";
 

@@ -10,7 +10,8 @@ import {
   type Needed,
 } from "../../store/rollout/needed-artifacts.ts";
 import { readUnpublished } from "../../store/rollout/rollout-artifacts.ts";
-import { readRollout, type RolloutName, type RolloutRow } from "../../store/rollout/rollouts.ts";
+import { readRollout, type RolloutRow } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 
 type Deps = Pick<RolloutDeps, "pool" | "minCopies">;

@@ -5,7 +5,8 @@ import { archiveOf, nextFetchStep, ROLLBACK_FETCH } from "../../domain/artifact/
 import { claimRetries, noteAsked, readRollbackFetches } from "../../store/artifact/rollback-fetches.ts";
 import type { Needed } from "../../store/rollout/needed-artifacts.ts";
 import { markReversible, readRollbackBuilds } from "../../store/rollout/rollback-archives.ts";
-import type { RolloutName, RolloutRow } from "../../store/rollout/rollouts.ts";
+import type { RolloutRow } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { startRollbackFetch } from "../start-workflows.ts";
 import type { RolloutDeps } from "./rollout-deps.ts";
 

@@ -18,7 +18,8 @@ import { beginGrace, endGrace, extendBake, readEvidence } from "../../store/roll
 import { notePaused } from "../../store/notify/notify-rollout.ts";
 import { readTurnover, refillWave } from "../../store/rollout/refill-wave.ts";
 import { changeRollout, setHolds, setWave } from "../../store/rollout/rollout-state.ts";
-import { readWaves, type RolloutName, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
+import { readWaves, type RolloutRow, type WaveRow } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { countWave, type WaveCounts } from "../../store/rollout/targets.ts";
 import { checkRegressions } from "./advance-attempts.ts";
 import { readGates } from "./wave-gates.ts";

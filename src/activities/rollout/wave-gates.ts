@@ -2,7 +2,8 @@
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { checksOfWave } from "../../domain/rollout/analysis/checks.ts";
 import { analysisVerdict } from "../../domain/rollout/analysis/progress.ts";
-import { strictest, type GateVerdict, type WaveFacts } from "../../domain/rollout/decide-wave.ts";
+import type { WaveFacts } from "../../domain/rollout/decide-wave.ts";
+import { strictest, type GateVerdict } from "../../domain/rollout/verdict.ts";
 import { decideOnKept, decideOnRemovals, untestedOf } from "../../domain/rollout/data-flow-gate/carriers.ts";
 import { decideFlowGate, decideOnDoubts } from "../../domain/rollout/data-flow-gate/wave-flow.ts";
 import type { Db } from "../../store/database.ts";

@@ -5,7 +5,7 @@ import { readLateMeasurements } from "../../store/rollout/analysis.ts";
 import { readGateWatchers } from "../../store/rollout/gate-watchers.ts";
 import { findOutdatedWatches } from "../../store/rollout/host-watches.ts";
 import { unwatchedRollouts } from "../../store/rollout/open-rollouts.ts";
-import type { RolloutName } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { checkGates, WORKFLOW_IDS } from "../../temporal/messages.ts";
 import { excuseOutage } from "../rollout/excuse-outage.ts";
 import type { RolloutDeps } from "../rollout/rollout-deps.ts";

@@ -17,10 +17,10 @@ import { failure, isFailure, type Failure } from "../../domain/errors.ts";
 import { checkControl, needsReason, type SignIn } from "../../domain/rollout/check-control.ts";
 import { isFinalState } from "../../domain/rollout/phases.ts";
 import { audit } from "../../store/auth/audit.ts";
-import { applyControl, recallControl, type Applied, type ControlCall } from "../../store/rollout/controls.ts";
+import { applyControl, recallControl, type Applied } from "../../store/rollout/controls.ts";
 import { completeRollback } from "../../store/rollback/continue-rollback.ts";
 import type { Pool } from "../../store/database.ts";
-import { writeRequest } from "../../store/rollout/rollout-requests.ts";
+import { writeRequest, type ControlCall } from "../../store/rollout/rollout-requests.ts";
 import { readControlView, readRollout } from "../../store/rollout/rollouts.ts";
 import { livingWorkers } from "../../store/workers.ts";
 import {

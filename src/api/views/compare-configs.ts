@@ -11,7 +11,7 @@ import {
   type GroupedChanges,
 } from "../../domain/changes/group-changes.ts";
 import type { Db } from "../../store/database.ts";
-import type { RolloutName } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { readConfigPairs, readPairTexts } from "../../store/views/rollout-changes.ts";
 import { readSecretFlows } from "../../store/gitops/secret-flows.ts";
 

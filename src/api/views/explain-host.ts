@@ -5,7 +5,8 @@ import { explainFirstInstall } from "../../domain/first-install/explain.ts";
 import type { explanation } from "../../domain/api-schemas/agent.ts";
 import { mayOf } from "../../domain/explain/advise-controls.ts";
 import { withBrokenFleet } from "../../domain/explain/explain-broken-fleet.ts";
-import { explainHost, type HostExplained, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";
+import { explainHost, type HostFacts, type HostTarget } from "../../domain/explain/explain-host.ts";
+import type { HostExplained } from "../../domain/explain/host-verdict.ts";
 import {
   explainDeparture,
   explainRefusal,

@@ -4,7 +4,7 @@ import { isWithin } from "../../domain/fleet/fleet-patterns.ts";
 import type { SiblingFleet } from "../../domain/api-schemas/commit.ts";
 import { readSiblingRollouts, readSiblings } from "../../store/commit/siblings.ts";
 import type { Pool } from "../../store/database.ts";
-import type { RolloutName } from "../../store/rollout/rollouts.ts";
+import type { RolloutName } from "../../store/rollout/rollout-name.ts";
 import { visibleFleets } from "../auth/authorize.ts";
 import { within } from "../http/timeout.ts";
 

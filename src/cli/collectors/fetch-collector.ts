@@ -26,8 +26,7 @@ import type { Context } from "../command.ts";
 import { CannotRun } from "../repo/revision.ts";
 import { UsageError } from "../usage-error.ts";
 import { download } from "./download.ts";
-import type { FetchOptions } from "./options.ts";
-import type { Release } from "./release.ts";
+import type { FetchOptions, Release } from "./options.ts";
 
 type Signer =
   | { publicKeys: string }

@@ -1,6 +1,9 @@
 /** Where `test` and `validate` download collectors, and who must have signed them. The repository cannot set either. */
 import { Option, type Command } from "commander";
 
+/** `version` is empty if neither the fleet nor the sample has one. */
+export type Release = { fleet: string; distribution: string; version: string };
+
 export type FetchOptions = {
   sourceUrl?: string;
   publicKey?: string;

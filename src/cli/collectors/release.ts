@@ -5,10 +5,7 @@ import { desiredVersion } from "../../domain/fleet/desired-version.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
 import type { Context } from "../command.ts";
 import { CannotRun } from "../repo/revision.ts";
-import type { FetchOptions } from "./options.ts";
-
-/** `version` is empty if neither the fleet nor the sample has one. */
-export type Release = { fleet: string; distribution: string; version: string };
+import type { FetchOptions, Release } from "./options.ts";
 
 export function releaseOf(fleet: Fleet, { serviceName, version }: FleetAgent): Release {
   const desired = desiredVersion(fleet);

@@ -3,9 +3,7 @@ import type { Command } from "commander";
 import type { Context } from "../command.ts";
 import { withValidator } from "../repo/validation.ts";
 import { UsageError } from "../usage-error.ts";
-import { addForecastOptions, type ForecastOptions } from "./options.ts";
-
-export type CommandOptions = ForecastOptions & { fleet?: string; write?: boolean; margin?: string };
+import { addForecastOptions, type CommandOptions } from "./options.ts";
 
 const HELP = `
 Sends a sample through each changed fleet's pipelines in both revisions, in a real collector. The sample is --sample,

@@ -12,7 +12,7 @@ import { filesOf, PREVIEW_TIMEOUT_MS } from "../plan/request.ts";
 import { CannotRun, readRevision, type ReadRevision } from "../repo/revision.ts";
 import { requireValid, type Running } from "../repo/validation.ts";
 import { UsageError } from "../usage-error.ts";
-import type { CommandOptions } from "./command.ts";
+import type { CommandOptions } from "./options.ts";
 import { forecastText } from "./forecast-text.ts";
 import { liveFleets } from "./live-fleets.ts";
 import { readBase } from "./read-base.ts";

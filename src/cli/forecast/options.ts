@@ -3,6 +3,8 @@ import { Option, type Command } from "commander";
 import { addFetchOptions, type FetchOptions } from "../collectors/options.ts";
 import { collect } from "../command.ts";
 
+export type CommandOptions = ForecastOptions & { fleet?: string; write?: boolean; margin?: string };
+
 export type ForecastOptions = FetchOptions & {
   against?: string;
   sample?: string[];

@@ -7,7 +7,8 @@ import { canonicalJson, type PlainMap } from "../../domain/gitops/parse/plain-js
 import { readBack } from "../../domain/gitops/parse/yaml-source.ts";
 import type { Verdict } from "../../domain/gitops/validate.ts";
 import { mapAt } from "../../domain/pipeline-test/otlp.ts";
-import { releaseOf, type Release } from "../collectors/release.ts";
+import { releaseOf } from "../collectors/release.ts";
+import type { Release } from "../collectors/options.ts";
 import { renderFleet, sha256 } from "../repo/configurations.ts";
 
 export type ConfigPair = { agents: string[]; configs: Pair<PlainMap>; releases: Pair<Release> };

@@ -2,8 +2,8 @@
 import { execFile } from "node:child_process";
 import { basename, resolve } from "node:path";
 import { promisify } from "node:util";
-import type { FetchOptions } from "../collectors/options.ts";
-import { releaseFetcher, type Release } from "../collectors/release.ts";
+import type { FetchOptions, Release } from "../collectors/options.ts";
+import { releaseFetcher } from "../collectors/release.ts";
 import type { Context } from "../command.ts";
 import { CannotRun } from "../repo/revision.ts";
 

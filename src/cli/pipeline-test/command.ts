@@ -1,25 +1,12 @@
 /** `myrctl test`: its options and help. The rest is loaded when the command runs. */
 import { Option, type Command } from "commander";
-import { addFetchOptions, type FetchOptions } from "../collectors/options.ts";
+import { addFetchOptions } from "../collectors/options.ts";
 import { collect, formatOf, wholeNumber, type Context } from "../command.ts";
 import { withValidator } from "../repo/validation.ts";
 import { UsageError } from "../usage-error.ts";
+import { FORMATS, type TestOptions } from "./options.ts";
 
-const FORMATS = ["text", "json", "junit", "github"] as const;
 const MAX_TIMEOUT_SECONDS = 300;
-
-export type TestOptions = FetchOptions & {
-  collector?: string[];
-  fleet?: string;
-  run?: string;
-  update?: boolean;
-  against?: string;
-  exitCode?: boolean;
-  verbose?: boolean;
-  format: (typeof FORMATS)[number];
-  output?: string;
-  timeout: number;
-};
 
 const HELP = `
 Tests are YAML files in samples/tests. Each sends input through a fleet's processors and connectors, in the collector

@@ -5,8 +5,9 @@ import { annotation } from "../output/formats/github.ts";
 import { escapeXml } from "../output/formats/junit.ts";
 import { visible, type Paint } from "../output/terminal.ts";
 import type { ReadRevision } from "../repo/revision.ts";
-import type { TestOptions } from "./command.ts";
-import { STATUSES, type Located, type Result, type Status } from "./results.ts";
+import type { TestOptions } from "./options.ts";
+import type { Located, Result } from "./results.ts";
+import { STATUSES, type Status } from "./run-test.ts";
 
 export type TestReport = Pick<ReadRevision, "shown" | "rooted"> & {
   results: Result[];

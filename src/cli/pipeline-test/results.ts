@@ -3,12 +3,8 @@ import type { Position } from "../../domain/gitops/parse/yaml-convert.ts";
 import { headerMask } from "../../domain/pipeline-test/header-checks.ts";
 import type { PipelineTest } from "../../domain/pipeline-test/read-tests.ts";
 import { yamlOf } from "../../domain/pipeline-test/record-text.ts";
-import type { Outcome } from "./run-test.ts";
+import type { Outcome, Status } from "./run-test.ts";
 import type { TestFile } from "./test-files.ts";
-
-/** `error`: the test gave no verdict. `unchecked`: it ran, but has no expectation and no snapshot. */
-export const STATUSES = ["failed", "error", "changed", "passed", "updated", "unchanged", "unchecked"] as const;
-export type Status = (typeof STATUSES)[number];
 
 export type Located = Position & { source: string; message: string; diff: string[] };
 export type Result = {

@@ -12,7 +12,7 @@ import type { Context } from "../command.ts";
 import { CannotRun, openSource, readRevision } from "../repo/revision.ts";
 import { requireValid, type Running } from "../repo/validation.ts";
 import { collectorChooser } from "./choose-collector.ts";
-import type { TestOptions } from "./command.ts";
+import type { TestOptions } from "./options.ts";
 import { formatTests, hasPassed, noPaint, type TestReport } from "./report.ts";
 import { invalidFileResult, resultOf, type Result } from "./results.ts";
 import { runTest, type Suite } from "./run-test.ts";

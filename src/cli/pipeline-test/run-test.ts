@@ -16,11 +16,14 @@ import { compareSnapshots, snapshotOf } from "../../domain/pipeline-test/snapsho
 import type { TestSpec } from "../../domain/pipeline-test/test-schema.ts";
 import { misspelledExclusions, requireMeaningful, unmatchedExclusions } from "../../domain/pipeline-test/vacuity.ts";
 import type { ChooseCollector } from "./choose-collector.ts";
-import type { Status } from "./results.ts";
 import { runHarness } from "./run-harness.ts";
 import type { Snapshots } from "./snapshot-files.ts";
 import type { FindSubject, Subject } from "./subject.ts";
 import { readFeeds, type TestFile } from "./test-files.ts";
+
+/** `error`: the test gave no verdict. `unchecked`: it ran, but has no expectation and no snapshot. */
+export const STATUSES = ["failed", "error", "changed", "passed", "updated", "unchanged", "unchecked"] as const;
+export type Status = (typeof STATUSES)[number];
 
 export type Base = { ref: string; subject: FindSubject };
 export type Suite = {

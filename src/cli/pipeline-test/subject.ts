@@ -6,7 +6,8 @@ import type { Verdict } from "../../domain/gitops/validate.ts";
 import { mapAt } from "../../domain/pipeline-test/otlp.ts";
 import { CannotTest, suggestion } from "../../domain/pipeline-test/problem.ts";
 import type { TestSpec } from "../../domain/pipeline-test/test-schema.ts";
-import { releaseOf, type Release } from "../collectors/release.ts";
+import { releaseOf } from "../collectors/release.ts";
+import type { Release } from "../collectors/options.ts";
 import { renderFleet } from "../repo/configurations.ts";
 
 export type Subject = { sample: string; config: PlainMap; release: Release; notes: string[] };

@@ -18,8 +18,8 @@ import { readCollectorErrors, type CollectorError } from "../../domain/lint/coll
 import { originOf, valueAt } from "../../domain/lint/config-origin.ts";
 import { withPlaceholders } from "../../domain/lint/host-values.ts";
 import { maskInText } from "../../domain/secrets/mask.ts";
-import type { FetchOptions } from "../collectors/options.ts";
-import { releaseFetcher, releaseOf, type Release } from "../collectors/release.ts";
+import type { FetchOptions, Release } from "../collectors/options.ts";
+import { releaseFetcher, releaseOf } from "../collectors/release.ts";
 import type { Context } from "../command.ts";
 import { UsageError } from "../usage-error.ts";
 import { renderFleet, type Configuration } from "./configurations.ts";

@@ -4,7 +4,7 @@ import { AGENT_KINDS } from "../agents/classify.ts";
 import { HOST_PROGRAMS, NOTICE_LEVELS } from "../agents/host-programs.ts";
 import { REFUSALS } from "../explain/explain-outage.ts";
 import { FIRST_INSTALL_STATES } from "../first-install/state.ts";
-import { VERDICTS } from "../explain/explain-host.ts";
+import { VERDICTS } from "../explain/host-verdict.ts";
 import { WALK_STEPS } from "../explain/explain-walk.ts";
 import { PHASES, ROLLOUT_STATES } from "../rollout/phases.ts";
 import { withoutV } from "../updater/version.ts";

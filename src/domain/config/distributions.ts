@@ -1,38 +1,12 @@
-/** `artifacts.distributions`: its keys, the rules that span several of them, and the resulting settings. */
-import { z } from "zod";
-import { archivePathProblem, BINARY_NAME, DISTRIBUTION_NAME, UPSTREAM_ARCHIVE_PATH } from "../artifact/asset.ts";
+/** `artifacts.distributions`: the rules that span several keys, and the resulting settings. */
+import { archivePathProblem } from "../artifact/asset.ts";
 import type { Distribution, MirrorCredentials, TrustRule } from "../artifact/distribution.ts";
 import { readPublicKeys } from "../artifact/public-keys.ts";
 import { refusedPattern } from "../identity-pattern.ts";
-import { indexKeysOf, releaseIndexFindings, releaseIndexKeys } from "./release-index.ts";
+import { indexKeysOf, releaseIndexFindings } from "./release-index.ts";
 import type { ServerFile } from "./server-schema.ts";
+import type { Declaration } from "./distribution-keys.ts";
 
-const text = z.string().min(1, "must not be empty");
-
-const declaration = z.strictObject({
-  name: z.string().regex(DISTRIBUTION_NAME, "must be lowercase letters, digits and dashes, for example otelcol-acme"),
-  sourceBaseUrl: text.optional(),
-  archivePath: text.default(UPSTREAM_ARCHIVE_PATH),
-  binary: z.string().regex(BINARY_NAME, "must be a plain file name, for example otelcol-acme").optional(),
-  credentials: z
-    .strictObject({
-      username: z
-        .string()
-        .regex(/^[^:\p{Cc}]+$/u, "must not be empty or contain a colon")
-        .optional(),
-      tokenFile: text.optional(),
-      tokenEnv: text.optional(),
-    })
-    .optional(),
-  certificateIdentityRegexp: text.optional(),
-  certificateOidcIssuer: text.optional(),
-  trustedRootFile: text.optional(),
-  publicKeys: text.optional(),
-  ...releaseIndexKeys,
-});
-export const distributionDeclarations = z.array(declaration).default([]);
-
-type Declaration = z.output<typeof declaration>;
 type Problem = { path: string[]; message: string; severity: "error" | "warning" };
 type Finding = [key: keyof Declaration, message: string | undefined];
 

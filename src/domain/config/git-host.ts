@@ -1,31 +1,7 @@
-/** The keys of `gitops` that use the Git host's REST API: GitHub Apps and commit statuses. */
-import { z } from "zod";
+/** Validates and resolves the settings for the Git host's REST API: GitHub Apps and commit statuses. */
 import { isSameGitHost, resolveGitLinks } from "./git-web.ts";
 import type { Secret } from "./secret.ts";
 import type { ServerFile } from "./server-schema.ts";
-
-const text = z.string().min(1, "must not be empty");
-
-export const githubAppKeys = z
-  .strictObject({
-    id: z.coerce.string().regex(/^(?:\d+|Iv[\w.]+)$/, "must be the App ID or the client ID of the GitHub App"),
-    privateKeyFile: text.optional(),
-    privateKeyEnv: text.optional(),
-  })
-  .optional();
-
-export const commitStatusKeys = z
-  .strictObject({
-    enabled: z.boolean().default(false),
-    name: z
-      .string()
-      .regex(/^\w[\w ./:-]{0,99}$/, "must be up to 100 letters, digits, spaces and . / : - _")
-      .default("myriarch"),
-    tokenFile: text.optional(),
-    tokenEnv: text.optional(),
-    githubApp: githubAppKeys,
-  })
-  .prefault({});
 
 /** `repository` is the path on the host, such as `acme/fleet`. */
 export type GitHostApi = { kind: "github" | "gitlab" | "gitea"; url: string; repository: string };

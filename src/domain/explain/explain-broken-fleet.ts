@@ -1,5 +1,5 @@
 /** What every view says about a fleet whose planning throws. */
-import type { HostExplained } from "./explain-host.ts";
+import type { HostExplained } from "./host-verdict.ts";
 
 export type BrokenFleet = { fleet: string; error: string; since: Date; triedAt: Date };
 

@@ -12,27 +12,7 @@ import type { Explained } from "./explain-situation.ts";
 import { instantText } from "./explain-time.ts";
 import { explainWatched } from "./explain-watched.ts";
 import { isFinalPhase, isInFlight, type Phase } from "../rollout/phases.ts";
-
-export const VERDICTS = [
-  "in_sync",
-  "in_progress",
-  "waiting",
-  "paused",
-  "offline",
-  "failed",
-  "refused",
-  "held",
-  "left",
-  "not_rendered",
-  "drifted",
-  "unhealthy",
-  "unassigned",
-  "unmanageable",
-  "unplanned",
-  "watched",
-] as const;
-export type HostVerdict = (typeof VERDICTS)[number];
-export type HostExplained = { verdict: HostVerdict; says: string } & Omit<Explained, "what">;
+import type { HostVerdict, HostExplained } from "./host-verdict.ts";
 
 /** Where the engine is with the host: its open target, else the one that ended last. */
 export type HostTarget = {

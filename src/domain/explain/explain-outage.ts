@@ -1,7 +1,8 @@
 /** Causes that come before all others: the server refuses a host, the host has left, or the host's data does not arrive. */
 import { silenceText, type Silence } from "../delivery/host-silence.ts";
 import type { FlowReport } from "../data-flow/summary.ts";
-import { namesText, type HostExplained } from "./explain-host.ts";
+import { namesText } from "./explain-host.ts";
+import type { HostExplained } from "./host-verdict.ts";
 import { instantText } from "./explain-time.ts";
 
 export const REFUSALS = ["host_revoked", "token_revoked", "token_expired", "certificate_denied"] as const;

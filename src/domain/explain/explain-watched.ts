@@ -2,7 +2,7 @@
 import type { HealthVerdict } from "../agents/evaluate-health.ts";
 import { collectorProblem, TESTED_SUPERVISORS } from "../updater/supervisor-support.ts";
 import { isSemver } from "../updater/version.ts";
-import type { HostExplained } from "./explain-host.ts";
+import type { HostExplained } from "./host-verdict.ts";
 import { instantText } from "./explain-time.ts";
 
 export type WatchedFacts = {

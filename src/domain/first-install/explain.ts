@@ -1,6 +1,6 @@
 /** What users are told about a host that has an updater and no collector. */
 import { BRAND } from "../brand.ts";
-import type { HostExplained } from "../explain/explain-host.ts";
+import type { HostExplained } from "../explain/host-verdict.ts";
 import { instantText } from "../explain/explain-time.ts";
 import { WAITING_FOR_COLLECTOR } from "./decide.ts";
 import type { FirstInstallState, InstallFailure, Status } from "./state.ts";

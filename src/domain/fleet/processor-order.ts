@@ -4,7 +4,7 @@ import { isPlainMap, type Plain, type PlainMap } from "../gitops/parse/plain-jso
 import type { Fragment } from "./blueprint.ts";
 import { isTreeMap, type Origin } from "./config-tree.ts";
 import { treeAt } from "./merge-trees.ts";
-import type { RenderProblem, RenderWarning } from "./render.ts";
+import type { RenderProblem, RenderWarning } from "./render-problem.ts";
 
 const mapAt = (map: Plain | undefined, key: string): PlainMap => {
   const value = isPlainMap(map) && Object.hasOwn(map, key) ? map[key] : undefined;

@@ -17,27 +17,8 @@ import { findReordered, insertProcessors } from "./processor-order.ts";
 import { dataOf, parametersFor, readKey, scopeFor } from "./scope.ts";
 import { findMistyped } from "./template-types.ts";
 import { TemplateError } from "./template.ts";
+import type { RenderCode, RenderProblem, RenderWarning } from "./render-problem.ts";
 
-export type RenderCode =
-  | "unknown_reference"
-  | "template_error"
-  | "invalid_config"
-  | "missing_parameter"
-  | "invalid_value"
-  | "destination_not_allowed";
-export type RenderProblem = {
-  code: RenderCode;
-  message: string;
-  hint?: string;
-  /** The parameter at fault, of missing_parameter and invalid_value. */
-  parameter?: string;
-  /** The position in a blueprint, if the problem has a single one. */
-  origin?: Origin;
-  /** Whether the key or the value there is at fault; absent: the value. */
-  at?: "key";
-};
-/** Something valid that its author probably did not mean. */
-export type RenderWarning = Omit<RenderProblem, "code"> & { code: "processor_order" | "template_yields_string" };
 export type Rendered =
   | { ok: true; bytes: Uint8Array; hash: Uint8Array }
   | { ok: false; code: RenderCode; message: string };

@@ -3,7 +3,7 @@ import type { Parameter } from "../gitops/kinds/blueprint.ts";
 import { goNumber } from "../gitops/parse/go-numbers.ts";
 import type { Plain } from "../gitops/parse/plain-json.ts";
 import type { Leaf } from "./config-tree.ts";
-import type { RenderWarning } from "./render.ts";
+import type { RenderWarning } from "./render-problem.ts";
 
 const BOOLEAN = /^(?:true|false)$/i;
 /** Longer digit strings are IDs. */

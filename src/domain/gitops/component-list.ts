@@ -13,7 +13,7 @@ import {
   type ComponentSection,
 } from "../fleet/components.ts";
 import { renameOf } from "../fleet/renamed-components.ts";
-import type { RenderProblem } from "../fleet/render.ts";
+import type { RenderProblem } from "../fleet/render-problem.ts";
 import type { IssueCode } from "./issue-codes.ts";
 import type { Blueprint } from "./kinds.ts";
 import { isPlainMap } from "./parse/plain-json.ts";

@@ -4,7 +4,8 @@ import { planHost, planInput } from "../../../test/support/rows/planning.ts";
 import { DEFAULT_LIMITS } from "../gitops/repository-files.ts";
 import { fleets } from "../gitops/snapshot.ts";
 import { isBlocking, validateRevision } from "../gitops/validate.ts";
-import { planFleet, type PlanInput } from "../rollout/plan/plan.ts";
+import { planFleet } from "../rollout/plan/plan.ts";
+import type { PlanInput } from "../rollout/plan/plan-input.ts";
 import { placeInChain } from "./follows.ts";
 
 const object = (kind: string, name: string, spec: string): string =>

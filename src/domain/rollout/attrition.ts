@@ -4,7 +4,7 @@
  */
 import { printableName } from "../explain/describe-headline.ts";
 import { plural } from "../plural.ts";
-import type { GateVerdict } from "./decide-wave.ts";
+import type { GateVerdict } from "./verdict.ts";
 
 export type HostGroups = { updated: number; others: number };
 export type Attrition = {

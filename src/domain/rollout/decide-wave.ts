@@ -3,23 +3,10 @@ import { WAVE_GATES, type Holds, type Lack, type WaveGate } from "./holds.ts";
 import { GRACE_MS } from "./host-watch.ts";
 import { hasInFlight, type Phase, type WaveState } from "./phases.ts";
 import type { FrozenPolicy } from "./policy.ts";
+import type { GateVerdict } from "./verdict.ts";
 
-export type GateVerdict =
-  | { is: "pass" }
-  /** The wave continues and bakes, but does not end. `untilMs`: ask the gate again then at the latest. */
-  | { is: "wait"; untilMs: number | null }
-  /** Pauses the rollout until the verdict changes or a person resumes. */
-  | { is: "hold"; reason: string; lacks?: Lack };
 /** An absent gate passes. */
 export type GateVerdicts = Partial<Record<WaveGate, GateVerdict>>;
-
-/** The first hold, or else the wait that ends first. */
-export function strictest(verdicts: readonly GateVerdict[]): GateVerdict {
-  const waits = verdicts
-    .filter((it) => it.is === "wait")
-    .toSorted((a, b) => (a.untilMs ?? Number.MAX_VALUE) - (b.untilMs ?? Number.MAX_VALUE));
-  return verdicts.find(({ is }) => is === "hold") ?? waits[0] ?? { is: "pass" };
-}
 
 /** Host turnover in a wave of ephemeral hosts. */
 export type Turnover = {

@@ -1,6 +1,6 @@
 /** Tells a restart of an updated host from a regression, and a few absent hosts from a change that cut them off. */
 import { plural } from "../plural.ts";
-import type { GateVerdict } from "./decide-wave.ts";
+import type { GateVerdict } from "./verdict.ts";
 import { toleratedIn, type Threshold } from "./threshold.ts";
 
 export type Condition = "healthy" | "unhealthy" | "offline";

@@ -7,16 +7,7 @@ import { reportMessage, watchIn } from "../../protocol/data-flow.ts";
 import type { ConfigMap, ServerToAgent } from "../../protocol/messages.ts";
 import type { Fault } from "../fault.ts";
 import type { HostProfile } from "../plan.ts";
-import { FLOW_FAULTS, Traffic, type FlowFault, type TrafficSpec } from "./traffic.ts";
-
-export type TrafficSettings = TrafficSpec & { reportEveryMs: number; fastEveryMs: number };
-
-export const DEFAULT_TRAFFIC: TrafficSettings = {
-  pattern: "steady",
-  perSecond: 80,
-  reportEveryMs: FLOW_TIMING.restEveryMs,
-  fastEveryMs: FLOW_TIMING.fastEveryMs,
-};
+import { FLOW_FAULTS, Traffic, type FlowFault, type TrafficSettings } from "./traffic.ts";
 
 /** The first of the host's flow faults that applies to this version and configuration. */
 export function flowFaultOf(faults: readonly Fault[], version: string, config: ConfigMap): FlowFault | undefined {

@@ -1,6 +1,6 @@
 /** The telemetry that one simulated collector moves. It has no clock: callers pass times that never decrease. */
 import { measure, type Baseline, type TimedReading } from "../../domain/data-flow/meter.ts";
-import type { FlowSample, Signal } from "../../domain/data-flow/summary.ts";
+import { FLOW_TIMING, type FlowSample, type Signal } from "../../domain/data-flow/summary.ts";
 import { draw } from "../draw.ts";
 
 export const TRAFFIC_PATTERNS = ["steady", "bursty", "idle"] as const;
@@ -136,3 +136,12 @@ export class Traffic {
     run.failed += waiting - sent - run.queued;
   }
 }
+
+export type TrafficSettings = TrafficSpec & { reportEveryMs: number; fastEveryMs: number };
+
+export const DEFAULT_TRAFFIC: TrafficSettings = {
+  pattern: "steady",
+  perSecond: 80,
+  reportEveryMs: FLOW_TIMING.restEveryMs,
+  fastEveryMs: FLOW_TIMING.fastEveryMs,
+};

@@ -1,7 +1,7 @@
 /** Reads what the other hosts of a rollout and its fleet mean for the next offer. */
 import type { QueueFacts } from "../../domain/rollout/admission/admit.ts";
 import { blocker, blockersOf } from "../../domain/rollout/blockers.ts";
-import type { GateVerdict } from "../../domain/rollout/decide-wave.ts";
+import type { GateVerdict } from "../../domain/rollout/verdict.ts";
 import type { Holds } from "../../domain/rollout/holds.ts";
 import { NEW_HOST_INTENTS, type Slots } from "../../domain/rollout/offer-queues.ts";
 import type { Direction, Ending } from "../../domain/rollout/phases.ts";

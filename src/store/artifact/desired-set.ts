@@ -3,7 +3,7 @@
  * 0013). The set is a union over all releases, so a digest that another release shares stays in it.
  */
 import type { Db } from "../database.ts";
-import type { ReleaseName } from "./releases.ts";
+import type { ReleaseName } from "./release-name.ts";
 
 /**
  * Removes a release from the desired set, and returns its number of archives. Depots delete them after the grace

@@ -3,7 +3,7 @@ import type { HoldEntry } from "../../domain/rollout/holds.ts";
 import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { appendEvent } from "../events.ts";
-import type { ReleaseName } from "./releases.ts";
+import type { ReleaseName } from "./release-name.ts";
 
 export type PinChange = { changed: boolean; archives: number };
 

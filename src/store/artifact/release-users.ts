@@ -3,7 +3,7 @@
  * they cannot disagree.
  */
 import type { Db } from "../database.ts";
-import type { ReleaseName } from "./releases.ts";
+import type { ReleaseName } from "./release-name.ts";
 
 export const USER_KINDS = [
   "snapshot",

@@ -15,8 +15,8 @@ import { lockRelease } from "./release-pins.ts";
 import { usersOf, type ReleaseUser } from "./release-users.ts";
 import { lockFleet } from "../rollout/rollouts.ts";
 import { removeFromDesiredSet } from "./desired-set.ts";
+import type { ReleaseName } from "./release-name.ts";
 
-export type ReleaseName = { distribution: string; version: string };
 export type ReleaseRow = ReleaseName & {
   revoked: HoldEntry | null;
   /** `linux_amd64` and the like, of its archives that were asked for. */

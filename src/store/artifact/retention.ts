@@ -9,7 +9,7 @@ import { appendEvent } from "../events.ts";
 import { jsonb } from "../jsonb.ts";
 import { lockRelease } from "./release-pins.ts";
 import { releaseKey, usersOf, usersOfAll } from "./release-users.ts";
-import type { ReleaseName } from "./releases.ts";
+import type { ReleaseName } from "./release-name.ts";
 import { removeFromDesiredSet } from "./desired-set.ts";
 
 export type KeptRelease = ReleaseFacts & {

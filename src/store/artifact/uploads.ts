@@ -15,7 +15,7 @@ import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { appendEvent } from "../events.ts";
 import { jsonb } from "../jsonb.ts";
-import type { ReleaseName } from "./releases.ts";
+import type { ReleaseName } from "./release-name.ts";
 
 export type ProvedFile = DescribedFile & { verification: VerificationRecord };
 export type Upload = ReleaseName & { id: string; files: ProvedFile[] };

@@ -3,7 +3,7 @@ import { hasAny } from "../../domain/commit/change-outcome.ts";
 import { progressOf, withRolloutRef, type FleetFacts } from "../../domain/commit/fleet-progress.ts";
 import type { SiblingFleet } from "../../domain/api-schemas/commit.ts";
 import type { Pool } from "../database.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { traceCommit } from "./commit-status.ts";
 
 const MAX_COMMITS = 10;

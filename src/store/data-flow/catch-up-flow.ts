@@ -1,5 +1,5 @@
 /** The data flow check of a catch-up, which has no waves and follows the policy that is in Git now. */
-import { strictest, type GateVerdict } from "../../domain/rollout/decide-wave.ts";
+import { strictest, type GateVerdict } from "../../domain/rollout/verdict.ts";
 import type { Allowance } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
 import { acceptedFor, type Accepted, type AcceptingRollout } from "../../domain/rollout/data-flow-gate/accepted.ts";
 import { decideOnDoubts } from "../../domain/rollout/data-flow-gate/wave-flow.ts";

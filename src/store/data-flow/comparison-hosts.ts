@@ -4,7 +4,7 @@ import type { Baseline } from "../../domain/rollout/data-flow-gate/baseline.ts";
 import type { Figures } from "../../domain/rollout/data-flow-gate/figures.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { toArray } from "./figure-arrays.ts";
 
 export type WaveName = RolloutName & { k: number };

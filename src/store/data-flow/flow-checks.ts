@@ -17,7 +17,7 @@ import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { hasAttemptInFlight } from "../rollout/counts.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { toArray } from "./figure-arrays.ts";
 
 /** The current attempt `a` of the check `f`. */

@@ -9,7 +9,8 @@ import {
 import { streamsOf, type TouchedStream } from "../../domain/rollout/data-flow-gate/touched-streams.ts";
 import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import type { RolloutName, RolloutRow } from "../rollout/rollouts.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { readFlowChanges, type ConfigPair } from "./flow-changes.ts";
 
 type Gated = RolloutName & { policy: Pick<RolloutRow["policy"], "dataFlow">; isRevert?: boolean };

@@ -13,7 +13,7 @@ import {
   type WaveCounts,
 } from "../../domain/rollout/data-flow-gate/forecasts.ts";
 import type { Db } from "../database.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 /** Records which configuration these objects give the fleet, so that only the forecasts for it count. */
 export function withConfiguration(policy: FlowPolicy, objects: GitObject[], fleet: string): FlowPolicy {

@@ -2,7 +2,7 @@
 import { transaction, type Db, type Pool } from "../database.ts";
 import { announceFreezes } from "./freeze-changes.ts";
 import { recordDecision } from "../rollout/decisions.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { changeRollout } from "../rollout/rollout-state.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 

@@ -4,7 +4,7 @@
  */
 import { deleteAttemptsOf } from "../attempts/write-attempts.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 /**
  * A rollback of the newest success makes the one before it the last known good state, and stops and rollback targets are

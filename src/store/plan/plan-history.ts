@@ -4,7 +4,7 @@ import type { Ending, RolloutState } from "../../domain/rollout/phases.ts";
 import type { Stop } from "../../domain/rollout/plan/stops.ts";
 import type { Db } from "../database.ts";
 import { changesPart } from "../rollout/rollout-change.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export type EarlierRollout = RolloutName & {
   wantedKey: string;

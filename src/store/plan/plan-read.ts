@@ -6,7 +6,8 @@ import type { FailureClass } from "../../domain/brand.ts";
 import type { Phase } from "../../domain/rollout/phases.ts";
 import type { TriedChange } from "../../domain/rollout/plan/plan-target.ts";
 import type { Db } from "../database.ts";
-import { FLEET_COLUMNS, NEW_FLEET, type FleetRow, type RolloutName } from "../rollout/rollouts.ts";
+import { FLEET_COLUMNS, NEW_FLEET, type FleetRow } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import type { DesiredState } from "../fleet/desired-state.ts";
 
 /**

@@ -12,13 +12,13 @@ import { dropLostTargets } from "../rollout/departed-targets.ts";
 import { changeRollout, setHolds } from "../rollout/rollout-state.ts";
 import {
   readRollout,
+  readWaves,
   type Baseline,
   type FleetRow,
   type HeldChange,
-  type RolloutName,
-  readWaves,
   type WaveRow,
 } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { tellStatistics } from "../statistics.ts";
 
 /**

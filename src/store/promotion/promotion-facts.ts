@@ -10,7 +10,7 @@ import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { isStalled } from "../data-flow/flow-reports.ts";
 import { jsonb } from "../jsonb.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 /** Changes with the applied commit, and with the plans, states and holds of these fleets. Ignores their hosts. */
 export async function promotionFingerprint(

@@ -5,7 +5,8 @@ import { withoutHold } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
 import { readSnapshot } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
-import type { RolloutName, RolloutRow } from "../rollout/rollouts.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 /** `promotion` null: the fleet follows no other any more. `isDue`: the workflow has to be told. */
 export async function setPromotion(

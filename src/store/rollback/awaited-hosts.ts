@@ -3,7 +3,7 @@ import type { StateFacts } from "../../domain/rollout/derive-state.ts";
 import { hasInFlight } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { countByPhase } from "../rollout/counts.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 const NAMED_HOSTS = 3;
 

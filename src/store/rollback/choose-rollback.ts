@@ -2,7 +2,8 @@
 import { chooseAmong, type PastRollout, type RollbackChoice } from "../../domain/rollout/choose-rollback.ts";
 import type { Db } from "../database.ts";
 import { recallControl } from "../rollout/controls.ts";
-import { type RolloutName, readFleet } from "../rollout/rollouts.ts";
+import { readFleet } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export async function chooseRollback(db: Db, fleet: string, to?: number): Promise<RollbackChoice> {
   const { rows } = await db.query<PastRollout>(

@@ -1,6 +1,6 @@
 /** Finds the hosts whose return has failed, in the rollback itself or later in catch-up. */
 import type { Db } from "../database.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export async function countFailedReturns(db: Db, { fleet, n }: RolloutName): Promise<number> {
   const { rows } = await db.query<{ count: number }>(

@@ -6,7 +6,7 @@ import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-
 import type { Db } from "../database.ts";
 import { putConfigs } from "../fleet/desired-state.ts";
 import { jsonb } from "../jsonb.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import type { Returns } from "./read-returns.ts";
 
 const returning = (part: string): string => `from_${part} = excluded.from_${part},

@@ -17,7 +17,8 @@ import { readBaselineStates, type Configs } from "../plan/baseline-states.ts";
 import { buildText, readOfferable } from "../plan/plan-read.ts";
 import { allowsDowngradeOf, readOrigins, stepDownOf } from "../rollout/host-history.ts";
 import { createSettingsReader, readChanges } from "../rollout/rollout-change.ts";
-import type { RolloutName, RolloutRow } from "../rollout/rollouts.ts";
+import type { RolloutRow } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 import { CONCERNED, type Undone } from "./rollback-scope.ts";
 
 /** `configs`: renderings that the returns refer to. */

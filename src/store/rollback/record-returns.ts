@@ -4,7 +4,8 @@ import { addAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { announce } from "../rollout/announce.ts";
 import { whyBlocked } from "../rollout/rollout-end.ts";
-import { getRollout, readRollout, type RolloutName } from "../rollout/rollouts.ts";
+import { getRollout, readRollout } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 /** Counts hosts that reported their previous state after their rollback had ended, and corrects its reason. */
 export async function recordReturns(

@@ -2,7 +2,8 @@
 import type { RolloutState } from "../../domain/rollout/phases.ts";
 import type { HostReturn } from "../../domain/rollout/plan-rollback.ts";
 import type { Db } from "../database.ts";
-import type { Baseline, RolloutName } from "../rollout/rollouts.ts";
+import type { Baseline } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export type Undone = {
   /** The rollout's fleet, and the fleets that replaced it. */

@@ -5,7 +5,8 @@ import { isHolding, overrideChecks, startCheck, type StartedCheck } from "../../
 import type { Db } from "../database.ts";
 import { readSnapshot } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
-import { readRollout, readWaves, type RolloutName, type RolloutRow } from "./rollouts.ts";
+import { readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 export async function writeChecks(
   tx: Db,

@@ -3,10 +3,10 @@
  * message must not be accepted later, when the rollout's state fits it.
  */
 import { appendAudit } from "../auth/audit.ts";
-import { applyControl, recallControl, type Applied, type ControlCall } from "./controls.ts";
+import { applyControl, recallControl, type Applied } from "./controls.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import { answerKey, requestIdOf } from "./rollout-requests.ts";
+import { answerKey, requestIdOf, type ControlCall } from "./rollout-requests.ts";
 
 export type UnknownSignal = {
   fleet: string;

@@ -10,7 +10,6 @@ import {
   checkControl,
   retriesRollback,
   type ApprovalEntry,
-  type RequestedControl,
   type ControlName,
   type Verdict,
 } from "../../domain/rollout/check-control.ts";
@@ -19,7 +18,7 @@ import { overridden } from "../../domain/promotion/promotion.ts";
 import type { ControlDecision } from "../../domain/story/decisions.ts";
 import { waiveFlowGate } from "../data-flow/wave-flow.ts";
 import { setPromotion } from "../promotion/promotions.ts";
-import { appendAudit, type ActingToken } from "../auth/audit.ts";
+import { appendAudit } from "../auth/audit.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { beginRollback, lockForRollback } from "../rollback/begin-rollback.ts";
 import { mayRepeatRollback } from "../rollback/failed-returns.ts";
@@ -32,27 +31,13 @@ import { jsonb } from "../jsonb.ts";
 import { acceptOfflineHosts } from "./host-watches.ts";
 import { readTurnover } from "./refill-wave.ts";
 import { reopen, replanRetries, retryTargets } from "./retry.ts";
-import { answerKey, requestIdOf } from "./rollout-requests.ts";
+import { answerKey, requestIdOf, type ControlCall } from "./rollout-requests.ts";
 import { changeRollout, setEnding, setHolds } from "./rollout-state.ts";
 import { lockFleet, readControlView, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 import { countWave } from "./targets.ts";
 import { lockFleetDelivery } from "../offer/offers-delivery.ts";
 import { measureAnew } from "./window-gate.ts";
 
-export type ControlCall = RequestedControl & {
-  fleet: string;
-  n: number;
-  /** The same key never takes effect twice. */
-  key: string;
-  /** The API token of a stored request. */
-  token?: ActingToken | undefined;
-  /** The unverified sender named in a Temporal message. */
-  claimed?: string | undefined;
-  /** Names of fields in the message that are not ours. */
-  extraKeys?: string[] | undefined;
-  /** Why the message is refused as a whole, whatever the rollout's state. */
-  unreadable?: string | undefined;
-};
 export type Applied =
   | { outcome: "applied"; changed: boolean; state: RolloutState; message: string; reopened: boolean }
   | { outcome: "refused"; code: "control_conflict" | "reason_required" | "not_found"; because: string };

@@ -6,7 +6,7 @@ import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { jsonb } from "../jsonb.ts";
 import { ITS_ATTEMPT } from "./counts.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 const MAX_ERROR_CHARS = 400;
 const GROUP = "wave, direction, is_step_back, version, has_config";

@@ -6,7 +6,8 @@ import type { Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { closeOffersOf } from "../plan/stray-targets.ts";
 import { ITS_ATTEMPT, ITS_TARGET } from "./counts.ts";
-import type { RolloutName, RolloutRow } from "./rollouts.ts";
+import type { RolloutRow } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 import { assignWave } from "./targets.ts";
 
 /** Members `w` of fleet `$1` that run the change of rollout `$2`, or are getting it. */

@@ -2,7 +2,7 @@
 import { WHOLE_COLLECTOR } from "../../domain/rollout/attempt/already-unhealthy.ts";
 import { isHealthyAgent } from "../agent/is-healthy.ts";
 import type { Db } from "../database.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 /** Of collector `c` and its target `t`. */
 export const IS_HEALTHY = "(c.healthy and c.unhealthy_components <@ t.unhealthy_before)";

@@ -9,7 +9,7 @@ import type { Db } from "../database.ts";
 import { readSnapshot } from "../gitops/gitops.ts";
 import { jsonb } from "../jsonb.ts";
 import { changeRollout } from "./rollout-state.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 type FleetPolicy = { fleet: string; policy: FrozenPolicy };
 

@@ -1,6 +1,6 @@
 /** Which rollouts run the activity `watchGates`. Temporal restarts that activity, so these rows need no lease. */
 import type { Db } from "../database.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 export async function setWatchesGates(db: Db, { fleet, n }: RolloutName, isWatching: boolean): Promise<void> {
   await db.query(

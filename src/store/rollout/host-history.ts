@@ -5,7 +5,8 @@ import type { Origin } from "../../domain/rollout/plan/plan-target.ts";
 import type { Downgrades } from "../../domain/rollout/rollback-target.ts";
 import { addAttempts, changeAttempts, type AttemptKey } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
-import type { FleetRow, RolloutName } from "./rollouts.ts";
+import type { FleetRow } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 const ofUpdater = (collector: string, value: string): string => `(select ${value} from agents up
   where up.collector_uid = ${collector}.uid and up.link = 'linked' order by up.connected desc, up.last_seen_at desc limit 1)`;

@@ -16,7 +16,7 @@ import { jsonb } from "../jsonb.ts";
 import { hasAttemptInFlight, WAVE_SIZE } from "./counts.ts";
 import { recordHosts } from "./decisions.ts";
 import { bakeAfterGrace, IS_HEALTHY } from "./evidence.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 /** Of target `t`. A host that has moved, has left, is deleted, or that another attempt restarts says nothing about this rollout. */
 const CONDITION = `case when c.uid is null or (a.direction, a.phase) <> ('forward', 'succeeded') or a.regressed_at is not null

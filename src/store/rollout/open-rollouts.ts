@@ -3,7 +3,7 @@ import type { Intent } from "../../domain/rollout/blockers.ts";
 import type { Holds } from "../../domain/rollout/holds.ts";
 import type { Db } from "../database.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 export type OpenRollout = {
   run: number;

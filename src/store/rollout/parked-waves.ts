@@ -1,7 +1,7 @@
 /** The waves that wait for a signal instead of watching rows. */
 import type { Db } from "../database.ts";
 import { IN_FLIGHT_PHASES } from "./counts.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 /** A window that never opens has a later time than a date can hold. */
 const LAST_DATE_MS = Date.UTC(9999, 0);

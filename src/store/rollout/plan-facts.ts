@@ -5,7 +5,8 @@ import type { Db } from "../database.ts";
 import { msOf } from "../epoch-ms.ts";
 import { ITS_ATTEMPT } from "./counts.ts";
 import { changesPart } from "./rollout-change.ts";
-import { IS_CHANGED, type RolloutName } from "./rollouts.ts";
+import { IS_CHANGED } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 const OF_ROLLOUT = "t.fleet = $1 and t.n = $2";
 

@@ -5,7 +5,8 @@ import { changeAttempts } from "../attempts/write-attempts.ts";
 import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { changeRollout, setHolds } from "./rollout-state.ts";
-import { readRollout, type RolloutName } from "./rollouts.ts";
+import { readRollout } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 /** Returns whether it lifted the hold. */
 export async function resumeRepairedCatchUp(tx: Db, { fleet, n }: RolloutName, now: Date): Promise<boolean> {

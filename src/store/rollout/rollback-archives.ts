@@ -4,7 +4,7 @@ import { ROLLBACK_FETCH } from "../../domain/artifact/rollback-fetch.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { ITS_ATTEMPT } from "./counts.ts";
 import { changeRollout } from "./rollout-state.ts";
-import type { RolloutName } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
 const VERSION = "coalesce(t.back_version, case when t.to_version is not null then t.from_version end)";
 /** The first condition selects the partial index. */

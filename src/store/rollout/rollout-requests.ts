@@ -3,10 +3,24 @@
  * update refers to that row. A message without one counts as automation, whatever sender it claims.
  */
 import { createHash } from "node:crypto";
-import type { ControlVia, SignIn } from "../../domain/rollout/check-control.ts";
+import type { ControlVia, SignIn, RequestedControl } from "../../domain/rollout/check-control.ts";
 import { actingToken, type ActingToken } from "../auth/audit.ts";
-import type { ControlCall } from "./controls.ts";
 import type { Db } from "../database.ts";
+
+export type ControlCall = RequestedControl & {
+  fleet: string;
+  n: number;
+  /** The same key never takes effect twice. */
+  key: string;
+  /** The API token of a stored request. */
+  token?: ActingToken | undefined;
+  /** The unverified sender named in a Temporal message. */
+  claimed?: string | undefined;
+  /** Names of fields in the message that are not ours. */
+  extraKeys?: string[] | undefined;
+  /** Why the message is refused as a whole, whatever the rollout's state. */
+  unreadable?: string | undefined;
+};
 
 /** A control as the worker receives it. Its fields are untrusted unless a stored request confirms them. */
 export type SentControl = ControlCall & {

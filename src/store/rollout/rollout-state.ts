@@ -32,11 +32,11 @@ import {
   readControlView,
   readRollout,
   readWaves,
-  type RolloutName,
   type RolloutRow,
   type WaveRow,
   type WaveView,
 } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 import { withdrawUnsentOffers } from "../offer/withdraw-offers.ts";
 import { holdWhenNothingFits, readWindowGate } from "./window-gate.ts";
 

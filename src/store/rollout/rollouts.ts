@@ -41,8 +41,8 @@ import { countFailedReturns } from "../rollback/failed-returns.ts";
 import { isStillRun } from "./rollout-change.ts";
 import type { FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 import { withinLimit } from "../auth/fleet-limit.ts";
+import type { RolloutName } from "./rollout-name.ts";
 
-export type RolloutName = { fleet: string; n: number };
 export type RolloutRow = {
   fleet: string;
   n: number;

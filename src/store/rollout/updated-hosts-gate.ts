@@ -1,7 +1,7 @@
 /** Reads the verdict on the health, connection and analysis of the hosts that a rollout has updated. */
 import { analysisVerdict } from "../../domain/rollout/analysis/progress.ts";
 import { decideAttrition, hasStreak } from "../../domain/rollout/attrition.ts";
-import { strictest, type GateVerdict } from "../../domain/rollout/decide-wave.ts";
+import { strictest, type GateVerdict } from "../../domain/rollout/verdict.ts";
 import { decideHostGate } from "../../domain/rollout/host-watch.ts";
 import type { Db } from "../database.ts";
 import { countRemaining } from "./departed-targets.ts";

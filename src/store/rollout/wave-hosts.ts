@@ -13,7 +13,8 @@ import { readTraffic } from "../data-flow/flow-streams.ts";
 import { readExecutor } from "../offer/executor-jobs.ts";
 import { IS_DOWN } from "./evidence.ts";
 import { readUnpublished } from "./rollout-artifacts.ts";
-import type { RolloutName, RolloutRow, WaveRow } from "./rollouts.ts";
+import type { RolloutRow, WaveRow } from "./rollouts.ts";
+import type { RolloutName } from "./rollout-name.ts";
 import { readUnassigned, type Cancellation } from "./targets.ts";
 
 /** When collector `c` was last seen. For one that was connected before an outage of the server, that is the outage's end. */

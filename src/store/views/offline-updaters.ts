@@ -1,7 +1,7 @@
 /** Connected hosts whose version offer was put off, and whose updater is offline. */
 import type { Db } from "../database.ts";
 import { ITS_TARGET } from "../rollout/counts.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 type OfflineUpdaters = { count: number; first: string | null };
 

@@ -1,7 +1,7 @@
 /** What a rollout's targets change: their versions, and their pairs of configurations with the texts. */
 import { MAX_EXAMPLES, type ConfigPair, type PairTexts } from "../../domain/changes/group-changes.ts";
 import type { Db } from "../database.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export type VersionChange = { from: string | null; to: string; hosts: number; isVerified: boolean };
 /** `hosts` also counts those of the items beyond the limit. */

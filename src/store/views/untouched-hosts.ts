@@ -1,7 +1,7 @@
 /** Counts hosts whose attempt failed before it changed them. A rollback still covers them, but they do not have the change. */
 import type { Db } from "../database.ts";
 import { ITS_TARGET, NOTABLE_ATTEMPT } from "../rollout/counts.ts";
-import type { RolloutName } from "../rollout/rollouts.ts";
+import type { RolloutName } from "../rollout/rollout-name.ts";
 
 export type Untouched = { count: number; noWayBack: number };
 

@@ -5,7 +5,7 @@ import { readText } from "../../files/read.ts";
 import { ownerOf } from "../host/account.ts";
 import type { Log } from "../host/service.ts";
 import { composeConfig, parseConfig, type CollectorLaunch } from "../install/collector-launch.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { rejectionOf } from "../install/preflight.ts";
 
 function ignore(file: string, problem: string, log: Log): "" {

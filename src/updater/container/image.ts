@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Collector } from "../../domain/updater/image-seed.ts";
 import { StepError } from "../../domain/updater/step-error.ts";
 import { normalizeVersion } from "../../domain/updater/version.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { cannotRun } from "../install/preflight.ts";
 import { runProgram } from "../host/run-program.ts";
 import type { SeedMemory } from "./seed-memory.ts";

@@ -1,6 +1,6 @@
 /** Container mode: at startup, the volume is seeded from the image. */
 import type { UpdaterSettings } from "../config.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import type { RecoverDeps } from "../recovery/recover.ts";
 import type { StateFolder } from "../disk/state-file.ts";
 import { createSeedMemory } from "./seed-memory.ts";

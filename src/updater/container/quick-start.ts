@@ -6,7 +6,7 @@ import { settingIn } from "../../domain/updater/supervisor-config.ts";
 import type { UpdaterSettings } from "../config.ts";
 import { CannotStart } from "../disk/host-folder.ts";
 import { readSupervisorBuild } from "../host/supervisor-version.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { askVersion, imageBinary } from "./image.ts";
 
 export type QuickStart = {

@@ -12,7 +12,7 @@ import { ownerOf } from "../host/account.ts";
 import type { SupervisorHooks } from "../host/process.ts";
 import { composeConfig, parseConfig, type CollectorLaunch } from "../install/collector-launch.ts";
 import { checkOnce } from "../install/health.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { inspectRemoteConfig, SAVED_CONFIG_FILE } from "../recovery/saved-config.ts";
 import { readToken } from "../setup/credentials.ts";
 import { loadFallback, readFallback } from "./fallback-file.ts";

@@ -13,7 +13,7 @@ import {
   TestHost,
 } from "../../../test/support/worlds/updater-host.ts";
 import { portsOf, shorten } from "../../../test/support/fakes/fault-points.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { recover } from "../recovery/recover.ts";
 import { sweepState } from "../disk/state-file.ts";
 import { versionIn } from "./image.ts";

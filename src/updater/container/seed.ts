@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { decideSeed, type Collector, type ImagePrecedence } from "../../domain/updater/image-seed.ts";
 import { asStepError, StepError } from "../../domain/updater/step-error.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
-import type { StagedBinary } from "../install/install.ts";
+import type { StagedBinary } from "../install/install-deps.ts";
 import { STAGING_PREFIX } from "../disk/layout.ts";
 import { preflight } from "../install/preflight.ts";
 import { discard } from "../install/run-attempt.ts";

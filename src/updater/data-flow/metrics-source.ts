@@ -17,7 +17,8 @@ import type { Clock } from "../clock.ts";
 import { readForeignFile } from "../disk/files.ts";
 import { isService, stampOf, type CollectorWatch } from "../host/collector-watch.ts";
 import { listensOn } from "../host/ports.ts";
-import { listProcesses, type HostProcess } from "../host/processes.ts";
+import { listProcesses } from "../host/processes.ts";
+import type { HostProcess } from "../host/host-process.ts";
 import { parseConfig } from "../install/collector-launch.ts";
 import { scrape } from "./scrape.ts";
 

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { stateOf, unresolvedOf } from "../../domain/diagnostics/references.ts";
 import { systemClock } from "../clock.ts";
 import { systemFiles } from "../disk/files.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { reportOf, type HostValues } from "./host-values.ts";
 import { redactionHorizon } from "./redaction-horizon.ts";
 import { lostOf } from "./reload.ts";

@@ -9,7 +9,7 @@ import { readForeignFile } from "../disk/files.ts";
 import { asAccount, canActAs, ownerOf } from "../host/account.ts";
 import { runProgram } from "../host/run-program.ts";
 import { parseConfig, readLaunch, type CollectorLaunch } from "../install/collector-launch.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 
 export type HostAccess = { host: HostDeps; launch: () => Promise<CollectorLaunch> };
 export type HostValues = {

@@ -10,7 +10,7 @@ import {
 import { asWritten, filesOf, referencesOf } from "../../domain/diagnostics/references.ts";
 import { LIMITS } from "../../domain/diagnostics/wire.ts";
 import { readAsAccount } from "../host/account.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { placesOf, readEffectiveConfig, type HostValues } from "./host-values.ts";
 
 const MAX_FILE_BYTES = 64 * 1024;

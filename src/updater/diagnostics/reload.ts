@@ -4,7 +4,7 @@ import { asWritten, hasValue, referencesOf } from "../../domain/diagnostics/refe
 import type { HostResponse } from "../../domain/diagnostics/wire.ts";
 import { readSupervisorConfig } from "../install/collector-launch.ts";
 import { waitHealthy } from "../install/health.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { rejectionOf } from "../install/preflight.ts";
 import { savedConfigProblem } from "../recovery/saved-config.ts";
 import { readEffectiveConfig, type HostValues } from "./host-values.ts";

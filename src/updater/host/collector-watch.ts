@@ -2,7 +2,8 @@
 import { statSync } from "node:fs";
 import { NO_RUNS, observeCollector, type CollectorRuns } from "../../domain/updater/collector-runs.ts";
 import type { Clock } from "../clock.ts";
-import { listProcesses, type HostProcess } from "./processes.ts";
+import { listProcesses } from "./processes.ts";
+import type { HostProcess } from "./host-process.ts";
 import type { Log } from "./service.ts";
 
 export type CollectorState = {

@@ -4,8 +4,8 @@ import { parse } from "yaml";
 import { listeningPorts, METRICS_PORT } from "../../domain/updater/listening-ports.ts";
 import { mentioning } from "../../../test/support/mentioning.ts";
 import { findPortConflict } from "./port-conflicts.ts";
-import type { PortHolder } from "./ports.ts";
-import { isCollectorOf, type HostProcess } from "./processes.ts";
+import { isCollectorOf } from "./processes.ts";
+import type { HostProcess, PortHolder } from "./host-process.ts";
 
 const one = (pid: number, ...args: string[]): HostProcess => ({
   pid,

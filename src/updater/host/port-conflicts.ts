@@ -1,7 +1,7 @@
 /** Checks whether another process holds a port that the supervisor or its new collector will open. */
 import { METRICS_PORT, type ListeningPort } from "../../domain/updater/listening-ports.ts";
-import { holderText, type PortHolder } from "./ports.ts";
-import type { HostProcess } from "./processes.ts";
+import { holderText } from "./ports.ts";
+import type { HostProcess, PortHolder } from "./host-process.ts";
 
 export type PortFacts = {
   holders: readonly PortHolder[];

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { describe, expect, it } from "vitest";
 import { mentioning } from "../../../test/support/mentioning.ts";
 import { findHolders, holderText, listenersOf } from "./ports.ts";
-import type { HostProcess } from "./processes.ts";
+import type { HostProcess } from "./host-process.ts";
 
 const one = (pid: number, ...args: string[]): HostProcess => ({
   pid,

@@ -4,11 +4,10 @@
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { basename } from "node:path";
-import { listProcesses, runPlainly, type HostProcess } from "./processes.ts";
+import { listProcesses, runPlainly } from "./processes.ts";
+import type { HostProcess, PortHolder } from "./host-process.ts";
 import { findWindowsHolders } from "./windows-processes.ts";
 
-/** `on`: every address of the machine, the loopback one, or another. */
-export type PortHolder = { port: number; on: "any" | "loopback" | "other"; process: HostProcess };
 /** The visible processes that listen on one of `ports`, or on any port. */
 export type FindHolders = (ports?: ReadonlySet<number>) => Promise<PortHolder[]>;
 

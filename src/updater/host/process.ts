@@ -14,7 +14,8 @@ import { performDirectly, type Perform } from "../disk/effect.ts";
 import { adaptedCommand, commandWithCopy } from "./adapted-command.ts";
 import { isService } from "./collector-watch.ts";
 import { readEnvironmentFile } from "./environment.ts";
-import { endLeftovers, isCommand, isManagedCollector, listProcesses, treeOf, type HostProcess } from "./processes.ts";
+import { endLeftovers, isCommand, isManagedCollector, listProcesses, treeOf } from "./processes.ts";
+import type { HostProcess } from "./host-process.ts";
 import type { Log, ServiceAccount, ServiceManager } from "./service.ts";
 import { nextDelayMs } from "../../domain/backoff.ts";
 

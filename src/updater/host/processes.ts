@@ -10,12 +10,10 @@ import { promisify } from "node:util";
 import { StepError } from "../../domain/updater/step-error.ts";
 import { performDirectly, type Perform } from "../disk/effect.ts";
 import { systemClock, type Clock } from "../clock.ts";
-import { runProgram } from "./run-program.ts";
+import { runProgram, type RunCommand } from "./run-program.ts";
 import type { Log } from "./service.ts";
-import type { RunCommand } from "./systemd.ts";
 import { listWindowsProcesses } from "./windows-processes.ts";
-
-export type HostProcess = { pid: number; parent: number; started: string; args: string[]; executable: string };
+import type { HostProcess } from "./host-process.ts";
 
 /** Every process of a large host, with its command line. */
 const KEEP = { stream: "stdout", maxBytes: 8 * 1024 ** 2 } as const;

@@ -88,3 +88,5 @@ async function runOnce({ file, args, timeoutMs, env, cwd, uid, gid, keep = KEEP 
     });
   });
 }
+
+export type RunCommand = (file: string, args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;

@@ -5,13 +5,12 @@
 import { StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Perform } from "../disk/effect.ts";
-import type { ProgramResult } from "./run-program.ts";
+import type { ProgramResult, RunCommand } from "./run-program.ts";
 import { endLeftovers, isCollectorOf, listProcesses } from "./processes.ts";
 import type { Log, ServiceManager } from "./service.ts";
 import { ACCOUNT_PROPERTIES, unitAccount } from "./unit-account.ts";
 import { parseUnitProperties } from "./unit-properties.ts";
 
-export type RunCommand = (file: string, args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 export type SystemdOptions = {
   service: string;
   installDir: string;

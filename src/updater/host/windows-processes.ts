@@ -1,8 +1,7 @@
 /** Lists processes and listeners on Windows through PowerShell, because the output of other tools is localized. */
 import { StepError } from "../../domain/updater/step-error.ts";
-import type { PortHolder } from "./ports.ts";
-import type { HostProcess } from "./processes.ts";
-import type { RunCommand } from "./systemd.ts";
+import type { HostProcess, PortHolder } from "./host-process.ts";
+import type { RunCommand } from "./run-program.ts";
 
 const QUERY_MS = 60_000;
 const POWERSHELL = ["-NoProfile", "-NonInteractive", "-Command"] as const;

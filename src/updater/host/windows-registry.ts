@@ -1,5 +1,5 @@
 /** Reads a service's settings from the registry, because the labels of `sc.exe qc` are localized. */
-import type { RunCommand } from "./systemd.ts";
+import type { RunCommand } from "./run-program.ts";
 import { wordsOf } from "./windows-processes.ts";
 
 /** The words of `sc.exe config` for the registry's `Start` values. */

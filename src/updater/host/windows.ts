@@ -5,9 +5,8 @@
 import { StepError } from "../../domain/updater/step-error.ts";
 import type { Clock } from "../clock.ts";
 import type { Files } from "../disk/files.ts";
-import type { ProgramResult } from "./run-program.ts";
+import type { ProgramResult, RunCommand } from "./run-program.ts";
 import type { ServiceAccount, ServiceManager } from "./service.ts";
-import type { RunCommand } from "./systemd.ts";
 import { readServiceConfig } from "./windows-registry.ts";
 
 export type WindowsOptions = {

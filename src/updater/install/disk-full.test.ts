@@ -18,7 +18,7 @@ import {
 } from "../../../test/support/worlds/updater-host.ts";
 import type { EffectKind, Perform } from "../disk/effect.ts";
 import { portsOf } from "../../../test/support/fakes/fault-points.ts";
-import type { HostDeps } from "./install.ts";
+import type { HostDeps } from "./install-deps.ts";
 import { Layout } from "../disk/layout.ts";
 import { recover } from "../recovery/recover.ts";
 import { beginTracking, runAttempt } from "./run-attempt.ts";

@@ -18,7 +18,8 @@ import {
   type ArchiveServer,
 } from "../../../test/support/worlds/updater-host.ts";
 import { systemFiles } from "../disk/files.ts";
-import type { HostDeps, Offer } from "./install.ts";
+import type { Offer } from "./install.ts";
+import type { HostDeps } from "./install-deps.ts";
 import { Layout } from "../disk/layout.ts";
 import { beginTracking, runAttempt } from "./run-attempt.ts";
 

@@ -5,25 +5,19 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { validateUrl } from "../../domain/updater/allowed-url.ts";
-import { evaluateVersion, type DowngradePolicy } from "../../domain/updater/downgrade.ts";
+import { evaluateVersion } from "../../domain/updater/downgrade.ts";
 import { StepError } from "../../domain/updater/step-error.ts";
 import { normalizeVersion } from "../../domain/updater/version.ts";
-import type { AttemptJournal } from "../recovery/attempt-journal.ts";
 import type { AttemptTracker } from "./attempt-tracker.ts";
-import type { Clock } from "../clock.ts";
-import { requireUsableConfig, type ConfigHandover } from "./config-handover.ts";
-import type { DownloadHeaders, Downloader } from "./download.ts";
-import type { Files } from "../disk/files.ts";
-import { requireReadableHealth, type HealthDeps, type HealthSettings } from "./health.ts";
-import type { Log, ServiceManager } from "../host/service.ts";
-import { STAGING_PREFIX, writeMarker, type Active, type InstallMarker, type Layout } from "../disk/layout.ts";
-import { preflight, type Preflight } from "./preflight.ts";
+import { requireUsableConfig } from "./config-handover.ts";
+import type { DownloadHeaders } from "./download.ts";
+import { requireReadableHealth } from "./health.ts";
+import { STAGING_PREFIX, writeMarker, type Active } from "../disk/layout.ts";
+import { preflight } from "./preflight.ts";
 import { requireDiskSpaceToFetch } from "./disk-space.ts";
 import { swap } from "./swap.ts";
 import { unpack } from "./unpack.ts";
-
-declare const proof: unique symbol;
-type Proven<T, By extends string> = T & { readonly [proof]: By };
+import type { HostDeps, StagedBinary, Proven } from "./install-deps.ts";
 
 export type Offer = {
   /** As offered, with its `v`. */
@@ -41,39 +35,6 @@ type Allowed = { version: string; offer: Offer; active: Active | undefined };
 type AllowedOffer = Proven<Allowed, "policy">;
 type SpooledArchive = { path: string; sha256: string };
 type VerifiedArchive = Proven<SpooledArchive, "digest and signature">;
-export type StagedBinary = Proven<
-  {
-    folder: string;
-    version: string;
-    archiveSha256: string;
-    binarySha256: string;
-    source: InstallMarker["source"];
-    /** The offered configuration, which the binary was tried with. */
-    config?: Uint8Array | undefined;
-  },
-  "preflight"
->;
-
-/** Verifies the signature over the digest, and throws if it is not accepted. */
-export type VerifySignature = (signature: Uint8Array, sha256Hex: string, version: string) => Promise<void>;
-
-export type HostDeps = {
-  files: Files;
-  clock: Clock;
-  log: Log;
-  layout: Layout;
-  service: ServiceManager;
-  journal: AttemptJournal;
-  handover: ConfigHandover;
-  download: Downloader;
-  verifySignature: VerifySignature;
-  health: { settings: HealthSettings; deps: HealthDeps };
-  policy: DowngradePolicy & { allowedUrlPrefixes: readonly string[] };
-  limits: { maxArchiveBytes: number; idleTimeoutMs: number; keepVersions: number };
-  preflight: Omit<Preflight, "binaryPath" | "version"> & { timeoutMs?: number };
-  spoolDir: string;
-  onProgress?: (bytes: number, ofBytes: number | undefined) => void;
-};
 
 /** Returns when the offered version is active and healthy. Throws at the step that failed. */
 export async function install(offer: Offer, tracker: AttemptTracker, host: HostDeps): Promise<void> {

@@ -4,7 +4,8 @@ import { listeningPorts, METRICS_PORT, type ListeningPort } from "../../domain/u
 import { readForeignFile } from "../disk/files.ts";
 import { findPortConflict } from "../host/port-conflicts.ts";
 import { findHolders } from "../host/ports.ts";
-import { listProcesses, type HostProcess } from "../host/processes.ts";
+import { listProcesses } from "../host/processes.ts";
+import type { HostProcess } from "../host/host-process.ts";
 import type { ServiceManager } from "../host/service.ts";
 
 export type PortProblemDeps = {

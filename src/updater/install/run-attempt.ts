@@ -3,7 +3,8 @@ import type { UpdateAttempt } from "../../domain/updater/health-report.ts";
 import { normalizeVersion } from "../../domain/updater/version.ts";
 import type { AttemptJournal } from "../recovery/attempt-journal.ts";
 import { AttemptTracker, type TrackerDeps } from "./attempt-tracker.ts";
-import { install, type HostDeps, type Offer } from "./install.ts";
+import { install, type Offer } from "./install.ts";
+import type { HostDeps } from "./install-deps.ts";
 import { throwIfShuttingDown } from "../host/shutdown.ts";
 import { clearJournal, rollBack, undoFirstInstall, versionBefore } from "./swap.ts";
 

@@ -5,7 +5,7 @@
 import type { AttemptTracker } from "./attempt-tracker.ts";
 import type { JournalEntry } from "../recovery/attempt-journal.ts";
 import { waitHealthy } from "./health.ts";
-import type { HostDeps, StagedBinary } from "./install.ts";
+import type { HostDeps, StagedBinary } from "./install-deps.ts";
 import { writeMarker } from "../disk/layout.ts";
 import { throwIfShuttingDown } from "../host/shutdown.ts";
 

@@ -27,7 +27,7 @@ import {
 import { eventually } from "../../../test/support/eventually.ts";
 import type { Clock } from "../clock.ts";
 import { parseUpdaterConfig } from "../config.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import { Updater } from "./opamp-client.ts";
 import { recover } from "../recovery/recover.ts";
 

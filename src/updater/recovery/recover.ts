@@ -6,7 +6,7 @@ import { asStepError } from "../../domain/updater/step-error.ts";
 import type { JournalEntry } from "./attempt-journal.ts";
 import type { FailedHashes } from "../install/failed-hashes.ts";
 import { checkOnce, waitHealthy } from "../install/health.ts";
-import type { HostDeps } from "../install/install.ts";
+import type { HostDeps } from "../install/install-deps.ts";
 import type { Active } from "../disk/layout.ts";
 import { CUT_OFF, reportRepair, reportWithoutJournal, type RepairOutcome } from "./recovery-report.ts";
 import { discard } from "../install/run-attempt.ts";

@@ -12,8 +12,9 @@ import { systemClock } from "../clock.ts";
 import { systemFiles } from "../disk/files.ts";
 import { waitHealthy } from "../install/health.ts";
 import { METRICS_PORT } from "../../domain/updater/listening-ports.ts";
-import { findHolders, type PortHolder } from "../host/ports.ts";
-import { isCollectorOf, type HostProcess } from "../host/processes.ts";
+import { findHolders } from "../host/ports.ts";
+import { isCollectorOf } from "../host/processes.ts";
+import type { HostProcess, PortHolder } from "../host/host-process.ts";
 import { createStartupRepair, type StartupRepairDeps } from "./startup-repair.ts";
 
 const SAID_UNREADABLE = "failed to start supervisor: failed loading initial config: yaml: line 2";

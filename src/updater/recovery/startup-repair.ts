@@ -7,8 +7,9 @@ import type { Clock } from "../clock.ts";
 import type { Files } from "../disk/files.ts";
 import { readForeignFile } from "../disk/files.ts";
 import { METRICS_PORT } from "../../domain/updater/listening-ports.ts";
-import { holderText, type FindHolders, type PortHolder } from "../host/ports.ts";
-import { endLeftovers, listProcesses, treeOf, type HostProcess } from "../host/processes.ts";
+import { holderText, type FindHolders } from "../host/ports.ts";
+import { endLeftovers, listProcesses, treeOf } from "../host/processes.ts";
+import type { HostProcess, PortHolder } from "../host/host-process.ts";
 import type { Log, ServiceManager } from "../host/service.ts";
 import { SavedConfigRepair } from "./repair-saved-config.ts";
 

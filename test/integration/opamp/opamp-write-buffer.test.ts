@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { applyReport, blankRecord } from "../../../src/api/opamp/ingest/apply-report.ts";
-import { createRegistry, type Agent, type Registry } from "../../../src/api/opamp/ingest/registry.ts";
+import { createRegistry, type Registry } from "../../../src/api/opamp/ingest/registry.ts";
 import { createWriteBuffer, type WriteBuffer } from "../../../src/api/opamp/ingest/write-buffer.ts";
-import type { Connection } from "../../../src/api/opamp/transport/connection.ts";
+import type { Connection, Agent } from "../../../src/api/opamp/transport/connection.ts";
 import { readAgentChange } from "../../../src/domain/agents/agent-change.ts";
 import { BRAND } from "../../../src/domain/brand.ts";
 import { CHANNELS } from "../../../src/domain/channels.ts";

@@ -17,7 +17,8 @@ import { NOTHING_MEASURED } from "../../../src/domain/rollout/plan/estimate-host
 import type { Approval } from "../../../src/domain/rollout/policy.ts";
 import { evaluateWindow, type WindowRules } from "../../../src/domain/rollout/window/window-gate.ts";
 import type { RolloutActivities } from "../../../src/activities/rollout/rollouts.ts";
-import type { Applied, ControlCall } from "../../../src/store/rollout/controls.ts";
+import type { Applied } from "../../../src/store/rollout/controls.ts";
+import type { ControlCall } from "../../../src/store/rollout/rollout-requests.ts";
 import type { RolloutView } from "../../../src/store/rollout/rollout-state.ts";
 
 export type MemoryWave = { name: string; approval?: Approval; size?: number };

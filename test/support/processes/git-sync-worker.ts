@@ -5,7 +5,8 @@
 import { flushCompileCache } from "node:module";
 import { activityInfo } from "@temporalio/activity";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
-import { createGitRemote, type GitRemoteSettings } from "../../../src/git/remote.ts";
+import { createGitRemote } from "../../../src/git/remote.ts";
+import type { GitRemoteSettings } from "../../../src/git/settings.ts";
 import { createGitopsActivities, type GitopsActivities } from "../../../src/activities/gitops/gitops.ts";
 import { DEFAULT_LIMITS } from "../../../src/domain/gitops/repository-files.ts";
 import { validateRevision } from "../../../src/domain/gitops/validate.ts";

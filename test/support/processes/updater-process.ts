@@ -33,7 +33,8 @@ import {
   type ServerToAgent,
 } from "../../../src/protocol/messages.ts";
 import type { SigningAuthority } from "../../../src/demo/signing/authority.ts";
-import { listProcesses, type HostProcess } from "../../../src/updater/host/processes.ts";
+import { listProcesses } from "../../../src/updater/host/processes.ts";
+import type { HostProcess } from "../../../src/updater/host/host-process.ts";
 import { lowPort } from "../low-port.ts";
 import { BINARY, makeArchive, packageOffer, type Archive, type ArchiveServer } from "../worlds/updater-host.ts";
 import { FROM_SOURCE, updaterProgram, type UpdaterPrograms } from "./updater-scripts.ts";

@@ -1,7 +1,8 @@
 /** Compares everything that is read from kept counts with a recount of the rows. */
 import { isDeepStrictEqual } from "node:util";
 import type { Pool } from "../../../src/store/database.ts";
-import { getRollout, IS_CHANGED, MAY_RETRY, type RolloutName } from "../../../src/store/rollout/rollouts.ts";
+import { getRollout, IS_CHANGED, MAY_RETRY } from "../../../src/store/rollout/rollouts.ts";
+import type { RolloutName } from "../../../src/store/rollout/rollout-name.ts";
 import { readSlots } from "../../../src/store/rollout/slots.ts";
 import { IS_FAILURE, readWaveFacts } from "../../../src/store/views/rollout-facts.ts";
 

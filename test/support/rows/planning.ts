@@ -1,5 +1,6 @@
 /** Planner input for tests: two hosts of one fleet run 0.161.0, and commit c2 specifies 0.162.0. */
-import type { PlanHost, PlanInput } from "../../../src/domain/rollout/plan/plan.ts";
+import type { PlanHost } from "../../../src/domain/rollout/plan/plan.ts";
+import type { PlanInput } from "../../../src/domain/rollout/plan/plan-input.ts";
 
 export const planHost = (uid: string, change: Partial<PlanHost> = {}): PlanHost => ({
   uid,

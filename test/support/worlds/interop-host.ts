@@ -12,7 +12,8 @@ import {
   type RealHost,
   type RealHostOptions,
 } from "../../../src/demo/stage/real-host.ts";
-import { listProcesses, type HostProcess } from "../../../src/updater/host/processes.ts";
+import { listProcesses } from "../../../src/updater/host/processes.ts";
+import type { HostProcess } from "../../../src/updater/host/host-process.ts";
 import type { AgentRow, InteropServer } from "./interop-server.ts";
 import { eventually } from "../eventually.ts";
 import { realSoftware, type Peers } from "../processes/peers.ts";

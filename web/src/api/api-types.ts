@@ -2,7 +2,7 @@
  * The API's response types, derived from its schemas. The imports are type-only, so no server code reaches the bundle.
  */
 import type { z } from "zod";
-import type { agent, agentPage } from "../../../src/domain/api-schemas/agent.ts";
+import type { agent, agentPage, agentDetail } from "../../../src/domain/api-schemas/agent.ts";
 import type { fleet, fleets } from "../../../src/domain/api-schemas/fleet.ts";
 import type { gitopsStatus, issue } from "../../../src/domain/api-schemas/gitops.ts";
 import type { artifact, depotStatus } from "../../../src/domain/api-schemas/artifact.ts";
@@ -61,3 +61,5 @@ export type DepotExplanation = z.output<typeof depotRest.depotExplanation>;
 export type DepotStatus = z.output<typeof depotStatus>;
 export type CopyMatrix = z.output<typeof depotRest.copyMatrix>;
 export type ReplicationHistory = z.output<typeof depotRest.replicationHistory>;
+
+export type AgentDetail = z.output<typeof agentDetail>;

@@ -2,16 +2,45 @@
  * The confirmation dialog of an action. Nothing is shown as done before the server confirms it. Each opened dialog has one
  * idempotency key, so sending again is safe.
  */
-import { useEffect, useEffectEvent, useRef, useState, type FormEvent } from "react";
+import { useEffect, useEffectEvent, useRef, useState, type FormEvent, type ReactNode } from "react";
 import { newIdempotencyKey, problemOf } from "../api/api.ts";
 import { failureText } from "../api/failure-text.ts";
 import { queries } from "../api/live.ts";
 import { serverNow, useNow, useZone } from "../app/clock.ts";
 import { clock, span } from "../format/time.ts";
-import type { Action } from "./actions.tsx";
 import { Callout } from "./callout.tsx";
 import { Copy } from "./copy.tsx";
 import { Dialog, DialogButtons } from "./dialog.tsx";
+import type { Key } from "../api/stream/topics.ts";
+
+export type Action = {
+  name: string;
+  /** The button's label: `Revoke`. */
+  verb: string;
+  /** The dialog's title: `Revoke otelcol-contrib 0.162.0`. */
+  title: string;
+  /** The consequences, shown in the dialog. */
+  effect: string;
+  /** How to undo it, or that it cannot be undone. */
+  undoHint: string;
+  /** The API call, as `GET /me` names it: `POST /depots`. */
+  call: string;
+  /** The fleet that it acts on. Without one, it requires a global role. */
+  fleet?: string | null | undefined;
+  /** Why it is not available now, regardless of the role. */
+  disabledReason?: string | null;
+  reason: "required" | "optional" | "none";
+  /** Hard to undo: the confirmation button is red, and the focus starts on Cancel. */
+  danger?: boolean;
+  /** Named form fields, shown above the reason. */
+  fields?: ReactNode;
+  /** The equivalent myrctl command. */
+  command?: (form: FormData) => string;
+  /** Resolves with a description of the result. Rejects with a `Problem`. */
+  send: (form: FormData, idempotencyKey: string) => Promise<string>;
+  /** Queries to refetch afterwards, because no event announces their change. */
+  invalidates?: readonly Key[];
+};
 import css from "./styles/dialog.module.css";
 
 const MAX_REASON_CHARS = 500;

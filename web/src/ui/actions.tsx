@@ -1,41 +1,11 @@
 /** The actions on an object. Each opens a confirmation dialog, or says why it is not available. */
-import { useId, useState, type ReactNode } from "react";
+import { useId, useState } from "react";
 import type { Me } from "../api/api-types.ts";
-import type { Key } from "../api/stream/topics.ts";
 import { useIsLive, useMe } from "../app/me.ts";
-import { ActionDialog } from "./action-dialog.tsx";
+import { ActionDialog, type Action } from "./action-dialog.tsx";
 import { Menu } from "./menu.tsx";
 import css from "./styles/actions.module.css";
 import { refusalOf } from "../app/permissions.ts";
-
-export type Action = {
-  name: string;
-  /** The button's label: `Revoke`. */
-  verb: string;
-  /** The dialog's title: `Revoke otelcol-contrib 0.162.0`. */
-  title: string;
-  /** The consequences, shown in the dialog. */
-  effect: string;
-  /** How to undo it, or that it cannot be undone. */
-  undoHint: string;
-  /** The API call, as `GET /me` names it: `POST /depots`. */
-  call: string;
-  /** The fleet that it acts on. Without one, it requires a global role. */
-  fleet?: string | null | undefined;
-  /** Why it is not available now, regardless of the role. */
-  disabledReason?: string | null;
-  reason: "required" | "optional" | "none";
-  /** Hard to undo: the confirmation button is red, and the focus starts on Cancel. */
-  danger?: boolean;
-  /** Named form fields, shown above the reason. */
-  fields?: ReactNode;
-  /** The equivalent myrctl command. */
-  command?: (form: FormData) => string;
-  /** Resolves with a description of the result. Rejects with a `Problem`. */
-  send: (form: FormData, idempotencyKey: string) => Promise<string>;
-  /** Queries to refetch afterwards, because no event announces their change. */
-  invalidates?: readonly Key[];
-};
 
 export function disabledReasonOf(
   { call, fleet, disabledReason = null }: Pick<Action, "call" | "fleet" | "disabledReason">,

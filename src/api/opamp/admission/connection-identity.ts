@@ -12,9 +12,9 @@ import {
 import { ERRORS } from "../../../domain/errors.ts";
 import { AGENT_FLAG, hasBit, SERVER_ERROR, SERVER_FLAG, textAttribute } from "../../../protocol/messages.ts";
 import type { AgentToServer } from "../../../protocol/messages.ts";
-import { CLOSE, type Connection } from "../transport/connection.ts";
+import { CLOSE, type Connection, type Agent } from "../transport/connection.ts";
 import type { WriteBuffer } from "../ingest/write-buffer.ts";
-import type { Agent, Registry } from "../ingest/registry.ts";
+import type { Registry } from "../ingest/registry.ts";
 import type { FindEarlierUid } from "../watched/earlier-uid.ts";
 import type { Credentials } from "./credentials.ts";
 

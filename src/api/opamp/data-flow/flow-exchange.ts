@@ -11,8 +11,8 @@ import type { AgentRecord } from "../../../store/agent/agents.ts";
 import type { Pool } from "../../../store/database.ts";
 import { readFlowWatches } from "../../../store/data-flow/flow-watches.ts";
 import type { Listener } from "../../../store/listen.ts";
-import type { Agent, Registry } from "../ingest/registry.ts";
-import type { Connection } from "../transport/connection.ts";
+import type { Registry } from "../ingest/registry.ts";
+import type { Connection, Agent } from "../transport/connection.ts";
 import { createFlowBuffer } from "./flow-buffer.ts";
 
 export type FlowExchange = {

@@ -16,8 +16,8 @@ import {
 import { storeReports } from "../../../store/diagnostics/references.ts";
 import { retryResolved } from "../../../store/diagnostics/retry-resolved.ts";
 import type { Listener } from "../../../store/listen.ts";
-import type { Agent, Registry } from "../ingest/registry.ts";
-import type { Connection } from "../transport/connection.ts";
+import type { Registry } from "../ingest/registry.ts";
+import type { Connection, Agent } from "../transport/connection.ts";
 
 type Deps = { pool: Pool; listener: Listener; registry: Registry; onError: (error: unknown) => void };
 

@@ -7,8 +7,7 @@ import { isSameButTimes } from "../../../protocol/health-bytes.ts";
 import { scanAgentToServer } from "../../../protocol/scan.ts";
 import { uidToBytes } from "../../../protocol/uid.ts";
 import type { AgentRecord } from "../../../store/agent/agents.ts";
-import type { Connection } from "../transport/connection.ts";
-import type { Agent } from "./registry.ts";
+import type { Connection, Agent } from "../transport/connection.ts";
 import type { WriteBuffer } from "./write-buffer.ts";
 
 /** The answer that only echoes the UID. */

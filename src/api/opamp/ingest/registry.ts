@@ -7,32 +7,7 @@ import { uidToBytes } from "../../../protocol/uid.ts";
 import { loadAgents, type AgentRecord } from "../../../store/agent/agents.ts";
 import type { Pool } from "../../../store/database.ts";
 import { createBatchedLookup } from "../admission/batched-lookup.ts";
-import type { Connection } from "../transport/connection.ts";
-
-export type Agent = {
-  uid: string;
-  /** The UID in wire format. */
-  uidBytes: Buffer;
-  /** Undefined until it has a row or has described itself. */
-  record: AgentRecord | undefined;
-  /** A row of it was read or written. */
-  hasRow: boolean;
-  connection: Connection | undefined;
-  /** Highest sequence number known; undefined: nothing is known of it. */
-  lastSequence: bigint | undefined;
-  /** The sequence number with which its connection began. */
-  firstSequence?: bigint;
-  /** The state comes only from the row, which may be stale if its writer was killed. */
-  byRow: boolean;
-  /** Full state was asked for over this connection, and has not come yet. */
-  askedFull: boolean;
-  /** The other replica that has the agent's connection, according to the row. */
-  heldBy: string | undefined;
-  /** The agent moved to another replica or was deleted, so this record must not be written. */
-  gone: boolean;
-  /** Its time and sequence number are newer than its row. */
-  beats: boolean;
-};
+import type { Agent } from "../transport/connection.ts";
 
 export type Registry = {
   get(uid: string): Agent | undefined;

@@ -13,7 +13,7 @@ import {
 } from "../../../store/agent/agents.ts";
 import { correctIdentities, readIdentities } from "../../../store/agent/collector-identity.ts";
 import type { Db } from "../../../store/database.ts";
-import type { Agent } from "./registry.ts";
+import type { Agent } from "../transport/connection.ts";
 
 /** `isWhole`: more than health and package status changed. */
 export type Pending = { scope: AgentScope; isWhole: boolean; effectiveConfig: Buffer | undefined };

@@ -10,7 +10,8 @@ import { touchAgents, type Beat, type ConnectionEvent, type LinkChange } from ".
 import { keyedTransaction, type Pool } from "../../../store/database.ts";
 import type { StatusScope } from "./apply-report.ts";
 import { createConnectionLog, type ConnectionLog } from "./connection-log.ts";
-import type { Agent, Registry } from "./registry.ts";
+import type { Registry } from "./registry.ts";
+import type { Agent } from "../transport/connection.ts";
 import { MAX_ROWS, writeStatusBatch, writeWholeBatch, type Batch, type Pending } from "./write-batch.ts";
 
 export type WriteBuffer = {

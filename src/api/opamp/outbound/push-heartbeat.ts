@@ -12,8 +12,7 @@ import {
   SERVER_CAPABILITIES,
 } from "../../../protocol/messages.ts";
 import type { ServerToAgent } from "../../../protocol/messages.ts";
-import type { Connection } from "../transport/connection.ts";
-import type { Agent } from "../ingest/registry.ts";
+import type { Connection, Agent } from "../transport/connection.ts";
 
 const DEFAULT_MS = 30_000;
 

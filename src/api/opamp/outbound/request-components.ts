@@ -8,7 +8,8 @@ import type { AgentToServer, ComponentDetails } from "../../../protocol/messages
 import { putComponentSet, unknownComponentSets, type SetKey } from "../../../store/agent/agent-components.ts";
 import { CHANNELS } from "../../../domain/channels.ts";
 import { notify, type Pool } from "../../../store/database.ts";
-import type { Agent, Registry } from "../ingest/registry.ts";
+import type { Registry } from "../ingest/registry.ts";
+import type { Agent } from "../transport/connection.ts";
 
 export type ComponentRequests = {
   /** Called after a message was applied to the agent's record. */

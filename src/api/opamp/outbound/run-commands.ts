@@ -19,7 +19,8 @@ import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import type { Listener } from "../../../store/listen.ts";
 import { configMessage } from "./offer-message.ts";
-import type { Agent, Registry } from "../ingest/registry.ts";
+import type { Registry } from "../ingest/registry.ts";
+import type { Agent } from "../transport/connection.ts";
 import { noteSent } from "./note-sent.ts";
 
 export type Commands = {

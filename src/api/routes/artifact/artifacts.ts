@@ -7,7 +7,6 @@ import { failure } from "../../../domain/errors.ts";
 import * as rest from "../../../domain/api-schemas/artifact.ts";
 import * as depotRest from "../../../domain/api-schemas/depot.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import type { DepotClient } from "../../../depot/client.ts";
 import { artifactById, listArtifacts, type ArtifactRow } from "../../../store/artifact/artifacts.ts";
 import { copiesOf, type CopyRow } from "../../../store/artifact/artifact-copies.ts";
 import type { Pool } from "../../../store/database.ts";
@@ -16,18 +15,8 @@ import { copyCounts, readHistory, releasesOf } from "../../../store/depot/replic
 import { depotCalls } from "../depot/depot-calls.ts";
 import { depotRoutes } from "../depot/depots.ts";
 import { retentionRoutes } from "./retention.ts";
+import type { ArtifactRouteDeps } from "./artifact-deps.ts";
 
-export type ArtifactRouteDeps = {
-  pool: Pool;
-  now: () => Date;
-  minCopies: number;
-  /** How long an unused release is kept. */
-  keepForMs: number;
-  /** Creates a client for forwarding a user's request to a depot. */
-  depotClient: (address: { controlUrl: string; readUrl: string }) => DepotClient;
-  /** Triggers replication. Rejects if Temporal is unreachable; the watchdog then starts it some minutes later. */
-  wakeReplication: (cause: string) => Promise<void>;
-};
 const tags = ["artifacts"];
 const MATRIX_ROWS = 2_000;
 

@@ -10,9 +10,9 @@ import {
   listReleases,
   revokeRelease,
   unrevokeRelease,
-  type ReleaseName,
   type RolloutName,
 } from "../../../store/artifact/releases.ts";
+import type { ReleaseName } from "../../../store/artifact/release-name.ts";
 import type { UserKind } from "../../../store/artifact/release-users.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 

@@ -10,10 +10,10 @@ import * as rest from "../../../domain/api-schemas/retention.ts";
 import { transaction } from "../../../store/database.ts";
 import { readGeneration } from "../../../store/depot/depots.ts";
 import { pinRelease, unpinRelease } from "../../../store/artifact/release-pins.ts";
-import type { ReleaseName } from "../../../store/artifact/releases.ts";
+import type { ReleaseName } from "../../../store/artifact/release-name.ts";
 import { keptReleases, type KeptRelease } from "../../../store/artifact/retention.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
-import type { ArtifactRouteDeps } from "./artifacts.ts";
+import type { ArtifactRouteDeps } from "./artifact-deps.ts";
 
 const tags = ["artifacts"];
 type App = Parameters<FastifyPluginAsyncZod>[0];

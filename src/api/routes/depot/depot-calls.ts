@@ -11,7 +11,7 @@ import { transaction } from "../../../store/database.ts";
 import { depotById, readGeneration } from "../../../store/depot/depots.ts";
 import { noteFindings } from "../../../store/depot/replication-history.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
-import type { ArtifactRouteDeps } from "../artifact/artifacts.ts";
+import type { ArtifactRouteDeps } from "../artifact/artifact-deps.ts";
 
 const tags = ["artifacts"];
 

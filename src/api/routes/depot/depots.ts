@@ -20,7 +20,7 @@ import { depotById, listDepots, listExecutions, readWantedSet, registerDepot } f
 import { noteWords } from "../../../store/depot/replication-history.ts";
 import { principalOf, type Principal } from "../../auth/auth.ts";
 import { isAnswering, leastFree, showDepot, showRunning } from "../../views/show-depot.ts";
-import type { ArtifactRouteDeps } from "../artifact/artifacts.ts";
+import type { ArtifactRouteDeps } from "../artifact/artifact-deps.ts";
 
 const tags = ["artifacts"];
 const EXECUTIONS_SHOWN = 20;

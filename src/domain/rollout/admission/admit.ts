@@ -3,7 +3,7 @@
  * sent, and by `explain`. The table in docs/reference/blockers.md is tested against `WAITS`.
  */
 import { allows, blocking, describeBlockers, type Blocker, type Intent, CHECKED_INTENTS } from "../blockers.ts";
-import type { GateVerdict } from "../decide-wave.ts";
+import type { GateVerdict } from "../verdict.ts";
 import { baselineDueMs, type BaselineFacts } from "../data-flow-gate/await-baseline.ts";
 import { NEW_HOST_INTENTS, type Slots } from "../offer-queues.ts";
 import type { PlannedOffer, Refusal } from "./plan-offer.ts";

@@ -1,5 +1,5 @@
 /** The state of a wave's analysis checks, how a measurement changes it, and what it means for the wave. */
-import type { GateVerdict } from "../decide-wave.ts";
+import type { GateVerdict } from "../verdict.ts";
 import type { FrozenCheck } from "./checks.ts";
 import type { Evaluation } from "./condition.ts";
 

@@ -1,6 +1,6 @@
 /** A host that missed a rollout is checked as that rollout's hosts were in the end: what a user accepted there counts. */
-import type { Allowance } from "./flow-policy.ts";
-import { allowancesOf, type Forecast } from "./forecasts.ts";
+import type { Allowance, Forecast } from "./flow-policy.ts";
+import { allowancesOf } from "./forecasts.ts";
 
 /** `isWaived`: a user has overridden the gate's doubts. */
 export type Accepted = { allowances: readonly Allowance[]; isWaived: boolean };

@@ -2,7 +2,7 @@
 import { FLOW_TIMING } from "../../data-flow/summary.ts";
 import { printableName } from "../../explain/describe-headline.ts";
 import { plural } from "../../plural.ts";
-import type { GateVerdict } from "../decide-wave.ts";
+import type { GateVerdict } from "../verdict.ts";
 import { BASELINE_MS } from "./baseline.ts";
 import type { Allowance, FlowPolicy } from "./flow-policy.ts";
 import { describeStreams, remains, unconfirmedRemoval, type TouchedStream } from "./touched-streams.ts";

@@ -9,7 +9,17 @@ import {
   type DataFlowSpec,
   type Declaration,
 } from "../../gitops/kinds/data-flow.ts";
-import type { Forecast } from "./forecasts.ts";
+
+/** Of what an exporter sends per accepted item. */
+export type Effect = { items: number; bytes?: number };
+export type Forecast = Effect & {
+  /** Its ID after the change, or before it if it is removed. */
+  exporter: string;
+  signal: Signal;
+  margin: number;
+  /** The first wave that has measured it. Absent until a later wave starts. */
+  canaryWave?: number;
+};
 
 /** An intended change: a larger tolerance for one comparison. Memory has no signal, and any allowance turns it off. */
 export type Allowance = {

@@ -2,8 +2,8 @@
 import { streamKey } from "../../data-flow/streams.ts";
 import type { FlowSample } from "../../data-flow/summary.ts";
 import { MIN_ITEMS } from "./baseline.ts";
-import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
-import { changeText, effectOf, marginText, type Counted, type Forecast, type ForecastCounts } from "./forecasts.ts";
+import { allowanceFor, type FlowPolicy, type Forecast } from "./flow-policy.ts";
+import { changeText, effectOf, marginText, type Counted, type ForecastCounts } from "./forecasts.ts";
 import { GROWTH_WINDOWS, holdOnly, LONGEST_WAIT_MS, type Probe, type Reading, type Setting } from "./probe.ts";
 import { expectedVolume, forecastOf, namesOf, type Route } from "./routes.ts";
 import { acceptedBy, covers, exportedBy, ratio, totalsOf, type Totals } from "./totals.ts";

@@ -1,18 +1,15 @@
 /** The forecasts that a rollout checks, and how their results are shown. Changes are fractions: -0.38 is 38% less. */
-import type { Signal } from "../../data-flow/summary.ts";
 import { DEFAULT_FORECAST_MARGIN, type Declaration } from "../../gitops/kinds/data-flow.ts";
-import { ALMOST_ALL, fractionOf, unusedOf, type Allowance, type FlowPolicy } from "./flow-policy.ts";
+import {
+  ALMOST_ALL,
+  fractionOf,
+  unusedOf,
+  type Allowance,
+  type FlowPolicy,
+  type Effect,
+  type Forecast,
+} from "./flow-policy.ts";
 
-/** Of what an exporter sends per accepted item. */
-export type Effect = { items: number; bytes?: number };
-export type Forecast = Effect & {
-  /** Its ID after the change, or before it if it is removed. */
-  exporter: string;
-  signal: Signal;
-  margin: number;
-  /** The first wave that has measured it. Absent until a later wave starts. */
-  canaryWave?: number;
-};
 /** What a host has sent, and what it would have sent without the change. */
 export type Counted = { sent: number; usual: number };
 export type ForecastCounts = Pick<Forecast, "exporter" | "signal"> & { items: Counted; bytes?: Counted };

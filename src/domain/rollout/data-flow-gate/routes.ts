@@ -4,8 +4,7 @@ import type { Signal } from "../../data-flow/summary.ts";
 import type { Output } from "../../data-flow/topology.ts";
 import type { ExporterBaseline, SignalBaseline } from "./baseline.ts";
 import { addedTo, pairOf, successorsOf, type FlowChange, type Pair } from "./flow-change.ts";
-import { allowanceFor, type FlowPolicy } from "./flow-policy.ts";
-import type { Forecast } from "./forecasts.ts";
+import { allowanceFor, type FlowPolicy, type Forecast } from "./flow-policy.ts";
 import type { Spread } from "./spread.ts";
 import { acceptedBy, isLocalExporter, sumOf, type Totals } from "./totals.ts";
 

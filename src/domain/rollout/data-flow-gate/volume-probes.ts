@@ -4,9 +4,8 @@ import { enoughItems, MIN_ITEMS, type SignalBaseline } from "./baseline.ts";
 import { SELECTION_WINDOW_MS } from "./delivery-probes.ts";
 import { percentText, rateText } from "./figures.ts";
 import { addedTo } from "./flow-change.ts";
-import { allowanceFor, ALMOST_ALL, maxGrowthOf, maxStepOf } from "./flow-policy.ts";
+import { allowanceFor, ALMOST_ALL, maxGrowthOf, maxStepOf, type Forecast } from "./flow-policy.ts";
 import { compareWithForecast } from "./forecast-probes.ts";
-import type { Forecast } from "./forecasts.ts";
 import { rateWindowMs, type Source } from "./intake-probes.ts";
 import {
   GROWTH_WINDOWS,

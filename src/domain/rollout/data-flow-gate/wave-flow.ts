@@ -3,7 +3,7 @@ import { printableName } from "../../explain/describe-headline.ts";
 import { ageText } from "../../explain/explain-time.ts";
 import { SIGNALS } from "../../data-flow/summary.ts";
 import { plural } from "../../plural.ts";
-import type { GateVerdict } from "../decide-wave.ts";
+import type { GateVerdict } from "../verdict.ts";
 import { toleratedIn, type Threshold } from "../threshold.ts";
 import { REMOVES } from "./carriers.ts";
 import { memoryText, percentText, rateText, type Figures } from "./figures.ts";

@@ -10,7 +10,7 @@ import {
   type FleetGoal,
   type KnownGood,
 } from "./host-goal.ts";
-import type { Bake, PlanInput } from "./plan.ts";
+import type { Bake, PlanInput } from "./plan-input.ts";
 import {
   inOrder,
   isDowngradeAllowed,

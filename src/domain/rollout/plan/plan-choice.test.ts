@@ -1,7 +1,8 @@
 /** How the planner treats version choices. Dropping one must cause no forbidden downgrade. */
 import { describe, expect, test } from "vitest";
 import { planHost, planInput } from "../../../../test/support/rows/planning.ts";
-import { planFleet, type PlanHost, type PlanInput } from "./plan.ts";
+import { planFleet, type PlanHost } from "./plan.ts";
+import type { PlanInput } from "./plan-input.ts";
 
 const at = (version: string) => ({ version, config: "bb", hasConfig: true });
 const wants = (version: string) => ({ version, config: "bb" });

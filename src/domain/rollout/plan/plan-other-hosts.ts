@@ -12,7 +12,7 @@ import {
   type FleetGoal,
   type HostGoal,
 } from "./host-goal.ts";
-import type { PlanInput } from "./plan.ts";
+import type { PlanInput } from "./plan-input.ts";
 import {
   inOrder,
   isDowngradeAllowed,

@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { shareOf } from "../../gitops/share.ts";
-import { planFleet, type PlanHost, type PlanInput, type WantedState } from "./plan.ts";
+import { planFleet, type PlanHost, type WantedState } from "./plan.ts";
+import type { PlanInput } from "./plan-input.ts";
 import { assignWaves, pickWave, type Member, type WaveRule } from "../waves.ts";
 
 const share = fc.oneof(

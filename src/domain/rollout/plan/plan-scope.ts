@@ -1,5 +1,6 @@
 /** Decides which fleets a round of the planner plans, from the marks that changes have left (docs/internals/planner.md). */
-import type { FleetPlan, PlanInput } from "./plan.ts";
+import type { FleetPlan } from "./plan.ts";
+import type { PlanInput } from "./plan-input.ts";
 
 export type MarkKind =
   /** An agent's UID. */

@@ -2,8 +2,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { sendChange } from "../../api/api.ts";
 import { number } from "../../format/counts.ts";
-import { quoted, textOf } from "../../ui/action-dialog.tsx";
-import { ActionButton, type Action } from "../../ui/actions.tsx";
+import { quoted, textOf, type Action } from "../../ui/action-dialog.tsx";
+import { ActionButton } from "../../ui/actions.tsx";
 import { DataTable, type Column } from "../../ui/data-table.tsx";
 import { Empty } from "../../ui/empty.tsx";
 import { Read } from "../../ui/read.tsx";

@@ -1,8 +1,7 @@
 /** The actions on tokens, sessions and client certificates. A new secret goes only to `onCreated`. */
 import { sendChange } from "../../api/api.ts";
 import { plural } from "../../format/counts.ts";
-import { quoted, textOf } from "../../ui/action-dialog.tsx";
-import type { Action } from "../../ui/actions.tsx";
+import { quoted, textOf, type Action } from "../../ui/action-dialog.tsx";
 import { untilField } from "../../ui/fields/until-field.tsx";
 import { parseLabels, TOKEN_NAME_FIELD } from "../enroll/enroll-text.ts";
 import type { ApiToken, DeniedCertificate, EnrollmentToken, Session } from "./token-queries.ts";

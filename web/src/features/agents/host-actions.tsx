@@ -1,11 +1,12 @@
 /** Commands to a host's agents. The server confirms delivery; the agent's next report shows the result. */
 import type { ReloadResult } from "../../../../src/domain/api-schemas/diagnostics.ts";
 import { sendChange } from "../../api/api.ts";
-import { reasonFlag, reasonOf } from "../../ui/action-dialog.tsx";
-import { Actions, type Action } from "../../ui/actions.tsx";
+import { reasonFlag, reasonOf, type Action } from "../../ui/action-dialog.tsx";
+import { Actions } from "../../ui/actions.tsx";
 import { commandBlocker, KIND_LABELS, nameOfAgent } from "./host-text.ts";
 import type { Host, RelatedAgent } from "./host.ts";
-import { agentApiPath, type AgentDetail, type CommandAnswer } from "./reads-hosts.ts";
+import { agentApiPath, type CommandAnswer } from "./reads-hosts.ts";
+import type { AgentDetail } from "../../api/api-types.ts";
 import { revokeActions } from "./revoke-host.ts";
 
 export function HostActions({ host: { main, collector, updater } }: { host: Host }) {

@@ -16,7 +16,7 @@ import { hostPath } from "./host-path.ts";
 import { ProgramFacts } from "./host-programs.tsx";
 import { healthOf, KIND_LABELS, nameOfAgent, shortUid } from "./host-text.ts";
 import type { Host, RelatedAgent } from "./host.ts";
-import type { AgentDetail } from "./reads-hosts.ts";
+import type { AgentDetail } from "../../api/api-types.ts";
 
 export const HostAgents = ({ host: { main, collector, updater } }: { host: Host }) => (
   <div id="health">

@@ -9,7 +9,8 @@ import { Badge } from "../../ui/status.tsx";
 import { Since } from "../../ui/time.tsx";
 import { capitalize } from "../targets/server-text.tsx";
 import { Origin, type OriginLines } from "./origin.tsx";
-import { readHostConfig, type AgentConfig, type AgentDetail } from "./reads-hosts.ts";
+import { readHostConfig, type AgentConfig } from "./reads-hosts.ts";
+import type { AgentDetail } from "../../api/api-types.ts";
 
 /** `isOpen` unfolds the effective configuration. */
 type Props = { collector: AgentDetail; origin: OriginLines; isOpen: boolean };

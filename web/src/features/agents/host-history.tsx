@@ -13,7 +13,8 @@ import { PhaseBadge } from "../targets/phase-badge.tsx";
 import { targetPath } from "../targets/targets.ts";
 import { KIND_LABELS } from "./host-text.ts";
 import type { Host } from "./host.ts";
-import { readAttempts, type AgentAttempts, type AgentDetail } from "./reads-hosts.ts";
+import { readAttempts, type AgentAttempts } from "./reads-hosts.ts";
+import type { AgentDetail } from "../../api/api-types.ts";
 import css from "./host.module.css";
 
 type Attempt = AgentAttempts["items"][number];

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { commandBlocker, filterQuery, nameOfAgent, stateOfHost, stateOfUpdater } from "./host-text.ts";
 import { hostOf } from "./host.ts";
-import type { AgentDetail } from "./reads-hosts.ts";
+import type { AgentDetail } from "../../api/api-types.ts";
 
 const LINKED = { state: "linked", reason: "", uid: "x" } as const;
 const INSTALLING = { state: "installing" } as AgentDetail["firstInstall"];

@@ -6,7 +6,7 @@ import { Since } from "../../ui/time.tsx";
 import { desiredVersionOf } from "./host-text.ts";
 import type { Host } from "./host.ts";
 import { Origin, type OriginLines } from "./origin.tsx";
-import type { AgentDetail } from "./reads-hosts.ts";
+import type { AgentDetail } from "../../api/api-types.ts";
 
 export function HostVersions({ host: { main, updater }, origin }: { host: Host; origin: OriginLines }) {
   const desired = desiredVersionOf(main);

@@ -1,6 +1,5 @@
 /** A host is a collector and its linked updater. Either can be missing. Pure. */
-import type { Agent } from "../../api/api-types.ts";
-import type { AgentDetail } from "./reads-hosts.ts";
+import type { Agent, AgentDetail } from "../../api/api-types.ts";
 
 export type RelatedAgent = NonNullable<AgentDetail["related"]>[number];
 export type Host = {

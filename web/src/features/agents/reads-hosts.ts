@@ -2,13 +2,12 @@
 import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
 import type { agentConfig, commandAnswer } from "../../../../src/domain/api-schemas/agent-config.ts";
-import type { agentAttempts, agentDetail, explanation } from "../../../../src/domain/api-schemas/agent.ts";
+import type { agentAttempts, explanation } from "../../../../src/domain/api-schemas/agent.ts";
 import type { agentFlow } from "../../../../src/domain/api-schemas/data-flow.ts";
 import { get, Problem } from "../../api/api.ts";
-import type { AgentPage } from "../../api/api-types.ts";
+import type { AgentPage, AgentDetail } from "../../api/api-types.ts";
 import { hostOf, partnerOf, type Host } from "./host.ts";
 
-export type AgentDetail = z.output<typeof agentDetail>;
 export type AgentAttempts = z.output<typeof agentAttempts>;
 export type AgentConfig = z.output<typeof agentConfig>;
 export type AgentFlow = z.output<typeof agentFlow>;

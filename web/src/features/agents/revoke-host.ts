@@ -1,8 +1,7 @@
 /** The action that revokes a host's own credential. */
 import { sendChange } from "../../api/api.ts";
 import type { Agent } from "../../api/api-types.ts";
-import { reasonFlag, reasonOf } from "../../ui/action-dialog.tsx";
-import type { Action } from "../../ui/actions.tsx";
+import { reasonFlag, reasonOf, type Action } from "../../ui/action-dialog.tsx";
 import { nameOfAgent } from "./host-text.ts";
 
 /** Empty for a host that uses a shared token or a certificate. */

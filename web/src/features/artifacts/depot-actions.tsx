@@ -2,8 +2,7 @@
 import { sendChange } from "../../api/api.ts";
 import type { Depot, DepotExplanation } from "../../api/api-types.ts";
 import { plural } from "../../format/counts.ts";
-import { reasonFlag, reasonOf, textOf } from "../../ui/action-dialog.tsx";
-import type { Action } from "../../ui/actions.tsx";
+import { reasonFlag, reasonOf, textOf, type Action } from "../../ui/action-dialog.tsx";
 import { upperFirst } from "../../format/labels.ts";
 import { removalRisk } from "./depot-text.ts";
 import { depotApi } from "./reads-artifacts.ts";

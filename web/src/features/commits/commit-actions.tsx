@@ -5,8 +5,8 @@ import type { CommitControlAnswer, CommitStatus } from "../../../../src/domain/a
 import { newIdempotencyKey, sendChange } from "../../api/api.ts";
 import { useMe } from "../../app/me.ts";
 import { refusalOf } from "../../app/permissions.ts";
-import { reasonFlag, reasonOf } from "../../ui/action-dialog.tsx";
-import { Actions, type Action } from "../../ui/actions.tsx";
+import { reasonFlag, reasonOf, type Action } from "../../ui/action-dialog.tsx";
+import { Actions } from "../../ui/actions.tsx";
 import { Callout } from "../../ui/callout.tsx";
 import { Read } from "../../ui/read.tsx";
 

@@ -2,8 +2,8 @@
 import { Link } from "react-router";
 import { sendChange } from "../../api/api.ts";
 import { plural } from "../../format/counts.ts";
-import { quoted, textOf } from "../../ui/action-dialog.tsx";
-import { ActionButton, type Action } from "../../ui/actions.tsx";
+import { quoted, textOf, type Action } from "../../ui/action-dialog.tsx";
+import { ActionButton } from "../../ui/actions.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { Since, Until } from "../../ui/time.tsx";
 import { releasePath } from "../artifacts/paths.ts";

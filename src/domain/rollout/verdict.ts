@@ -1,0 +1,17 @@
+/** Whether a rollout may continue, as one gate or check decides it. */
+import type { Lack } from "./holds.ts";
+
+export type GateVerdict =
+  | { is: "pass" }
+  /** The wave continues and bakes, but does not end. `untilMs`: ask the gate again then at the latest. */
+  | { is: "wait"; untilMs: number | null }
+  /** Pauses the rollout until the verdict changes or a person resumes. */
+  | { is: "hold"; reason: string; lacks?: Lack };
+
+/** The first hold, or else the wait that ends first. */
+export function strictest(verdicts: readonly GateVerdict[]): GateVerdict {
+  const waits = verdicts
+    .filter((it) => it.is === "wait")
+    .toSorted((a, b) => (a.untilMs ?? Number.MAX_VALUE) - (b.untilMs ?? Number.MAX_VALUE));
+  return verdicts.find(({ is }) => is === "hold") ?? waits[0] ?? { is: "pass" };
+}

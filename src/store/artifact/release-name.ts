@@ -1,0 +1,3 @@
+/** Identifies a collector release. */
+
+export type ReleaseName = { distribution: string; version: string };
