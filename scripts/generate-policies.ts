@@ -67,7 +67,6 @@ function thresholds(): string {
 const PARTS: Record<string, () => string> = {
   policy: () => `\`\`\`yaml\n${source.replaceAll(/^#.*\n/gm, "")}\`\`\``,
   sizes,
-  morning: () => chart(MONDAY),
   weekend: () => chart(THURSDAY),
   thresholds,
 };

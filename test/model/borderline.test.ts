@@ -1,4 +1,4 @@
-/** The rules of docs/reference/borderline-cases.md. */
+/** The borderline cases of docs/guarantees.md and test/model/README.md. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { startDatabase, type Database } from "./support/database.ts";
 import {
