@@ -236,8 +236,8 @@ async function putConfig(
     await put({ epoch, generation, digest: wire.setDigest(artifacts), peers, ...heldDigest }, { signal });
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== "depot_config_needed") throw error;
-    const holds = { ...(held && { held }), ...(released && { released }) };
-    await put({ epoch, generation, artifacts, ...(sizes && { sizes }), peers, ...holds });
+    const pins = { ...(held && { held }), ...(released && { released }) };
+    await put({ epoch, generation, artifacts, ...(sizes && { sizes }), peers, ...pins });
   }
 }
 

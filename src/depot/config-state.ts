@@ -25,7 +25,7 @@ export class ConfigState {
   readonly #log: Log;
   #ledger: LedgerState = { kind: "none" };
   #inForce: InForce | undefined;
-  #holds: Pins = NO_PINS;
+  #pins: Pins = NO_PINS;
   #hasFiles = false;
   /** Disks that lack the applied configuration, after a kill, a full disk or damage. */
   #behind = new Set<Disk>();
@@ -37,15 +37,15 @@ export class ConfigState {
 
   /** Loads the configuration from the disks, and updates those that are behind. */
   async load(): Promise<void> {
-    const { state, holds, behind, doubts } = await loadLedger(this.#disks);
+    const { state, pins, behind, doubts } = await loadLedger(this.#disks);
     if (doubts.length > 0) this.#log("cannot read the configuration on some disks", { doubts });
     this.#ledger = state;
-    this.#holds = holds;
+    this.#pins = pins;
     this.#hasFiles = await anyFiles(this.#healthy());
     if (state.kind !== "known") return;
     // After a kill between the two writes, a disk's pins are newer than its configuration. Keep both sets until the
     // next one.
-    this.#publish({ ...state.entry, held: [...new Set([...state.entry.held, ...holds.held])].sort() });
+    this.#publish({ ...state.entry, held: [...new Set([...state.entry.held, ...pins.held])].sort() });
     this.#behind = new Set(behind);
     await this.catchUp();
   }
@@ -69,10 +69,10 @@ export class ConfigState {
     const judged = this.#judge(next);
     const { epoch, generation, digest, artifacts, sizes } = next;
     const said: DeclaredPins = { ...next, artifacts: new Set(artifacts) };
-    const dropped = droppedPins(this.#holds, said);
+    const dropped = droppedPins(this.#pins, said);
     if (dropped.length > 0)
       throw failure("depot_held", { digests: dropped.slice(0, 5).join(", "), count: dropped.length });
-    const { held } = pinsAfter(this.#holds, said);
+    const { held } = pinsAfter(this.#pins, said);
     const heldDigest = next.held === undefined ? this.#inForce?.entry.heldDigest : setDigest(next.held);
     if (judged.do === "keep") return this.#keep(peers, { held, heldDigest });
     await this.#save({
@@ -103,14 +103,14 @@ export class ConfigState {
    * `released` artifacts are unpinned.
    */
   async adopt(epoch: string, released: readonly string[]): Promise<void> {
-    const held = this.#holds.held.filter((sha256) => !released.includes(sha256));
+    const held = this.#pins.held.filter((sha256) => !released.includes(sha256));
     if (this.#ledger.kind === "known") {
       const { entry } = this.#ledger;
       if (entry.epoch !== epoch) throw failure("depot_epoch", { sent: epoch, current: entry.epoch });
       await this.#save({ ...entry, keepUpTo: undefined, held });
     } else {
-      this.#holds = { ...this.#holds, held };
-      await saveEpoch(this.#healthy(), epoch, this.#holds);
+      this.#pins = { ...this.#pins, held };
+      await saveEpoch(this.#healthy(), epoch, this.#pins);
       this.#ledger = { ...this.#ledger, epoch };
     }
   }
@@ -175,9 +175,9 @@ export class ConfigState {
   }
 
   /** Updates peers and pins while the artifact set is unchanged. */
-  async #keep(peers: Peers, holds: Partial<LedgerEntry> = {}): Promise<false> {
+  async #keep(peers: Peers, pins: Partial<LedgerEntry> = {}): Promise<false> {
     const { entry } = this.trusted();
-    const next = { ...entry, ...holds, peers };
+    const next = { ...entry, ...pins, peers };
     const isSame = sameList(entry.peers, peers) && sameList(entry.held, next.held);
     if (!isSame || entry.heldDigest !== next.heldDigest) await this.#save(next);
     return false;
@@ -196,7 +196,7 @@ export class ConfigState {
 
   #publish(entry: LedgerEntry): void {
     this.#ledger = { kind: "known", entry };
-    this.#holds = entry;
+    this.#pins = entry;
     const sizes = entry.artifacts.map((sha256, i) => [sha256, entry.sizes?.[i]] as const);
     this.#inForce = {
       entry,

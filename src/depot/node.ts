@@ -12,7 +12,7 @@ import { ConfigState } from "./config-state.ts";
 import { createDisk, type Disk } from "./disk/disk.ts";
 import { createDiskStore, type DiskStore, type OpenedArtifact } from "./disk/disk-store.ts";
 import type { DepotFs } from "./disk/files.ts";
-import { createGate, createHashLocks } from "./disk/locks.ts";
+import { createReadWriteLock, createHashLocks } from "./disk/locks.ts";
 import { createFindings } from "./findings.ts";
 import { createReport, type Report } from "./node-report.ts";
 import { createReconciler } from "./reconciler.ts";
@@ -76,7 +76,7 @@ export type NodeOptions = {
   meter?: Meter;
   scrub: ScrubOptions;
   /** Lets a test replace the locks, to show that they are needed. */
-  locking?: { locks: ReturnType<typeof createHashLocks>; gate: ReturnType<typeof createGate> };
+  locking?: { locks: ReturnType<typeof createHashLocks>; configLock: ReturnType<typeof createReadWriteLock> };
 };
 
 const TRIES_PER_SOURCE = 3;
@@ -84,7 +84,7 @@ const TRIES_PER_SOURCE = 3;
 export const QUEUE_MS = 5_000;
 
 export function createDepotNode(options: NodeOptions): DepotNode {
-  const { state, store, gate, disks, transfers, reconciler, admit, meter, slots, findings } = assemble(options);
+  const { state, store, configLock, disks, transfers, reconciler, admit, meter, slots, findings } = assemble(options);
   const { log } = options;
   const reconcileSoon = (): void => {
     reconciler.wake().catch((error: unknown) => log("reconciliation failed", { error: String(error) }));
@@ -103,10 +103,10 @@ export function createDepotNode(options: NodeOptions): DepotNode {
       reconcileSoon();
     },
     putConfig: (next, peers) =>
-      gate.alone(async () => {
+      configLock.alone(async () => {
         if (await state.replace({ ...next, digest: setDigest(next.artifacts) }, peers)) reconcileSoon();
       }),
-    confirmConfig: (next, peers) => gate.alone(() => state.confirm(next, peers)),
+    confirmConfig: (next, peers) => configLock.alone(() => state.confirm(next, peers)),
     ...report,
     put: async (sha256, fence, size, body, offset = 0) => {
       admit(fence, sha256);
@@ -126,7 +126,7 @@ export function createDepotNode(options: NodeOptions): DepotNode {
     suspect: (sha256) => suspect(store, sha256, state.wanted()?.sizeOf(sha256), reconcileSoon),
     open: (sha256) => store.open(sha256, state.wanted()?.sizeOf(sha256)),
     adopt: async (epoch, released = []) => {
-      await gate.alone(() => state.adopt(epoch, released));
+      await configLock.alone(() => state.adopt(epoch, released));
       reconcileSoon();
     },
     reconcile: () => reconciler.wake(),
@@ -144,7 +144,7 @@ export function createDepotNode(options: NodeOptions): DepotNode {
 function assemble(options: NodeOptions) {
   const { log, fs, diskTimeoutMs, monotonicMs, floor = FLOOR, meter = createMeter(), intake = UNLIMITED } = options;
   const slots = createSlots({ size: options.slots, queue: options.queue ?? 0, waitMs: QUEUE_MS });
-  const { locks, gate } = options.locking ?? { locks: createHashLocks(), gate: createGate() };
+  const { locks, configLock } = options.locking ?? { locks: createHashLocks(), configLock: createReadWriteLock() };
   const disks = options.disks.map((path) =>
     createDisk(path, fs, diskTimeoutMs, (error) => log("disk failed", { disk: path, error: error.message })),
   );
@@ -159,7 +159,7 @@ function assemble(options: NodeOptions) {
     if (store.healthy().length === 0) throw failure("depot_no_disk", undefined);
   };
   const whileAdmitted = <T>(sha256: string, generation: number, work: () => Promise<T>): Promise<T> =>
-    gate.share(() =>
+    configLock.share(() =>
       locks.hold(sha256, () => {
         admit({ epoch: state.trusted().entry.epoch, generation }, sha256);
         return work();
@@ -172,19 +172,19 @@ function assemble(options: NodeOptions) {
     onRepaired: (sha256, disk) => findings.note("repaired", sha256, disk),
     store,
     locks,
-    gate,
+    configLock,
     wanted: () => state.wanted(),
     catchUp: async () => {
-      if (state.isBehind()) await gate.alone(() => state.catchUp());
+      if (state.isBehind()) await configLock.alone(() => state.catchUp());
     },
     discardExpired: transfers.discardExpired,
-    diskReturned: (disk) => gate.alone(() => state.meet(disk)),
+    diskReturned: (disk) => configLock.alone(() => state.meet(disk)),
     trashGraceMs: options.trashGraceMs,
     everyMs: options.reconcileEveryMs,
     monotonicMs: options.monotonicMs,
     log,
   });
-  return { state, store, gate, disks, transfers, reconciler, admit, meter, slots, findings };
+  return { state, store, configLock, disks, transfers, reconciler, admit, meter, slots, findings };
 }
 
 /** The origin of a registered depot. Copies are never fetched from any other address. */

@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { DiskError, type Disk } from "./disk/disk.ts";
 import { artifactNames, type DiskStore } from "./disk/disk-store.ts";
-import type { createGate, createHashLocks } from "./disk/locks.ts";
+import type { createReadWriteLock, createHashLocks } from "./disk/locks.ts";
 import { digestOnDisk } from "./disk/read-chunks.ts";
 
 /** The desired state from the applied configuration; undefined while there is no trusted one. */
@@ -23,7 +23,7 @@ type Deps = {
   /** A disk got a copy again from its sibling. */
   onRepaired: (sha256: string, disk: string) => void;
   locks: ReturnType<typeof createHashLocks>;
-  gate: ReturnType<typeof createGate>;
+  configLock: ReturnType<typeof createReadWriteLock>;
   wanted: () => Wanted | undefined;
   /** Writes the configuration on disks that lack it. */
   catchUp: () => Promise<void>;
@@ -122,8 +122,8 @@ async function hasLostFolders(disk: Disk): Promise<boolean> {
 const UPLOAD = /^[0-9a-f-]{36}$/;
 
 /** Removes abandoned temporary files, left by a crash or on a disk that came back. */
-async function removeLeftovers({ gate, store }: Deps, disk: Disk, first: boolean): Promise<void> {
-  await gate.share(async () => {
+async function removeLeftovers({ configLock, store }: Deps, disk: Disk, first: boolean): Promise<void> {
+  await configLock.share(async () => {
     for (const name of await disk.run("list", (fs) => fs.list(disk.tmp))) {
       const temp = join(disk.tmp, name);
       // Temporary configuration files are known to be leftovers only on the first pass over a disk.
@@ -133,9 +133,9 @@ async function removeLeftovers({ gate, store }: Deps, disk: Disk, first: boolean
   });
 }
 
-async function trashUnwanted({ gate, locks, wanted, log }: Deps, disk: Disk, sha256: string): Promise<void> {
+async function trashUnwanted({ configLock, locks, wanted, log }: Deps, disk: Disk, sha256: string): Promise<void> {
   if (wanted()?.wants(sha256) !== false) return;
-  await gate.share(() =>
+  await configLock.share(() =>
     locks.hold(sha256, async () => {
       const now = wanted();
       if (now === undefined || !now.mayDelete || now.wants(sha256)) return;
@@ -153,7 +153,7 @@ async function settleTrash(deps: Deps, disk: Disk, name: string, inTrashSince: M
   const path = join(disk.trash, name);
   const since = inTrashSince.get(path) ?? deps.monotonicMs();
   inTrashSince.set(path, since);
-  await deps.gate.share(() =>
+  await deps.configLock.share(() =>
     deps.locks.hold(name, async () => {
       const now = deps.wanted();
       if (now === undefined) return;
@@ -192,14 +192,14 @@ async function repairCopies(deps: Deps, stopped: () => boolean): Promise<void> {
 }
 
 async function repair(
-  { store, gate, locks, wanted, onRepaired, log }: Deps,
+  { store, configLock, locks, wanted, onRepaired, log }: Deps,
   sha256: string,
   from: Disk,
   to: Disk,
 ): Promise<void> {
   const { upload, prepared } = await store.prepareRepair(sha256, from, to);
   try {
-    await gate.share(() =>
+    await configLock.share(() =>
       locks.hold(sha256, async () => {
         if (wanted()?.wants(sha256) === true) await store.commit(sha256, prepared);
       }),

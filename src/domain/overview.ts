@@ -111,7 +111,7 @@ export function needsOf({
     ...stalls.filter(isAlone).map(needOfStall),
     ...silences.filter(isAlone).map(needOfSilence),
     ...programs.flatMap(needOfProgram),
-    ...held.map(needOfHeld),
+    ...held.map(needOfBlocked),
     ...depots.flatMap(needsOfDepot),
     ...artifacts.flatMap(needOfArtifact),
   ];
@@ -228,7 +228,7 @@ function needOfGit({ message, applied, since }: NeedFacts["git"]): Need {
   };
 }
 
-const needOfHeld = ({ fleet, because, at, n }: NeedFacts["held"][number]): Need => ({
+const needOfBlocked = ({ fleet, because, at, n }: NeedFacts["held"][number]): Need => ({
   kind: "held",
   subject: fleet,
   fleet,

@@ -6,7 +6,7 @@ import { createStaging } from "../activities/artifact/artifact-staging.ts";
 import { createArtifactActivities } from "../activities/artifact/artifacts.ts";
 import { createDepotClients } from "../activities/replication/depot-clients.ts";
 import { createValidator, DEFAULT_BUDGET } from "../git/reader/run-validation.ts";
-import { createExecutorGate } from "../activities/executor/executor-gate.ts";
+import { createExecutorCheck } from "../activities/executor/executor-check.ts";
 import { createExecutorHttp } from "../activities/executor/executor-http.ts";
 import { createExecutorActivities } from "../activities/executor/executor-run.ts";
 import { createStatusActivities } from "../activities/git-host/post-statuses.ts";
@@ -62,7 +62,7 @@ export async function createActivities(
   const judge = createValidator({ revisionMs: gitops.validationTimeoutMs, fileMs: DEFAULT_BUDGET.fileMs });
   const providers = analysis.providers.map(({ name }) => name);
   const executing = executors(secrets, { pool, listener, log });
-  const gates = { executors: executing.gate, queryProvider: queryProviderOf(analysis.providers) };
+  const checks = { executors: executing.executorCheck, queryProvider: queryProviderOf(analysis.providers) };
   const engine = { minCopies, publicUrl, parkAfterMs: PARK_AFTER_MS, fetchesRollbackArchives: true };
   const sender = createSender({ publicUrl, secretOf, now });
   return {
@@ -86,7 +86,7 @@ export async function createActivities(
       ...createRetentionActivities({ pool, now, log, keepForMs: artifacts.keepForMs }),
       ...createHistoryActivities({ pool, now, log, settings: settings.database }),
       ...executing.activities,
-      ...createRolloutActivities({ pool, listener, client, now, log, ...engine, ...gates }),
+      ...createRolloutActivities({ pool, listener, client, now, log, ...engine, ...checks }),
     },
     close: async () => {
       await Promise.all([
@@ -110,9 +110,13 @@ const limitsOf = ({ maxFiles, maxYamlBytes, path: base }: ServerSettings["gitops
 
 /** Executors other than the updater, with the secrets that the configuration lets them use. */
 function executors(rules: SecretRules, deps: Pick<Shared, "pool" | "listener"> & { log: Logger }) {
-  const gate = createExecutorGate({ rules, secretOf });
+  const executorCheck = createExecutorCheck({ rules, secretOf });
   const http = createExecutorHttp(now);
-  return { activities: createExecutorActivities({ ...deps, now, gate, http }), gate, close: () => http.close() };
+  return {
+    activities: createExecutorActivities({ ...deps, now, executorCheck, http }),
+    executorCheck,
+    close: () => http.close(),
+  };
 }
 
 /** What people are told, and what is looked at for them. */

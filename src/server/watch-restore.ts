@@ -37,7 +37,8 @@ export async function watchRestore(deps: Deps, everyMs = BEAT_MS): Promise<() =>
       known = { id: check.id, since };
     }
     const returned = opamp.currentStates(await uncomparedAgents(pool), known.since);
-    if (returned.length > 0 && (await compareAgents(pool, returned, new Date())).length > 0) await logHold(deps);
+    if (returned.length > 0 && (await compareAgents(pool, returned, new Date())).length > 0)
+      await logRestorePause(deps);
     if (!check.isWaiting) return expireCheck(pool);
     if (!(await endWait(pool, check))) return;
     log.info({}, "finished comparing hosts and depots with the database");
@@ -57,10 +58,10 @@ async function compareDepots(deps: Deps): Promise<void> {
       return config && compareDepot(deps.pool, depot.nodeId, config, new Date());
     }),
   );
-  if (found.some((evidence) => evidence !== undefined)) await logHold(deps);
+  if (found.some((evidence) => evidence !== undefined)) await logRestorePause(deps);
 }
 
-async function logHold({ pool, log }: Deps): Promise<void> {
+async function logRestorePause({ pool, log }: Deps): Promise<void> {
   const notice = await readRestoreNotice(pool);
   if (notice !== undefined && notice.state !== "checking") log.error({ action: notice.action }, notice.message);
 }

@@ -25,14 +25,14 @@ export type HostAccount = {
 };
 
 /** A host's current state that is not persisted. */
-export type Live = {
+export type TransientState = {
   group: string;
   collectorConnected: boolean;
   updaterConnected: boolean;
   healthy: boolean;
 };
 
-export function accountOf(memory: HostMemory, live: Live): HostAccount {
+export function accountOf(memory: HostMemory, live: TransientState): HostAccount {
   const { config, answer, outcomes } = memory;
   return {
     name: memory.name,

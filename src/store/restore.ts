@@ -15,7 +15,7 @@ import { changeRollout } from "./rollout/rollout-state.ts";
 import { ANNOUNCED_REASON, suspectedReason } from "../domain/restore/notice.ts";
 import { forgetConfigsSent } from "./agent/agent-config.ts";
 import { lockSending } from "./freeze/freezes.ts";
-import { fleetHold } from "../domain/restore/signs.ts";
+import { fleetPauseScope } from "../domain/restore/signs.ts";
 import { readFindings, SUSPECT_FLEETS } from "./restore-check/findings.ts";
 import { dropCheck } from "./restore-check/outage.ts";
 import { noteNotification } from "./notify/notifications.ts";
@@ -45,7 +45,7 @@ export async function readSuspectHolds(db: Db, now: Date): Promise<Map<string, H
 /** The holds that a fleet's first catch-up begins with. */
 export async function readCatchUpHolds(db: Db, fleet: string, now: Date): Promise<Holds> {
   const suspect = (await readSuspectHolds(db, now)).get(fleet);
-  const isHeld = suspect !== undefined && fleetHold(await readFindings(db), fleet) === "everything";
+  const isHeld = suspect !== undefined && fleetPauseScope(await readFindings(db), fleet) === "everything";
   return { ...(isHeld && suspect), ...(await readRestoreHolds(db)) };
 }
 
@@ -55,7 +55,7 @@ export async function readCatchUpHolds(db: Db, fleet: string, now: Date): Promis
  */
 export async function beginRestore(pool: Pool, depotGeneration: number, now: Date): Promise<string[]> {
   return transaction(pool, async (tx) => {
-    const paused = await holdEverything(tx, holdOf(ANNOUNCED_REASON, now), now);
+    const paused = await pauseEverything(tx, holdOf(ANNOUNCED_REASON, now), now);
     await tx.query("update artifact_config set generation = greatest(generation, $1) + 1", [depotGeneration]);
     // Pins and sign-outs since the backup are lost: restart retention periods and end all sessions.
     await tx.query("update releases set unneeded_since = null");
@@ -66,15 +66,15 @@ export async function beginRestore(pool: Pool, depotGeneration: number, now: Dat
 }
 
 /** Holds everything after a restore that nobody announced, unless it is held already. Servers may be running. */
-export async function holdInstallation(tx: Db, evidence: string, now: Date): Promise<void> {
+export async function pauseInstallation(tx: Db, evidence: string, now: Date): Promise<void> {
   await tx.query("select from restore_check for update");
   if ((await readRestoreHolds(tx)).operator !== undefined) return;
-  const { length: paused } = await holdEverything(tx, holdOf(suspectedReason(evidence), now), now);
+  const { length: paused } = await pauseEverything(tx, holdOf(suspectedReason(evidence), now), now);
   await reportDetected(tx, { fleet: null, evidence }, paused, now);
 }
 
 /** Pauses the open rollouts of one fleet. `withCatchUp` also closes its open offers. */
-export async function holdFleet(
+export async function pauseFleet(
   tx: Db,
   { fleet, evidence, withCatchUp }: { fleet: string; evidence: string; withCatchUp: boolean },
   now: Date,
@@ -97,7 +97,7 @@ async function reportDetected(tx: Db, data: { fleet: string | null; evidence: st
   );
 }
 
-async function holdEverything(tx: Db, hold: HoldEntry, now: Date): Promise<string[]> {
+async function pauseEverything(tx: Db, hold: HoldEntry, now: Date): Promise<string[]> {
   await dropCheck(tx);
   await lockSending(tx);
   // A plan that is under way ends first, and the next one sees the hold.

@@ -7,7 +7,7 @@ import { patternOf } from "../support/mentioning.ts";
 import { walkPage } from "../support/page-walk.ts";
 import { transaction } from "../../src/store/database.ts";
 import { noteLowDisks } from "../../src/store/low-disks.ts";
-import { holdInstallation } from "../../src/store/restore.ts";
+import { pauseInstallation } from "../../src/store/restore.ts";
 
 let world: PagesWorld;
 
@@ -55,7 +55,7 @@ describe.skipIf(noBrowser)(`the system page (skipped without ${BROWSER})`, () =>
 
   it("shows a detected restore and a nearly full disk, with what to do", async () => {
     const { pool } = world.api.database;
-    await transaction(pool, (tx) => holdInstallation(tx, "web-1 is ahead", new Date()));
+    await transaction(pool, (tx) => pauseInstallation(tx, "web-1 is ahead", new Date()));
     await noteLowDisks(pool, [{ machine: "fleet-1", path: "/var/log", freeBytes: 0 }], new Date());
     const { page } = await borrowTab(world);
     await page.goto(`${world.base()}/system`);

@@ -30,7 +30,7 @@ import { openInteropStage } from "../support/worlds/interop-stage.ts";
 
 const VERSION = "0.164.1";
 const HOSTS = ["canary", "control", "gateway"] as const;
-const [CANARY, CONTROL, GATEWAY] = HOSTS;
+const [CANARY, COMPARISON, GATEWAY] = HOSTS;
 const WINDOW = process.env["FLOW_WINDOW"];
 /** The filter processor would do as well, but its expression language takes long to compile. */
 const SAMPLER = "probabilistic_sampler";
@@ -284,12 +284,12 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       const n = await start({ tracesPort: closedPort, dataFlow: POOL, waves: [{ name: "canary", upTo: 1 }] });
       const { waves } = await until(n, "data_flow");
       expect((await api.targets("demo", n)).filter(({ wave }) => wave === 0)).toMatchObject([{ hostName: GATEWAY }]);
-      expect(await phases(n)).toEqual({ [GATEWAY]: "succeeded", [CANARY]: "pending", [CONTROL]: "succeeded" });
+      expect(await phases(n)).toEqual({ [GATEWAY]: "succeeded", [CANARY]: "pending", [COMPARISON]: "succeeded" });
       expect(waves[1]?.dataFlow?.untested).toEqual([expect.stringContaining("otlp_http/traces")]);
       await areSpansArriving();
       await resume(n);
       await until(n, "threshold");
-      const attempts = (await api.targets("demo", n)).find(({ hostName }) => hostName === CONTROL)?.attempts;
+      const attempts = (await api.targets("demo", n)).find(({ hostName }) => hostName === COMPARISON)?.attempts;
       expect(attempts).toMatchObject([{ phase: "succeeded" }, { phase: "rolled_back", failureClass: "data_flow" }]);
       expect(attempts?.[1]?.error).toMatch(/otlp_http\/traces .*0\/s.*; queue at/);
       await api.control("demo", n, "rollback", { reason: "a typo" });
@@ -312,7 +312,7 @@ describe.skipIf(skipPeers() !== undefined)("the data flow gate with real collect
       const n = await start(change());
       await until(n, "threshold");
       const targets = await api.targets("demo", n);
-      expect(await phases(n)).toEqual({ [CANARY]: "rolled_back", [CONTROL]: "pending", [GATEWAY]: "pending" });
+      expect(await phases(n)).toEqual({ [CANARY]: "rolled_back", [COMPARISON]: "pending", [GATEWAY]: "pending" });
       const attempt = targets.find(({ hostName }) => hostName === CANARY)?.attempts.at(-1);
       expect(attempt).toMatchObject({ failureClass: "data_flow", error: expect.stringMatching(finding) });
       const { updated, others } = (await api.rollout("demo", n)).waves[0]?.dataFlow ?? {};

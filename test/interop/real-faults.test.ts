@@ -159,7 +159,7 @@ describe.skipIf(skipPeers() !== undefined)("with the real supervisor and collect
       expect(attempt.status).toBe("failed");
       expect(attempt.error).toMatch(
         new RegExp(
-          `^preflight: the supervisor would fail to restart: port ${METRICS_PORT} is held by process ${stranger.pid} `,
+          `^preflight: the supervisor would fail to restart: port ${METRICS_PORT} is used by process ${stranger.pid} `,
         ),
       );
       expect(await host.pair()).toEqual(before);

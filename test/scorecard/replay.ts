@@ -169,7 +169,7 @@ function checkCanary(
 ): { check: FlowCheck; hold: { stopMs: number; says: string } | undefined } {
   const baseline = baselineOf(canary.samples, 0) ?? NO_BASELINE;
   let check = startCheck(baseline, undefined);
-  const controls = others.flatMap((host) => {
+  const comparisonHosts = others.flatMap((host) => {
     const own = baselineOf(host.samples, 0);
     return own === undefined ? [] : { host, baseline: own };
   });
@@ -185,7 +185,7 @@ function checkCanary(
       check,
       nowMs,
       samples: recent(canary),
-      controls: controls.map((it) => ({ ...it, isChanged: false, samples: recent(it.host) })),
+      comparisonHosts: comparisonHosts.map((it) => ({ ...it, isChanged: false, samples: recent(it.host) })),
     });
     ({ check } = checked);
     if (isHeld(check) || check.state === "regressed") hold ??= { stopMs: nowMs, says: check.says };

@@ -3,7 +3,7 @@ import type { JobSpec } from "../../domain/executor/executors.ts";
 import type { Pool } from "../../store/database.ts";
 import type { Job, JobTarget } from "../../store/offer/executor-work.ts";
 import type { Listener } from "../../store/listen.ts";
-import type { ExecutorGate } from "./executor-gate.ts";
+import type { ExecutorCheck } from "./executor-check.ts";
 import type { ExecutorHttp } from "./executor-http.ts";
 
 export type ExecutorDeps = {
@@ -11,7 +11,7 @@ export type ExecutorDeps = {
   listener: Listener;
   now: () => Date;
   log: Record<"info" | "warn" | "error", (fields: object, message: string) => void>;
-  gate: ExecutorGate;
+  executorCheck: ExecutorCheck;
   http: ExecutorHttp;
   /** How long a request that launches a job may be on its way; a minute when absent. */
   graceMs?: number;

@@ -10,7 +10,7 @@ import { failure } from "../../domain/errors.ts";
 import { whyNotLaunchable } from "../../domain/executor/awx.ts";
 import { SPECS } from "../../domain/gitops/kinds.ts";
 import { createAwx, type Awx } from "./awx-client.ts";
-import { CLOSED_GATE, createExecutorGate } from "./executor-gate.ts";
+import { NO_SECRETS_ALLOWED, createExecutorCheck } from "./executor-check.ts";
 import { createExecutorHttp, ExecutorTrouble, isFinal, type ExecutorHttp } from "./executor-http.ts";
 
 const TOKEN = "marked-awx-token";
@@ -182,7 +182,7 @@ test("a gateway whose root does not answer is asked again, not taken for an AWX 
 
 describe("the gate", () => {
   const rules = [{ kind: "env" as const, name: "AWX_TOKEN", urlPrefixes: ["https://awx.example.com/a/"] }];
-  const gate = createExecutorGate({
+  const executorCheck = createExecutorCheck({
     rules,
     secretOf: async () => {
       throw failure("config_invalid", { issues: "the environment variable AWX_TOKEN is not set" });
@@ -199,14 +199,14 @@ describe("the gate", () => {
     ["https://evil.example.com/a/", "matches none of its urlPrefixes"],
     ["http://awx.example.com/a/", "matches none of its urlPrefixes"],
   ])("%s: %s", async (url, says) => {
-    expect(await gate.whyUnusable(executor(url))).toContain(says);
+    expect(await executorCheck.whyUnusable(executor(url))).toContain(says);
   });
 
   test("allows only the updater on a worker without secrets", async () => {
-    expect(await CLOSED_GATE.whyUnusable({ name: "updater", spec: { type: "updater" }, params: {} })).toBeNull();
-    expect(await CLOSED_GATE.whyUnusable(executor("https://awx.example.com/a/"))).toMatchInlineSnapshot(
+    expect(await NO_SECRETS_ALLOWED.whyUnusable({ name: "updater", spec: { type: "updater" }, params: {} })).toBeNull();
+    expect(await NO_SECRETS_ALLOWED.whyUnusable(executor("https://awx.example.com/a/"))).toMatchInlineSnapshot(
       `"the server's configuration does not allow the environment variable AWX_TOKEN; the executor cannot be used"`,
     );
-    expect(await CLOSED_GATE.whyUnusable({ name: "gone", spec: null, params: {} })).toContain("Executor gone");
+    expect(await NO_SECRETS_ALLOWED.whyUnusable({ name: "gone", spec: null, params: {} })).toContain("Executor gone");
   });
 });

@@ -62,7 +62,7 @@ async function step(deps: ExecutorDeps, id: string): Promise<Stepped> {
     await endJob(deps.pool, job, { status: null, failures: [] }, deps.now());
     return { do: "over" };
   }
-  const read = await deps.gate.readJobSecret(spec);
+  const read = await deps.executorCheck.readJobSecret(spec);
   if ("because" in read) return unusable(deps, job, read.because);
   try {
     return spec.type === "awx"

@@ -57,9 +57,9 @@ export async function keepStored(db: Db, commit: string, admitted: Admitted): Pr
   const stored = admitted.objects && (await readSnapshotOf(db, commit));
   const withheld = stored && (await readWithheld(db, commit));
   if (stored === undefined || (withheld ?? admitted.withheld) === undefined) return admitted;
-  const holds = ({ team, severity }: Issue): boolean =>
+  const stillApplies = ({ team, severity }: Issue): boolean =>
     team === undefined || severity === "warning" || withheld?.some((it) => it.team === team) === true;
-  return { issues: admitted.issues.filter(holds), objects: stored.objects, withheld: withheld ?? [] };
+  return { issues: admitted.issues.filter(stillApplies), objects: stored.objects, withheld: withheld ?? [] };
 }
 
 export const keepVisible = async <T extends FleetAgent>(db: Db, visible: FleetLimit, agents: T[]): Promise<T[]> =>

@@ -1,11 +1,11 @@
 /** A user may stop a commit before it is applied. Its stop reaches the fleets in the transaction that applies it. */
 import { reachable } from "../../domain/commit/ancestry.ts";
-import { hasAny } from "../../domain/commit/change-outcome.ts";
+import { isAnyKept } from "../../domain/commit/change-outcome.ts";
 import { isFailure } from "../../domain/errors.ts";
 import { readImpact, type Compared } from "../../store/commit/commit-impact.ts";
 import {
   deleteWaitingStops,
-  holdFleet,
+  blockFleet,
   readWaitingStops,
   stopOf,
   type FleetStop,
@@ -34,7 +34,7 @@ export async function prepareStops(deps: HistoryDeps, head: string, signal: Abor
     if (contained.has(commit)) prepared.arrived.push(id);
     const impact = await readImpact(pool, await comparisonOf(pool, commit, head));
     const changed = [...impact.fleets].flatMap(([fleet, hosts]) =>
-      hosts.some(({ fate }) => hasAny(fate)) ? fleet : [],
+      hosts.some(({ outcome }) => isAnyKept(outcome)) ? fleet : [],
     );
     for (const fleet of [...changed, ...impact.hostless])
       prepared.stops.push(await stopOf(impact, fleet, commit, cause));
@@ -66,6 +66,6 @@ export async function passStops(tx: Db, { seen, arrived, stops }: Prepared): Pro
     tx,
     stops.map(({ fleet }) => fleet),
   );
-  for (const stop of stops) await holdFleet(tx, stop);
+  for (const stop of stops) await blockFleet(tx, stop);
   await deleteWaitingStops(tx, arrived);
 }

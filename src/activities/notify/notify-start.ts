@@ -6,7 +6,7 @@ import type { Client } from "@temporalio/client";
 import type { Logger } from "pino";
 import { CHANNELS } from "../../domain/channels.ts";
 import type { Pool } from "../../store/database.ts";
-import { FORGOTTEN_KINDS, KEPT_MS } from "../../domain/notify/retention.ts";
+import { FORGOTTEN_KINDS, NOTIFICATION_RETENTION_MS } from "../../domain/notify/retention.ts";
 import { forgetSettled, noteStarted, unstartedNotifications } from "../../store/notify/deliveries.ts";
 import type { Listener } from "../../store/listen.ts";
 import { QUEUES, WORKFLOW_IDS } from "../../temporal/messages.ts";
@@ -46,7 +46,7 @@ function startAndForget(deps: Pick<StarterDeps, "pool" | "client" | "now">): () 
     await startNotifications(deps);
     const atMs = deps.now().getTime();
     if (atMs - forgotMs < FORGET_EVERY_MS) return;
-    await forgetSettled(deps.pool, FORGOTTEN_KINDS, new Date(atMs - KEPT_MS));
+    await forgetSettled(deps.pool, FORGOTTEN_KINDS, new Date(atMs - NOTIFICATION_RETENTION_MS));
     forgotMs = atMs;
   };
 }

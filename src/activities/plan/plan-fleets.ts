@@ -13,7 +13,7 @@ import { appendAudits, type AuditEntry } from "../../store/auth/audit.ts";
 import { readChoices, readOpenDrops, unchangedFleets } from "../../store/fleet/choices.ts";
 import { transaction } from "../../store/database.ts";
 import { orphanedRollouts } from "../../store/rollout/open-rollouts.ts";
-import { holdReleases, lockFleets, tunePlanning } from "../../store/plan/plan-read.ts";
+import { lockReleases, lockFleets, tunePlanning } from "../../store/plan/plan-read.ts";
 import { addMarks } from "../../store/plan/plan-marks.ts";
 import { supersedeRollout } from "../../store/plan/plan-write.ts";
 import { lockFleet } from "../../store/rollout/rollouts.ts";
@@ -160,7 +160,7 @@ async function planChunk(
 ): Promise<void> {
   const { created, superseded } = await transaction(pool, async (tx) => {
     await tunePlanning(tx);
-    await holdReleases(
+    await lockReleases(
       tx,
       works.flatMap(({ wants }) => wants ?? []),
     );

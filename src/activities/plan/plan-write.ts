@@ -12,7 +12,7 @@ import { closeDrops, tellChoice } from "../../store/fleet/choices.ts";
 import type { Placement } from "../../store/fleet/host-losses.ts";
 import type { Db } from "../../store/database.ts";
 import { carryFreeze, coverHosts } from "../../store/freeze/freeze-changes.ts";
-import { noteHeld } from "../../store/notify/notify-rollout.ts";
+import { noteBlocked } from "../../store/notify/notify-rollout.ts";
 import { withdrawBeforeStop } from "../../store/offer/withdraw-offers.ts";
 import { createRollouts, type NewRollout } from "../../store/plan/plan-create.ts";
 import { addMarks, dropOwnMarks, type NewMark } from "../../store/plan/plan-marks.ts";
@@ -32,7 +32,7 @@ import { followWindows } from "../../store/rollout/follow-windows.ts";
 import { settleHosts } from "../../store/rollout/host-history.ts";
 import { endRolloutRow } from "../../store/rollout/rollout-end.ts";
 import { changeRollout } from "../../store/rollout/rollout-state.ts";
-import { readRollout, type Baseline, type HeldChange } from "../../store/rollout/rollouts.ts";
+import { readRollout, type Baseline, type BlockedChange } from "../../store/rollout/rollouts.ts";
 import { isDesired, putConfigs, writeDesired, type DesiredState } from "../../store/fleet/desired-state.ts";
 import type { FleetInput } from "./plan-input.ts";
 import { recordLosses, type LossContext } from "./plan-losses.ts";
@@ -67,11 +67,11 @@ export async function writePlans(
     tx,
     planned.map(({ work: { fleet } }) => ({ fleet: fleet.name, ms: forgetAfterMsOf(fleet) })),
   );
-  await tellHolds(tx, decisions);
+  await reportBlocks(tx, decisions);
   await closeDrops(tx, settledDrops(planned));
   const policies = planned.map(({ work: { fleet, policy } }) => ({ fleet: fleet.name, policy }));
   await followPolicies(tx, policies, now);
-  for (const one of planned) await writeStragglers(tx, one, context);
+  for (const one of planned) await writeOtherHosts(tx, one, context);
   const rollouts = planned.flatMap((one) => rolloutOf(one, commit));
   entries.push(...(await createRollouts(tx, rollouts, now)));
   const superseded: string[] = [];
@@ -181,7 +181,7 @@ const settledDrops = (planned: readonly PlannedFleet[]): string[] =>
     (plan.dropped ?? null) !== null && active === null && decided.hold === null ? [work.fleet.name] : [],
   );
 
-async function writeStragglers(tx: Db, one: PlannedFleet, { commit, now }: WriteContext): Promise<void> {
+async function writeOtherHosts(tx: Db, one: PlannedFleet, { commit, now }: WriteContext): Promise<void> {
   const { joiners, catchUp, obsolete } = one.decided;
   await dropWaiting(tx, one.work.fleet.name, obsolete, now);
   if (one.active !== null) await joinRollout(tx, one.work.fleet.name, one.active.n, joiners, now);
@@ -201,7 +201,7 @@ function decisionOf(one: PlannedFleet, { commit, now }: WriteContext): FleetDeci
   const choice = work.choice?.id ?? null;
   const isPlanned = action.do === "create" || settles;
   const isNew = changeKey !== row.changeKey;
-  const hold = holdOf(row, decided, now);
+  const hold = blockOf(row, decided, now);
   const isSaid = hold === null || (hold.wantedKey === row.held?.wantedKey && hold.because === row.held.because);
   const isSeen = row.seenCommit === commit && row.seenChoice === choice && isSaid;
   const isWritten = isSeen && !isNew && (!isPlanned || row.plannedKey === changeKey);
@@ -245,16 +245,16 @@ function baselineOf(
 }
 
 /** Notifies users once per hold, and the web UI whenever the hold changes. */
-async function tellHolds(tx: Db, decisions: readonly FleetDecision[]): Promise<void> {
+async function reportBlocks(tx: Db, decisions: readonly FleetDecision[]): Promise<void> {
   for (const { fleet, hold } of decisions) {
     if (hold === null) continue;
-    await noteHeld(tx, fleet, hold);
+    await noteBlocked(tx, fleet, hold);
     await tellChoice(tx, fleet, { held: hold.because });
   }
 }
 
 /** What the row should say of a change that is held for a dropped choice. */
-function holdOf({ held }: FleetInput["row"], { hold, changeKey }: FleetPlan, now: Date): HeldChange | null {
+function blockOf({ held }: FleetInput["row"], { hold, changeKey }: FleetPlan, now: Date): BlockedChange | null {
   if (hold === null) return null;
   const at = held?.wantedKey === changeKey ? held.at : now.toISOString();
   return { n: null, wantedKey: changeKey, because: hold, at };

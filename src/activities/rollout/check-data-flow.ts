@@ -2,7 +2,7 @@
 import { FLOW_TIMING } from "../../domain/data-flow/summary.ts";
 import { hadTraffic } from "../../domain/rollout/data-flow-gate/baseline.ts";
 import { checkHost, lookbackMs, watchEveryMs } from "../../domain/rollout/data-flow-gate/check-host.ts";
-import { MAX_CONTROLS, type Control } from "../../domain/rollout/data-flow-gate/comparison-hosts.ts";
+import { MAX_COMPARISON_HOSTS, type ComparisonSamples } from "../../domain/rollout/data-flow-gate/comparison-hosts.ts";
 import { figuresOf } from "../../domain/rollout/data-flow-gate/figures.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "../../domain/rollout/data-flow-gate/flow-change.ts";
 import { endCheck, isSettled } from "../../domain/rollout/data-flow-gate/flow-check.ts";
@@ -20,11 +20,11 @@ import {
   type DueCheck,
 } from "../../store/data-flow/flow-checks.ts";
 import {
-  readControls,
+  readComparisonHosts,
   readPeers,
-  writeControlFigures,
-  type ControlFigures,
-  type ControlHost,
+  writeComparisonFigures,
+  type ComparisonFigures,
+  type ComparisonHost,
 } from "../../store/data-flow/comparison-hosts.ts";
 import { readFlowSamples } from "../../store/data-flow/flow-reports.ts";
 import { markTested } from "../../store/data-flow/flow-streams.ts";
@@ -78,7 +78,7 @@ export async function checkDataFlow(pool: Pool, known: RolloutRow, now: Date, ma
 
 type Scope = { row: RolloutRow; waves: readonly WaveRow[]; policy: FlowPolicy; nowMs: number };
 /** `watched`: how often each host should report. */
-type Batch = { results: CheckResult[]; figures: ControlFigures[]; watched: Map<string, number> };
+type Batch = { results: CheckResult[]; figures: ComparisonFigures[]; watched: Map<string, number> };
 
 const waveOf = ({ waves }: Pick<Scope, "waves">, { wave }: DueCheck): WaveRow | undefined =>
   waves.find(({ k }) => k === wave);
@@ -101,7 +101,7 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
   const groups = Map.groupBy(await withChanges(db, running), ({ from, change }) =>
     lookbackMs(policy, from.baseline, change),
   );
-  const controls = await loadControls(db, scope, Math.max(...groups.keys()), batch);
+  const comparisonHosts = await loadComparisonHosts(db, scope, Math.max(...groups.keys()), batch);
   for (const [forMs, group] of groups) {
     const samples = await readFlowSamples(
       db,
@@ -119,7 +119,7 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
         changedMs: from.since.getTime(),
         dueMs: from.dueAt.getTime(),
         samples: samples.get(from.host) ?? [],
-        controls: controlsFor(from.host, controls),
+        comparisonHosts: comparisonHostsFor(from.host, comparisonHosts),
         isWaived: accepted?.isWaived === true || waveOf(scope, from)?.waivedGates.includes("data_flow") === true,
         policy: { ...policy, allowances: [...policy.allowances, ...(accepted?.allowances ?? [])] },
         nowMs,
@@ -129,7 +129,7 @@ async function runChecks(db: Db, scope: Scope, due: readonly DueCheck[]): Promis
     }
   }
   if (batch.watched.size > 0)
-    for (const { host } of controls) batch.watched.set(host, batch.watched.get(host) ?? reportEveryMs(policy));
+    for (const { host } of comparisonHosts) batch.watched.set(host, batch.watched.get(host) ?? reportEveryMs(policy));
   return batch;
 }
 
@@ -145,7 +145,7 @@ async function withChanges(db: Db, checks: readonly DueCheck[]): Promise<{ from:
 }
 
 /** Peers are asked only if no control with traffic is left. */
-function controlsFor(host: string, all: readonly Loaded[]): Loaded[] {
+function comparisonHostsFor(host: string, all: readonly Loaded[]): Loaded[] {
   const others = all.filter((it) => it.host !== host);
   return others.some((it) => it.isPeer !== true && hadTraffic(it.baseline))
     ? others.filter(({ isPeer }) => isPeer !== true)
@@ -169,10 +169,15 @@ function stageOf(due: DueCheck, scope: Scope): "over" | "waiting" | "running" {
   return check.state !== "regressed" && (phase === "health_wait" || phase === "succeeded") ? "running" : "waiting";
 }
 
-type Loaded = Control & ControlHost;
+type Loaded = ComparisonSamples & ComparisonHost;
 
-async function loadControls(db: Db, { row, policy, nowMs }: Scope, forMs: number, batch: Batch): Promise<Loaded[]> {
-  const load = async (hosts: readonly ControlHost[]): Promise<Loaded[]> => {
+async function loadComparisonHosts(
+  db: Db,
+  { row, policy, nowMs }: Scope,
+  forMs: number,
+  batch: Batch,
+): Promise<Loaded[]> {
+  const load = async (hosts: readonly ComparisonHost[]): Promise<Loaded[]> => {
     const samples = await readFlowSamples(
       db,
       hosts.map(({ host }) => host),
@@ -180,18 +185,18 @@ async function loadControls(db: Db, { row, policy, nowMs }: Scope, forMs: number
     );
     return hosts.map((it) => ({ ...it, samples: samples.get(it.host) ?? [] }));
   };
-  const controls = await load(await readControls(db, row));
-  for (const { host, samples, fromMs } of controls) {
+  const comparisonHosts = await load(await readComparisonHosts(db, row));
+  for (const { host, samples, fromMs } of comparisonHosts) {
     const recent = samples.filter(({ atMs, windowMs }) => atMs - windowMs / 2 > fromMs);
     const after = figuresOf(periodsOf(recent, policy.windowMs, 1).flat());
     if (after !== null) batch.figures.push({ host, after, atMs: recent.at(-1)?.atMs ?? nowMs });
   }
   const isReporting = ({ samples }: Loaded): boolean => nowMs - (samples.at(-1)?.atMs ?? 0) <= FLOW_TIMING.staleAfterMs;
-  const reporting = controls.filter(isReporting);
+  const reporting = comparisonHosts.filter(isReporting);
   // A single updated control needs others for its own check.
   const busy = reporting.filter(({ baseline }) => hadTraffic(baseline));
   const isEnough = busy.length > 1 || busy[0]?.isChanged === false;
-  return isEnough ? reporting : [...reporting, ...(await load(await readPeers(db, row, MAX_CONTROLS)))];
+  return isEnough ? reporting : [...reporting, ...(await load(await readPeers(db, row, MAX_COMPARISON_HOSTS)))];
 }
 
 async function write(
@@ -209,7 +214,7 @@ async function write(
   await transaction(pool, (tx) =>
     changeRollout(tx, name, now, async (row) => {
       changed.push(...(await writeChecks(tx, row, results, now)));
-      await writeControlFigures(tx, row, figures);
+      await writeComparisonFigures(tx, row, figures);
       hasTested = await markTested(tx, row, [...new Set(sound.flatMap(({ check }) => check.delivered ?? []))]);
       const regressed = results.filter(({ check, nextMs }) => check.state === "regressed" && nextMs !== null);
       if (row.ending === null)

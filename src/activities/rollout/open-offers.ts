@@ -7,7 +7,7 @@ import { openingOf } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { failure } from "../../domain/errors.ts";
 import { allows, blockersOf, intentOf, type Blocker, CHECKED_INTENTS } from "../../domain/rollout/blockers.ts";
 import { offerQueues } from "../../domain/rollout/offer-queues.ts";
-import { isFinalState, type Direction, type Part } from "../../domain/rollout/phases.ts";
+import { isFinalState, type Direction, type OfferPart } from "../../domain/rollout/phases.ts";
 import { fallbackConfigOf } from "../../domain/rollout/attempt/revert.ts";
 import type { StepBack } from "../../domain/rollout/rollback-target.ts";
 import { findAdmittedHosts } from "../../store/admission/admitted-hosts.ts";
@@ -35,7 +35,7 @@ import {
 } from "../../store/rollout/targets.ts";
 import { putConfigs } from "../../store/fleet/desired-state.ts";
 import { readWindowGate } from "../../store/rollout/window-gate.ts";
-import type { ExecutorGate } from "../executor/executor-gate.ts";
+import type { ExecutorCheck } from "../executor/executor-check.ts";
 import { whyUnusable, type RolloutDeps } from "./rollout-deps.ts";
 import { startFlowChecks } from "./start-flow-checks.ts";
 import { timingsOf } from "./timings.ts";
@@ -66,7 +66,7 @@ export async function offerBatch(
   at: OfferScope,
   limit: number,
   now: Date,
-  checkExecutor: ExecutorGate["whyUnusable"],
+  checkExecutor: ExecutorCheck["whyUnusable"],
   { postponeMs } = timingsOf(),
 ): Promise<Offered> {
   if (at.direction === "back") await beginMarkedRollback(tx, at, now);
@@ -150,7 +150,7 @@ async function chooseCarrier(
   tx: Db,
   { fleet, n }: OfferScope,
   candidates: readonly Candidate[],
-  checkExecutor: ExecutorGate["whyUnusable"],
+  checkExecutor: ExecutorCheck["whyUnusable"],
 ): Promise<{ executor: FleetExecutor; carrier: CarrierKind; isNews: boolean }> {
   if (!candidates.some(movesVersion)) return { executor: UPDATER, carrier: "updater", isNews: false };
   const executor = await readExecutor(tx, fleet, n);
@@ -165,7 +165,7 @@ export const problemText = ({ name }: FleetExecutor, because: string): string =>
 const movesVersion = ({ target }: Candidate): boolean => target.toVersion !== null;
 
 type Sorted = {
-  begin: { candidate: Candidate; part: Part | null; stepBack: StepBack | undefined }[];
+  begin: { candidate: Candidate; part: OfferPart | null; stepBack: StepBack | undefined }[];
   cancel: Cancellation[];
   later: string[];
 };

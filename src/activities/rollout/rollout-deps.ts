@@ -6,7 +6,7 @@ import type { Listener } from "../../store/listen.ts";
 import type { Pool } from "../../store/database.ts";
 import type { RolloutView } from "../../store/rollout/rollout-state.ts";
 import type { QueryProvider } from "../analysis/query-provider.ts";
-import { CLOSED_GATE, type ExecutorGate } from "../executor/executor-gate.ts";
+import { NO_SECRETS_ALLOWED, type ExecutorCheck } from "../executor/executor-check.ts";
 import type { Timings } from "./timings.ts";
 
 export type RolloutDeps = {
@@ -20,7 +20,7 @@ export type RolloutDeps = {
   /** Set it only where a worker runs the artifact activities. */
   fetchesRollbackArchives?: boolean;
   /** Which executors can be used; the updater alone when absent. */
-  executors?: ExecutorGate;
+  executors?: ExecutorCheck;
   /** Absent: no analysis provider is configured. */
   queryProvider?: QueryProvider;
   timings?: Timings;
@@ -31,8 +31,8 @@ export type RolloutDeps = {
 };
 
 /** Why a fleet's executor cannot be used now; null: it can. */
-export const whyUnusable: (deps: Pick<RolloutDeps, "executors">) => ExecutorGate["whyUnusable"] = ({
-  executors = CLOSED_GATE,
+export const whyUnusable: (deps: Pick<RolloutDeps, "executors">) => ExecutorCheck["whyUnusable"] = ({
+  executors = NO_SECRETS_ALLOWED,
 }) => executors.whyUnusable;
 
 /** A rollout that a workflow was started for has a row; if it is gone, no retry brings it back. */

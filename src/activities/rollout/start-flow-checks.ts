@@ -8,13 +8,18 @@ import {
   wasFailing,
 } from "../../domain/rollout/data-flow-gate/baseline.ts";
 import { chooseBaseline } from "../../domain/rollout/data-flow-gate/choose-baseline.ts";
-import { MAX_CONTROLS } from "../../domain/rollout/data-flow-gate/comparison-hosts.ts";
+import { MAX_COMPARISON_HOSTS } from "../../domain/rollout/data-flow-gate/comparison-hosts.ts";
 import { startCheck } from "../../domain/rollout/data-flow-gate/flow-check.ts";
 import { reportEveryMs } from "../../domain/rollout/data-flow-gate/flow-policy.ts";
 import type { Db } from "../../store/database.ts";
 import { readAccepted } from "../../store/data-flow/catch-up-flow.ts";
 import { insertChecks, readHostPasts } from "../../store/data-flow/flow-checks.ts";
-import { dropControls, findControls, insertControls, type WaveName } from "../../store/data-flow/comparison-hosts.ts";
+import {
+  dropComparisonHosts,
+  findComparisonHosts,
+  insertComparisonHosts,
+  type WaveName,
+} from "../../store/data-flow/comparison-hosts.ts";
 import { readFlowSamples, readLatestFlow } from "../../store/data-flow/flow-reports.ts";
 import { watchFlow } from "../../store/data-flow/flow-watches.ts";
 import type { RolloutRow } from "../../store/rollout/rollouts.ts";
@@ -42,10 +47,11 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   await insertChecks(tx, row, checks, now);
   if (row.wave === null) return;
   const wave = { fleet: row.fleet, n: row.n, k: row.wave };
-  const left = await dropControls(tx, wave, hosts);
+  const left = await dropComparisonHosts(tx, wave, hosts);
   const watched = checks.filter(({ check }) => check.state === "checking");
   const like = checks.flatMap(({ baseline }) => baseline ?? []);
-  if (like.length > 0 && left <= MAX_CONTROLS / 2) await addControls(tx, wave, MAX_CONTROLS - left, like, now);
+  if (like.length > 0 && left <= MAX_COMPARISON_HOSTS / 2)
+    await addComparisonHosts(tx, wave, MAX_COMPARISON_HOSTS - left, like, now);
   await watchHosts(
     tx,
     watched.map(({ host }) => host),
@@ -53,22 +59,28 @@ export async function startFlowChecks(tx: Db, row: RolloutRow, hosts: readonly s
   );
 }
 
-async function addControls(tx: Db, wave: WaveName, count: number, like: readonly Baseline[], now: Date): Promise<void> {
+async function addComparisonHosts(
+  tx: Db,
+  wave: WaveName,
+  count: number,
+  like: readonly Baseline[],
+  now: Date,
+): Promise<void> {
   const fromMs = now.getTime();
   // Some of them have no traffic.
-  const candidates = await findControls(tx, wave, { like, now, limit: 5 * MAX_CONTROLS });
+  const candidates = await findComparisonHosts(tx, wave, { like, now, limit: 5 * MAX_COMPARISON_HOSTS });
   const history = await readFlowSamples(
     tx,
     candidates.map(({ host }) => host),
     fromMs - BASELINE_MS,
   );
-  const controls = candidates.flatMap((candidate) => {
+  const comparisonHosts = candidates.flatMap((candidate) => {
     const baseline = baselineOf(history.get(candidate.host) ?? [], fromMs);
     if (baseline === undefined) return [];
     // A host that has the change and fails already would make a loss look like an outage.
     return candidate.isChanged && wasFailing(baseline) ? [] : [{ ...candidate, fromMs, baseline }];
   });
   // An idle host shows nothing until the senders of a restarted host move to it.
-  const idleLast = controls.toSorted((a, b) => Number(hadTraffic(b.baseline)) - Number(hadTraffic(a.baseline)));
-  await insertControls(tx, wave, idleLast.slice(0, count));
+  const idleLast = comparisonHosts.toSorted((a, b) => Number(hadTraffic(b.baseline)) - Number(hadTraffic(a.baseline)));
+  await insertComparisonHosts(tx, wave, idleLast.slice(0, count));
 }

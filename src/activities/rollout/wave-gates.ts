@@ -11,7 +11,7 @@ import { nextCheckMs } from "../../store/data-flow/flow-checks.ts";
 import { readKept, readStreams } from "../../store/data-flow/flow-streams.ts";
 import { hasOpenCheck, readDoubts, readGateFacts } from "../../store/data-flow/wave-flow.ts";
 import type { RolloutRow, WaveRow } from "../../store/rollout/rollouts.ts";
-import { readUpdatedHostsGate } from "../../store/rollout/updated-hosts-gate.ts";
+import { checkUpdatedHosts } from "../../store/rollout/updated-hosts-check.ts";
 
 export type GateContext = {
   row: RolloutRow;
@@ -30,7 +30,7 @@ export async function readGates(db: Db, context: GateContext): Promise<Pick<Wave
 
   return {
     gates: { data_flow: await readFlowGate(db, context), analysis: analysisGate(context) },
-    updatedHosts: await readUpdatedHostsGate(db, row, now),
+    updatedHosts: await checkUpdatedHosts(db, row, now),
   };
 }
 

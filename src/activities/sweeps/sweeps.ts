@@ -7,7 +7,7 @@ import { hasNewHosts } from "../../store/agent/first-installs.ts";
 import { readFreezeChanges } from "../../store/freeze/frozen-rollouts.ts";
 import { closeWithdrawals, hasOpenWithdrawals } from "../../store/offer/offers.ts";
 import { announceDue, hasDelayedEvents } from "../../store/rollout/announce.ts";
-import { stragglers } from "../../store/rollout/open-rollouts.ts";
+import { endedWithHostsInFlight } from "../../store/rollout/open-rollouts.ts";
 import { SWEEP_NAMES, type SweepName } from "../../temporal/messages.ts";
 import { createFirstInstalls } from "../first-install/first-installs.ts";
 import { followFreezes } from "../freeze/follow-freezes.ts";
@@ -35,9 +35,9 @@ function createSweeps(deps: RolloutDeps, followPromotions: FollowPromotions): Re
     wakeGates: createGateWaker(deps),
     followDepartures: createDepartureSweep(pool),
     finishHosts: {
-      hasWork: async () => (await stragglers(pool)).length > 0,
+      hasWork: async () => (await endedWithHostsInFlight(pool)).length > 0,
       run: async ({ at, beat }) =>
-        forEachAlone(await stragglers(pool), beat, ({ fleet, n }) => advanceAttempts(pool, fleet, n, at)),
+        forEachAlone(await endedWithHostsInFlight(pool), beat, ({ fleet, n }) => advanceAttempts(pool, fleet, n, at)),
     },
     closeWithdrawals: { hasWork: () => hasOpenWithdrawals(pool), run: ({ at }) => closeWithdrawals(pool, at) },
     followFreezes: {

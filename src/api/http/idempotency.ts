@@ -18,8 +18,8 @@ import type { Pool } from "../../store/database.ts";
 import {
   answerCall,
   claimCall,
-  HELD_MS,
-  holdCall,
+  LEASE_MS,
+  renewCallLease,
   releaseCall,
   type CallKey,
   type StoredAnswer,
@@ -66,7 +66,7 @@ export function idempotent(api: FastifyInstance, deps: Deps): void {
     if (claim.do === "other_request") throw failure("idempotency_key_reused", undefined);
     if (claim.do === "wait") throw failure("idempotency_in_progress", { retryAfterS: 1 });
     if (claim.do === "answered") return repeat(reply, deps, key, claim.answer);
-    if (mode === "kept") request.heldKey = { call, key, renew: keepHolding(request, deps, call) };
+    if (mode === "kept") request.heldKey = { call, key, renew: keepLease(request, deps, call) };
     return undefined;
   });
   api.addHook("onSend", async (request, reply, payload) => {
@@ -113,12 +113,12 @@ function repeat(reply: FastifyReply, { keys }: Deps, key: string, it: StoredAnsw
   return reply.serializer((text: unknown) => String(text)).send(body.toString("utf8"));
 }
 
-function keepHolding(request: FastifyRequest, { pool, now }: Deps, call: CallKey): NodeJS.Timeout {
+function keepLease(request: FastifyRequest, { pool, now }: Deps, call: CallKey): NodeJS.Timeout {
   const renew = setInterval(() => {
-    holdCall(pool, call, now()).catch((error: Error) =>
+    renewCallLease(pool, call, now()).catch((error: Error) =>
       request.log.warn({ err: error }, "failed to renew the lease on an Idempotency-Key"),
     );
-  }, HELD_MS / 3);
+  }, LEASE_MS / 3);
   return renew.unref();
 }
 

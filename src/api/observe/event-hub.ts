@@ -31,7 +31,7 @@ type HubDeps = { pool: Pool; listener: Listener; now: () => Date; onError: (erro
 
 /** Hints are coalesced to one per topic and second. */
 const HINT_MS = 1_000;
-const HELD_BACK_MS = 100;
+const DELAY_MS = 100;
 const PRUNE_MS = 60_000;
 const HINTS = { [CHANNELS.agents]: "agents", [CHANNELS.artifacts]: "artifacts" } as const;
 
@@ -140,7 +140,7 @@ function createReader(deps: HubDeps, start: Position, deliver: (event: StoredEve
   };
   const lookAgain = (): void => {
     clearTimeout(again);
-    if (!closed) again = setTimeout(wake, HELD_BACK_MS);
+    if (!closed) again = setTimeout(wake, DELAY_MS);
     again?.unref();
   };
   return {

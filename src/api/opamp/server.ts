@@ -78,7 +78,7 @@ export type OpampStats = {
 
 const DEFAULT_HEARTBEAT_MS = 30_000;
 const LATE = { code: "malformed_message", because: "timed out waiting for the rest of a message" } as const;
-const HOLDS_MOST = { code: "server_busy", because: "too much memory is in use by incomplete messages" } as const;
+const OUT_OF_BUFFER = { code: "server_busy", because: "too much memory is in use by incomplete messages" } as const;
 
 export function createOpampServer(deps: OpampDeps): OpampServer {
   const { pool, settings, log, now } = deps;
@@ -105,7 +105,7 @@ export function createOpampServer(deps: OpampDeps): OpampServer {
     sweepMs: deps.sweepMs,
     maxPartialBytes: deps.maxPartialBytes,
     maxPartialMs: deps.maxPartialMs,
-    onPartialCut: (it, isLate) => onRefused({ ...(isLate ? LATE : HOLDS_MOST), ...whoOf(it) }),
+    onPartialCut: (it, isLate) => onRefused({ ...(isLate ? LATE : OUT_OF_BUFFER), ...whoOf(it) }),
     sweepOffers: talk.sweep,
     forgetAway: createForgetOffline({ pool, now, afterMs: settings.agents.forgetAfterMs }),
     forgetWatched: createForgetWatched(deps),

@@ -6,7 +6,7 @@ import { lossesByFleet } from "../../domain/fleet/host-losses.ts";
 import { fleets } from "../../domain/gitops/snapshot.ts";
 import { evaluateNotice, noticeState } from "../../domain/notices.ts";
 import { needsOf, type Need, type NeedFacts } from "../../domain/overview.ts";
-import * as rest from "../../domain/api-schemas/overview.ts";
+import * as schemas from "../../domain/api-schemas/overview.ts";
 import { problems } from "../../domain/api-schemas/problem.ts";
 import { FINAL_STATES, ROLLOUT_STATES, type RolloutState } from "../../domain/rollout/phases.ts";
 import { countPrograms } from "../../store/agent/agent-list.ts";
@@ -39,7 +39,7 @@ import { visibleFleets } from "../auth/authorize.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 
 type OverviewDeps = { pool: Pool; now: () => Date; temporalLinks: TemporalLinks };
-type Overview = z.output<typeof rest.overview>;
+type Overview = z.output<typeof schemas.overview>;
 
 const MOST = 200;
 const ACTIVE = ROLLOUT_STATES.filter((state) => !(FINAL_STATES as readonly RolloutState[]).includes(state));
@@ -54,7 +54,7 @@ export const overviewRoutes =
         tags: ["system"],
         summary: "Get the overview",
         description: "Returns the items that need attention, the active rollouts and overall counts.",
-        response: { ...problems, 200: rest.overview },
+        response: { ...problems, 200: schemas.overview },
       },
       handler: (request) => readOverview(deps, visibleFleets(request)),
     });

@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { fleets } from "../../domain/gitops/snapshot.ts";
-import * as rest from "../../domain/api-schemas/overview.ts";
+import * as schemas from "../../domain/api-schemas/overview.ts";
 import { problems } from "../../domain/api-schemas/problem.ts";
 import type { Db, Pool } from "../../store/database.ts";
 import { readSnapshot } from "../../store/gitops/gitops.ts";
@@ -19,7 +19,7 @@ import {
 import { visibleFleets } from "../auth/authorize.ts";
 import { isWithin, type FleetLimit } from "../../domain/fleet/fleet-patterns.ts";
 
-type Kind = (typeof rest.FOUND_KINDS)[number];
+type Kind = (typeof schemas.FOUND_KINDS)[number];
 
 export const searchRoutes =
   ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
@@ -30,8 +30,8 @@ export const searchRoutes =
       schema: {
         tags: ["system"],
         summary: "Search hosts, fleets, rollouts, commits, releases and depots by name",
-        querystring: rest.searchQuery,
-        response: { ...problems, 200: rest.searchResult },
+        querystring: schemas.searchQuery,
+        response: { ...problems, 200: schemas.searchResult },
       },
       handler: async (request) => search(pool, request.query.q, request.query.limit, visibleFleets(request)),
     });
@@ -56,9 +56,9 @@ async function search(
   text: string,
   limit: number,
   visible: FleetLimit,
-): Promise<z.output<typeof rest.searchResult>> {
+): Promise<z.output<typeof schemas.searchResult>> {
   const all = await Promise.all(
-    rest.FOUND_KINDS.map(async (kind) => ({ kind, found: await SEARCHES[kind](pool, text, limit + 1, visible) })),
+    schemas.FOUND_KINDS.map(async (kind) => ({ kind, found: await SEARCHES[kind](pool, text, limit + 1, visible) })),
   );
   return {
     items: all.flatMap(({ kind, found }) => found.slice(0, limit).map((it) => ({ kind, ...it }))),

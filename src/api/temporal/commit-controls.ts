@@ -10,7 +10,7 @@ import type { StopCause } from "../../domain/rollout/plan/stops.ts";
 import { plural } from "../../domain/plural.ts";
 import { readCompanions } from "../../store/commit/find-commit.ts";
 import { traceCommit, type Traced } from "../../store/commit/commit-status.ts";
-import { addWaitingStop, holdFleet, stopOf, WAITING_DAYS } from "../../store/commit/commit-stops.ts";
+import { addWaitingStop, blockFleet, stopOf, WAITING_DAYS } from "../../store/commit/commit-stops.ts";
 import { describeRollback, readSteps, type FleetStep } from "../../store/commit/stop-steps.ts";
 import { transaction, type Pool } from "../../store/database.ts";
 import { readRollbackReach } from "../../store/rollback/rollback-reach.ts";
@@ -138,7 +138,7 @@ async function take(deps: CommitDeps, call: CommitCall, { status, effect }: Trac
   if (call.dryRun || action === "none" || action === "refused") return outcomeOf(step);
   if (action === "hold" || rollout === undefined) {
     const stop = effect && (await stopOf(effect.impact, step.fleet, status.commit, causeOf(deps, call)));
-    const isHeld = stop !== undefined && (await transaction(deps.pool, (tx) => holdFleet(tx, stop, step.nextN)));
+    const isHeld = stop !== undefined && (await transaction(deps.pool, (tx) => blockFleet(tx, stop, step.nextN)));
     return isHeld ? outcomeOf(step) : refused(step, "a rollout has just started; repeat the request");
   }
   try {

@@ -2,10 +2,10 @@
 import type { z } from "zod";
 import { chosenIn, type Choice, type Choices } from "../../domain/version-choice/choice.ts";
 import type { Fleet } from "../../domain/gitops/kinds.ts";
-import type * as rest from "../../domain/api-schemas/version-choice.ts";
+import type * as schemas from "../../domain/api-schemas/version-choice.ts";
 import type { DroppedChoice } from "../../store/fleet/choices.ts";
 
-type View = z.output<typeof rest.versionChoice>;
+type View = z.output<typeof schemas.versionChoice>;
 export type ChoiceFacts = { choices: Choices; dropped: ReadonlyMap<string, DroppedChoice> };
 
 /** A choice that Git does not allow counts for nothing, and is not shown as one. */

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { chartOf, HOUR_MS, rangeStart, stepMinutes } from "../../domain/delivery/history.ts";
 import { incidentAdvice, incidentText } from "../../domain/delivery/incident.ts";
-import type * as rest from "../../domain/api-schemas/delivery.ts";
+import type * as schemas from "../../domain/api-schemas/delivery.ts";
 import type { Pool } from "../../store/database.ts";
 import { readMarkers, readPeriods } from "../../store/delivery/history.ts";
 import type { OpenIncident } from "../../store/delivery/incidents.ts";
@@ -16,7 +16,7 @@ export const showIncident = ({
   since,
   checkedAt,
   rollout,
-}: OpenIncident): z.output<typeof rest.deliveryIncident> => ({
+}: OpenIncident): z.output<typeof schemas.deliveryIncident> => ({
   since: since.toISOString(),
   checkedAt: checkedAt.toISOString(),
   message: incidentText(losses),
@@ -32,7 +32,7 @@ export async function showFlowHistory(
   fleet: string,
   hours: number,
   nowMs: number,
-): Promise<z.output<typeof rest.flowHistory>> {
+): Promise<z.output<typeof schemas.flowHistory>> {
   const fromMs = rangeStart(hours, stepMinutes(hours), nowMs);
   const [periods, watched, markers] = await Promise.all([
     readPeriods(pool, fleet, fromMs, nowMs),

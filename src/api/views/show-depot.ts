@@ -1,6 +1,6 @@
 /** Rows of depots as the API shows them. */
 import type { z } from "zod";
-import type * as rest from "../../domain/api-schemas/depot.ts";
+import type * as schemas from "../../domain/api-schemas/depot.ts";
 import type { DepotRow } from "../../store/depot/depots.ts";
 import type { Running, Stock } from "../../store/depot/depot-view.ts";
 
@@ -12,7 +12,7 @@ export function leastFree({ disks }: Pick<DepotRow, "disks">): number | null {
   return free.length === 0 ? null : Math.min(...free);
 }
 
-export const showDepot = (depot: DepotRow, stock: Stock | undefined): z.output<typeof rest.depot> => ({
+export const showDepot = (depot: DepotRow, stock: Stock | undefined): z.output<typeof schemas.depot> => ({
   nodeId: depot.nodeId,
   zone: depot.zone,
   controlUrl: depot.controlUrl,
@@ -32,7 +32,7 @@ export const showDepot = (depot: DepotRow, stock: Stock | undefined): z.output<t
   capacity: capacityOf(depot, stock),
 });
 
-function capacityOf(depot: DepotRow, stock: Stock | undefined): z.output<typeof rest.depot>["capacity"] {
+function capacityOf(depot: DepotRow, stock: Stock | undefined): z.output<typeof schemas.depot>["capacity"] {
   const freeBytes = leastFree(depot);
   if (freeBytes === null || stock === undefined) return null;
   // a node that drains gets nothing new
@@ -43,7 +43,7 @@ function capacityOf(depot: DepotRow, stock: Stock | undefined): z.output<typeof 
   return { freeBytes, missingBytes, freeAfterBytes, releasesLeft };
 }
 
-export function showRunning(it: Running, now: Date): z.output<typeof rest.running> {
+export function showRunning(it: Running, now: Date): z.output<typeof schemas.running> {
   const seconds = (now.getTime() - it.startedAt.getTime()) / 1_000;
   const { moved, all } = it.bytes;
   const etaSeconds = moved > 0 && seconds > 0 ? Math.ceil(((all - moved) * seconds) / moved) : null;

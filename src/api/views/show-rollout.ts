@@ -1,6 +1,6 @@
 /** Rollouts as the API shows them: list summaries and details. */
 import type { z } from "zod";
-import type * as rest from "../../domain/api-schemas/rollout.ts";
+import type * as schemas from "../../domain/api-schemas/rollout.ts";
 import { CONTROL_NAMES } from "../../domain/api-schemas/rollout.ts";
 import { allowDown, type Share } from "../../domain/gitops/share.ts";
 import { promotionWait, type Promotion } from "../../domain/promotion/promotion.ts";
@@ -26,7 +26,7 @@ import { readTroubles } from "../../store/rollout/host-watches.ts";
 import { readSlots } from "../../store/rollout/slots.ts";
 import { readWaveFacts, type WaveFacts } from "../../store/views/rollout-facts.ts";
 import { readFromVersions, readOrigin } from "../../store/views/rollout-origin.ts";
-import { readEnds, readNoWayBack } from "../../store/views/rollout-groups.ts";
+import { readEnds, readWithoutRollbackTarget } from "../../store/views/rollout-groups.ts";
 import { countUntouched } from "../../store/views/untouched-hosts.ts";
 import type { RolloutDetail, RolloutSummary, WaveView } from "../../store/rollout/rollouts.ts";
 import { readMembers } from "../../store/rollout/wave-hosts.ts";
@@ -40,8 +40,8 @@ import { showUnresolved } from "./show-unresolved.ts";
 import { showWindowTimes } from "./show-window.ts";
 
 export type TemporalLinks = { uiUrl?: string; namespace: string };
-type Summary = z.output<typeof rest.rolloutSummary>;
-type Detail = z.output<typeof rest.rolloutDetail>;
+type Summary = z.output<typeof schemas.rolloutSummary>;
+type Detail = z.output<typeof schemas.rolloutDetail>;
 
 /** `isChecking`: all offers wait for the restore check. */
 export function showSummary(it: RolloutSummary, links: TemporalLinks, isChecking: boolean): Summary {
@@ -116,7 +116,7 @@ export async function showDetail(
   const [ends, noWayBack, byWave, window, slots, from, origin, frozen] = await Promise.all([
     readEnds(pool, it.fleet, it.n),
     // A catch-up has no rollback.
-    it.kind === "catch_up" ? [] : readNoWayBack(pool, it.fleet, it.n),
+    it.kind === "catch_up" ? [] : readWithoutRollbackTarget(pool, it.fleet, it.n),
     readWaveFacts(pool, it, now),
     readWindow(pool, it, now),
     readSlots(pool, it),

@@ -14,7 +14,7 @@ export type Rollout = Schemas["RolloutDetail"];
 type Wave = Rollout["waves"][number];
 
 /** Whether the displayed state is current. */
-export type Live = { is: true; at: string } | { is: false; since: string; why: string };
+export type Freshness = { is: true; at: string } | { is: false; since: string; why: string };
 export type Look = { columns: number; rows: number; paint: Paint; isUnicode: boolean };
 
 /** Shape and word say the state, colour only helps. */
@@ -58,7 +58,7 @@ export function bar(hosts: HostCounts, all: number, isUnicode: boolean, width = 
 const nextStep = ({ next }: Rollout): string => (next === null ? "no action pending" : nextText(next));
 
 /** The lines to draw, limited to the terminal's width and height. */
-export function frame(it: Rollout, live: Live, look: Look): string[] {
+export function frame(it: Rollout, live: Freshness, look: Look): string[] {
   const { columns, rows, paint, isUnicode } = look;
   const line = (text: string): string => cut(plain(text), columns);
   const name = `${it.fleet}/${it.n}  ${it.version ?? "configuration"}  commit ${it.commit.slice(0, 7)}`;

@@ -7,16 +7,16 @@ import { visible, type Paint } from "../output/terminal.ts";
 import type { ReadRevision } from "../repo/revision.ts";
 import type { TestOptions } from "./options.ts";
 import type { Located, Result } from "./results.ts";
-import { STATUSES, type Status } from "./run-test.ts";
+import { TEST_STATUSES, type TestStatus } from "./run-test.ts";
 
 export type TestReport = Pick<ReadRevision, "shown" | "rooted"> & {
   results: Result[];
   notes: string[];
   /** The statuses that fail the command. */
-  failing: readonly Status[];
+  failing: readonly TestStatus[];
 };
 
-const LABELS: Record<Status, [string, Parameters<Paint>[0]]> = {
+const LABELS: Record<TestStatus, [string, Parameters<Paint>[0]]> = {
   passed: ["PASS", "green"],
   failed: ["FAIL", "red"],
   error: ["ERROR", "red"],
@@ -25,7 +25,7 @@ const LABELS: Record<Status, [string, Parameters<Paint>[0]]> = {
   changed: ["DIFF", "yellow"],
   unchanged: ["SAME", "green"],
 };
-const COUNTED: Partial<Record<Status, string>> = { error: "could not run", unchecked: "without expectations" };
+const COUNTED: Partial<Record<TestStatus, string>> = { error: "could not run", unchecked: "without expectations" };
 const INDENT = " ".repeat(8);
 
 export const noPaint: Paint = (_, text) => text;
@@ -56,7 +56,7 @@ function textOf({ results, notes, shown }: TestReport, paint: Paint): string[] {
 }
 
 function summaryOf(results: readonly Result[]): string {
-  const counts = STATUSES.flatMap((status) => {
+  const counts = TEST_STATUSES.flatMap((status) => {
     const { length } = results.filter((it) => it.status === status);
     return length === 0 ? [] : [`${length} ${COUNTED[status] ?? status}`];
   });

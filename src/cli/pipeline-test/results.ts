@@ -3,7 +3,7 @@ import type { Position } from "../../domain/gitops/parse/yaml-convert.ts";
 import { headerMask } from "../../domain/pipeline-test/header-checks.ts";
 import type { PipelineTest } from "../../domain/pipeline-test/read-tests.ts";
 import { yamlOf } from "../../domain/pipeline-test/record-text.ts";
-import type { Outcome, Status } from "./run-test.ts";
+import type { Outcome, TestStatus } from "./run-test.ts";
 import type { TestFile } from "./test-files.ts";
 
 export type Located = Position & { source: string; message: string; diff: string[] };
@@ -12,7 +12,7 @@ export type Result = {
   file: string;
   line: number;
   name: string;
-  status: Status;
+  status: TestStatus;
   seconds: number;
   collectors: string[];
   problems: Located[];

@@ -22,8 +22,8 @@ import type { FindSubject, Subject } from "./subject.ts";
 import { readFeeds, type TestFile } from "./test-files.ts";
 
 /** `error`: the test gave no verdict. `unchecked`: it ran, but has no expectation and no snapshot. */
-export const STATUSES = ["failed", "error", "changed", "passed", "updated", "unchanged", "unchecked"] as const;
-export type Status = (typeof STATUSES)[number];
+export const TEST_STATUSES = ["failed", "error", "changed", "passed", "updated", "unchanged", "unchecked"] as const;
+export type TestStatus = (typeof TEST_STATUSES)[number];
 
 export type Base = { ref: string; subject: FindSubject };
 export type Suite = {
@@ -39,7 +39,7 @@ export type Suite = {
 };
 
 /** The problems of a test that passed are warnings. */
-type Finding = { status: Status; problems: Problem[]; output?: PlainMap };
+type Finding = { status: TestStatus; problems: Problem[]; output?: PlainMap };
 export type Outcome = Finding & { collectors: string[]; logged: string[] };
 type Run = Suite & { spec: TestSpec; feeds: Feed[]; fromMs: number; collectors: Set<string>; logged: Set<string> };
 /** `fed` is all that the collectors got, which includes span metrics. */

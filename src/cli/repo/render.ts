@@ -183,7 +183,7 @@ function fleetOf(verdict: Verdict, name: string, { label }: ReadRevision): Fleet
 
 /** Agents in the form of samples. Throws CannotRun. */
 async function readAgents(file: string): Promise<Sample[]> {
-  const { issues, samples } = readGitopsFile({ file, holds: "samples", bytes: await readFile(file) });
+  const { issues, samples } = readGitopsFile({ file, contains: "samples", bytes: await readFile(file) });
   const [first] = issues;
   if (first !== undefined) {
     const hint = first.hint === undefined ? "" : ` (${first.hint})`;

@@ -7,7 +7,7 @@ import type { FleetView, Rollout, TourApi } from "./api.ts";
 const REDRAW_MS = 500;
 const BAR = 40;
 
-export type Live = { stop(): void };
+export type LiveDisplay = { stop(): void };
 
 /** Draws until `stop`. On a terminal the picture is drawn in place; elsewhere only changes are printed.
  * `serverFailure`: why the server is down, if its log says so. */
@@ -16,7 +16,7 @@ export function showLive(
   links: readonly string[],
   say: (line: string) => void,
   serverFailure: () => string | undefined,
-): Live {
+): LiveDisplay {
   const stopping = new AbortController();
   const inPlace = process.stdout.isTTY;
   const draw = async (): Promise<void> => {

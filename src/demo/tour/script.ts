@@ -53,7 +53,7 @@ export async function runTour(stage: Stage, say: (line: string) => void, recordT
     await invalidCommit(tour);
     await commitThroughKills(tour);
     await badRelease(tour);
-    await revertLiftsHold(tour);
+    await revertUnblocks(tour);
     await rollbackInTheMiddle(tour);
     await chooseVersion(tour, 5);
     await loseData(tour, 6);
@@ -208,7 +208,7 @@ async function badRelease(tour: Tour): Promise<void> {
   await facts.check("five more Git syncs start no rollout", () => rolloutCount(tour, 3));
 }
 
-async function revertLiftsHold(tour: Tour): Promise<void> {
+async function revertUnblocks(tour: Tour): Promise<void> {
   const { facts, api, stage } = tour;
   facts.chapter("A revert unblocks the fleet without a rollout");
   const commit = await stage.repository.revert(1);

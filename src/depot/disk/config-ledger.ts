@@ -12,7 +12,7 @@ import { setDigest } from "../wire.ts";
 
 const CONFIG = "artifact-config.json";
 const INSTALLATION = "installation.json";
-const HOLDS = "holds.json";
+const PINS_FILE = "holds.json";
 
 const entry = z.strictObject({
   v: z.literal(1),
@@ -27,7 +27,7 @@ const entry = z.strictObject({
   held: z.array(z.string()).default([]),
   heldDigest: z.string().optional(),
 });
-const holds = z.strictObject({ v: z.literal(1), epoch: z.uuid(), generation: z.int(), held: z.array(z.string()) });
+const pins = z.strictObject({ v: z.literal(1), epoch: z.uuid(), generation: z.int(), held: z.array(z.string()) });
 const installation = z.strictObject({ v: z.literal(1), epoch: z.uuid() });
 
 export type LedgerEntry = {
@@ -49,10 +49,10 @@ export type LedgerState =
   | { kind: "unreadable"; path: string; epoch?: string };
 
 type Read<T> = { is: "read"; value: T } | { is: "none" } | { is: "unreadable"; why: string };
-type OnDisk = { path: string; config: Read<LedgerEntry>; epoch: Read<string>; holds: Read<z.infer<typeof holds>> };
+type OnDisk = { path: string; config: Read<LedgerEntry>; epoch: Read<string>; pins: Read<z.infer<typeof pins>> };
 export type Loaded = {
   state: LedgerState;
-  holds: Pins;
+  pins: Pins;
   /** Disks that do not have the configuration that counts. */
   behind: Disk[];
   doubts: string[];
@@ -72,14 +72,14 @@ export async function loadLedger(disks: readonly Disk[]): Promise<Loaded> {
   const doubtsOf = (...read: readonly Read<unknown>[]) =>
     read.flatMap((it) => (it.is === "unreadable" ? [it.why] : []));
   const doubts = found.flatMap(({ path, config, epoch }) => doubtsOf(config, epoch).map((why) => `${path}: ${why}`));
-  const lostHolds = found.flatMap(({ path, holds: read }) => doubtsOf(read).map((why) => `${path}: ${why}`));
-  const held = found.flatMap(({ holds: read }) => (read.is === "read" ? [read.value] : []));
+  const lostPins = found.flatMap(({ path, pins: read }) => doubtsOf(read).map((why) => `${path}: ${why}`));
+  const held = found.flatMap(({ pins: read }) => (read.is === "read" ? [read.value] : []));
   const newest = newestOf(entries);
   return {
     behind: disks.filter((_, i) => !isSame(found[i]?.config, newest)),
     state: together(disks.length, entries, epochs, join(found[0]?.path ?? "", CONFIG), doubts),
-    holds: newestPins([...entries, ...held]),
-    doubts: [...doubts, ...lostHolds],
+    pins: newestPins([...entries, ...held]),
+    doubts: [...doubts, ...lostPins],
   };
 }
 
@@ -121,7 +121,7 @@ async function readDisk(disk: Disk): Promise<OnDisk> {
     path: disk.path,
     config: await read(CONFIG, parseEntry),
     epoch: await read(INSTALLATION, (text) => installation.parse(JSON.parse(text)).epoch),
-    holds: await read(HOLDS, (text) => holds.parse(JSON.parse(text))),
+    pins: await read(PINS_FILE, (text) => pins.parse(JSON.parse(text))),
   };
 }
 
@@ -136,7 +136,7 @@ export async function saveLedger(disks: readonly Disk[], next: LedgerEntry): Pro
   const results = await Promise.allSettled(
     disks.map(async (disk) => {
       await replaceFile(disk, INSTALLATION, { v: 1, epoch: next.epoch });
-      await saveHolds(disk, next);
+      await savePins(disk, next);
       await replaceFile(disk, CONFIG, { v: 1, ...next });
       return disk;
     }),
@@ -145,13 +145,13 @@ export async function saveLedger(disks: readonly Disk[], next: LedgerEntry): Pro
 }
 
 /** Pins are written before their configuration, so that a kill in between leaves too many pins, never too few. */
-const saveHolds = (disk: Disk, { epoch, generation, held }: Pins & { epoch: string }): Promise<void> =>
-  replaceFile(disk, HOLDS, { v: 1, epoch, generation, held });
+const savePins = (disk: Disk, { epoch, generation, held }: Pins & { epoch: string }): Promise<void> =>
+  replaceFile(disk, PINS_FILE, { v: 1, epoch, generation, held });
 
 /** Remembers the installation on disks that hold files of an unknown one (`adopt`). */
 export async function saveEpoch(disks: readonly Disk[], epoch: string, held: Pins): Promise<void> {
   for (const disk of disks) {
     await replaceFile(disk, INSTALLATION, { v: 1, epoch });
-    await saveHolds(disk, { ...held, epoch });
+    await savePins(disk, { ...held, epoch });
   }
 }

@@ -25,7 +25,7 @@ export function createHashLocks(): { hold<T>(key: string, work: () => Promise<T>
 }
 
 /** A read-write lock. A waiting writer blocks new readers, so that it cannot starve. */
-export function createGate(): {
+export function createReadWriteLock(): {
   share<T>(work: () => Promise<T>): Promise<T>;
   alone<T>(work: () => Promise<T>): Promise<T>;
 } {

@@ -7,7 +7,7 @@ import { Readable } from "node:stream";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { rangeOf } from "../../domain/artifact/range.ts";
 import { TRANSFER_CLASSES, type TransferClass } from "../../domain/depot/token-bucket.ts";
-import { flowed, FLOOR, NO_TRICKLE, type Floor } from "../../domain/depot/slow-transfer.ts";
+import { afterChunk, FLOOR, EMPTY_WINDOW, type Floor } from "../../domain/depot/slow-transfer.ts";
 import { failure } from "../../domain/errors.ts";
 import { baseServer, digestOf, type ListenerOptions } from "./listener.ts";
 import type { Meter } from "../transfer/meter.ts";
@@ -89,7 +89,7 @@ async function* outgoing(
   meter: Meter,
   gone: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  let flow = NO_TRICKLE;
+  let flow = EMPTY_WINDOW;
   for await (const piece of pieces) {
     for (let at = 0; at < piece.length; at += outlet.slice) {
       const slice = piece.subarray(at, at + outlet.slice);
@@ -98,7 +98,7 @@ async function* outgoing(
       meter.add("out", transferClass, slice.length);
       const givenMs = monotonicMs();
       yield slice;
-      const next = flowed(flow, monotonicMs() - givenMs, slice.length, floor);
+      const next = afterChunk(flow, monotonicMs() - givenMs, slice.length, floor);
       if (next === undefined)
         throw new Error(`the client read less than ${floor.minBytes} bytes in ${floor.windowMs / 1_000} s`);
       flow = next;

@@ -1,7 +1,7 @@
 /** Streams bytes from a source or a sender into an upload, within our bandwidth limit and above a minimum rate. */
 import type { Readable } from "node:stream";
 import { failure, type Failure } from "../../domain/errors.ts";
-import { flowed, NO_TRICKLE, type Floor } from "../../domain/depot/slow-transfer.ts";
+import { afterChunk, EMPTY_WINDOW, type Floor } from "../../domain/depot/slow-transfer.ts";
 import type { ReadAnswer } from "../client.ts";
 import type { RateLimit } from "./rate-limit.ts";
 import type { Upload } from "./upload.ts";
@@ -85,10 +85,10 @@ export async function drainInto(body: Readable, upload: Upload, drain: Drain): P
 
 /** Yields chunks within the bandwidth limit. Throws if the sender is below the minimum rate. */
 async function* arriving(body: Readable, { pace, floor, monotonicMs, signal }: Drain): AsyncGenerator<Buffer> {
-  let flow = NO_TRICKLE;
+  let flow = EMPTY_WINDOW;
   let askedMs = monotonicMs();
   for await (const piece of body as AsyncIterable<Buffer>) {
-    const next = flowed(flow, monotonicMs() - askedMs, piece.length, floor);
+    const next = afterChunk(flow, monotonicMs() - askedMs, piece.length, floor);
     if (next === undefined)
       throw new Error(`the peer sent less than ${floor.minBytes} bytes in ${floor.windowMs / 1_000} s`);
     flow = next;

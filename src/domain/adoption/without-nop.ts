@@ -15,14 +15,14 @@ export function withoutIdlePipeline<F extends { path: string; content: string }>
 ): F[] {
   const standard = hostFiles({ publicUrl: "", transport: "websocket" }, layout).find(({ name }) => name === "base");
   return files.map((file) => {
-    if (file.path === layout.paths.supervisor) return { ...file, content: withGate(file.content) };
+    if (file.path === layout.paths.supervisor) return { ...file, content: withFeatureGate(file.content) };
     return file.path === standard?.path && file.content === standard.content
       ? { ...file, content: withoutNop(file.content) }
       : file;
   });
 }
 
-const withGate = (text: string): string =>
+const withFeatureGate = (text: string): string =>
   editYaml(text, (document) => {
     const args = document.getIn(ARGS);
     if (!isSeq(args)) document.setIn(ARGS, [NO_PIPELINES]);

@@ -3,7 +3,7 @@ import { blocker, blockersOf, blocking, intentOf, type Blocker } from "../rollou
 import { classifyAgent } from "./classify.ts";
 import { healthAfter, unhealthyComponents } from "./health-since.ts";
 import { EARLY_MESSAGES, evaluateOwnership, needsFullState, type Claim, type Owner } from "./identity.ts";
-import { isLost, mayLeave, tokenIsHalfSpent, type OfferDirection } from "./offer-gate.ts";
+import { isLost, mayLeave, tokenIsHalfSpent, type OfferDirection } from "./offer-check.ts";
 import type { Holds } from "../rollout/holds.ts";
 
 describe("classification", () => {

@@ -94,7 +94,7 @@ export function snippetScript({ files, next }: EnrollmentSnippet): string {
   const END = "END_OF_FILE";
   return [
     "#!/bin/sh",
-    "# Enrolls this host by writing the files below over any existing ones. Run it as root, then delete it: it holds a token.",
+    "# Enrolls this host by writing the files below over any existing ones. Run it as root, then delete it: it contains a token.",
     "set -eu",
     'put() { mkdir -p "$(dirname "${PREFIX:-}$2")"; (umask 077; cat >"${PREFIX:-}$2"); chmod "$1" "${PREFIX:-}$2"; }',
     ...files.map(({ path, mode, content }) => `\nput ${mode} ${path} <<'${END}'\n${content}${END}`),

@@ -29,7 +29,7 @@ function redact(value: unknown, sent: readonly unknown[], walk: Walk): unknown {
   if (Array.isArray(value)) return redactList(value, sent, walk);
   if (isMap(value)) return redactMap(value, sent, walk);
   // A scalar replaced a structure that had an expression, so any part of it may be secret.
-  if (sent.some(holdsExpression)) return MASK;
+  if (sent.some(containsExpression)) return MASK;
   if (value === null || typeof value === "boolean" || value === "") return value;
   if (typeof value === "string" && value !== "[REDACTED]")
     for (const secret of certainSecretsOf({ text: value, place }).filter(isDistinctive)) learned.add(secret);
@@ -55,7 +55,7 @@ function redactList(value: readonly unknown[], sent: readonly unknown[], walk: W
   const lists = sent.filter(Array.isArray) as unknown[][];
   const fitting = lists.filter((list) => list.length === value.length);
   // If the length of the list changed, any item may be the one that had an expression.
-  const isUnsure = lists.some((list) => list.length !== value.length && list.some(holdsExpression));
+  const isUnsure = lists.some((list) => list.length !== value.length && list.some(containsExpression));
   const inner = (i: number): Walk => ({
     ...walk,
     place: itemPlace(walk.place, value[i - 1], value[i]),
@@ -79,10 +79,10 @@ class AsSent {
   }
 }
 
-const holdsExpression = (value: unknown): boolean =>
+const containsExpression = (value: unknown): boolean =>
   hasExpression(value) ||
-  (Array.isArray(value) && value.some(holdsExpression)) ||
-  (isMap(value) && Object.values(value).some(holdsExpression));
+  (Array.isArray(value) && value.some(containsExpression)) ||
+  (isMap(value) && Object.values(value).some(containsExpression));
 
 /** Remembers the expansion, if the text has exactly one expression. */
 function learn(expression: string, value: unknown, learned: Set<string>): void {

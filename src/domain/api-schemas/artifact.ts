@@ -1,6 +1,6 @@
 /** Artifacts as the API shows them, and what one depot answers. */
 import { z } from "zod";
-import { REPLICATION_WORDS } from "../artifact/replication-state.ts";
+import { REPLICATION_STATES } from "../artifact/replication-state.ts";
 import { nodeStatus } from "../depot/node-status.ts";
 import { SCRUB_KINDS } from "../depot/scrub-plan.ts";
 import { codedError } from "./codes.ts";
@@ -43,7 +43,7 @@ export const artifact = z.object({
   ),
   staged: z.array(z.string()).describe("Hosts that have the artifact in their staging directory."),
   replication: z
-    .enum(REPLICATION_WORDS)
+    .enum(REPLICATION_STATES)
     .describe(
       "`replicated`: on every healthy disk of every reachable depot that accepts copies, and on at least " +
         "`minCopies` depots. `degraded`: on fewer than `minCopies` depots. `partial`: enough copies, but a " +

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { describeStands, wantedCopies, type ArtifactAvailability } from "./describe-availability.ts";
+import { describeAvailability, wantedCopies, type ArtifactAvailability } from "./describe-availability.ts";
 
-const stand = (change: Partial<ArtifactAvailability> = {}): ArtifactAvailability => ({
+const artifact = (change: Partial<ArtifactAvailability> = {}): ArtifactAvailability => ({
   name: "otelcol 0.162.0 linux_amd64",
   state: "verified",
   error: "",
@@ -11,11 +11,11 @@ const stand = (change: Partial<ArtifactAvailability> = {}): ArtifactAvailability
   staged: false,
   ...change,
 });
-const of = (...changes: Partial<ArtifactAvailability>[]) => describeStands(changes.map(stand), 3);
+const of = (...changes: Partial<ArtifactAvailability>[]) => describeAvailability(changes.map(artifact), 3);
 
 test("a fully replicated artifact has no message", () => {
   expect(of({}, { have: ["d1", "d2", "d3", "d4"], lack: ["d5"] })).toBeNull();
-  expect(describeStands([], 3)).toBeNull();
+  expect(describeAvailability([], 3)).toBeNull();
 });
 
 test.each<[string, Partial<ArtifactAvailability>, number]>([
@@ -23,7 +23,7 @@ test.each<[string, Partial<ArtifactAvailability>, number]>([
   ["as many as answer", { have: ["d1"], lack: ["d2"] }, 2],
   ["nodes that do not answer block nobody", { have: ["d1"], silent: ["d2", "d3"] }, 1],
   ["one at least, also when nobody answers", { have: [], silent: ["d1"] }, 1],
-])("a wave needs %s", (_what, change, want) => expect(wantedCopies(stand(change), 3)).toBe(want));
+])("a wave needs %s", (_what, change, want) => expect(wantedCopies(artifact(change), 3)).toBe(want));
 
 test.each<[string, Partial<ArtifactAvailability>, object]>([
   [

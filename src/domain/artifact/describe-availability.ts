@@ -32,9 +32,12 @@ export function wantedCopies({ have, lack }: ArtifactAvailability, minCopies: nu
 }
 
 /** Describes the artifact in the worst state and counts the others. Null: all have enough copies. */
-export function describeStands(stands: readonly ArtifactAvailability[], minCopies: number): ArtifactsNote | null {
-  const notes = stands
-    .map((stand) => describeStand(stand, minCopies))
+export function describeAvailability(
+  artifacts: readonly ArtifactAvailability[],
+  minCopies: number,
+): ArtifactsNote | null {
+  const notes = artifacts
+    .map((artifact) => describeArtifact(artifact, minCopies))
     .filter((note) => note !== null)
     .toSorted((a, b) => a.rank - b.rank);
   const [worst] = notes;
@@ -46,8 +49,8 @@ export function describeStands(stands: readonly ArtifactAvailability[], minCopie
 
 type Ranked = ArtifactsNote & { rank: number };
 
-function describeStand(stand: ArtifactAvailability, minCopies: number): Ranked | null {
-  const { name, state, error, have, lack, staged } = stand;
+function describeArtifact(artifact: ArtifactAvailability, minCopies: number): Ranked | null {
+  const { name, state, error, have, lack, staged } = artifact;
   const failed = error === "" ? "" : `; last error: ${error}`;
   if (state !== "verified")
     return {
@@ -56,8 +59,8 @@ function describeStand(stand: ArtifactAvailability, minCopies: number): Ranked |
       next: `${name} is verified`,
       lost: false,
     };
-  if (have.length === 0 && !staged) return lostStand(stand, failed);
-  const want = wantedCopies(stand, minCopies);
+  if (have.length === 0 && !staged) return describeLost(artifact, failed);
+  const want = wantedCopies(artifact, minCopies);
   if (have.length < want)
     return {
       rank: 2,
@@ -68,13 +71,13 @@ function describeStand(stand: ArtifactAvailability, minCopies: number): Ranked |
   if (have.length >= minCopies) return null;
   return {
     rank: 3,
-    says: `degraded: ${name} is on ${have.length} of ${plural(minCopies, "required depot")}${names(have)}${silence(stand)}`,
+    says: `degraded: ${name} is on ${have.length} of ${plural(minCopies, "required depot")}${names(have)}${silence(artifact)}`,
     next: "more depots become reachable or are added",
     lost: false,
   };
 }
 
-function lostStand({ name, lack, silent }: ArtifactAvailability, failed: string): Ranked {
+function describeLost({ name, lack, silent }: ArtifactAvailability, failed: string): Ranked {
   const asked =
     lack.length === 0 ? "no depot is reachable" : `${lack.join(", ")} ${lack.length === 1 ? "lacks" : "lack"} it`;
   return {

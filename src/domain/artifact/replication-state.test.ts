@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
-  REPLICATION_WORDS,
-  replicationWord,
+  REPLICATION_STATES,
+  replicationHealthOf,
   whatHappened,
   type CopyCounts,
   type ReplicationHealth,
@@ -29,16 +29,17 @@ describe("an artifact's replication status", () => {
     ["the same, and it is coming", { have: 3, lacking: 1, pending: 1 }, "healing"],
     ["everywhere", { have: 3 }, "replicated"],
   ])("%s", (_, it, word) => {
-    expect(replicationWord(true, counts(it), 3)).toBe(word);
+    expect(replicationHealthOf(true, counts(it), 3)).toBe(word);
   });
-  test("is absent for an unneeded artifact", () => expect(replicationWord(false, counts({ have: 3 }), 3)).toBe("none"));
+  test("is absent for an unneeded artifact", () =>
+    expect(replicationHealthOf(false, counts({ have: 3 }), 3)).toBe("none"));
 
   test("is never replicated while a reachable node lacks it, or too few have it [D31]", () => {
     const some = fc.nat(6);
     const any = fc.record({ have: some, lacking: some, silent: some, staged: some, pending: some });
     fc.assert(
       fc.property(any, fc.integer({ min: 1, max: 5 }), (it, minCopies) => {
-        if (replicationWord(true, it, minCopies) !== "replicated") return;
+        if (replicationHealthOf(true, it, minCopies) !== "replicated") return;
         expect(it.lacking).toBe(0);
         expect(it.have).toBeGreaterThanOrEqual(minCopies);
       }),
@@ -64,7 +65,7 @@ describe("a change of replication status", () => {
     expect(whatHappened(before, after)).toEqual(kind === undefined ? undefined : { kind, tell });
   });
   test("always notifies if it worsens to an unhealthy status", () => {
-    for (const before of REPLICATION_WORDS)
+    for (const before of REPLICATION_STATES)
       if (before !== "lost") expect(whatHappened(before, "lost")).toEqual({ kind: "lost", tell: true });
   });
 });

@@ -2,7 +2,7 @@
  * An artifact's replication state. It is never `replicated` while a reachable depot that should have it lacks it on
  * any healthy disk. Unreachable depots do not count.
  */
-export const REPLICATION_WORDS = [
+export const REPLICATION_STATES = [
   "none",
   "lost",
   "unreachable",
@@ -16,7 +16,7 @@ export const REPLICATION_WORDS = [
  * `degraded`: on fewer than `minCopies` depots. `partial`: enough copies, but a reachable depot lacks one. `healing`:
  * like `partial`, with transfers running. `replicated`: on every depot.
  */
-export type ReplicationHealth = (typeof REPLICATION_WORDS)[number];
+export type ReplicationHealth = (typeof REPLICATION_STATES)[number];
 
 /** Counts of nodes, removed ones left out. */
 export type CopyCounts = {
@@ -32,7 +32,7 @@ export type CopyCounts = {
   pending: number;
 };
 
-export function replicationWord(wanted: boolean, it: CopyCounts, minCopies: number): ReplicationHealth {
+export function replicationHealthOf(wanted: boolean, it: CopyCounts, minCopies: number): ReplicationHealth {
   if (!wanted) return "none";
   if (it.have === 0) return it.staged > 0 ? "none" : it.silent > 0 ? "unreachable" : "lost";
   if (it.have < minCopies) return "degraded";

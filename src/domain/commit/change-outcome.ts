@@ -5,21 +5,21 @@
 import type { SettingChange, Settings } from "../rollout/plan/config-changes.ts";
 
 /** `partial`: some of the change is kept. `replaced`: none is, and the old state is not back either. */
-export type Fate = "kept" | "partial" | "replaced" | "reverted";
+export type ChangeOutcome = "kept" | "partial" | "replaced" | "reverted";
 
-export const hasAny = (fate: Fate): boolean => fate === "kept" || fate === "partial";
+export const isAnyKept = (outcome: ChangeOutcome): boolean => outcome === "kept" || outcome === "partial";
 
-export const fateOfValue = (was: string | null, is: string | null, now: string | null): Fate =>
+export const outcomeOfValue = (was: string | null, is: string | null, now: string | null): ChangeOutcome =>
   now === is ? "kept" : now === was ? "reverted" : "replaced";
 
-export function combineFates(fates: readonly Fate[]): Fate {
-  if (fates.every((fate) => fate === "kept")) return "kept";
-  if (fates.some(hasAny)) return "partial";
-  return fates.includes("replaced") ? "replaced" : "reverted";
+export function combineOutcomes(outcomes: readonly ChangeOutcome[]): ChangeOutcome {
+  if (outcomes.every((outcome) => outcome === "kept")) return "kept";
+  if (outcomes.some(isAnyKept)) return "partial";
+  return outcomes.includes("replaced") ? "replaced" : "reverted";
 }
 
-export const fateOfSettings = (changes: readonly SettingChange[], now: Settings): Fate =>
-  combineFates(changes.map(({ path, was, is }) => fateOfValue(was, is, now.get(path) ?? null)));
+export const outcomeOfSettings = (changes: readonly SettingChange[], now: Settings): ChangeOutcome =>
+  combineOutcomes(changes.map(({ path, was, is }) => outcomeOfValue(was, is, now.get(path) ?? null)));
 
 /** Like `lineSum`, but over pairs of neighboring lines, so that a reordered pipeline has another sum. */
 export function linePairSum(bytes: Uint8Array = new Uint8Array()): number {

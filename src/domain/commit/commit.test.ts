@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { changesBetween, settingsOf } from "../rollout/plan/config-changes.ts";
 import { arrivals, newEntries } from "./ancestry.ts";
-import { fateOfSettings, linePairSum } from "./change-outcome.ts";
+import { outcomeOfSettings, linePairSum } from "./change-outcome.ts";
 import { countHosts, progressOf, type FleetFacts, type FleetRollout } from "./fleet-progress.ts";
 
 const settings = (tree: object) => settingsOf(tree, (text) => text);
@@ -13,9 +13,9 @@ test.each([
   [{ a: 2, list: [1] }, "partial"],
   [{ a: 3, list: [1] }, "replaced"],
   [{ a: 1, list: [1, 3] }, "reverted"],
-])("a change in %j is %s", (now, fate) => {
+])("a change in %j is %s", (now, outcome) => {
   const changes = changesBetween(settings({ a: 1, list: [1] }), settings({ a: 2, list: [1, 2] }));
-  expect(fateOfSettings(changes, settings(now))).toBe(fate);
+  expect(outcomeOfSettings(changes, settings(now))).toBe(outcome);
 });
 
 test("hosts share a comparison if they change alike, but not if lines are only reordered", () => {
@@ -71,11 +71,11 @@ test.each<[string, Partial<FleetFacts>]>([
   ["stopped", { carriers: [rollout({ ending: "rollback" })] }],
   ["stopped", { carriers: [rollout({ state: "failed" })] }],
   ["rolling_out", { carriers: [rollout({ state: "aborted" }), rollout({ n: 2 })] }],
-  ["rolling_out", { fate: "replaced", plan: "queued", own: { rollout: rollout({}), isComplete: false } }],
-  ["superseded", { fate: "partial", own: { rollout: rollout({ state: "succeeded" }), isComplete: false } }],
-  ["rolled_out", { fate: "replaced", own: { rollout: rollout({ state: "succeeded" }), isComplete: true } }],
+  ["rolling_out", { outcome: "replaced", plan: "queued", own: { rollout: rollout({}), isComplete: false } }],
+  ["superseded", { outcome: "partial", own: { rollout: rollout({ state: "succeeded" }), isComplete: false } }],
+  ["rolled_out", { outcome: "replaced", own: { rollout: rollout({ state: "succeeded" }), isComplete: true } }],
 ])("a fleet whose hosts all report the change can be %s (%#)", (state, more) => {
   const hosts = { ...countHosts([]), total: 2, updated: 2 };
   const idle = { carriers: [], own: undefined, open: undefined, catchUp: undefined, blockedBy: null, nextN: 3 };
-  expect(progressOf({ fleet: "edge", fate: "kept", plan: "planned", hosts, ...idle, ...more }).state).toBe(state);
+  expect(progressOf({ fleet: "edge", outcome: "kept", plan: "planned", hosts, ...idle, ...more }).state).toBe(state);
 });

@@ -3,7 +3,7 @@ import { plural } from "../plural.ts";
 import type { CommitFleet, RolloutRef } from "../api-schemas/commit.ts";
 import { heldBy, type Holds } from "../rollout/holds.ts";
 import { isFinalState, type Ending, type RolloutState } from "../rollout/phases.ts";
-import type { Fate } from "./change-outcome.ts";
+import type { ChangeOutcome } from "./change-outcome.ts";
 
 export type FleetRollout = {
   fleet: string;
@@ -85,7 +85,7 @@ export function countHosts(all: readonly HostFacts[]): CommitFleet["hosts"] {
 export type FleetFacts = {
   fleet: string;
   /** Of the change in the applied snapshot. */
-  fate: Fate;
+  outcome: ChangeOutcome;
   carriers: FleetRollout[];
   /** The rollout that was planned when this commit arrived, and whether it has updated all its targets. */
   own: { rollout: FleetRollout; isComplete: boolean } | undefined;
@@ -102,9 +102,9 @@ export type FleetFacts = {
 type Verdict = Pick<CommitFleet, "state" | "message">;
 
 export function progressOf(facts: FleetFacts): CommitFleet {
-  const { fleet, fate, carriers, hosts } = facts;
+  const { fleet, outcome, carriers, hosts } = facts;
   const last = carriers.at(-1);
-  const verdict = fate === "kept" ? verdictOfKept(facts) : verdictOfChanged(facts);
+  const verdict = outcome === "kept" ? verdictOfKept(facts) : verdictOfChanged(facts);
   // Hosts no longer run a change that was replaced after its rollout.
   const counts =
     verdict.state === "rolled_out" ? { ...countHosts([]), total: hosts.total, updated: hosts.total } : hosts;
@@ -127,15 +127,15 @@ function verdictOfRollout(rollout: FleetRollout): Verdict {
   return { state: needsUser ? "paused" : "rolling_out", message };
 }
 
-function verdictOfChanged({ fate, own, plan }: FleetFacts): Verdict {
-  if (fate === "reverted") return { state: "reverted", message: "Git no longer has the change" };
+function verdictOfChanged({ outcome, own, plan }: FleetFacts): Verdict {
+  if (outcome === "reverted") return { state: "reverted", message: "Git no longer has the change" };
   if (own?.isComplete === true)
     return { state: "rolled_out", message: `${nameOf(own.rollout)} succeeded; a later commit has changed it since` };
   if (own !== undefined && isStopped(own.rollout)) return verdictOfRollout(own.rollout);
   // With onNewChange: queue, the commit's own rollout finishes first.
   if (own?.rollout.ending === null && !isFinalState(own.rollout.state))
     return plan === "due" ? NOT_PLANNED : verdictOfRollout(own.rollout);
-  const part = fate === "partial" ? "a part of the change" : "the change";
+  const part = outcome === "partial" ? "a part of the change" : "the change";
   return { state: "superseded", message: `a later commit has replaced ${part}` };
 }
 

@@ -2,11 +2,11 @@
 import { plural } from "../plural.ts";
 import { isFinalState } from "../rollout/phases.ts";
 import type { CommitControl } from "./commit-state.ts";
-import { hasAny } from "./change-outcome.ts";
+import { isAnyKept } from "./change-outcome.ts";
 import { isStopped, nameOf, type FleetFacts, type FleetRollout } from "./fleet-progress.ts";
 
 export type Carrier = Pick<FleetRollout, "fleet" | "n" | "state" | "ending" | "holds" | "isUndone">;
-export type StopFacts = Pick<FleetFacts, "fleet" | "fate" | "hosts" | "plan" | "nextN"> & { carriers: Carrier[] };
+export type StopFacts = Pick<FleetFacts, "fleet" | "outcome" | "hosts" | "plan" | "nextN"> & { carriers: Carrier[] };
 export type Step =
   | { action: CommitControl; rollout: Carrier; message: string }
   | { action: "hold" | "none" | "refused"; rollout: Carrier | undefined; message: string };
@@ -42,7 +42,10 @@ export function planInDoubt(step: Step): Step {
   return { action: "refused", rollout: step.rollout, message };
 }
 
-function planRollback({ carriers, hosts, fate }: StopFacts, refusals: ReadonlyMap<Carrier, string>): Step | undefined {
+function planRollback(
+  { carriers, hosts, outcome }: StopFacts,
+  refusals: ReadonlyMap<Carrier, string>,
+): Step | undefined {
   // After a success, the change is part of the state that later rollouts would return to.
   const succeeded = carriers.find(({ state }) => state === "succeeded");
   const rollout = succeeded ?? carriers.findLast((one) => !refusals.has(one) || one.ending === "rollback");
@@ -57,24 +60,24 @@ function planRollback({ carriers, hosts, fate }: StopFacts, refusals: ReadonlyMa
   if (rollout?.ending !== "rollback" && hosts.updated > 0) return { action: "refused", rollout: named, message };
   // The refusal says how to undo the later changes too.
   if (rollout?.ending !== "rollback")
-    return succeeded && fate === "replaced" ? { action: "none", rollout, message } : undefined;
+    return succeeded && outcome === "replaced" ? { action: "none", rollout, message } : undefined;
   const isResumed = carriers.some(
     ({ state, ending, holds }) => !isFinalState(state) && ending === null && holds.earlier_stop === undefined,
   );
   return isResumed ? undefined : { action: "none", rollout, message };
 }
 
-function planWithoutRollout({ fleet, fate, carriers, hosts, plan }: StopFacts): Step {
+function planWithoutRollout({ fleet, outcome, carriers, hosts, plan }: StopFacts): Step {
   const rollout = carriers.at(-1);
   if (rollout !== undefined && isStopped(rollout)) return { action: "none", rollout, message: "already stopped" };
-  if (!hasAny(fate)) return { action: "none", rollout, message: "Git no longer has the change" };
+  if (!isAnyKept(outcome)) return { action: "none", rollout, message: "Git no longer has the change" };
   if (plan !== "planned" && rollout?.state !== "succeeded")
     return {
       action: "hold",
       rollout: undefined,
       message: "not started; its rollout will start paused, unless it is a revert",
     };
-  const waiting = fate === "kept" ? hosts.pending + hosts.offline : 0;
+  const waiting = outcome === "kept" ? hosts.pending + hosts.offline : 0;
   if (waiting === 0) return { action: "none", rollout, message: "already finished; only a rollback undoes it" };
   const message = `catch-up will still bring the change to ${plural(waiting, "host")}; to stop it, run myrctl pause ${fleet}/0`;
   return { action: "refused", rollout, message };

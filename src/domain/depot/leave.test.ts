@@ -1,20 +1,26 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { evaluateLeaving, type Held } from "./leave.ts";
+import { evaluateLeaving, type StoredArtifact } from "./leave.ts";
 
-const held = (it: Partial<Held>): Held => ({ sha256: "a", elsewhere: 0, otherwise: 0, staged: 0, ...it });
+const stored = (it: Partial<StoredArtifact>): StoredArtifact => ({
+  sha256: "a",
+  elsewhere: 0,
+  otherwise: 0,
+  staged: 0,
+  ...it,
+});
 
-test.each<[string, Held[], number, number, object]>([
+test.each<[string, StoredArtifact[], number, number, object]>([
   ["who has nothing may go", [], 3, 0, { safe: true }],
-  ["three others have it", [held({ elsewhere: 3 })], 3, 5, { safe: true }],
-  ["two of many", [held({ elsewhere: 2 })], 3, 5, { safe: false, rare: ["a"] }],
-  ["both of the two others that answer", [held({ elsewhere: 2 })], 3, 2, { safe: true }],
-  ["nobody answers", [held({})], 3, 0, { safe: false, lost: ["a"] }],
-  ["only one that does not answer has it", [held({ otherwise: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
-  ["only the staging has it", [held({ staged: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
+  ["three others have it", [stored({ elsewhere: 3 })], 3, 5, { safe: true }],
+  ["two of many", [stored({ elsewhere: 2 })], 3, 5, { safe: false, rare: ["a"] }],
+  ["both of the two others that answer", [stored({ elsewhere: 2 })], 3, 2, { safe: true }],
+  ["nobody answers", [stored({})], 3, 0, { safe: false, lost: ["a"] }],
+  ["only one that does not answer has it", [stored({ otherwise: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
+  ["only the staging has it", [stored({ staged: 1 })], 3, 2, { safe: false, rare: ["a"], lost: [] }],
   [
     "one of many is enough to stay",
-    [held({ elsewhere: 3 }), held({ sha256: "b" })],
+    [stored({ elsewhere: 3 }), stored({ sha256: "b" })],
     3,
     3,
     { safe: false, lost: ["b"] },

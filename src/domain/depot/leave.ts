@@ -2,7 +2,7 @@
  * Decides when a draining depot may be removed: each desired artifact on it must be on `minCopies` other depots, or
  * on all other reachable ones, and on at least one. Other draining depots do not count.
  */
-export type Held = {
+export type StoredArtifact = {
   sha256: string;
   /** Active nodes that answered and listed it, this one left out. */
   elsewhere: number;
@@ -23,10 +23,14 @@ export type Leaving = {
 export const enoughElsewhere = (minCopies: number, othersAnswering: number): number =>
   Math.max(1, Math.min(minCopies, othersAnswering));
 
-export function evaluateLeaving(held: readonly Held[], minCopies: number, othersAnswering: number): Leaving {
+export function evaluateLeaving(
+  stored: readonly StoredArtifact[],
+  minCopies: number,
+  othersAnswering: number,
+): Leaving {
   const need = enoughElsewhere(minCopies, othersAnswering);
-  const unsafe = held.filter(({ elsewhere }) => elsewhere < need);
-  const isLost = ({ elsewhere, otherwise, staged }: Held): boolean => elsewhere + otherwise + staged === 0;
+  const unsafe = stored.filter(({ elsewhere }) => elsewhere < need);
+  const isLost = ({ elsewhere, otherwise, staged }: StoredArtifact): boolean => elsewhere + otherwise + staged === 0;
   return {
     safe: unsafe.length === 0,
     lost: unsafe.filter(isLost).map(({ sha256 }) => sha256),

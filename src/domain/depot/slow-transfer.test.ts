@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { flowed, NO_TRICKLE, type Trickle } from "./slow-transfer.ts";
+import { afterChunk, EMPTY_WINDOW, type TransferWindow } from "./slow-transfer.ts";
 
 const floor = { windowMs: 1_000, minBytes: 100 };
 /** How many pieces go before it is too slow; undefined: it never is. */
 function piecesUntilCut(bytes: number, waitedMs: number): number | undefined {
-  let at: Trickle | undefined = NO_TRICKLE;
-  for (let i = 1; i <= 1_000; i++) if ((at = flowed(at, waitedMs, bytes, floor)) === undefined) return i;
+  let at: TransferWindow | undefined = EMPTY_WINDOW;
+  for (let i = 1; i <= 1_000; i++) if ((at = afterChunk(at, waitedMs, bytes, floor)) === undefined) return i;
   return undefined;
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { explaining, linesOf, redactableSince, withinLimit } from "./log-lines.ts";
 import { createRedactor, secretsOfConfig, secretsOfEnvironment } from "./redact-lines.ts";
-import { decideReferences, isWorthRetrying, type ReferenceFacts } from "./reference-gate.ts";
+import { decideReferences, isWorthRetrying, type ReferenceFacts } from "./reference-check.ts";
 import { referencesOf } from "./references.ts";
 import { LIMITS, type LogLine } from "./wire.ts";
 

@@ -9,7 +9,7 @@ import type { ControlName } from "../rollout/check-control.ts";
 import { describeCheck, type ShownCheck } from "../rollout/data-flow-gate/wave-flow.ts";
 import type { Frozen } from "../rollout/freeze.ts";
 import type { Holds } from "../rollout/holds.ts";
-import type { Direction, Ending, Part, Phase, RolloutState, WaveState } from "../rollout/phases.ts";
+import type { Direction, Ending, OfferPart, Phase, RolloutState, WaveState } from "../rollout/phases.ts";
 
 export type WaitsFor = "host" | "person" | "server" | "nobody";
 export type Explained = {
@@ -73,7 +73,7 @@ export type Situation = {
     phase: Phase;
     direction: Direction;
     intent?: Intent | null;
-    part: Part | null;
+    part: OfferPart | null;
     wave: number | null;
     sinceMs: number;
     deadlineMs: number | null;
@@ -115,7 +115,7 @@ export const configBeforeText = ({ target, attempt }: Situation): string =>
   isBaseConfig(target.fromConfig ?? attempt.fallbackConfig) ? "its base configuration" : "the previous configuration";
 
 /** What the attempt brings the host to, in words: all of it, or one part. */
-export function goalText(at: Situation, part?: Part): string {
+export function goalText(at: Situation, part?: OfferPart): string {
   const version = part === "config" ? null : wantedVersion(at);
   const config = part === "package" ? null : wantedConfig(at);
   const parts = [

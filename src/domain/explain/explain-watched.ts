@@ -93,6 +93,6 @@ const POD_STEPS: readonly Step[] = [
 ];
 
 const ADOPT: Step = {
-  text: "Install the updater and supervisor packages on the host, and run this as root with the collector's systemd unit. If the import listed variables, add --env-file FILE. Each holds the whole value, with any prefix such as Bearer. The collector restarts, and the host keeps its history. Without systemd, stop the collector and leave out --adopt-unit.",
+  text: "Install the updater and supervisor packages on the host, and run this as root with the collector's systemd unit. If the import listed variables, add --env-file FILE. Each needs the whole value, with any prefix such as Bearer. The collector restarts, and the host keeps its history. Without systemd, stop the collector and leave out --adopt-unit.",
   command: "myriarch-updater enroll --server URL --token-file token --adopt-unit UNIT",
 };

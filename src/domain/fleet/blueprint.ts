@@ -11,7 +11,7 @@ import { compileCondition, TemplateError, type Compiled } from "./template.ts";
 
 export type Condition = {
   origin: Origin;
-  holds: ((scope: object) => boolean) | undefined;
+  isTrue: ((scope: object) => boolean) | undefined;
   reads: Compiled["reads"];
   error: string | undefined;
 };
@@ -54,10 +54,10 @@ export function layersOf(blueprint: Blueprint): Layers {
 
 function conditionOf(text: string, origin: Origin): Condition {
   try {
-    const { holds, reads } = compileCondition(text);
-    return { origin, holds, reads, error: undefined };
+    const { isTrue, reads } = compileCondition(text);
+    return { origin, isTrue, reads, error: undefined };
   } catch (error) {
-    if (error instanceof TemplateError) return { origin, holds: undefined, reads: [], error: error.message };
+    if (error instanceof TemplateError) return { origin, isTrue: undefined, reads: [], error: error.message };
     throw error;
   }
 }

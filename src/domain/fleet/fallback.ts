@@ -76,7 +76,7 @@ function usesOf(recipe: Recipe, fleet: Fleet, agent: FleetAgent, version: string
   const { values } = parametersFor(recipe.declarations, fleet, NO_IDENTITY);
   const scope = scopeFor(fleet, values, agent, NO_IDENTITY, version);
   const applies = recipe.fragments.map(
-    ({ when }) => when === undefined || unlessInvalid(() => when.holds?.(scope)) === true,
+    ({ when }) => when === undefined || unlessInvalid(() => when.isTrue?.(scope)) === true,
   );
   return [
     ...recipe.fragments.flatMap(

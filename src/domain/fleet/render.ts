@@ -12,7 +12,7 @@ import { componentsOf, type Component } from "./components.ts";
 import { renderTree, type Leaf, type Origin } from "./config-tree.ts";
 import { destinationsOf, isAllowed, refusalText, type Destination } from "./destinations.ts";
 import { emitYaml } from "./emit-yaml.ts";
-import { createKept, type Kept } from "./rendering-cache.ts";
+import { createRenderingCache, type RenderingCache } from "./rendering-cache.ts";
 import { findReordered, insertProcessors } from "./processor-order.ts";
 import { dataOf, parametersFor, readKey, scopeFor } from "./scope.ts";
 import { findMistyped } from "./template-types.ts";
@@ -92,15 +92,15 @@ export function renderText(
   }
   const scope = scopeFor(fleet, values, agent, identity, version);
   const refused: RenderProblem[] = [];
-  const applies = recipe.fragments.map(({ when }) => when === undefined || holds(when, scope, refused));
+  const applies = recipe.fragments.map(({ when }) => when === undefined || isTrue(when, scope, refused));
   return refused.length > 0
     ? { problems: refused }
     : renderOnce(recipe, scope, applies, fleet.destinations !== undefined);
 }
 
-function holds(when: Condition, scope: object, problems: RenderProblem[]): boolean {
+function isTrue(when: Condition, scope: object, problems: RenderProblem[]): boolean {
   try {
-    return when.holds?.(scope) ?? refuseTemplate(when.origin, when.error ?? "does not compile", problems);
+    return when.isTrue?.(scope) ?? refuseTemplate(when.origin, when.error ?? "does not compile", problems);
   } catch (error) {
     if (error instanceof TemplateError) return refuseTemplate(when.origin, error.message, problems);
     throw error;
@@ -114,9 +114,9 @@ function refuseTemplate(origin: Origin, message: string, problems: RenderProblem
 }
 
 /** Caches output by the values that templates read. Many agents share values, and each plan repeats the last one's. */
-const rendered = new WeakMap<Recipe, Kept<RenderedText>>();
+const rendered = new WeakMap<Recipe, RenderingCache<RenderedText>>();
 /** Characters of keys and texts. */
-const KEPT_SIZE = 64 * 1024 * 1024;
+const CACHE_SIZE = 64 * 1024 * 1024;
 /** The assumed size of a cached outcome's components or problems. */
 const OUTCOME_SIZE = 1_000;
 
@@ -128,7 +128,7 @@ function renderOnce(
 ): RenderedText {
   const { tree, reads } = recipe.merged(applies);
   const key = `${[isLimited, ...applies].map(Number).join("")}\n${readKey(scope, reads)}`;
-  const kept = rendered.get(recipe) ?? createKept<RenderedText>(KEPT_SIZE);
+  const kept = rendered.get(recipe) ?? createRenderingCache<RenderedText>(CACHE_SIZE);
   rendered.set(recipe, kept);
   const known = kept.get(key);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /** A size-bounded cache of renderings. */
 
-export type Kept<T> = {
+export type RenderingCache<T> = {
   get(key: string): T | undefined;
   /** `size` in any unit; the bound is in the same. */
   set(key: string, value: T, size: number): void;
@@ -11,7 +11,7 @@ export type Kept<T> = {
  * since are dropped. A caller that cycles through all keys, as a plan does, always hits as long as they fit. At
  * most twice `maxSize` is kept.
  */
-export function createKept<T>(maxSize: number): Kept<T> {
+export function createRenderingCache<T>(maxSize: number): RenderingCache<T> {
   type Entry = { value: T; size: number };
   let young = new Map<string, Entry>();
   let old = new Map<string, Entry>();

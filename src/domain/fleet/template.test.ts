@@ -154,7 +154,7 @@ describe("conditions", () => {
     ['agent.attributes.zone contains "z" and parameters.n > 2', true],
     ['parameters.list contains "c"', false],
   ];
-  test.each(conditions)("%s is %s", (text, holds) => expect(compileCondition(text).holds(SCOPE)).toBe(holds));
+  test.each(conditions)("%s is %s", (text, isTrue) => expect(compileCondition(text).isTrue(SCOPE)).toBe(isTrue));
   test.each(["{{ agent.os }}", "true %}{% endif %}{% if true", "agent.os = 'x'", " "])("%j is refused", (text) => {
     expect(() => compileCondition(text)).toThrow(TemplateError);
   });

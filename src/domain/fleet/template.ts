@@ -83,12 +83,12 @@ function bounded(text: unknown): string {
 }
 
 /** Compiles a fragment's `when`: true when the expression is, with an absent attribute counting as false. */
-export function compileCondition(text: string): { reads: Compiled["reads"]; holds: (scope: object) => boolean } {
+export function compileCondition(text: string): { reads: Compiled["reads"]; isTrue: (scope: object) => boolean } {
   if (hasTemplate(text) || /[%}]\}/.test(text)) {
     throw new TemplateError('must be an expression without braces, for example agent.os == "linux"');
   }
   const compiled = compileTemplate(`{% if ${text} %}true{% endif %}`);
-  return { reads: compiled.reads, holds: (scope) => compiled.render(scope) === "true" };
+  return { reads: compiled.reads, isTrue: (scope) => compiled.render(scope) === "true" };
 }
 
 const engine = strictEngine(false);

@@ -35,7 +35,7 @@ export function selectFiles(files: readonly RepositoryFile[], limits: Limits): S
   if (typeof ignores !== "function") return { objects: [], samples: [], skipped: [], issues: [ignores] };
   const isKept = ({ path, mode }: RepositoryEntry): boolean =>
     path === IGNORE_FILE || !ignores(mode === "160000" ? `${path}/` : path);
-  const relevant = files.filter(({ path, mode }) => !REGULAR.has(mode) || MAY_HOLD_OBJECTS.test(nameOf(path)));
+  const relevant = files.filter(({ path, mode }) => !REGULAR.has(mode) || MAY_CONTAIN_OBJECTS.test(nameOf(path)));
   const kept = new Set(relevant.filter(isKept));
   // An ignored file that its name skips anyway is skipped on purpose.
   const skipped = relevant.filter((file) =>
@@ -46,7 +46,7 @@ export function selectFiles(files: readonly RepositoryFile[], limits: Limits): S
 
 const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 /** YAML or JSON anywhere in the name, as in `a.YAML` and `a.yaml.txt`, or no extension at all. */
-const MAY_HOLD_OBJECTS = /\.(?:ya?ml|json)\b|^[^.]+$/i;
+const MAY_CONTAIN_OBJECTS = /\.(?:ya?ml|json)\b|^[^.]+$/i;
 
 function readIgnoreFile(files: readonly RepositoryFile[], limits: Limits): Ignores | Issue {
   const file = files.find(({ path, mode }) => path === IGNORE_FILE && REGULAR.has(mode));

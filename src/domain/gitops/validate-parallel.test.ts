@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { withoutLint } from "../../../test/fixtures/invalid-repositories/repository.ts";
 import { parseComponentList } from "./component-list.ts";
-import { readFile, type FileReading } from "./parse/file-reading.ts";
+import { readFile, type ParsedFile } from "./parse/file-reading.ts";
 import { DEFAULT_LIMITS, type RepositoryFile } from "./repository-files.ts";
 import { evaluateReadings, planReading, validateRevision, type ValidateOptions } from "./validate.ts";
 
@@ -50,21 +50,21 @@ const OPTIONS: ValidateOptions = {
 };
 
 /** As threads and a cache do it: in any order, some of it read long ago, every reading through a structured clone. */
-function checkApart(files: readonly RepositoryFile[], order: readonly number[], kept: Map<string, FileReading>) {
+function checkApart(files: readonly RepositoryFile[], order: readonly number[], kept: Map<string, ParsedFile>) {
   const plan = planReading(files, DEFAULT_LIMITS);
-  const readings = new Map<string, FileReading>();
+  const readings = new Map<string, ParsedFile>();
   for (const index of order) {
     const task = plan.tasks[index];
     if (task === undefined) continue;
     readings.set(task.file, kept.get(task.file) ?? structuredClone(readFile(task)));
   }
-  const all = plan.tasks.map(({ file: path }) => readings.get(path) as FileReading);
+  const all = plan.tasks.map(({ file: path }) => readings.get(path) as ParsedFile);
   for (const reading of all) kept.set(reading.file, reading);
   return evaluateReadings(plan, all, OPTIONS);
 }
 
 test("the verdict does not depend on file order, reading mode or caching", () => {
-  const kept = new Map<string, FileReading>();
+  const kept = new Map<string, ParsedFile>();
   const indexes = POOL.map((_, index) => index);
   fc.assert(
     fc.property(

@@ -13,10 +13,10 @@ import { checkSecretNames, type SecretRules } from "./checks/check-secret-names.
 import { checkSecrets } from "./checks/check-secrets.ts";
 import { checkSections } from "./checks/check-sections.ts";
 import { checkSkipped } from "./checks/check-skipped.ts";
-import { checkTemplates, inventoryReads } from "./checks/check-templates.ts";
+import { checkTemplates, inventoryParametersRead } from "./checks/check-templates.ts";
 import { checkUpstream, type KnownBuilds } from "./checks/check-upstream.ts";
 import { withLiteralBraces } from "./checks/template-hints.ts";
-import { readFile, sourcesOf, type FileReading, type ReadTask } from "./parse/file-reading.ts";
+import { readFile, sourcesOf, type ParsedFile, type ReadTask } from "./parse/file-reading.ts";
 import type { Issue } from "./issue-codes.ts";
 import type { GitObject } from "./kinds.ts";
 import { compareText } from "./parse/plain-json.ts";
@@ -74,11 +74,11 @@ export const applicable = ({ issues, objects }: Verdict): GitObject[] | undefine
 export function planReading(files: readonly RepositoryFile[], limits: Limits): ReadPlan {
   const { objects, samples, skipped, issues } = selectFiles(files, limits);
   const known = new Map(files.map((file) => [file.path, file]));
-  const task = (path: string, holds: ReadTask["holds"]): PlannedTask => {
+  const task = (path: string, contains: ReadTask["contains"]): PlannedTask => {
     const { bytes, oid } = known.get(path) ?? {};
     const file = withBase(limits, path);
     if (bytes === undefined) throw new TypeError(`the content of ${file} is missing`);
-    return { file, holds, bytes, oid };
+    return { file, contains, bytes, oid };
   };
   const tasks = [...objects.map((path) => task(path, "objects")), ...samples.map((path) => task(path, "samples"))];
   const unapplied = skipped.flatMap((path) => known.get(path) ?? []).flatMap((file) => checkSkipped(file, limits));
@@ -88,7 +88,7 @@ export function planReading(files: readonly RepositoryFile[], limits: Limits): R
 /** The second stage: the verdict on `readings`, one for each task of the plan and in its order. */
 export function evaluateReadings(
   { tasks, issues }: ReadPlan,
-  readings: readonly FileReading[],
+  readings: readonly ParsedFile[],
   options: ValidateOptions = {},
 ): Verdict {
   const contents = new Map(tasks.map(({ file, bytes }) => [file, bytes]));
@@ -127,7 +127,7 @@ function checkTogether(revision: Revision, samples: readonly Sample[], options: 
     ...checkFollows(revision),
     ...checkDeclarations(revision),
     ...checkFleetParameters(revision),
-    ...checkInventory(revision, inventoryReads(revision)),
+    ...checkInventory(revision, inventoryParametersRead(revision)),
     ...checkTemplates(revision),
     ...checkPolicies(revision),
     ...checkSecrets(revision),

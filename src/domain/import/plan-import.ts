@@ -7,18 +7,18 @@ import { mapLeaves, placeText, type Config } from "./collector-file.ts";
 import { ImportRefused } from "./refused.ts";
 import { changeComments, expandAliases, printConfig, respell, setString, type ConfigText } from "./config-text.ts";
 import { insertTemplates, withHostValues, type TemplatedValue } from "./host-templates.ts";
-import { readSource, type Part } from "./read-source.ts";
+import { readSource, type SourcePart } from "./read-source.ts";
 import { commentScrubber, findSecrets, type Secret } from "./secrets.ts";
 import { toStandardYaml } from "./yaml/go-dialect.ts";
 import { areSimilar, extractBase } from "./shared-base.ts";
 import { blueprintPath, scalarsOf, type Places } from "./lines.ts";
 
 export type ImageVersion = { distribution: string; target: string };
-export type Source = Part & {
+export type Source = SourcePart & {
   /** Name of the blueprint, the fleet and the sample. */
   name: string;
   /** Files that are merged over this one, in order. */
-  overlays?: readonly Part[];
+  overlays?: readonly SourcePart[];
   /** Whether the server has masked the secrets in `text`. */
   isMasked: boolean;
   isEphemeral?: boolean;

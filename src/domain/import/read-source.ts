@@ -8,12 +8,12 @@ import { ImportRefused } from "./refused.ts";
 import type { Input } from "./yaml/parse-input.ts";
 
 /** `lines` is set if `text` was printed from a part of the file, so its own lines mean nothing to the user. */
-export type Part = Input & { lines?: Lines };
+export type SourcePart = Input & { lines?: Lines };
 /** The data and the syntax are merged separately, so that the proof compares two results. */
 export type ReadSource = { data: Config; syntax: ConfigText; places: Places };
 
 /** Shorthands are written out. `earlier` is the data of all files but the last. Throws ImportRefused. */
-export function readSource(parts: readonly Part[], label: string): ReadSource & { earlier: Config[] } {
+export function readSource(parts: readonly SourcePart[], label: string): ReadSource & { earlier: Config[] } {
   const read = parts.flatMap((part) => readPart(part, parts.length > 1) ?? []);
   const [first, ...later] = read;
   if (first === undefined) throw new ImportRefused(`${label} is empty`);
@@ -34,7 +34,7 @@ export function readSource(parts: readonly Part[], label: string): ReadSource & 
   return { data, earlier, syntax: first.syntax, places: new Map(read.flatMap(({ places }) => [...places])) };
 }
 
-function readPart(part: Part, isMerged: boolean): ReadSource | undefined {
+function readPart(part: SourcePart, isMerged: boolean): ReadSource | undefined {
   const written = readCollectorPart(part);
   if (written === undefined) return undefined;
   const data = longhand(written);

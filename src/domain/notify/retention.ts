@@ -2,7 +2,7 @@
 import type { NotificationKind } from "./kinds.ts";
 
 /** As long as Temporal keeps histories by default: a notification and its workflow are forgotten together. */
-export const KEPT_MS = 90 * 24 * 60 * 60_000;
+export const NOTIFICATION_RETENTION_MS = 90 * 24 * 60 * 60_000;
 
 /**
  * Whether a notification's row can be pruned. `while` marks a lasting condition, whose row must stay to prevent a

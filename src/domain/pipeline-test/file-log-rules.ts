@@ -62,7 +62,7 @@ function readingRules(config: PlainMap, { path, lines }: File): Rules {
     force_flush_period: (value) =>
       isZero(value) &&
       (!lines.endsWith("\n") || mapAt(config, "multiline")["line_start_pattern"] !== undefined) &&
-      "force_flush_period is 0, so a host holds the last entry until more text follows. The test flushes it",
+      "force_flush_period is 0, so a host keeps the last entry until more text follows. The test flushes it",
   };
 }
 

@@ -8,7 +8,7 @@ import { recordsOf } from "./records.ts";
 import {
   SIGNALS,
   SPAN_KINDS,
-  STATUSES,
+  SPAN_STATUSES,
   TEMPORALITIES,
   type Input,
   type ShortForm,
@@ -64,7 +64,7 @@ const logOf = (log: ShortForm<"logs">, time: bigint): object => ({
 const spanOf = (span: ShortForm<"spans">, start: bigint, label: string): object => ({
   name: span.name,
   kind: SPAN_KINDS.indexOf(span.kind ?? "internal"),
-  status: { code: STATUSES.indexOf(span.status ?? "unset"), message: span.statusMessage },
+  status: { code: SPAN_STATUSES.indexOf(span.status ?? "unset"), message: span.statusMessage },
   traceId: span.traceId ?? idOf(span.trace ?? label),
   spanId: span.spanId ?? idOf(`span ${label}`).slice(0, 16),
   parentSpanId: span.parentSpanId,

@@ -9,7 +9,7 @@ import {
   type PlainMap,
 } from "../gitops/parse/plain-json.ts";
 import { mapAt, mapsAt, METRIC_TYPES, OTLP, parseJson, without, type Payload } from "./otlp.ts";
-import { SPAN_KINDS, STATUSES, TEMPORALITIES, type Signal } from "./test-schema.ts";
+import { SPAN_KINDS, SPAN_STATUSES, TEMPORALITIES, type Signal } from "./test-schema.ts";
 import { durationText, MILLISECOND, timeText } from "./times.ts";
 
 export type Records = Record<Signal, PlainMap[]>;
@@ -60,7 +60,7 @@ const DRAFTS: Record<Signal, (item: PlainMap) => Draft[]> = {
     {
       name,
       kind: nameOf(SPAN_KINDS, kind),
-      status: nameOf(STATUSES, mapAt(status)["code"]),
+      status: nameOf(SPAN_STATUSES, mapAt(status)["code"]),
       statusMessage: mapAt(status)["message"],
       duration: durationText(bigintOf(endTimeUnixNano) - bigintOf(startTimeUnixNano)),
       timeUnixNano: startTimeUnixNano,

@@ -9,7 +9,7 @@ export type Signal = (typeof SIGNALS)[number];
 
 /** The position of each name is its number in OTLP. */
 export const SPAN_KINDS = ["unspecified", "internal", "server", "client", "producer", "consumer"] as const;
-export const STATUSES = ["unset", "ok", "error"] as const;
+export const SPAN_STATUSES = ["unset", "ok", "error"] as const;
 export const TEMPORALITIES = ["unspecified", "delta", "cumulative"] as const;
 export const DURATION = /^(\d{1,12}(?:\.\d{1,9})?)(ns|us|ms|s|m|h)$/;
 
@@ -43,7 +43,7 @@ function shortForms() {
   const spans = fields({
     name: text().describe("The span's name."),
     kind: z.enum(SPAN_KINDS).describe("The span's kind."),
-    status: z.enum(STATUSES).describe("The status code."),
+    status: z.enum(SPAN_STATUSES).describe("The status code."),
     statusMessage: text().describe("The status message."),
     duration: z.string().regex(DURATION, "must be a duration like 250ms").describe("A duration such as `250ms`."),
     trace: text().describe("Any label. Spans with the same label get the same trace ID."),

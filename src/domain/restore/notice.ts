@@ -32,7 +32,7 @@ const notice = (state: RestoreState, message: string): RestoreNotice => ({
 
 export function restoreNotice({ reason, signs, isChecking }: RestoreFacts): RestoreNotice | undefined {
   if (reason !== null)
-    return notice(reason === ANNOUNCED_REASON ? "announced" : "detected", `Rollouts are held because ${reason}.`);
+    return notice(reason === ANNOUNCED_REASON ? "announced" : "detected", `Rollouts are paused because ${reason}.`);
   if (signs[0] !== undefined) {
     const fleets = [...new Set(signs.map(({ fleet }) => fleet))].join(", ");
     return notice(

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findSign, fleetHold, installationEvidence, type AgentState, type Sign } from "./signs.ts";
+import { findSign, fleetPauseScope, installationEvidence, type AgentState, type Sign } from "./signs.ts";
 
 const attempt = (from: string, version: string, startNanos = "20") => ({ attempt: { from, version, startNanos } });
 const BEFORE: AgentState = { sequence: 50, healthy: true, startNanos: "10", config: "aa", ...attempt("1", "2", "10") };
@@ -44,7 +44,7 @@ test.each<[Sign["kind"][], number, boolean, string]>([
   [["restart"], 9, true, "rollouts"],
   [["restart", "restart"], 4, true, "everything"],
 ])("signs %j among a fleet's %i hosts (limited: %s) hold %s", (kinds, hosts, isLimited, held) => {
-  expect(["a", "b"].map((fleet) => fleetHold(findings(kinds, hosts, isLimited), fleet))).toEqual([held, "none"]);
+  expect(["a", "b"].map((fleet) => fleetPauseScope(findings(kinds, hosts, isLimited), fleet))).toEqual([held, "none"]);
 });
 
 test.each<[boolean, string]>([
@@ -53,7 +53,7 @@ test.each<[boolean, string]>([
 ])("a sign in another fleet (limited: %s) makes one host hold %s, and no third fleet", (isLimited, held) => {
   const both = [findings(["config"], 9, false), findings(["update"], 9, isLimited, "b")];
   const all = { signs: both.flatMap((it) => it.signs), groups: both.flatMap((it) => it.groups) };
-  expect(["a", "b", "c"].map((fleet) => fleetHold(all, fleet))).toEqual([held, "everything", "none"]);
+  expect(["a", "b", "c"].map((fleet) => fleetPauseScope(all, fleet))).toEqual([held, "everything", "none"]);
   expect(installationEvidence(all, ["a", "b"]) === undefined).toBe(isLimited);
   expect(installationEvidence(all, ["a", "b", "c"])).toBeUndefined();
 });

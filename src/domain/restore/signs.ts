@@ -94,7 +94,7 @@ export function installationEvidence(findings: Findings, fleets: readonly string
  * What to hold in one fleet. Where other hosts agree with the database, one that differs has drifted, and catch-up
  * repairs it. A limited host stops the catch-up too, because other fleets cannot corroborate its sign.
  */
-export function fleetHold(findings: Findings, fleet: string): "none" | "rollouts" | "everything" {
+export function fleetPauseScope(findings: Findings, fleet: string): "none" | "rollouts" | "everything" {
   const isOwn = (it: Found): boolean => it.fleets.includes(fleet);
   const signs = findings.signs.filter(isOwn);
   if (signs.length === 0) return "none";

@@ -44,7 +44,7 @@ export type UnwellHosts = {
   othersOfflineShare: number;
 };
 
-export function decideHostGate(
+export function decideOnUnwellHosts(
   { wave, size, unhealthy, offline, gone, othersOfflineShare }: UnwellHosts,
   threshold: Threshold,
   nowMs: number,

@@ -59,7 +59,7 @@ export type WaveState = "pending" | "skipped" | "waiting_approval" | "running" |
 export const isOver = (state: WaveState): boolean => state === "ended" || state === "skipped" || state === "cancelled";
 export type Direction = "forward" | "back";
 /** Which of the two things an attempt changes is being offered. */
-export type Part = "package" | "config";
+export type OfferPart = "package" | "config";
 /** Forward offers have stopped for good, and why. */
 export type Ending = "abort" | "supersede" | "rollback";
 

@@ -1,7 +1,7 @@
 /** The steps of `decideReturn`: which values of a host a rollback undoes, and what it returns to. Also groups the answers. */
 import { plural } from "../plural.ts";
 import type { WantedState } from "./plan/plan-target.ts";
-import { describeObstacle, wayBackTo, type Downgrades, type Obstacle } from "./rollback-target.ts";
+import { describeObstacle, rollbackTargetFor, type Downgrades, type Obstacle } from "./rollback-target.ts";
 
 export type RollbackHost = Downgrades & {
   uid: string;
@@ -97,7 +97,9 @@ export function planReturn(host: RollbackHost): HostReturn | undefined {
   const leaves = { version: leavesIn("version"), config: leavesIn("config") };
   if (leaves.version === null && leaves.config === null) return undefined;
   const way =
-    leaves.version === null || before.version === null ? null : wayBackTo(before.version, runs.version ?? "", host);
+    leaves.version === null || before.version === null
+      ? null
+      : rollbackTargetFor(before.version, runs.version ?? "", host);
   const to = { version: way?.version ?? null, config: leaves.config === null ? null : before.config };
   const isUnknown = (leaves.version !== null && way === null) || (leaves.config !== null && to.config === null);
   const obstacle = way?.obstacle ?? (isUnknown ? "no_earlier_state" : null);

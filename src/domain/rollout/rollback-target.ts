@@ -11,14 +11,14 @@ export type Downgrades = {
 export const OBSTACLES = ["downgrade_refused", "no_archive", "no_earlier_state"] as const;
 export type Obstacle = (typeof OBSTACLES)[number];
 /** `isUncertain`: the updater refuses this version unless it allows downgrades, which the server cannot see. */
-export type WayBack = { version: string; obstacle: Obstacle | null; isUncertain: boolean };
+export type RollbackTarget = { version: string; obstacle: Obstacle | null; isUncertain: boolean };
 
 /** A host that skipped the good version returns to its own, and catches up from there. */
-export function wayBackTo(
+export function rollbackTargetFor(
   good: string,
   runs: string,
   { stepDown, allowsDowngrade = null, hasArchive }: Downgrades & { hasArchive?: (version: string) => boolean },
-): WayBack {
+): RollbackTarget {
   const isFree = allowsDowngrade === true || runs === "" || compareVersions(good, runs) >= 0;
   const version = !isFree && stepDown !== null && compareVersions(stepDown, good) < 0 ? stepDown : good;
   const isAccepted = isFree || version === stepDown;
@@ -34,7 +34,7 @@ export const describeObstacle = (obstacle: Obstacle, version: string | null): st
   })[obstacle];
 
 /** Whether going straight from `runs` to `next` would put the good version out of reach, while it is in reach now. */
-export const closesWayBack = (good: string, runs: string, next: string, host: Downgrades): boolean =>
+export const losesRollbackTarget = (good: string, runs: string, next: string, host: Downgrades): boolean =>
   host.allowsDowngrade !== true &&
   host.stepDown === good &&
   runs !== next &&
@@ -49,7 +49,7 @@ export function stepBackOf(
   { version, config, good }: { version: string; config: string | null; good: GoodVersion | null },
   next: string | null,
 ): StepBack | undefined {
-  if (good === null || next === null || !closesWayBack(good.version, version, next, good)) return undefined;
+  if (good === null || next === null || !losesRollbackTarget(good.version, version, next, good)) return undefined;
   return {
     fromVersion: version,
     toVersion: good.version,

@@ -3,13 +3,13 @@
  * it was reading gets an issue. A new thread reads the remaining files.
  */
 import type { Worker } from "node:worker_threads";
-import { unreadable, type FileReading, type ReadTask } from "../../domain/gitops/parse/file-reading.ts";
+import { unreadable, type ParsedFile, type ReadTask } from "../../domain/gitops/parse/file-reading.ts";
 import { fileIssue } from "../../domain/gitops/repository-files.ts";
 import { startThread } from "./start-thread.ts";
 import { watchThread } from "./thread-time.ts";
 
 /** `computedMs`: the thread's CPU time so far. */
-export type ReadMessage = { computedMs: number } & ({ kind: "ready" } | { kind: "reading"; reading: FileReading });
+export type ReadMessage = { computedMs: number } & ({ kind: "ready" } | { kind: "reading"; reading: ParsedFile });
 export type ReadLimits = { threads: number; fileMs: number; heapMb: number };
 type Job = { task: ReadTask; index: number };
 /** The job that killed a thread. */
@@ -19,8 +19,8 @@ type FailedJob = { job: Job; reason: string };
 const AHEAD_BYTES = 64 * 1024;
 
 /** Returns the results in the order of `tasks`. Rejects only on an internal error. */
-export async function readFiles(tasks: readonly ReadTask[], limits: ReadLimits): Promise<FileReading[]> {
-  const readings = new Map<number, FileReading>();
+export async function readFiles(tasks: readonly ReadTask[], limits: ReadLimits): Promise<ParsedFile[]> {
+  const readings = new Map<number, ParsedFile>();
   // Largest first, so that the threads finish at about the same time.
   const queue = tasks
     .map((task, index): Job => ({ task, index }))
@@ -44,7 +44,7 @@ export async function readFiles(tasks: readonly ReadTask[], limits: ReadLimits):
 /** Lets one thread read from the queue until it is empty. What it was given and did not read goes back. */
 async function drain(
   queue: Job[],
-  readings: Map<number, FileReading>,
+  readings: Map<number, ParsedFile>,
   limits: ReadLimits,
 ): Promise<FailedJob | undefined> {
   const worker = startThread("read", { resourceLimits: { maxOldGenerationSizeMb: limits.heapMb } });
@@ -88,7 +88,7 @@ function give(worker: Worker, queue: Job[], given: Job[]): void {
     ahead += job.task.bytes.length;
     // Copy the bytes, because posting a view would clone its whole buffer.
     const bytes = Uint8Array.from(job.task.bytes);
-    const { file, holds } = job.task;
-    worker.postMessage({ file, holds, bytes } satisfies ReadTask, [bytes.buffer]);
+    const { file, contains } = job.task;
+    worker.postMessage({ file, contains, bytes } satisfies ReadTask, [bytes.buffer]);
   }
 }

@@ -4,7 +4,7 @@
  * and rendered forms are reused too.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import { readFile, type FileReading } from "../../domain/gitops/parse/file-reading.ts";
+import { readFile, type ParsedFile } from "../../domain/gitops/parse/file-reading.ts";
 import { evaluateReadings, planReading, type PlannedTask, type Verdict } from "../../domain/gitops/validate.ts";
 import { readFiles, type ReadLimits } from "./read-files.ts";
 import type { ValidationMessage, ValidationTask } from "./run-validation.ts";
@@ -17,22 +17,22 @@ const INLINE_BYTES = 256 * 1024;
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a port has no origin
 const say = (message: ValidationMessage): void => parentPort?.postMessage(message);
 
-const kept = new Map<string, FileReading>();
-const keyOf = ({ file, holds, oid }: PlannedTask): string | undefined =>
-  oid === undefined ? undefined : `${oid} ${holds} ${file}`;
+const kept = new Map<string, ParsedFile>();
+const keyOf = ({ file, contains, oid }: PlannedTask): string | undefined =>
+  oid === undefined ? undefined : `${oid} ${contains} ${file}`;
 
 async function judge({ files, limits: at, options }: ValidationTask): Promise<Verdict> {
   const plan = planReading(files, at);
   const known = plan.tasks.map((task) => kept.get(keyOf(task) ?? ""));
   const unread = plan.tasks.filter((_, index) => known[index] === undefined);
   const read = await readAll(unread);
-  const readings = known.map((reading) => reading ?? (read.shift() as FileReading));
+  const readings = known.map((reading) => reading ?? (read.shift() as ParsedFile));
   kept.clear();
   for (const [index, task] of plan.tasks.entries()) keep(task, readings[index]);
   return evaluateReadings(plan, readings, options);
 }
 
-function readAll(tasks: readonly PlannedTask[]): Promise<FileReading[]> | FileReading[] {
+function readAll(tasks: readonly PlannedTask[]): Promise<ParsedFile[]> | ParsedFile[] {
   const total = tasks.reduce((sum, { bytes }) => sum + bytes.length, 0);
   const threads = Math.min(limits.threads, Math.ceil(total / INLINE_BYTES));
   // Use a thread even on one core, so that the time limit works the same on every machine.
@@ -46,7 +46,7 @@ function readAll(tasks: readonly PlannedTask[]): Promise<FileReading[]> | FileRe
 }
 
 /** A file that hit a limit is not cached, so the next revision retries it. */
-function keep(task: PlannedTask, reading: FileReading | undefined): void {
+function keep(task: PlannedTask, reading: ParsedFile | undefined): void {
   const key = keyOf(task);
   if (key === undefined || reading === undefined) return;
   if (reading.issues.some(({ code }) => code === "time_budget_exceeded")) return;

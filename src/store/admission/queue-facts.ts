@@ -12,7 +12,7 @@ import { readKept, readStreams } from "../data-flow/flow-streams.ts";
 import { IN_FLIGHT_PHASES } from "../rollout/counts.ts";
 import { lastOfferAt } from "../rollout/last-offer.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
-import { readUpdatedHostsGate } from "../rollout/updated-hosts-gate.ts";
+import { checkUpdatedHosts } from "../rollout/updated-hosts-check.ts";
 
 const PASS: GateVerdict = { is: "pass" };
 
@@ -39,7 +39,7 @@ export async function readQueueFacts(
 }
 
 async function readEvidence(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
-  if (row.kind === "change") return readUpdatedHostsGate(db, row, now);
+  if (row.kind === "change") return checkUpdatedHosts(db, row, now);
   const verdict = await readCatchUpFlowGate(db, row);
   // A check that is still running takes a slot, as in a wave.
   return verdict.is === "hold" ? verdict : PASS;

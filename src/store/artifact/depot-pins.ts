@@ -8,7 +8,7 @@ import { usersOfAll, type UserKind } from "./release-users.ts";
 export type Pins = { held: string[]; released: string[] };
 
 /** A mention in Git alone does not pin an artifact, since any commit can change it. */
-const HOLDING: readonly UserKind[] = ["pin", "installed", "before", "offer", "rollout"];
+const PINNING: readonly UserKind[] = ["pin", "installed", "before", "offer", "rollout"];
 
 /**
  * `held`: desired digests of releases in use. `released`: digests that were once verified and are no longer desired.
@@ -17,7 +17,7 @@ const HOLDING: readonly UserKind[] = ["pin", "installed", "before", "offer", "ro
 export async function readDepotPins(db: Db): Promise<Pins> {
   const users = await usersOfAll(db);
   const inUse = Array.from(users).flatMap(([key, needs]) =>
-    needs.some(({ kind }) => HOLDING.includes(kind)) ? [key] : [],
+    needs.some(({ kind }) => PINNING.includes(kind)) ? [key] : [],
   );
   const { rows } = await db.query<Pins>(
     `select coalesce((select array_agg(distinct encode(sha256, 'hex')) from artifacts

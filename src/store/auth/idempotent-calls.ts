@@ -4,7 +4,7 @@ import type { Db } from "../database.ts";
 export const KEPT_MS = 24 * 3_600_000;
 const KEPT_PER_PRINCIPAL = 10_000;
 /** The lease on a key, which frees it after a crash. A live process renews it after a third of this time. */
-export const HELD_MS = 15_000;
+export const LEASE_MS = 15_000;
 
 export type CallKey = { principal: string; keyHash: Buffer };
 export type StoredAnswer = { status: number; contentType: string | null; sealed: Buffer | null };
@@ -21,7 +21,7 @@ type Row = { requestHash: Buffer; at: Date; heldUntil: Date | null; status: numb
  */
 export async function claimCall(db: Db, key: CallKey, requestHash: Buffer, now: Date, hold: boolean): Promise<Claim> {
   await forgetCalls(db, key, now);
-  const heldUntil = hold ? new Date(now.getTime() + HELD_MS) : null;
+  const heldUntil = hold ? new Date(now.getTime() + LEASE_MS) : null;
   // a holder that died, or a row that is too old, is taken over in the same statement that would have inserted
   const taken = await db.query(
     `insert into idempotent_calls as c (principal, key_hash, request_hash, at, held_until) values ($1, $2, $3, $4, $5)
@@ -64,10 +64,10 @@ export const releaseCall = (db: Db, key: CallKey): Promise<unknown> =>
   ]);
 
 /** Renews the lease on the key. */
-export const holdCall = (db: Db, key: CallKey, now: Date): Promise<unknown> =>
+export const renewCallLease = (db: Db, key: CallKey, now: Date): Promise<unknown> =>
   db.query(
     `update idempotent_calls set held_until = $3 where principal = $1 and key_hash = $2 and held_until is not null`,
-    [key.principal, key.keyHash, new Date(now.getTime() + HELD_MS)],
+    [key.principal, key.keyHash, new Date(now.getTime() + LEASE_MS)],
   );
 
 /** On one call in 64, chosen by key, prunes rows older than a day and those above the principal's limit. */

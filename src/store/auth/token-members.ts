@@ -52,7 +52,7 @@ export async function readOpenTokens(db: Db, ids: readonly string[]): Promise<Ma
   return new Map(rows.map(({ id }) => [id, true]));
 }
 
-export const removeMembers = (db: Db, uids: readonly string[]): Promise<unknown> =>
+export const removeTokenMembers = (db: Db, uids: readonly string[]): Promise<unknown> =>
   db.query("delete from token_members where uid = any($1::uuid[])", [uids]);
 
 export type TokenHosts = { hosts: number; sharedHosts: number };

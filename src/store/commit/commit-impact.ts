@@ -1,6 +1,6 @@
 /** The hosts that a commit changes, by fleet, and what the head of the branch has kept of that change. */
 import type { Choice } from "../../domain/version-choice/choice.ts";
-import { hasAny, type Fate } from "../../domain/commit/change-outcome.ts";
+import { isAnyKept, type ChangeOutcome } from "../../domain/commit/change-outcome.ts";
 import { inputsOf, isRedefined } from "../../domain/commit/fleet-inputs.ts";
 import { findSuccessors } from "../../domain/fleet/successors.ts";
 import { compareObjects } from "../../domain/gitops/change.ts";
@@ -16,7 +16,7 @@ import { createRecent } from "./recent.ts";
 export type ChangedHost = {
   agent: PlanAgent;
   fleet: string;
-  fate: Fate;
+  outcome: ChangeOutcome;
   /** Its configuration does not render, so it cannot get the change. */
   isBroken: boolean;
   /** False: it is listed only because the commit fails to repair it. */
@@ -28,7 +28,7 @@ export type Impact = {
   fleets: Map<string, ChangedHost[]>;
   /** Fleets without hosts whose definition the commit changes, unless the head has restored it. */
   hostless: string[];
-  fateIn(host: ChangedHost, state: states.HostState): Fate;
+  outcomeIn(host: ChangedHost, state: states.HostState): ChangeOutcome;
   /** Whether `commit` gives any host of the fleet a part of the change. */
   isIn(commit: string, fleet: string): Promise<boolean>;
   /** The change in the form that the planner's stops have. */
@@ -110,20 +110,20 @@ async function computeImpact(db: Db, { commit, base, head }: Compared, examined:
     .map(({ name }) => name)
     .filter((name) => !withHosts.has(name) && isTouched(name))
     .filter((name) => isRedefined(earlier, objects, name) && isRedefined(earlier, latest, name));
-  const fateIn: Impact["fateIn"] = (host, state) =>
+  const outcomeIn: Impact["outcomeIn"] = (host, state) =>
     host.isChanged ? compare(before(host.agent), after(host.agent), state) : "kept";
   const carried = new Map<string, boolean>();
   return {
     fleets,
     hostless,
-    fateIn,
+    outcomeIn,
     isIn: async (other, fleet) => {
       const key = `${other} ${fleet}`;
       let isFound = other === commit || carried.get(key) === true;
       if (isFound || carried.has(key)) return isFound;
       const render = await renderer(other);
       await states.eachInTurn(fleets.get(fleet) ?? [], (host) => {
-        isFound ||= host.isChanged && hasAny(fateIn(host, render(host.agent)));
+        isFound ||= host.isChanged && isAnyKept(outcomeIn(host, render(host.agent)));
       });
       carried.set(key, isFound);
       return isFound;
@@ -186,22 +186,22 @@ function examine(
 ): Candidate | undefined {
   const isBroken = is.config === null;
   const was = before(agent);
-  const isChanged = states.differs(was, is);
+  const isChanged = states.isHostChanged(was, is);
   if (is.fleet === null || (!isChanged && !isBroken)) return undefined;
   const desired = now === after ? is : now(agent);
-  const fate = isChanged ? compare(was, is, desired) : "kept";
+  const outcome = isChanged ? compare(was, is, desired) : "kept";
   // Another fleet can share a part of the change by chance, such as the absence of a setting.
-  const isCarriedOn = fate === "kept" || (hasAny(fate) && !isInHead(is.fleet));
+  const isCarriedOn = outcome === "kept" || (isAnyKept(outcome) && !isInHead(is.fleet));
   const fleet = (isCarriedOn ? desired.fleet : null) ?? is.fleet;
   const keyOf = ({ version, config }: states.HostState): string =>
     stateKey({ version: version ?? agent.version, config });
   const known = new Map([
     ...(was.config === is.config ? [] : [[keyOf(was), false] as const]),
     [keyOf(is), true],
-    ...(fate === "kept" ? [[keyOf(desired), true] as const] : []),
+    ...(outcome === "kept" ? [[keyOf(desired), true] as const] : []),
   ]);
   const hasLeft = fleet !== desired.fleet;
-  return { agent, fleet, fate, known, isChanged, hasLeft, isBroken: isBroken && desired.config === null };
+  return { agent, fleet, outcome, known, isChanged, hasLeft, isBroken: isBroken && desired.config === null };
 }
 
 /** As many as the planner compares. */

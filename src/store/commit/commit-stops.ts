@@ -21,7 +21,7 @@ export const stopOf = async (impact: Impact, fleet: string, commit: string, caus
 });
 
 /** False, with no effect, if the fleet's next rollout is no longer `nextN`. */
-export async function holdFleet(tx: Db, { fleet, stop }: FleetStop, nextN?: number): Promise<boolean> {
+export async function blockFleet(tx: Db, { fleet, stop }: FleetStop, nextN?: number): Promise<boolean> {
   const row = await lockFleet(tx, fleet);
   if (nextN !== undefined && row.nextN !== nextN) return false;
   await tx.query("update fleets set received_stops = received_stops || $2 where name = $1", [fleet, jsonb([stop])]);

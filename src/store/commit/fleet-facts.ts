@@ -1,5 +1,5 @@
 /** Reads the rollouts and hosts of the fleets that a commit changes. */
-import { combineFates } from "../../domain/commit/change-outcome.ts";
+import { combineOutcomes } from "../../domain/commit/change-outcome.ts";
 import {
   carriersOf,
   countHosts,
@@ -57,13 +57,13 @@ async function factsOf(
   reported: ReadonlyMap<string, HostRow>,
 ): Promise<FleetFacts> {
   const changed = impact.fleets.get(row.fleet) ?? [];
-  const fate = combineFates(changed.flatMap((host) => (host.isChanged ? host.fate : [])));
+  const outcome = combineOutcomes(changed.flatMap((host) => (host.isChanged ? host.outcome : [])));
   const hosts = changed.flatMap(({ agent, known, isBroken }) => {
     const host = reported.get(agent.uid);
     return host === undefined ? [] : { ...host, isBroken, hasChange: !isBroken && known.get(stateKey(host)) === true };
   });
   const rollouts = all.filter(({ n }) => n > 0);
-  const isMissing = fate === "kept" && hosts.some(({ hasChange, isBroken }) => !hasChange && !isBroken);
+  const isMissing = outcome === "kept" && hosts.some(({ hasChange, isBroken }) => !hasChange && !isBroken);
   const carriers: FleetRollout[] = [];
   for (const one of carriersOf(rollouts, arrival, isMissing))
     if (await carries(impact, row.fleet, one, arrival)) carriers.push(one);
@@ -73,7 +73,7 @@ async function factsOf(
   const own = rollouts.findLast((one) => isOwn(one) && carriers.includes(one));
   return {
     ...row,
-    fate,
+    outcome,
     carriers,
     own: own && { rollout: own, isComplete: own.isComplete },
     hosts: countHosts(hosts.map((host) => ({ ...host, attempt: (names.has(host.rollout) && host.attempt) || "none" }))),
@@ -178,7 +178,7 @@ async function learnStates(
     const bodies = new Map(rows.map(({ hash, body }) => [hash, body]));
     for (const { host, runs } of chunk) {
       const state = { ...runs, fleet: host.fleet, bytes: bodies.get(runs.config ?? "") };
-      host.known.set(stateKey(runs), host.isChanged && impact.fateIn(host, state) === "kept");
+      host.known.set(stateKey(runs), host.isChanged && impact.outcomeIn(host, state) === "kept");
     }
   }
 }

@@ -1,10 +1,10 @@
 /** Renders what a commit gives each of today's hosts, and compares such states setting by setting. */
 import {
-  combineFates,
-  fateOfSettings,
-  fateOfValue,
+  combineOutcomes,
+  outcomeOfSettings,
+  outcomeOfValue,
   linePairSum,
-  type Fate,
+  type ChangeOutcome,
 } from "../../domain/commit/change-outcome.ts";
 import type { Choices } from "../../domain/version-choice/choice.ts";
 import { assignAgents, identifier } from "../../domain/fleet/assign.ts";
@@ -43,7 +43,7 @@ export const changesVersion = (before: HostState, after: HostState): boolean =>
   after.version !== null && after.version !== before.version;
 
 /** A host that loses its fleet keeps what it runs. */
-export const differs = (before: HostState, after: HostState): boolean =>
+export const isHostChanged = (before: HostState, after: HostState): boolean =>
   after.fleet !== null && (changesVersion(before, after) || before.config !== after.config);
 
 export const settingChanges = (before: HostState, after: HostState): SettingChange[] =>
@@ -56,23 +56,23 @@ export const differenceKey = (before: HostState, after: HostState): string =>
   `${after.fleet ?? ""} ${sumOf(after) - sumOf(before)}`;
 
 /** What `now` has of the change from `before` to `after`. */
-export type Compare = (before: HostState, after: HostState, now: HostState) => Fate;
+export type Compare = (before: HostState, after: HostState, now: HostState) => ChangeOutcome;
 
 export function createCompare(): Compare {
   // Parsing is slow, so hosts with the same differences share a result.
-  const known = new Map<string, Fate>();
+  const known = new Map<string, ChangeOutcome>();
   const ofConfig: Compare = (before, after, now) => {
-    const byHash = fateOfValue(before.config, after.config, now.config);
+    const byHash = outcomeOfValue(before.config, after.config, now.config);
     if (byHash !== "replaced" || now.bytes === undefined || after.bytes === undefined) return byHash;
     const sum = linePairSum(after.bytes);
     const key = [after.fleet, now.fleet, sum - linePairSum(before.bytes), sum - linePairSum(now.bytes)].join();
-    const fate = known.get(key) ?? fateOfSettings(settingChanges(before, after), readSettings(now.bytes));
-    known.set(key, fate);
-    return fate;
+    const outcome = known.get(key) ?? outcomeOfSettings(settingChanges(before, after), readSettings(now.bytes));
+    known.set(key, outcome);
+    return outcome;
   };
   return (before, after, now) =>
-    combineFates([
-      ...(changesVersion(before, after) ? [fateOfValue(before.version, after.version, now.version)] : []),
+    combineOutcomes([
+      ...(changesVersion(before, after) ? [outcomeOfValue(before.version, after.version, now.version)] : []),
       ...(before.config === after.config ? [] : [ofConfig(before, after, now)]),
     ]);
 }

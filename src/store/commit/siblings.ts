@@ -1,5 +1,5 @@
 /** The other fleets that have or will get the commits that a rollout carries. */
-import { hasAny } from "../../domain/commit/change-outcome.ts";
+import { isAnyKept } from "../../domain/commit/change-outcome.ts";
 import { progressOf, withRolloutRef, type FleetFacts } from "../../domain/commit/fleet-progress.ts";
 import type { SiblingFleet } from "../../domain/api-schemas/commit.ts";
 import type { Pool } from "../database.ts";
@@ -27,7 +27,7 @@ export async function readSiblings(pool: Pool, { fleet, n }: RolloutName): Promi
     if (!fleets.some(isOwn)) continue;
     for (const other of fleets.filter((one) => !isOwn(one))) {
       const { state, rollout, rolloutRef } = progressOf(other);
-      const isComing = hasAny(other.fate) && state !== "stopped";
+      const isComing = isAnyKept(other.outcome) && state !== "stopped";
       const isKept = other.hosts.updated > 0 && !other.carriers.some((one) => one.state === "rolling_back");
       if (isComing || isKept) siblings.push({ commit, fleet: other.fleet, state, rollout, rolloutRef });
     }

@@ -44,7 +44,7 @@ async function countOtherRollouts(db: Db, head: string, changed: readonly StopFa
 /** An unproven change gets its rollout when a host returns. */
 const withoutHosts = ({ isProven, ...facts }: HostlessFacts): StopFacts => ({
   ...facts,
-  fate: "kept",
+  outcome: "kept",
   hosts: countHosts([]),
   plan: isProven ? "planned" : "queued",
 });

@@ -9,15 +9,15 @@ import { toArray } from "./figure-arrays.ts";
 
 export type WaveName = RolloutName & { k: number };
 /** Its samples count from `fromMs`. */
-export type ControlHost = { host: string; isChanged: boolean; isPeer?: boolean; fromMs: number; baseline: Baseline };
+export type ComparisonHost = { host: string; isChanged: boolean; isPeer?: boolean; fromMs: number; baseline: Baseline };
 
 /** Control `c` has not been offered the change since it was chosen. */
 const IS_UNTOUCHED = `(select f.offered_at >= c.chosen_at from flow_checks f
   where (f.fleet, f.n, f.host) = (c.fleet, c.n, c.host)) is not true`;
 
 /** Reads the control hosts of all waves, because the hosts of ended waves are still compared. */
-export async function readControls(db: Db, { fleet, n }: RolloutName): Promise<ControlHost[]> {
-  const { rows } = await db.query<ControlHost>(
+export async function readComparisonHosts(db: Db, { fleet, n }: RolloutName): Promise<ComparisonHost[]> {
+  const { rows } = await db.query<ComparisonHost>(
     `select distinct on (host) host, is_changed as "isChanged", (extract(epoch from chosen_at) * 1000)::float8 as "fromMs", baseline
        from flow_controls c where fleet = $1 and n = $2 and ${IS_UNTOUCHED} order by host, wave desc`,
     [fleet, n],
@@ -26,8 +26,8 @@ export async function readControls(db: Db, { fleet, n }: RolloutName): Promise<C
 }
 
 /** For a rollout that has changed every host: those that are past their first check. */
-export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number): Promise<ControlHost[]> {
-  const { rows } = await db.query<ControlHost>(
+export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number): Promise<ComparisonHost[]> {
+  const { rows } = await db.query<ComparisonHost>(
     `select host, true as "isChanged", true as "isPeer", (status->>'fromMs')::float8 as "fromMs", baseline from flow_checks
       where fleet = $1 and n = $2 and (n > 0 or due_at is not null) and state in ('passed', 'suspect', 'backend') order by host limit $3`,
     [fleet, n, limit],
@@ -36,7 +36,11 @@ export async function readPeers(db: Db, { fleet, n }: RolloutName, limit: number
 }
 
 /** Removes hosts that the wave is changing now. Returns how many controls are left. */
-export async function dropControls(tx: Db, { fleet, n, k }: WaveName, hosts: readonly string[]): Promise<number> {
+export async function dropComparisonHosts(
+  tx: Db,
+  { fleet, n, k }: WaveName,
+  hosts: readonly string[],
+): Promise<number> {
   const { rows } = await tx.query<{ count: number }>(
     `with dropped as (delete from flow_controls where fleet = $1 and n = $2 and wave = $3 and host = any($4::uuid[]))
      select count(*)::int as count from flow_controls where fleet = $1 and n = $2 and wave = $3 and host <> all($4::uuid[])`,
@@ -45,7 +49,7 @@ export async function dropControls(tx: Db, { fleet, n, k }: WaveName, hosts: rea
   return rows[0]?.count ?? 0;
 }
 
-type Candidate = Pick<ControlHost, "host" | "isChanged">;
+type Candidate = Pick<ComparisonHost, "host" | "isChanged">;
 
 type Search = { like: readonly Baseline[]; now: Date; limit: number };
 const MAX_EXPORTERS = 10;
@@ -54,7 +58,7 @@ const MAX_EXPORTERS = 10;
  * Reporting hosts of the fleet. Those that share an exporter with the baselines `like` come first; among them, hosts that
  * the rollout changes last or never, and then those of earlier waves.
  */
-export async function findControls(
+export async function findComparisonHosts(
   db: Db,
   { fleet, n, k }: WaveName,
   { like, now, limit }: Search,
@@ -85,12 +89,12 @@ export async function findControls(
   return rows;
 }
 
-export async function insertControls(
+export async function insertComparisonHosts(
   tx: Db,
   { fleet, n, k }: WaveName,
-  controls: readonly ControlHost[],
+  comparisonHosts: readonly ComparisonHost[],
 ): Promise<void> {
-  const records = controls.map((it) => ({ ...it, before: toArray(it.baseline.figures) }));
+  const records = comparisonHosts.map((it) => ({ ...it, before: toArray(it.baseline.figures) }));
   await tx.query(
     `insert into flow_controls (fleet, n, wave, host, is_changed, chosen_at, baseline, before)
      select $1, $2, $3, host, "isChanged", to_timestamp("fromMs" / 1000), baseline, before
@@ -99,12 +103,12 @@ export async function insertControls(
   );
 }
 
-export type ControlFigures = { host: string; after: Figures; atMs: number };
+export type ComparisonFigures = { host: string; after: Figures; atMs: number };
 
-export async function writeControlFigures(
+export async function writeComparisonFigures(
   tx: Db,
   { fleet, n }: RolloutName,
-  figures: readonly ControlFigures[],
+  figures: readonly ComparisonFigures[],
 ): Promise<void> {
   if (figures.length === 0) return;
   await tx.query(

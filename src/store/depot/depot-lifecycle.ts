@@ -1,5 +1,5 @@
 /** Depot removal: by draining until its artifacts are safe elsewhere, or directly by an operator. */
-import { evaluateLeaving, type Held, type Leaving } from "../../domain/depot/leave.ts";
+import { evaluateLeaving, type StoredArtifact, type Leaving } from "../../domain/depot/leave.ts";
 import { CHANNELS } from "../../domain/channels.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { notify, type Db } from "../database.ts";
@@ -51,7 +51,7 @@ export async function costOfLeaving(db: Db, nodeId: string, minCopies: number): 
   );
   const node = known.rows[0];
   if (node === undefined) return undefined;
-  const leaving = evaluateLeaving(await heldBy(db, nodeId), minCopies, node.others);
+  const leaving = evaluateLeaving(await storedOn(db, nodeId), minCopies, node.others);
   return { ...leaving, answers: node.answers, names: await releasesOf(db, [...leaving.lost, ...leaving.rare]) };
 }
 
@@ -59,8 +59,8 @@ export async function costOfLeaving(db: Db, nodeId: string, minCopies: number): 
 const COUNTS = "d.state = 'active' and d.error is null and c.seen_at <= d.answered_at";
 
 /** The desired artifacts on this depot. */
-async function heldBy(db: Db, nodeId: string): Promise<Held[]> {
-  const { rows } = await db.query<Held>(
+async function storedOn(db: Db, nodeId: string): Promise<StoredArtifact[]> {
+  const { rows } = await db.query<StoredArtifact>(
     `select encode(m.sha256, 'hex') as sha256,
        count(*) filter (where ${COUNTS})::int as elsewhere,
        count(*) filter (where d.node_id is not null and not coalesce(${COUNTS}, false))::int as otherwise,

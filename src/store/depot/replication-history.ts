@@ -3,7 +3,7 @@
  * artifact's replication state is stored, so a change is reported once, whichever process sees it first.
  */
 import {
-  replicationWord,
+  replicationHealthOf,
   whatHappened,
   type CopyCounts,
   type Happened,
@@ -107,7 +107,7 @@ export async function noteWords(tx: Db, minCopies: number, now: Date): Promise<n
     sha256,
     it,
     from: before.get(sha256)?.word,
-    to: replicationWord(true, { ...it, pending: 0 }, minCopies),
+    to: replicationHealthOf(true, { ...it, pending: 0 }, minCopies),
     told: before.get(sha256)?.told ?? false,
   })).filter(({ from, to }) => from !== to);
   await tx.query("delete from replication_words where not encode(sha256, 'hex') = any($1)", [[...counts.keys()]]);

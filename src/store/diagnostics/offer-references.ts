@@ -2,7 +2,7 @@
 import { agentChangePayloads } from "../../domain/agents/agent-change.ts";
 import { BRAND } from "../../domain/brand.ts";
 import { CHANNELS } from "../../domain/channels.ts";
-import type { ReferenceFacts } from "../../domain/diagnostics/reference-gate.ts";
+import type { ReferenceFacts } from "../../domain/diagnostics/reference-check.ts";
 import { notify, type Db } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
 import { HAS_DIAGNOSTICS, readAdded, type ConfigChange } from "./references.ts";

@@ -1,5 +1,5 @@
 /** Retries first configurations that were refused for a reference, once the host's report no longer lacks it. */
-import { isWorthRetrying } from "../../domain/diagnostics/reference-gate.ts";
+import { isWorthRetrying } from "../../domain/diagnostics/reference-check.ts";
 import type { ReferenceReport } from "../../domain/diagnostics/wire.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { ITS_TARGET } from "../rollout/counts.ts";

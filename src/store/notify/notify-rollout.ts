@@ -12,7 +12,7 @@ import { noteNotification } from "./notifications.ts";
 import {
   readControlView,
   readRollout,
-  type HeldChange,
+  type BlockedChange,
   type RolloutRow,
   type RolloutSummary,
   type WaveRow,
@@ -121,7 +121,7 @@ async function readReportedDelivery(
 }
 
 /** The change is blocked until an operator retries or replaces it. */
-export async function noteHeld(tx: Db, fleet: string, { n, because, at }: HeldChange): Promise<void> {
+export async function noteBlocked(tx: Db, fleet: string, { n, because, at }: BlockedChange): Promise<void> {
   const key = `change_held:${fleet}/${n ?? "none"}:${at}`;
   await noteNotification(tx, {
     key,

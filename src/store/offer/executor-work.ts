@@ -2,11 +2,11 @@
  * Reads and writes an executor job for the activity that runs it. Each write is conditional on the state that it was
  * decided from, so of two concurrent workers the second changes nothing. Lock order: rollout, then job.
  */
-import { mayLeave, type OfferDirection, type GateFacts } from "../../domain/agents/offer-gate.ts";
+import { mayLeave, type OfferDirection, type OfferFacts } from "../../domain/agents/offer-check.ts";
 import type { AwxApi, JobKind, AwxJobRef } from "../../domain/executor/awx.ts";
 import type { ExecutorSpec } from "../../domain/executor/executors.ts";
 import { blocking, freezeBlockers, intentOf, type Intent } from "../../domain/rollout/blockers.ts";
-import type { Part } from "../../domain/rollout/phases.ts";
+import type { OfferPart } from "../../domain/rollout/phases.ts";
 import { appendAudit } from "../auth/audit.ts";
 import { transaction, notify, type Db, type Pool } from "../database.ts";
 import { CHANNELS } from "../../domain/channels.ts";
@@ -113,8 +113,8 @@ async function markSending(tx: Db, job: Job, hosts: readonly string[], now: Date
   return rows.map(({ host }) => host);
 }
 
-type JobOffer = { host: string; direction: OfferDirection; part: Part; intent: Intent | null } & Pick<
-  GateFacts,
+type JobOffer = { host: string; direction: OfferDirection; part: OfferPart; intent: Intent | null } & Pick<
+  OfferFacts,
   "awaitsRestoreCheck" | "isExcludedByToken"
 >;
 

@@ -4,7 +4,7 @@
  * `sent_at` set. A freeze is ordered the same way, by its own lock. Whoever opens or closes offers takes the same locks in the same order (rollout, then offer).
  */
 import { CHANNELS } from "../../domain/channels.ts";
-import type { GateFacts, OfferDirection } from "../../domain/agents/offer-gate.ts";
+import type { OfferFacts, OfferDirection } from "../../domain/agents/offer-check.ts";
 import { installBlockers } from "../../domain/first-install/choose-release.ts";
 import type { AdmissionFacts } from "../../domain/rollout/admission/admit.ts";
 import { CONFIG_STATUS } from "../../domain/rollout/attempt/attempt-facts.ts";
@@ -196,7 +196,7 @@ export async function readUnsentOffers(
 }
 
 /** The facts that decide whether this offer may be sent. */
-export const gateOf = (offer: OpenOffer): GateFacts => ({ ...offer, sentBefore: offer.sentAt !== null });
+export const offerFactsOf = (offer: OpenOffer): OfferFacts => ({ ...offer, sentBefore: offer.sentAt !== null });
 
 export type Sending = { offer: string; withToken: boolean };
 

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { CHANNELS } from "../../domain/channels.ts";
 import { carrierOf, type Carrier, type CarrierKind, type FleetExecutor } from "../../domain/executor/executors.ts";
 import { configPairedWith, type TargetChange } from "../../domain/rollout/attempt/attempt-facts.ts";
-import type { Part } from "../../domain/rollout/phases.ts";
+import type { OfferPart } from "../../domain/rollout/phases.ts";
 import type { Db } from "../database.ts";
 import { insertJob, readExecutor } from "./executor-jobs.ts";
 import { jsonb } from "../jsonb.ts";
@@ -14,7 +14,7 @@ import { jsonb } from "../jsonb.ts";
 export type NewOffer = {
   host: string;
   attempt: number;
-  kind: Part;
+  kind: OfferPart;
   direction: "forward" | "back" | "take_back";
   version: string | null;
   /** Hexadecimal. Of a package: the configuration that it hands over. */

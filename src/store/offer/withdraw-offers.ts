@@ -3,13 +3,13 @@ import { partsOf } from "../../domain/rollout/attempt/attempt-facts.ts";
 import { matchHostAttempt } from "../../domain/rollout/attempt/evaluate-attempt.ts";
 import { isWithdrawable } from "../../domain/rollout/attempt/evaluate-handover.ts";
 import { blocking, intentOf, type Blocker, type BlockerKind, type Intent } from "../../domain/rollout/blockers.ts";
-import { BEFORE_STOP, type Direction, type Part } from "../../domain/rollout/phases.ts";
+import { BEFORE_STOP, type Direction, type OfferPart } from "../../domain/rollout/phases.ts";
 import { changeAttempts } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
 import { applyMoves, hostsInFlight, readInFlight, type Move } from "../rollout/attempts.ts";
 import type { RolloutRow } from "../rollout/rollouts.ts";
 
-type Unsent = { id: string; direction: Direction; part: Part; intent: Intent | null };
+type Unsent = { id: string; direction: Direction; part: OfferPart; intent: Intent | null };
 
 /** Closes the unsent offers that these blockers stop. Their attempts return to `pending`; a host between two parts continues. */
 export async function withdrawUnsentOffers(

@@ -25,7 +25,7 @@ export async function tunePlanning(tx: Db): Promise<void> {
 /**
  * Locks the plan's releases against revocation. Call it before locking fleets, which is the order that revocation uses.
  */
-export async function holdReleases(
+export async function lockReleases(
   tx: Db,
   releases: readonly { distribution: string; version: string }[],
 ): Promise<void> {

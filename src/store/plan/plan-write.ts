@@ -15,7 +15,7 @@ import {
   readWaves,
   type Baseline,
   type FleetRow,
-  type HeldChange,
+  type BlockedChange,
   type WaveRow,
 } from "../rollout/rollouts.ts";
 import type { RolloutName } from "../rollout/rollout-name.ts";
@@ -185,7 +185,7 @@ export type FleetDecision = Pick<FleetRow, "receivedStops" | "formerNames"> & {
   isPlanned: boolean;
   isNew: boolean;
   /** Held without a rollout that ended badly. */
-  hold: HeldChange | null;
+  hold: BlockedChange | null;
   baseline: Baseline | null;
   predecessors: readonly RolloutName[];
   /** It is the predecessor's after a rename. */

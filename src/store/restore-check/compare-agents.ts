@@ -1,10 +1,10 @@
 /** Compares agents that return after an outage with their baselines, and holds what the signs call for. */
 import { isContinuous } from "../../domain/restore/continuity.ts";
-import { findSign, fleetHold, fleetsWithGaps, installationEvidence } from "../../domain/restore/signs.ts";
+import { findSign, fleetPauseScope, fleetsWithGaps, installationEvidence } from "../../domain/restore/signs.ts";
 import type { AgentState, Expected, Sign } from "../../domain/restore/signs.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { jsonb } from "../jsonb.ts";
-import { holdFleet, holdInstallation } from "../restore.ts";
+import { pauseFleet, pauseInstallation } from "../restore.ts";
 import { readFindings, readFleetsWithHosts } from "./findings.ts";
 import { extendWait } from "./outage.ts";
 import { CHANNELS } from "../../domain/channels.ts";
@@ -32,7 +32,7 @@ export const compareAgents = (pool: Pool, returned: readonly Returned[], now: Da
     const byUid = new Map(returned.map((it) => [it.uid, it]));
     const signs = await findSigns(tx, await markCompared(tx, byUid), byUid);
     if (signs.length > 0 || (await tx.query("select from restore_signs limit 1")).rowCount === 1)
-      await hold(tx, signs, now);
+      await pauseAffected(tx, signs, now);
     await tx.query(
       `select pg_notify($1, recipient::text) from offers, restore_check
         where waits_until is null and closed_at is null and recipient = any($2::uuid[])`,
@@ -99,7 +99,7 @@ async function readOffered(tx: Db, agents: readonly Baseline[]): Promise<Map<str
   return new Map(rows.map((row) => [row.uid, row]));
 }
 
-async function hold(tx: Db, signs: readonly HostSign[], now: Date): Promise<void> {
+async function pauseAffected(tx: Db, signs: readonly HostSign[], now: Date): Promise<void> {
   const before = await readFindings(tx);
   await tx.query(
     `insert into restore_signs (host, fleet, kind, detail)
@@ -119,11 +119,11 @@ async function hold(tx: Db, signs: readonly HostSign[], now: Date): Promise<void
   );
   const findings = await readFindings(tx);
   const evidence = installationEvidence(findings, await readFleetsWithHosts(tx));
-  if (evidence !== undefined) return holdInstallation(tx, evidence, now);
+  if (evidence !== undefined) return pauseInstallation(tx, evidence, now);
   const details = new Map(findings.signs.flatMap(({ fleets, detail }) => fleets.map((it) => [it, detail] as const)));
   for (const [fleet, detail] of details) {
-    const held = fleetHold(findings, fleet);
-    if (held !== fleetHold(before, fleet))
-      await holdFleet(tx, { fleet, evidence: detail, withCatchUp: held === "everything" }, now);
+    const held = fleetPauseScope(findings, fleet);
+    if (held !== fleetPauseScope(before, fleet))
+      await pauseFleet(tx, { fleet, evidence: detail, withCatchUp: held === "everything" }, now);
   }
 }

@@ -1,7 +1,7 @@
 /** A depot gets its generation from the database, so a higher one proves that the database has lost changes. */
 import { transaction, type Pool } from "../database.ts";
 import { readGeneration } from "../depot/depots.ts";
-import { holdInstallation } from "../restore.ts";
+import { pauseInstallation } from "../restore.ts";
 
 /** Holds the installation if the depot is ahead, and returns the evidence. */
 export async function compareDepot(
@@ -13,6 +13,6 @@ export async function compareDepot(
   const { epoch, generation } = await readGeneration(pool);
   if (depot.epoch !== epoch || depot.generation <= generation) return undefined;
   const evidence = `depot ${node} is at generation ${depot.generation}, and the database at ${generation}`;
-  await transaction(pool, (tx) => holdInstallation(tx, evidence, now));
+  await transaction(pool, (tx) => pauseInstallation(tx, evidence, now));
   return evidence;
 }

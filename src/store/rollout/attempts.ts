@@ -17,7 +17,7 @@ import type {
   WorkedBefore,
 } from "../../domain/rollout/attempt/attempt-facts.ts";
 import type { AttemptEvent } from "../../domain/rollout/attempt/transition.ts";
-import type { Direction, InFlightPhase, Part } from "../../domain/rollout/phases.ts";
+import type { Direction, InFlightPhase, OfferPart } from "../../domain/rollout/phases.ts";
 import type { StepReport, UpdateAttempt } from "../../domain/updater/health-report.ts";
 import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.ts";
 import type { Db } from "../database.ts";
@@ -46,7 +46,7 @@ type Row = {
   wave: number | null;
   phase: InFlightPhase;
   direction: Direction;
-  part: Part;
+  part: OfferPart;
   since: Date;
   deadlineAt: Date | null;
   offeredAt: Date;

@@ -1,7 +1,7 @@
 /** The state of the artifacts that a rollout's open targets need, and the note about them in its row. */
 import { platformOf, type Platform } from "../../domain/artifact/asset.ts";
 import {
-  describeStands,
+  describeAvailability,
   type ArtifactsNote,
   type ArtifactAvailability,
 } from "../../domain/artifact/describe-availability.ts";
@@ -29,7 +29,7 @@ export async function readNeeded(db: Db, { fleet, n, distribution }: RolloutRow)
   return rows;
 }
 
-async function readStands(db: Db, needed: readonly Needed[]): Promise<ArtifactAvailability[]> {
+async function readAvailability(db: Db, needed: readonly Needed[]): Promise<ArtifactAvailability[]> {
   const missing = needed.filter(
     ({ isRunning, version, os, arch }) => !isRunning && version !== null && platformOf(os, arch) !== undefined,
   );
@@ -59,7 +59,7 @@ export async function evaluateArtifacts(
   needed: readonly Needed[],
   minCopies: number = CONTRACT_DEFAULTS.minCopies,
 ): Promise<ArtifactsNote | null> {
-  return describeStands(await readStands(db, needed), minCopies);
+  return describeAvailability(await readAvailability(db, needed), minCopies);
 }
 
 /** Changes whenever `evaluateArtifacts` may come to another result for the same targets. */

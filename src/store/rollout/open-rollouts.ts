@@ -55,7 +55,7 @@ export async function openRollouts(db: Db, now: Date): Promise<OpenRollout[]> {
 }
 
 /** Ended rollouts with attempts in flight: hosts past the stop, which always run to their end. */
-export async function stragglers(db: Db): Promise<{ fleet: string; n: number }[]> {
+export async function endedWithHostsInFlight(db: Db): Promise<{ fleet: string; n: number }[]> {
   const { rows } = await db.query<{ fleet: string; n: number }>(
     `select fleet, n from (select distinct fleet, n from attempt_counts where phase in ${IN_FLIGHT_PHASES}) c
       where (select r.finished_at is not null and exists (select from attempts a

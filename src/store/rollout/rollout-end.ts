@@ -6,7 +6,7 @@ import { changeAttempts, type CurrentAttempt } from "../attempts/write-attempts.
 import { jsonb } from "../jsonb.ts";
 import { ITS_TARGET } from "./counts.ts";
 import { readHeadline } from "./headline.ts";
-import type { HeldChange } from "./rollouts.ts";
+import type { BlockedChange } from "./rollouts.ts";
 import { describeOutcome, notRestored } from "../../domain/explain/describe-outcome.ts";
 import { holdsTheEnd } from "../../domain/rollout/holds.ts";
 import { isOver, type FinalState } from "../../domain/rollout/phases.ts";
@@ -14,7 +14,7 @@ import { appendAudit } from "../auth/audit.ts";
 import type { Db } from "../database.ts";
 import { decideAllHosts } from "../rollback/continue-rollback.ts";
 import { announce } from "./announce.ts";
-import { noteHeld, noteRolloutEnd } from "../notify/notify-rollout.ts";
+import { noteBlocked, noteRolloutEnd } from "../notify/notify-rollout.ts";
 import { getRollout, lockFleet, readRollout, readWaves, type RolloutRow } from "./rollouts.ts";
 
 /** Waiting targets of an ending that is for good; after a success or failure those left offline go to catch-up as they are. */
@@ -60,7 +60,8 @@ export async function endRolloutRow(
     [fleet, n, outcome, reason, now],
   );
   const isCurrent = owner.changeKey === row.wantedKey;
-  if (outcome !== "succeeded" && outcome !== "superseded" && isCurrent) await holdChange(tx, row, outcome, reason, now);
+  if (outcome !== "succeeded" && outcome !== "superseded" && isCurrent)
+    await blockChange(tx, row, outcome, reason, now);
   if (row.kind === "catch_up" && outcome === "aborted")
     await tx.query("update fleets set catch_up_aborted_key = change_key where name = $1", [fleet]);
   await proveNewest(tx, fleet);
@@ -104,15 +105,15 @@ export const whyBlocked = (n: number, outcome: FinalState, reason: string): stri
   `rollout ${n} ${outcome === "failed" ? "failed" : `was ${outcome.replace("_", " ")}`} (${reason})`;
 
 /** Blocks this desired state from being planned again until a user acts. The fleet's page shows the block. */
-async function holdChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: string, now: Date): Promise<void> {
-  const held: HeldChange = {
+async function blockChange(tx: Db, row: RolloutRow, outcome: FinalState, reason: string, now: Date): Promise<void> {
+  const held: BlockedChange = {
     n: row.n,
     wantedKey: row.wantedKey,
     because: whyBlocked(row.n, outcome, reason),
     at: now.toISOString(),
   };
   await tx.query("update fleets set held = $2 where name = $1", [row.fleet, jsonb(held)]);
-  await noteHeld(tx, row.fleet, held);
+  await noteBlocked(tx, row.fleet, held);
 }
 
 /** The last known good state is that of the newest rollout that succeeded and was not rolled back, if any. */

@@ -12,7 +12,7 @@ import {
   noCounts,
   type Direction,
   type Ending,
-  type Part,
+  type OfferPart,
   type Phase,
   type PhaseCounts,
   type RolloutState,
@@ -135,7 +135,7 @@ export type AttemptView = {
   direction: Direction;
   wave: number | null;
   phase: Phase;
-  part: Part | null;
+  part: OfferPart | null;
   since: Date;
   progressAt: Date;
   deadlineAt: Date | null;
@@ -429,7 +429,7 @@ export type FleetRow = {
   name: string;
   provenVersion: string | null;
   provenCommit: string | null;
-  held: HeldChange | null;
+  held: BlockedChange | null;
   nextN: number;
   changeKey: string | null;
   plannedKey: string | null;
@@ -459,7 +459,7 @@ export type Baseline = {
   hasUnprovenChange?: true;
 };
 /** The change that is not planned again until someone changes their mind. `n` null: no rollout, a version choice was dropped. */
-export type HeldChange = { n: number | null; wantedKey: string; because: string; at: string };
+export type BlockedChange = { n: number | null; wantedKey: string; because: string; at: string };
 
 export const FLEET_COLUMNS = `name, proven_version as "provenVersion", proven_commit as "provenCommit", held, next_n as "nextN",
   change_key as "changeKey", planned_key as "plannedKey", seen_commit as "seenCommit", seen_choice::text as "seenChoice",

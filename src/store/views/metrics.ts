@@ -3,7 +3,7 @@
  * uses one connection. A select may read a table that grows with history only through an index.
  */
 import { agentKind } from "../agent/agent-kind.ts";
-import { REPLICATION_WORDS } from "../../domain/artifact/replication-state.ts";
+import { REPLICATION_STATES } from "../../domain/artifact/replication-state.ts";
 import { FINAL_STATES, ROLLOUT_STATES } from "../../domain/rollout/phases.ts";
 import { hasDeparted } from "../agent/departures.ts";
 import type { Db } from "../database.ts";
@@ -176,7 +176,7 @@ const REST: readonly DatabaseMetric[] = [
       "stored yet)",
     labels: ["state"],
     // `healing` is computed for the web UI, and never stored.
-    always: REPLICATION_WORDS.filter((word) => word !== "healing"),
+    always: REPLICATION_STATES.filter((word) => word !== "healing"),
     rows: `select array[w.word], count(*) from replication_words w
       where exists (select from artifacts a where a.sha256 = w.sha256 and a.wanted) group by w.word`,
   },

@@ -20,11 +20,11 @@ export async function readEnds(db: Db, fleet: string, n: number): Promise<EndCou
   return rows;
 }
 
-export type NoWayBack = { code: string; count: number; hosts: string[] };
+export type NoRollbackTarget = { code: string; count: number; hosts: string[] };
 
 /** Targets that the server could not roll back, with the reason code. Shown before a rollback is requested. */
-export async function readNoWayBack(db: Db, fleet: string, n: number): Promise<NoWayBack[]> {
-  const { rows } = await db.query<NoWayBack>(
+export async function readWithoutRollbackTarget(db: Db, fleet: string, n: number): Promise<NoRollbackTarget[]> {
+  const { rows } = await db.query<NoRollbackTarget>(
     `select c.way_back as code, sum(c.count)::int as count, array(select host_name from targets t
           where t.fleet = $1 and t.n = $2 and t.way_back = c.way_back and t.way_back <> 'yes' order by t.ord limit ${NAMED_HOSTS}) as hosts
        from target_counts c where c.fleet = $1 and c.n = $2 and c.way_back <> 'yes'

@@ -22,7 +22,7 @@ import { serveProbes } from "./probe-server.ts";
 import { planQuickStart, type QuickStart } from "./quick-start.ts";
 import { Readiness } from "./readiness.ts";
 import { openRelay, type Relay, type RelayDeps } from "./relay.ts";
-import { RestartGate } from "./restart-gate.ts";
+import { RestartWait } from "./restart-wait.ts";
 
 export type RuntimeDeps = {
   settings: UpdaterSettings;
@@ -128,7 +128,7 @@ export class ContainerRuntime implements SupervisorHooks {
 
   private async openRelay(fallback: Fallback | undefined): Promise<void> {
     const { settings, host, launch, signal } = this.deps;
-    const gate = new RestartGate({
+    const restartWait = new RestartWait({
       drain: async (restart) => await this.drain(restart),
       compose: async (remote) => parseConfig(await composeConfig(await launch(), remote, host)),
       fallback,
@@ -137,7 +137,7 @@ export class ContainerRuntime implements SupervisorHooks {
     let connection = await readConnection(this.deps);
     const relay = await openRelay({
       connection: () => connection,
-      deliver: async (delivery) => await gate.deliver(delivery),
+      deliver: async (delivery) => await restartWait.deliver(delivery),
       onConnecting: () => fallback?.startAfter(FIRST_CONFIG_MS),
       onUnreachable: () => fallback?.startAfter(0),
       log: host.log,
@@ -146,7 +146,7 @@ export class ContainerRuntime implements SupervisorHooks {
       try {
         const saved = await readForeignFile(join(settings.supervisor.storageDir, SAVED_CONFIG_FILE));
         const isUsable = saved !== undefined && inspectRemoteConfig(saved).state === "usable";
-        await gate.prepare(isUsable ? decodeRemoteConfig(saved) : undefined);
+        await restartWait.prepare(isUsable ? decodeRemoteConfig(saved) : undefined);
         connection = await readConnection(this.deps);
       } catch (error) {
         host.log.error({ error: String(error) }, "cannot prepare the supervisor's start; starting it anyway");

@@ -7,22 +7,22 @@ import { systemClock } from "../clock.ts";
 import type { ErrorSource } from "./error-source.ts";
 import { FlowReporting } from "./report-flow.ts";
 
-type Controls = {
+type Knobs = {
   receive: (message: Partial<ServerToAgent>) => void;
   disconnect: () => void;
   host: { stamp: string; isUpdating: boolean; queueSize: number };
 };
-const announce = ({ receive }: Controls): void => receive({ customCapabilities: [BRAND.dataFlow.capability] });
+const announce = ({ receive }: Knobs): void => receive({ customCapabilities: [BRAND.dataFlow.capability] });
 
 /** Runs for `endS` virtual seconds, with `events` by second. Returns the seconds at which a report was sent. */
 async function reportTimes(
   endS: number,
-  events: Record<number, (controls: Controls) => void>,
+  events: Record<number, (controls: Knobs) => void>,
   errors?: ErrorSource,
 ): Promise<number[]> {
   const [sent, ending, host] = [[] as number[], new AbortController(), { stamp: "a", isUpdating: false, queueSize: 0 }];
   let nowMs = 0;
-  let controls: Controls;
+  let controls: Knobs;
   const sleep = async (ms: number, signal?: AbortSignal): Promise<void> => {
     for (const untilMs = nowMs + ms; nowMs < untilMs && signal?.aborted !== true;) {
       nowMs += 1_000;
@@ -50,7 +50,7 @@ async function reportTimes(
   });
   flow.attach(
     (options: { onMessage: (message: ServerToAgent) => void; onDisconnected: () => void }) => {
-      const receive: Controls["receive"] = (message) =>
+      const receive: Knobs["receive"] = (message) =>
         options.onMessage({ instanceUid: "", flags: 0n, capabilities: 0n, ...message });
       controls = { receive, disconnect: options.onDisconnected, host };
       return { sendCustom: () => void sent.push(nowMs / 1_000) };
@@ -66,7 +66,7 @@ it("reports only while the connected server has announced the capability", async
   expect(await reportTimes(300, { 1: announce, 100: (it) => it.disconnect(), 250: announce })).toEqual([1, 61, 250]);
 });
 
-it.each<[string, (controls: Controls) => void]>([
+it.each<[string, (controls: Knobs) => void]>([
   ["after the configuration changes", ({ host }) => void (host.stamp = "b")],
   ["during an attempt", ({ host }) => void (host.isUpdating = true)],
 ])("reports every five seconds %s", async (_, change) => {
@@ -74,7 +74,7 @@ it.each<[string, (controls: Controls) => void]>([
 });
 
 it("answers a watch at once, and returns to rest when it ends", async () => {
-  const watch = ({ receive }: Controls) => receive({ customMessage: watchMessage({ everyMs: 2_000, forMs: 5_000 }) });
+  const watch = ({ receive }: Knobs) => receive({ customMessage: watchMessage({ everyMs: 2_000, forMs: 5_000 }) });
   expect(await reportTimes(90, { 1: announce, 18: watch })).toEqual([1, 18, 20, 22, 82]);
 });
 
@@ -82,7 +82,7 @@ it("looks for errors only while an exporter is failing, and does not wait for a 
   const errors = vi.fn<ErrorSource>(() => new Promise(() => undefined));
   expect(await reportTimes(130, { 1: announce }, errors)).toEqual([1, 61, 121]);
   expect(errors).toHaveBeenCalledTimes(0);
-  const stall = ({ host }: Controls): void => void (host.queueSize = 1);
+  const stall = ({ host }: Knobs): void => void (host.queueSize = 1);
   expect(await reportTimes(130, { 1: announce, 18: stall }, errors)).toEqual([1, 62, 122]);
   expect(errors).toHaveBeenCalledTimes(1);
 });

@@ -31,7 +31,7 @@ export async function lockFolder(folder: string, files: Files = systemFiles): Pr
     ? { started: String(performance.timeOrigin) }
     : (await listProcesses()).find(({ pid }) => pid === process.pid);
   const mine: Holder = { pid: process.pid, started: own?.started ?? "" };
-  const sign = await (IS_WINDOWS ? holdBeside : listenBeside)(signOf(path, mine)); // first, so that a lock's writer is seen alive
+  const sign = await (IS_WINDOWS ? lockBeside : listenBeside)(signOf(path, mine)); // first, so that a lock's writer is seen alive
   try {
     await create(path, JSON.stringify(mine), files);
   } catch (error) {
@@ -102,7 +102,8 @@ async function removeStaleLock(path: string, held: string, files: Files): Promis
 async function aliveOwner(path: string, held: string): Promise<Owner | undefined> {
   const named = parse(held);
   if (named === undefined) return undefined; // its writer died while it wrote
-  if (IS_WINDOWS) return (await isHeldOpen(signOf(path, named))) ? { pid: named.pid, elsewhere: false } : undefined;
+  if (IS_WINDOWS)
+    return (await isOpenElsewhere(signOf(path, named))) ? { pid: named.pid, elsewhere: false } : undefined;
   const here = (await listProcesses()).some(({ pid, started }) => pid === named.pid && started === named.started);
   if (here) return { pid: named.pid, elsewhere: false };
   return (await answers(signOf(path, named))) ? { pid: named.pid, elsewhere: true } : undefined;
@@ -119,7 +120,7 @@ const signOf = (path: string, { pid, started }: Holder): string =>
 
 type Sign = { close: () => Promise<void> };
 
-async function holdBeside(path: string): Promise<Sign> {
+async function lockBeside(path: string): Promise<Sign> {
   const file = await open(path, constants.O_CREAT | constants.O_RDWR | NO_SHARING).catch(
     ({ code }: NodeJS.ErrnoException) => {
       throw new CannotStart(`the lock ${path} cannot be written (${code}); run this as administrator`);
@@ -133,7 +134,7 @@ async function holdBeside(path: string): Promise<Sign> {
   };
 }
 
-const isHeldOpen = async (path: string): Promise<boolean> =>
+const isOpenElsewhere = async (path: string): Promise<boolean> =>
   await readFile(path).then(
     () => false,
     ({ code }: NodeJS.ErrnoException) => code === "EBUSY",

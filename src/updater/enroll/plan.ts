@@ -195,7 +195,7 @@ async function checkServer(
   { server }: UpdaterSettings,
   env: Environment,
 ): Promise<Probe> {
-  if (ca !== undefined && !holdsOnlyCertificates(ca))
+  if (ca !== undefined && !hasOnlyCertificates(ca))
     throw new Refused("--ca-file must contain certificates in PEM format, and no private key.");
   const read = async (path: string | undefined) => (path === undefined ? undefined : Buffer.from(await readPem(path)));
   const { caFile, certFile, keyFile } = server.tls ?? {};
@@ -216,7 +216,7 @@ async function planCredential(
 }
 
 /** The copy is readable by every account. */
-function holdsOnlyCertificates(pem: string): boolean {
+function hasOnlyCertificates(pem: string): boolean {
   try {
     return new X509Certificate(pem).raw.length > 0 && !pem.includes("PRIVATE KEY-----");
   } catch {

@@ -70,7 +70,7 @@ service: {pipelines: {traces: {receivers: [otlp]}}}`;
   it("held by an unknown process is reported with port and process, whichever started first", () => {
     const problem = judge([on(4317, stranger)], OTLP.replace("ADDRESS", "localhost:4317"));
     expect(problem).toMatch(
-      /^port 4317 is held by process 11 \(python3\), which is not .* needs that port \(receivers\/otlp\): /,
+      /^port 4317 is used by process 11 \(python3\), which is not .* needs that port \(receivers\/otlp\): /,
     );
     expect(judge([on(4317, ours)], OTLP.replace("ADDRESS", "localhost:4317"))).toBeUndefined();
   });

@@ -78,4 +78,4 @@ function reachOf(address: string): PortHolder["on"] {
 
 /** Describes a listener for error messages. Omits its arguments, which may contain secrets. */
 export const holderText = ({ port, process: { pid, executable, args } }: PortHolder): string =>
-  `port ${port} is held by process ${pid} (${basename(executable === "" ? (args[0] ?? "?") : executable)})`;
+  `port ${port} is used by process ${pid} (${basename(executable === "" ? (args[0] ?? "?") : executable)})`;

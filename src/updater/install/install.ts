@@ -39,12 +39,12 @@ type VerifiedArchive = Proven<SpooledArchive, "digest and signature">;
 /** Returns when the offered version is active and healthy. Throws at the step that failed. */
 export async function install(offer: Offer, tracker: AttemptTracker, host: HostDeps): Promise<void> {
   const allowed = await checkPolicy(offer, host); // before any byte is fetched
-  if (await holdsArchive(allowed, host)) return await tracker.succeedEarly();
+  if (await isArchiveActive(allowed, host)) return await tracker.succeedEarly();
   const archive = await spool(allowed, tracker, host); // hashed, not yet trusted
   await tracker.stepDone();
   const verified = await verify(archive, allowed, host); // digest, then signature for exactly this version
   const binary = await stage(verified, allowed, host); // unpacked beside the running one; the preflight ran it
-  if (await holdsBinary(binary, host)) return await tracker.succeedEarly();
+  if (await isBinaryActive(binary, host)) return await tracker.succeedEarly();
   await requireReadableHealth(host.health.settings, host.health.deps, tracker.signal);
   await tracker.stepDone();
   await swap(binary, tracker, host); // from here on: forward, or back to the version before
@@ -66,7 +66,7 @@ async function checkPolicy(offer: Offer, host: HostDeps): Promise<AllowedOffer> 
 }
 
 /** Whether the active version came from this very archive and its bytes are still those that were verified. */
-async function holdsArchive({ active, offer, version }: AllowedOffer, host: HostDeps): Promise<boolean> {
+async function isArchiveActive({ active, offer, version }: AllowedOffer, host: HostDeps): Promise<boolean> {
   const marker = active?.marker;
   if (active === undefined || marker === undefined || active.version !== version) return false;
   await requireSettled(version, host);
@@ -150,7 +150,7 @@ async function stage(
  * Whether this version is active with these bytes. Throws when it is active with other bytes: a running version is
  * never overwritten. A manually installed version gets a marker that records this verification.
  */
-async function holdsBinary(staged: StagedBinary, host: HostDeps): Promise<boolean> {
+async function isBinaryActive(staged: StagedBinary, host: HostDeps): Promise<boolean> {
   const { layout, files, clock } = host;
   const active = (await layout.activeVersion()) === staged.version ? await layout.active() : undefined;
   if (active?.version !== staged.version) return false;

@@ -287,10 +287,10 @@ describe("the supervisor's next start", () => {
   });
 
   it("with an unknown process on its port is refused, before the stop", async () => {
-    const portProblem = async () => "port 8888 is held by process 7 (nginx)";
+    const portProblem = async () => "port 8888 is used by process 7 (nginx)";
     const it = { binaryPath: binary(), version: "0.161.0", validate: undefined, lastRemoteConfig: join(root, "none") };
     await expect(preflight({ ...it, portProblem }, systemClock, log)).rejects.toThrow(
-      /^preflight: .*port 8888 is held by process 7 \(nginx\)/,
+      /^preflight: .*port 8888 is used by process 7 \(nginx\)/,
     );
     await preflight({ ...it, portProblem: async () => undefined }, systemClock, log);
   });

@@ -289,7 +289,7 @@ describe("an unknown process on a port that is reported as in use", () => {
     };
     const deps = { clock, isServiceRunning: async () => false, mending: mending(holds(METRICS_PORT)) };
     await expect(waitHealthy(settings, deps)).rejects.toThrow(
-      /^health: not healthy within 60 s: the supervisor's service is not running; port 8888 is held by process 7 \(nginx\)/,
+      /^health: not healthy within 60 s: the supervisor's service is not running; port 8888 is used by process 7 \(nginx\)/,
     );
   });
 });

@@ -19,7 +19,7 @@ import { insertSharedLogs, insertTeamLogs, LOGGED_AT } from "../../support/rows/
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
 import { CONFIG, object } from "../../support/worlds/git-repository.ts";
 import { createWholeApi } from "../../support/worlds/whole-api.ts";
-import { holdInstallation } from "../../../src/store/restore.ts";
+import { pauseInstallation } from "../../../src/store/restore.ts";
 import { transaction } from "../../../src/store/database.ts";
 
 type Headers = Record<string, string>;
@@ -431,7 +431,7 @@ it.each([
 });
 
 it("shows a restore hold without the other fleet's host that caused it", async () => {
-  await transaction(api.database.pool, (tx) => holdInstallation(tx, "zebra-7 reports an update", new Date()));
+  await transaction(api.database.pool, (tx) => pauseInstallation(tx, "zebra-7 reports an update", new Date()));
   const answers = JSON.stringify(await readEverything(team.headers));
   expect(answers).toContain("may have been restored");
   expect(answers).not.toContain("zebra-7");

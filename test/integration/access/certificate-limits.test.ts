@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { pokeReconcile } from "../../../src/activities/start-workflows.ts";
-import { mayLeave } from "../../../src/domain/agents/offer-gate.ts";
+import { mayLeave } from "../../../src/domain/agents/offer-check.ts";
 import { BRAND, UPDATER_CAPABILITIES } from "../../../src/domain/brand.ts";
 import { createAgentClient, type AgentClient } from "../../../src/protocol/agent-client.ts";
 import type { ServerToAgent } from "../../../src/protocol/messages.ts";
@@ -12,7 +12,7 @@ import { readAgent } from "../../../src/store/agent/agent-list.ts";
 import { setCertificateLimit } from "../../../src/store/auth/certificate-limits.ts";
 import { credentialFleets } from "../../../src/store/auth/fleet-limit.ts";
 import { transaction } from "../../../src/store/database.ts";
-import { gateOf, lockOpenOffer } from "../../../src/store/offer/offers-delivery.ts";
+import { offerFactsOf, lockOpenOffer } from "../../../src/store/offer/offers-delivery.ts";
 import { readNamesakes } from "../../../src/store/views/host-attempts.ts";
 import { eventually } from "../../support/eventually.ts";
 import { createTestAuthority, type TestAuthority } from "../../support/fakes/certificates.ts";
@@ -121,7 +121,7 @@ it("keeps hosts out of other fleets, and reassigns them when a limit changes", a
   await transaction(world.pool, async (tx) => {
     const mayBeSent = async () => {
       const offer = await lockOpenOffer(tx, member.uid);
-      return offer && mayLeave(gateOf(offer));
+      return offer && mayLeave(offerFactsOf(offer));
     };
     expect(await mayBeSent()).toBe(true);
     await setCertificateLimit(tx, { subject: "web.shop", fleets: ["lab"], setBy: "test", setAt: new Date() });

@@ -9,7 +9,7 @@ import { createHostSecrets } from "../../../src/api/auth/host-secret.ts";
 import { createConfigCipher } from "../../../src/api/opamp/effective-config/encryption.ts";
 import { createCredentials } from "../../../src/api/opamp/admission/credentials.ts";
 import { EXCHANGE_PATH } from "../../../src/domain/agents/host-credential.ts";
-import { mayLeave } from "../../../src/domain/agents/offer-gate.ts";
+import { mayLeave } from "../../../src/domain/agents/offer-check.ts";
 import { SPECS, type GitObject } from "../../../src/domain/gitops/kinds.ts";
 import { obtainCredential, type CredentialRequest } from "../../../src/updater/credential/obtain.ts";
 import { revokeCredential } from "../../../src/updater/credential/revoke.ts";
@@ -34,7 +34,7 @@ import {
   type Transport,
 } from "../../support/worlds/opamp.ts";
 import { applySnapshot, createRolloutWorld, objectsFor, type World } from "../../support/worlds/rollout-world.ts";
-import { lockOpenOffer, gateOf } from "../../../src/store/offer/offers-delivery.ts";
+import { lockOpenOffer, offerFactsOf } from "../../../src/store/offer/offers-delivery.ts";
 import { readAgent } from "../../../src/store/agent/agent-list.ts";
 
 let keys: Uint8Array[] = TEST_KEYS;
@@ -493,7 +493,7 @@ it("keeps the hosts of a limited token, its credentials and its successor out of
   // A worker without limits would open such an offer for a host whose token excludes the fleet.
   const mayBeSent = async () => {
     const offer = await lockOpenOffer(world.pool, member.uid);
-    return offer && mayLeave(gateOf(offer));
+    return offer && mayLeave(offerFactsOf(offer));
   };
   expect(await mayBeSent()).toBe(true);
   await world.pool.query("update enrollment_tokens set fleets = '{web}' where id = $1", [inside.id]);

@@ -1,7 +1,7 @@
 /** What runs in a fleet: hosts by commit, pipelines, versions over time, and the figures of its card. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { z } from "zod";
-import type * as rest from "../../../src/domain/api-schemas/fleet.ts";
+import type * as schemas from "../../../src/domain/api-schemas/fleet.ts";
 import { recordVersions } from "../../../src/store/fleet/version-history.ts";
 import { HOSTS, insertHosts, insertRollout, insertSnapshot } from "../../support/rows/api-rows.ts";
 import { COMMITS, gatewayHost, insertGateway } from "../../support/rows/fleet-contents.ts";
@@ -24,7 +24,7 @@ async function read<S extends z.ZodType>(url: string): Promise<z.output<S>> {
 const query = (sql: string, values: unknown[] = []) => api.database.pool.query(sql, values);
 
 it("lists each fleet with its data flow and the progress of its rollout", async () => {
-  const { items } = await read<typeof rest.fleets>("");
+  const { items } = await read<typeof schemas.fleets>("");
   expect(items.find(({ name }) => name === "gateway")).toMatchObject({
     flow: {
       reporting: 3,
@@ -58,13 +58,13 @@ it.each([
 it("does not blame the version for a blocked configuration", async () => {
   const held = { n: 1, wantedKey: "g1", because: "ana aborted it", at: "2026-11-29T02:00:00.000Z" };
   await query("update fleets set held = $1 where name = 'gateway'", [JSON.stringify(held)]);
-  const sentence = (await read<typeof rest.fleet>("/gateway")).held?.sentence;
+  const sentence = (await read<typeof schemas.fleet>("/gateway")).held?.sentence;
   expect(sentence).toContain(held.because);
   expect(sentence).not.toContain("0.162.0");
 });
 
 describe("pipelines", () => {
-  const pipelinesOf = (k: number) => read<typeof rest.fleetPipelines>(`/gateway/pipelines?agent=${gatewayHost(k)}`);
+  const pipelinesOf = (k: number) => read<typeof schemas.fleetPipelines>(`/gateway/pipelines?agent=${gatewayHost(k)}`);
 
   it("come from the applied configuration, with lines that fit the masked text", async () => {
     const { source, yaml, components, pipelines } = await pipelinesOf(2);
@@ -87,8 +87,8 @@ describe("pipelines", () => {
 
 it("groups hosts by commit although each has its own configuration", async () => {
   const groups = async () =>
-    (await read<typeof rest.fleetCommits>("/gateway/commits")).items.map((it) => [it.state, it.commit, it.hosts]);
-  expect((await read<typeof rest.fleetCommits>("/gateway/commits")).items).toMatchObject([
+    (await read<typeof schemas.fleetCommits>("/gateway/commits")).items.map((it) => [it.state, it.commit, it.hosts]);
+  expect((await read<typeof schemas.fleetCommits>("/gateway/commits")).items).toMatchObject([
     { state: "desired", commit: COMMITS.next, author: "ana", hosts: 1 },
     { state: "outdated", commit: COMMITS.old, hosts: 3, configurations: 3, example: { hostName: "gw-2" } },
     { state: "not_applied", commit: null, hosts: 1, configurations: 0 },
@@ -104,7 +104,7 @@ it("groups hosts by commit although each has its own configuration", async () =>
 });
 
 describe("the version history", () => {
-  const historyOf = (url: string) => read<typeof rest.versionHistory>(url);
+  const historyOf = (url: string) => read<typeof schemas.versionHistory>(url);
   const rowsOf = async (fleet: string): Promise<unknown[]> =>
     (await query("select hosts from version_history where fleet = $1 order by at", [fleet])).rows.map((it) => it.hosts);
   const daysAgo = (days: number): Date => new Date(Date.now() - days * 86_400_000);

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { FastifyPluginAsync } from "fastify";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { createConfigCipher } from "../../../src/api/opamp/effective-config/encryption.ts";
-import { claimCall, HELD_MS, holdCall, KEPT_MS } from "../../../src/store/auth/idempotent-calls.ts";
+import { claimCall, LEASE_MS, renewCallLease, KEPT_MS } from "../../../src/store/auth/idempotent-calls.ts";
 import { hashSecret } from "../../../src/store/auth/tokens.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
 
@@ -11,13 +11,13 @@ let api: TestApi;
 /** How often the slow route was done, and what it waits for. */
 let done = 0;
 let begun: () => void = () => undefined;
-let gate: Promise<void> = Promise.resolve();
+let barrier: Promise<void> = Promise.resolve();
 let fails: Error | undefined;
 const slow = (): FastifyPluginAsync[] => [
   async (app) => {
     app.post("/slow", async (_request, reply) => {
       begun();
-      await gate;
+      await barrier;
       if (fails !== undefined) throw fails;
       done += 1;
       return reply.code(201).send({ done });
@@ -34,7 +34,7 @@ beforeAll(async () => {
 afterAll(() => api.close());
 beforeEach(() => {
   done = 0;
-  gate = Promise.resolve();
+  barrier = Promise.resolve();
   begun = () => undefined;
   fails = undefined;
   api.clock.now = start;
@@ -117,7 +117,7 @@ describe("while the first is being answered", () => {
       const key = randomUUID();
       const opened = Promise.withResolvers<void>();
       const started = new Promise<void>((resolve) => void (begun = resolve));
-      gate = opened.promise;
+      barrier = opened.promise;
       const first = post({ key });
       await started;
       const meanwhile = await post({ key, app: other.app });
@@ -137,11 +137,11 @@ describe("while the first is being answered", () => {
     const after = (ms: number): Date => new Date(start.getTime() + ms);
     const claim = async (ms: number) => (await claimCall(pool, call, hashSecret("r"), after(ms), true)).do;
     expect(await claim(0)).toBe("go");
-    expect(await claim(HELD_MS - 1)).toBe("wait");
-    await holdCall(pool, call, after(HELD_MS - 1));
-    expect(await claim(HELD_MS + 1)).toBe("wait");
-    expect(await claim(2 * HELD_MS)).toBe("go");
-    expect((await claimCall(pool, call, hashSecret("other"), after(9 * HELD_MS), true)).do).toBe("other_request");
+    expect(await claim(LEASE_MS - 1)).toBe("wait");
+    await renewCallLease(pool, call, after(LEASE_MS - 1));
+    expect(await claim(LEASE_MS + 1)).toBe("wait");
+    expect(await claim(2 * LEASE_MS)).toBe("go");
+    expect((await claimCall(pool, call, hashSecret("other"), after(9 * LEASE_MS), true)).do).toBe("other_request");
   });
 });
 

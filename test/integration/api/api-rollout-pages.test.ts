@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { z } from "zod";
 import type { rolloutDetail } from "../../../src/domain/api-schemas/rollout.ts";
-import * as rest from "../../../src/domain/api-schemas/rollout-pages.ts";
+import * as schemas from "../../../src/domain/api-schemas/rollout-pages.ts";
 import { FINAL_PHASES, PHASES } from "../../../src/domain/rollout/phases.ts";
 import { audit } from "../../../src/store/auth/audit.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
@@ -22,13 +22,13 @@ async function read<T>(path: string): Promise<T> {
   expect(answer.statusCode, answer.body).toBe(200);
   return answer.json<T>();
 }
-type Rows = z.output<typeof rest.shortRows>;
+type Rows = z.output<typeof schemas.shortRows>;
 const rows = (query = ""): Promise<Rows> => read(`/rows${query}`);
 const detail = (): Promise<z.output<typeof rolloutDetail>> => read("");
 
 describe("compact target rows", () => {
   it("match their schema and are in plan order", async () => {
-    const all = rest.shortRows.parse(await rows());
+    const all = schemas.shortRows.parse(await rows());
     expect(all).toMatchObject({ total: COUNT, matching: COUNT, next: null });
     expect(all.rows.map(([, host]) => host)).toEqual(all.rows.map(([, host]) => host).toSorted());
     const [, host, wave, phase, since, failureClass, step, marks] = all.rows[90] ?? [];
@@ -91,7 +91,7 @@ describe("compact target rows", () => {
 
 describe("failures", () => {
   it("are grouped by class and message; groups and their rows add up", async () => {
-    const { count, groups, rest: left } = rest.failures.parse(await read("/failures"));
+    const { count, groups, rest: left } = schemas.failures.parse(await read("/failures"));
     expect([count, left]).toEqual([27, null]);
     expect(groups.map(({ class: name, message, count: of }) => [name, message, of])).toEqual([
       ["preflight", "validate ended with <n> on <host>", 15],
@@ -110,7 +110,7 @@ describe("failures", () => {
       );
     await set(`'cause ' || ${word}`);
     await pool.query("update attempts set phase = 'failed', failure_class = 'install' where error like 'cause %'");
-    const { count, groups, rest: left } = rest.failures.parse(await read("/failures"));
+    const { count, groups, rest: left } = schemas.failures.parse(await read("/failures"));
     expect([count, groups.length, left]).toEqual([117, 50, { groups: 43, count: 43 }]);
     expect((await rows("?group=rest")).rows).toHaveLength(43);
     await pool.query(
@@ -191,7 +191,7 @@ describe("state", () => {
 });
 
 describe("the log", () => {
-  const log = (query = ""): Promise<z.output<typeof rest.rolloutLog>> => read(`/log${query}`);
+  const log = (query = ""): Promise<z.output<typeof schemas.rolloutLog>> => read(`/log${query}`);
   it("has states, holds, waves and controls in order, hosts only when asked", async () => {
     const { pool } = api.database;
     const entry = {
@@ -203,7 +203,7 @@ describe("the log", () => {
     await audit(pool, { ...entry, detail: { reason: "mended", changed: true } }, new Date(Date.now() + 60_000));
     await pool.query("update rollouts set holds = '{}', state = 'running', reason = 'wave rest'");
     await pool.query("update waves set state = 'running', size = 240 where k = 1");
-    const { items } = rest.rolloutLog.parse(await log());
+    const { items } = schemas.rolloutLog.parse(await log());
     expect(items.map(({ says }) => says)).toMatchInlineSnapshot(`
       [
         "ana: resume: mended",
@@ -249,9 +249,9 @@ describe("the next wave", () => {
        select gen_random_uuid(), 'updater', '', 'token:t', host_name, 8, host, 'linked' from targets where ord <> 1`,
     );
     await pool.query("update waves set state = 'waiting_approval' where k = 1");
-    const next = rest.nextWave.parse(await read("/next-wave"));
+    const next = schemas.nextWave.parse(await read("/next-wave"));
     expect(next).toMatchObject({ wave: { k: 1, name: "rest" }, count: 119, offline: 12, skipped: 1 });
-    expect(next.hosts).toHaveLength(rest.NEXT_HOSTS_LISTED);
+    expect(next.hosts).toHaveLength(schemas.NEXT_HOSTS_LISTED);
     expect(next.hosts.slice(0, 2)).toMatchObject([
       { host: "us-web-000000", connected: false },
       { host: "us-web-000002", connected: true },

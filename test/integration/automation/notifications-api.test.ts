@@ -18,7 +18,7 @@ import {
   tryFailed,
   unstartedNotifications,
 } from "../../../src/store/notify/deliveries.ts";
-import { FORGOTTEN_KINDS, KEPT_MS } from "../../../src/domain/notify/retention.ts";
+import { FORGOTTEN_KINDS, NOTIFICATION_RETENTION_MS } from "../../../src/domain/notify/retention.ts";
 import { createListener, type Listener } from "../../../src/store/listen.ts";
 import { listNotifications, noteNotification } from "../../../src/store/notify/notifications.ts";
 import { createTestApi, type TestApi } from "../../support/worlds/api.ts";
@@ -203,7 +203,7 @@ test("an admin's resend goes only to failed receivers, keeps the uid, and is aud
 test("old notifications and deliveries are pruned, unless the event can recur or delivery is ongoing", async () => {
   const { pool } = api.database;
   const now = api.clock.now;
-  const old = new Date(now.getTime() - KEPT_MS - 1_000);
+  const old = new Date(now.getTime() - NOTIFICATION_RETENTION_MS - 1_000);
   for (const [key, kind, settles] of [
     ["a", "rollout_failed", true],
     ["b", "invalid_revision", true],
@@ -215,7 +215,7 @@ test("old notifications and deliveries are pruned, unless the event can recur or
     await settleNotification(pool, await newest(), old);
   }
   await noteNotification(pool, { key: "d", kind: "rollout_failed", at: now, data: SAMPLES.rollout_failed });
-  expect(await forgetSettled(pool, FORGOTTEN_KINDS, new Date(now.getTime() - KEPT_MS))).toBe(1);
+  expect(await forgetSettled(pool, FORGOTTEN_KINDS, new Date(now.getTime() - NOTIFICATION_RETENTION_MS))).toBe(1);
   const { rows } = await pool.query<{ key: string }>("select key from notifications order by key");
   expect(rows.map(({ key }) => key)).toEqual(["b", "c", "d"]);
 });

@@ -38,7 +38,7 @@ const failed: object[] = [];
 /** Answers that the server has not finished. Each download among them counts toward the limit. */
 const unfinished = new Set<ServerResponse>();
 /** While it is pending, admitted downloads wait for their first byte. */
-let gate: Promise<void> = Promise.resolve();
+let barrier: Promise<void> = Promise.resolve();
 let admitted = 0;
 let createStreams: (cacheBytes: number) => OpenRange;
 /** Tests use the cache, unless they replace `streams` to reach the depots. */
@@ -95,7 +95,7 @@ beforeAll(async () => {
       keys: [key],
       streams: async (piece, signal) => {
         admitted += 1;
-        await gate;
+        await barrier;
         return streams(piece, signal);
       },
       downloadTokenTtlMs: TTL_MS,
@@ -297,7 +297,7 @@ describe("a download", () => {
 
   test("over the limit is refused with Retry-After", async () => {
     const opening = Promise.withResolvers<void>();
-    gate = opening.promise;
+    barrier = opening.promise;
     onTestFinished(() => opening.resolve());
     const held = [get(token()), get(token())];
     await eventually("both are admitted", () => admitted === 2);

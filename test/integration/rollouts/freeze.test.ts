@@ -1,6 +1,6 @@
 /** Freezes on the real engine, through Git, the API and myrctl. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { mayLeave } from "../../../src/domain/agents/offer-gate.ts";
+import { mayLeave } from "../../../src/domain/agents/offer-check.ts";
 import { freezeList, freezesLifted } from "../../../src/domain/api-schemas/freeze.ts";
 import { rolloutDetail } from "../../../src/domain/api-schemas/rollout.ts";
 import { listAudit } from "../../../src/store/auth/audit-read.ts";
@@ -10,7 +10,7 @@ import { readFrozen } from "../../../src/store/freeze/freezes.ts";
 import { readDatabaseMetrics } from "../../../src/store/views/metrics.ts";
 import { listNotifications } from "../../../src/store/notify/notifications.ts";
 import { applyControl } from "../../../src/store/rollout/controls.ts";
-import { gateOf, lockOpenOffer } from "../../../src/store/offer/offers-delivery.ts";
+import { offerFactsOf, lockOpenOffer } from "../../../src/store/offer/offers-delivery.ts";
 import { readRollout } from "../../../src/store/rollout/rollouts.ts";
 import { readWindowGate } from "../../../src/store/rollout/window-gate.ts";
 import { createChoiceWorld, type ChoiceWorld } from "../../support/worlds/choice-world.ts";
@@ -185,7 +185,7 @@ test("delivery checks the freeze itself, before the rollout shows it", async () 
       if (change !== undefined) await tx.query(`${change} where fleet = $1 and n = 1`, [world.fleet]);
       const offer = await lockOpenOffer(tx, host.updater);
       const row = await readRollout(tx, world.fleet, 1);
-      return [offer && mayLeave(gateOf(offer)), row && (await readWindowGate(tx, row, new Date())).open];
+      return [offer && mayLeave(offerFactsOf(offer)), row && (await readWindowGate(tx, row, new Date())).open];
     } finally {
       await tx.query("rollback");
       tx.release();

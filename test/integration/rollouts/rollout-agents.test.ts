@@ -22,11 +22,11 @@ let token: string;
 let folder: string;
 const running: Simulation[] = [];
 /** Downloads wait for this. */
-let downloadGate: Promise<void> = Promise.resolve();
+let downloadBarrier: Promise<void> = Promise.resolve();
 
 /** The digest of a test's artifact is that of its version. */
 const serveArchive: RequestListener = ({ url = "" }, response) =>
-  void downloadGate.then(() => response.end(/_([\d.]+)_linux/.exec(url)?.[1]));
+  void downloadBarrier.then(() => response.end(/_([\d.]+)_linux/.exec(url)?.[1]));
 beforeAll(async () => {
   world = await createRolloutWorld();
   for (const version of ["0.160.0", "0.161.0", "0.162.0"]) await putArtifact(world.pool, version);
@@ -204,7 +204,7 @@ describe("configuration handover", () => {
   test("an upgrade and its rollback each carry their configuration, and a pause does not stop between the parts", async () => {
     const baking = { waves: [{ name: "all", upTo: "100%", bake: "10m" }] };
     const paused = Promise.withResolvers<void>();
-    downloadGate = paused.promise;
+    downloadBarrier = paused.promise;
     const { old, next, runs, sent } = await changeBoth({ download: "real" }, baking);
     await reaches("downloading");
     await world.control("pause", { reason: "look" });

@@ -12,7 +12,7 @@ import { baselineOf } from "../../../src/domain/rollout/data-flow-gate/baseline.
 import { Traffic, type FlowFault, type TrafficSpec } from "../../../src/sim/data-flow/traffic.ts";
 import type { Db } from "../../../src/store/database.ts";
 import { readDrops } from "../../../src/store/data-flow/accept-drops.ts";
-import { findControls } from "../../../src/store/data-flow/comparison-hosts.ts";
+import { findComparisonHosts } from "../../../src/store/data-flow/comparison-hosts.ts";
 import { readFlowSamples, storeFlowReports } from "../../../src/store/data-flow/flow-reports.ts";
 import { keyOfFleet } from "../../../src/store/data-flow/forecasts.ts";
 import { readGateFacts } from "../../../src/store/data-flow/wave-flow.ts";
@@ -269,7 +269,7 @@ test("the control group prefers hosts with the same exporter", async () => {
   );
   const choose = async (like: FlowSample[]): Promise<string[]> => {
     const search = { like: [baselineOf(like, now.getTime()) ?? []].flat(), now, limit: 1 };
-    return (await findControls(world.pool, { fleet: world.fleet, n: 1, k: 0 }, search)).map(({ host }) => host);
+    return (await findComparisonHosts(world.pool, { fleet: world.fleet, n: 1, k: 0 }, search)).map(({ host }) => host);
   };
   expect([await choose(samples), await choose(renamed)]).toEqual([[last?.host], [first?.host]]);
   await world.control("abort", { reason: "done" });

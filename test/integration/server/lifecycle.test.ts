@@ -83,7 +83,7 @@ const runbook = async (page: string, title: string): Promise<string> =>
     .find((part) => part.startsWith(title)) ?? "";
 
 /** Activities of the first wave that a worker holds, with their try. */
-async function heldActivities(): Promise<string[]> {
+async function blockedActivities(): Promise<string[]> {
   const STARTED = 2;
   const { raw } = await it.client.workflow.getHandle(WORKFLOW_IDS.wave("demo", 1, 0)).describe();
   const held = (raw.pendingActivities ?? []).filter(({ state }) => Number(state) === STARTED);
@@ -121,10 +121,10 @@ test("on SIGTERM with a host in flight, both roles exit with 0, disconnect agent
   expect(code, logTail(api)).toBe(0);
   expect(await column("select uid from agents where connected")).toEqual([]);
   let held: string[] = [];
-  await poll(async () => (held = await heldActivities())).not.toEqual([]);
+  await poll(async () => (held = await blockedActivities())).not.toEqual([]);
   worker.signal("SIGTERM");
   expect((await worker.exited).code, logTail(worker)).toBe(0);
-  expect((await heldActivities()).filter((one) => held.includes(one))).toEqual([]);
+  expect((await blockedActivities()).filter((one) => held.includes(one))).toEqual([]);
 });
 
 test("after a backup, and on a schema of the next release, the rollout finishes: each host once", async () => {

@@ -6,7 +6,7 @@ import type { HostRecording, Recording } from "../recording.ts";
 import { validate, type Machine } from "./collector.ts";
 import { recordPool, sizeOf } from "./pool.ts";
 import { MINUTE, type Base, type Scenario } from "./scenario.ts";
-import { recordCanary, recordControl, type Result, type Schedule } from "./single.ts";
+import { recordCanary, recordComparisonHost, type Result, type Schedule } from "./single.ts";
 import { harmOf } from "./truth.ts";
 
 /** The drain outlasts the wait of tail sampling. The final SIGTERM flushes the batches. */
@@ -19,7 +19,7 @@ const SLOWEST_RESTART_MS = 8_000;
 
 type Round = { binary: string; folder: string; timing: typeof FULL };
 
-const controlsOf = ({ base, controls = false }: Scenario): Base[] =>
+const comparisonBasesOf = ({ base, controls = false }: Scenario): Base[] =>
   controls === true ? [base, base, base] : controls || [];
 const ownHostsOf = ({ pool, idleCanary }: Scenario): number => (pool ? sizeOf(pool) : idleCanary ? 2 : 1);
 
@@ -36,7 +36,7 @@ export async function startRound(
   };
   await validateAll(newMachine(), scenarios);
 
-  const shared = sharedControls(scenarios);
+  const shared = sharedComparisonHosts(scenarios);
   const total = scenarios.reduce((sum, it) => sum + ownHostsOf(it), shared.length);
   const first = Date.now();
   const scheduleOf = (start: number, change: number): Schedule => {
@@ -45,7 +45,12 @@ export async function startRound(
   const lastChange = first + total * STAGGER_MS + timing.beforeMs;
   const running = shared.map((base, at) => ({
     base,
-    recorded: recordControl(newMachine(), `control ${at}`, base, scheduleOf(first + at * STAGGER_MS, lastChange)),
+    recorded: recordComparisonHost(
+      newMachine(),
+      `control ${at}`,
+      base,
+      scheduleOf(first + at * STAGGER_MS, lastChange),
+    ),
   }));
 
   let hosts = shared.length;
@@ -53,7 +58,7 @@ export async function startRound(
     const change = first + hosts * STAGGER_MS + timing.beforeMs;
     hosts += ownHostsOf(scenario);
     const schedule = scheduleOf(change - Math.min(scenario.ageMs ?? Infinity, timing.beforeMs), change);
-    const others = [...Map.groupBy(controlsOf(scenario), (base) => base)].flatMap(([base, { length }]) =>
+    const others = [...Map.groupBy(comparisonBasesOf(scenario), (base) => base)].flatMap(([base, { length }]) =>
       running.filter((it) => it.base === base).slice(0, length),
     );
     const [own, ...controls] = await Promise.all([
@@ -68,8 +73,8 @@ export async function startRound(
 }
 
 /** Each base, as often as any one scenario needs it. */
-function sharedControls(scenarios: readonly Scenario[]): Base[] {
-  const needs = scenarios.map(controlsOf);
+function sharedComparisonHosts(scenarios: readonly Scenario[]): Base[] {
+  const needs = scenarios.map(comparisonBasesOf);
   return [...new Set(needs.flat())].flatMap((base) => {
     const length = Math.max(...needs.map((bases) => bases.filter((it) => it === base).length));
     return Array.from({ length }, () => base);
@@ -119,7 +124,7 @@ async function validateAll(machine: Machine, scenarios: readonly Scenario[]): Pr
 
 function problemsOf(scenario: Scenario): string[] {
   const { base, pool, controls, idleCanary = base } = scenario;
-  if ([idleCanary, ...controlsOf(scenario)].some(({ config }) => !isDeepStrictEqual(config, base.config)))
+  if ([idleCanary, ...comparisonBasesOf(scenario)].some(({ config }) => !isDeepStrictEqual(config, base.config)))
     return ["the canary and the controls must have the base's configuration"];
   if (pool !== undefined && (controls || idleCanary !== base || base.sources.some(({ kind }) => kind === "file")))
     return ["a pool cannot have controls, idleCanary or file sources"];

@@ -17,7 +17,7 @@ export type Result = {
   busy?: Result;
 };
 
-export async function recordControl(
+export async function recordComparisonHost(
   machine: Machine,
   name: string,
   { config, sources }: Base,

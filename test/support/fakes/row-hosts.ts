@@ -3,13 +3,13 @@
  * and reports steps, versions and health as the API would store them. Scripts say what a host does with an offer.
  */
 import { createHash, randomUUID } from "node:crypto";
-import { mayLeave } from "../../../src/domain/agents/offer-gate.ts";
+import { mayLeave } from "../../../src/domain/agents/offer-check.ts";
 import { CHANNELS } from "../../../src/domain/channels.ts";
 import type { Step } from "../../../src/domain/brand.ts";
 import type { UpdateAttempt } from "../../../src/domain/updater/health-report.ts";
 import { notify, transaction, type Pool } from "../../../src/store/database.ts";
 import { createListener } from "../../../src/store/listen.ts";
-import { gateOf, lockOpenOffer, markSent, type OpenOffer } from "../../../src/store/offer/offers-delivery.ts";
+import { offerFactsOf, lockOpenOffer, markSent, type OpenOffer } from "../../../src/store/offer/offers-delivery.ts";
 import { deleteAgents } from "../database.ts";
 
 /** Capabilities: status and remote configuration; status, packages and health of an updater. */
@@ -95,7 +95,7 @@ export async function createRowHosts(url: string, pool: Pool): Promise<RowHosts>
     const offer = await transaction(pool, async (tx) => {
       const found = await lockOpenOffer(tx, recipient);
       if (found === undefined) return undefined;
-      if (!mayLeave(gateOf(found)) || found.sentAt !== null) return undefined;
+      if (!mayLeave(offerFactsOf(found)) || found.sentAt !== null) return undefined;
       return (await markSent(tx, found.id, new Date(), true)) ? found : undefined;
     });
     if (offer === undefined) return;

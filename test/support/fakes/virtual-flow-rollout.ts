@@ -3,7 +3,7 @@ import { FLOW_TIMING, HISTORY_SAMPLES, type FlowSample } from "../../../src/doma
 import { dataFlow } from "../../../src/domain/gitops/kinds/data-flow.ts";
 import { baselineOf, type Baseline } from "../../../src/domain/rollout/data-flow-gate/baseline.ts";
 import { checkHost, lookbackMs } from "../../../src/domain/rollout/data-flow-gate/check-host.ts";
-import type { Control } from "../../../src/domain/rollout/data-flow-gate/comparison-hosts.ts";
+import type { ComparisonSamples } from "../../../src/domain/rollout/data-flow-gate/comparison-hosts.ts";
 import { UNKNOWN_CHANGE } from "../../../src/domain/rollout/data-flow-gate/flow-change.ts";
 import { isUndecided, startCheck, type FlowCheck } from "../../../src/domain/rollout/data-flow-gate/flow-check.ts";
 import { freezeFlowPolicy } from "../../../src/domain/rollout/data-flow-gate/flow-policy.ts";
@@ -131,7 +131,7 @@ class VirtualRollout {
     if (change?.baseline === undefined || nowMs < change.dueMs) return;
     const recent = (samples: readonly FlowSample[]) =>
       samples.filter(({ atMs }) => atMs > nowMs - lookbackMs(POLICY, change.baseline));
-    const controls = others.map(({ host: it, baseline }): Control => ({
+    const comparisonHosts = others.map(({ host: it, baseline }): ComparisonSamples => ({
       baseline,
       isChanged: it.change !== undefined,
       samples: recent(it.samples),
@@ -143,7 +143,7 @@ class VirtualRollout {
       change: UNKNOWN_CHANGE,
       baseline,
       check,
-      controls,
+      comparisonHosts,
       samples: recent(host.samples),
       isWaived: false,
       policy: POLICY,

@@ -10,7 +10,7 @@ import { countByCommit } from "../../../src/store/fleet/applied-configs.ts";
 import { readAgentsOf } from "../../../src/store/fleet/desired-state.ts";
 import { countGaps } from "../../../src/store/fleet/fleet-gaps.ts";
 import { readDueChecks, readHostPasts } from "../../../src/store/data-flow/flow-checks.ts";
-import { readControls } from "../../../src/store/data-flow/comparison-hosts.ts";
+import { readComparisonHosts } from "../../../src/store/data-flow/comparison-hosts.ts";
 import { readForecastCounts } from "../../../src/store/data-flow/forecasts.ts";
 import { readGateFacts, readWaveFlows } from "../../../src/store/data-flow/wave-flow.ts";
 import {
@@ -41,7 +41,7 @@ import { readEvidence } from "../../../src/store/rollout/evidence.ts";
 import { readDowngrades, readOrigins } from "../../../src/store/rollout/host-history.ts";
 import { findOutdatedWatches, readUnwellHosts, updateWatches } from "../../../src/store/rollout/host-watches.ts";
 import { readNeeded } from "../../../src/store/rollout/needed-artifacts.ts";
-import { openRollouts, stragglers, unwatchedRollouts } from "../../../src/store/rollout/open-rollouts.ts";
+import { openRollouts, endedWithHostsInFlight, unwatchedRollouts } from "../../../src/store/rollout/open-rollouts.ts";
 import { readTurnover } from "../../../src/store/rollout/refill-wave.ts";
 import { markReversible, readRollbackBuilds } from "../../../src/store/rollout/rollback-archives.ts";
 import { endRolloutRow } from "../../../src/store/rollout/rollout-end.ts";
@@ -100,7 +100,7 @@ export const BATCH_PROBES: Record<string, Probe> = {
   storeReports: (db, { batch }) => storeReports(db, new Map(batch.map((uid) => [uid, REPORT]))),
   changeAttempts: (db, { row, batch, now }) => changeAttempts(db, row, batch, { is: "offer_withdrawn" }, now),
   readHostPasts: (db, { batch }) => readHostPasts(db, FLEET, batch),
-  readControls: (db, { row }) => readControls(db, row),
+  readComparisonHosts: (db, { row }) => readComparisonHosts(db, row),
   readDueChecks: (db, { row, now }) => readDueChecks(db, row, now, BATCH),
   pruneForgottenTargets: (db, { batch }) => pruneForgottenTargets(db, batch),
   withOpenOffers: (db, { batch }) => withOpenOffers(db, batch),
@@ -120,7 +120,7 @@ export const BATCH_PROBES: Record<string, Probe> = {
   findOutdatedWatches: (db, { batch, now }) => findOutdatedWatches(db, now, batch),
   updateWatches: (db, { row, batch, now }) => updateWatches(db, row, now, batch),
   openRollouts: (db, { now }) => openRollouts(db, now),
-  stragglers: (db) => stragglers(db),
+  endedWithHostsInFlight: (db) => endedWithHostsInFlight(db),
   unwatchedRollouts: (db, { now }) => unwatchedRollouts(db, now),
 };
 

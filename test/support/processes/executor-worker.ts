@@ -7,7 +7,7 @@ import { flushCompileCache } from "node:module";
 import { Client, Connection } from "@temporalio/client";
 import { DefaultLogger, NativeConnection, Runtime, Worker } from "@temporalio/worker";
 import { pino } from "pino";
-import { createExecutorGate } from "../../../src/activities/executor/executor-gate.ts";
+import { createExecutorCheck } from "../../../src/activities/executor/executor-check.ts";
 import { createExecutorHttp, type ExecutorHttp } from "../../../src/activities/executor/executor-http.ts";
 import { createExecutorActivities } from "../../../src/activities/executor/executor-run.ts";
 import { keepStartingJobs } from "../../../src/activities/executor/executor-start.ts";
@@ -41,7 +41,7 @@ const connection = await NativeConnection.connect({ address });
 const listener = await createListener({ url: databaseUrl, channels: Object.values(CHANNELS), onError });
 // The test searches this log for secrets.
 const log = pino();
-const gate = createExecutorGate({
+const executorCheck = createExecutorCheck({
   rules: input.rules,
   secretOf: (secret) => readSecret(secret, { env: process.env, readFile: (path) => readFile(path, "utf8") }),
 });
@@ -59,8 +59,17 @@ const http: ExecutorHttp = {
   },
 };
 const activities = {
-  ...createRolloutActivities({ pool, listener, client, now, log, executors: gate, timings: QUICK_TIMINGS }),
-  ...createExecutorActivities({ pool, listener, now, log, gate, http, graceMs: input.graceMs, delayMs: () => 2_000 }),
+  ...createRolloutActivities({ pool, listener, client, now, log, executors: executorCheck, timings: QUICK_TIMINGS }),
+  ...createExecutorActivities({
+    pool,
+    listener,
+    now,
+    log,
+    executorCheck,
+    http,
+    graceMs: input.graceMs,
+    delayMs: () => 2_000,
+  }),
 };
 const options = { connection, namespace, activities, ...WORKER_TIMES } as const;
 const workers = [

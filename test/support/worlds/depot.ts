@@ -7,7 +7,7 @@ import { Readable } from "node:stream";
 import { setTimeout } from "node:timers/promises";
 import { nodeFs, type DepotFile, type DepotFs } from "../../../src/depot/disk/files.ts";
 import { createDepotNode, type DepotNode, type Fence } from "../../../src/depot/node.ts";
-import { createGate } from "../../../src/depot/disk/locks.ts";
+import { createReadWriteLock } from "../../../src/depot/disk/locks.ts";
 import type { ReadSource } from "../../../src/depot/transfer/read-source.ts";
 import type { Floor } from "../../../src/domain/depot/slow-transfer.ts";
 import { failure } from "../../../src/domain/errors.ts";
@@ -57,10 +57,10 @@ export const osError = (code: string): Error => Object.assign(new Error(`${code}
 
 /** A store that checks and then deletes, in two steps: configurations wait for each other only. */
 export function unlocked(): NonNullable<Parameters<typeof createDepotNode>[0]["locking"]> {
-  const gate = createGate();
+  const configLock = createReadWriteLock();
   return {
     locks: { hold: (_key, work) => work() },
-    gate: { share: (work) => work(), alone: (work) => gate.alone(work) },
+    configLock: { share: (work) => work(), alone: (work) => configLock.alone(work) },
   };
 }
 

@@ -10,11 +10,11 @@ import { shareStream, type SharedStream } from "./stream/share-stream.ts";
 import { atMostOncePer, readsOf, type Key } from "./stream/topics.ts";
 
 /** Times are by the browser's clock. */
-export type Live =
+export type StreamState =
   | { is: "connecting" }
   | { is: "live"; heardAt: number }
   | { is: "lost"; heardAt: number; retryAt: number };
-export const live = createStore<Live>({ is: "connecting" });
+export const live = createStore<StreamState>({ is: "connecting" });
 /** Pages load only after the stream has opened or failed, so that they miss no change. */
 export const isListening = createStore(false);
 /** A proxy that buffers the stream must not block the pages. */

@@ -119,7 +119,8 @@ async function loadSettled(uid: string, { registry, away }: State): Promise<Agen
   const taker = away.get(uid);
   for (let tries = 0; taker !== undefined && tries < SETTLE_TRIES; tries++) {
     const agent = await registry.load(uid);
-    if (agent.heldBy !== undefined || agent.record?.replica === taker || agent.connection !== undefined) return agent;
+    if (agent.connectedTo !== undefined || agent.record?.replica === taker || agent.connection !== undefined)
+      return agent;
     registry.forget(agent);
     await new Promise((resolve) => {
       setTimeout(resolve, SETTLE_MS);
@@ -140,7 +141,7 @@ function refuseNewHost(connection: Connection, instanceUid: string, deps: State)
 function judge(connection: Connection, message: AgentToServer, agent: Agent, deps: State): Ownership {
   const { record } = agent;
   const older = agent.connection;
-  const held: Owner["held"] = older?.open === true ? "here" : agent.heldBy === undefined ? "no" : "elsewhere";
+  const held: Owner["held"] = older?.open === true ? "here" : agent.connectedTo === undefined ? "no" : "elsewhere";
   const owner = record && {
     credential: record.credential,
     hostCredential: record.hostCredential ?? undefined,
@@ -247,8 +248,8 @@ function attach(connection: Connection, agent: Agent, deps: State): boolean {
   agent.askedFull = false;
   connection.agent = agent;
   connection.refusedUid = undefined;
-  if (agent.heldBy !== undefined) deps.onTakenOver(agent.uid);
-  agent.heldBy = undefined;
+  if (agent.connectedTo !== undefined) deps.onTakenOver(agent.uid);
+  agent.connectedTo = undefined;
   deps.fold.happened({ uid: agent.uid, at: deps.now(), event: "connected", detail: connection.address });
   return true;
 }

@@ -1,5 +1,5 @@
 /** Holds back configurations that add a reference until the host's updater has confirmed that it resolves. */
-import { decideReferences, isChecked } from "../../../domain/diagnostics/reference-gate.ts";
+import { decideReferences, isChecked } from "../../../domain/diagnostics/reference-check.ts";
 import { filesOf } from "../../../domain/diagnostics/references.ts";
 import { LIMITS } from "../../../domain/diagnostics/wire.ts";
 import type { Db } from "../../../store/database.ts";

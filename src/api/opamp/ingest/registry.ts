@@ -32,7 +32,7 @@ export function createRegistry(pool: Pool, replica: string): Registry {
 
   const read = async (uid: string): Promise<Agent> => {
     const record = await rows.ask(uid);
-    const heldBy = holderOf(record, replica);
+    const connectedTo = otherReplicaOf(record, replica);
     const agent: Agent = {
       uid,
       uidBytes: Buffer.from(uidToBytes(uid)),
@@ -40,9 +40,9 @@ export function createRegistry(pool: Pool, replica: string): Registry {
       hasRow: record !== undefined,
       connection: undefined,
       lastSequence: record?.sequenceNum,
-      byRow: record !== undefined && heldBy === undefined,
+      byRow: record !== undefined && connectedTo === undefined,
       askedFull: false,
-      heldBy,
+      connectedTo,
       gone: false,
       beats: false,
     };
@@ -65,5 +65,5 @@ export function createRegistry(pool: Pool, replica: string): Registry {
   };
 }
 
-const holderOf = (record: AgentRecord | undefined, replica: string): string | undefined =>
+const otherReplicaOf = (record: AgentRecord | undefined, replica: string): string | undefined =>
   record?.connected === true && record.replica !== replica ? (record.replica ?? undefined) : undefined;

@@ -6,7 +6,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { UNANSWERED_MS } from "../../../domain/agents/config-state.ts";
-import { isLost, mayLeave, tokenIsHalfSpent } from "../../../domain/agents/offer-gate.ts";
+import { isLost, mayLeave, tokenIsHalfSpent } from "../../../domain/agents/offer-check.ts";
 import { BRAND } from "../../../domain/brand.ts";
 import { CHANNELS } from "../../../domain/channels.ts";
 import { keyInUse, type Keys } from "../../../domain/config/rotation.ts";
@@ -26,7 +26,7 @@ import type { AgentRecord } from "../../../store/agent/agents.ts";
 import { keyedTransaction, type Db, type Pool } from "../../../store/database.ts";
 import type { Listener } from "../../../store/listen.ts";
 import {
-  gateOf,
+  offerFactsOf,
   lockOpenOffers,
   markAllSent,
   recipientsDue,
@@ -227,7 +227,10 @@ function cameToNothing(uid: string, offer: OpenOffer, { registry }: Deps): boole
   // An agent that was asked for its full state may still report the offer.
   if (connection === undefined || record === undefined || agent?.askedFull === true) return false;
   // A host between the two parts of a change must finish, so the second part is resent.
-  return isLost(gateOf(offer), offer.isSecondPart || connection.sent?.offer === offer.id || knowsOf(record, offer));
+  return isLost(
+    offerFactsOf(offer),
+    offer.isSecondPart || connection.sent?.offer === offer.id || knowsOf(record, offer),
+  );
 }
 
 function knowsOf(record: AgentRecord, { kind, configHash, packagesHash, version, sentAt }: OpenOffer): boolean {
@@ -242,7 +245,7 @@ function knowsOf(record: AgentRecord, { kind, configHash, packagesHash, version,
 
 /** Undefined: nothing can be sent now. */
 function whatToSend(offer: OpenOffer, connection: Connection, record: AgentRecord, deps: Deps): Sendable | undefined {
-  if (!mayLeave(gateOf(offer))) return undefined;
+  if (!mayLeave(offerFactsOf(offer))) return undefined;
   const what = sendableOf(offer);
   if (what === undefined) return undefined;
   const needed = what.kind === "config" ? AGENT_CAPABILITY.acceptsRemoteConfig : AGENT_CAPABILITY.acceptsPackages;

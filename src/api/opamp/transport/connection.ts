@@ -94,7 +94,7 @@ export type Agent = {
   /** Full state was asked for over this connection, and has not come yet. */
   askedFull: boolean;
   /** The other replica that has the agent's connection, according to the row. */
-  heldBy: string | undefined;
+  connectedTo: string | undefined;
   /** The agent moved to another replica or was deleted, so this record must not be written. */
   gone: boolean;
   /** Its time and sequence number are newer than its row. */

@@ -12,7 +12,7 @@ export type Body =
 
 const BODY_MS = 30_000;
 /** Memory limit for all request bodies together. A typical body has a few KiB. */
-const MAX_HELD_BYTES = 16 * MAX_MESSAGE_BYTES;
+const MAX_BUFFERED_BYTES = 16 * MAX_MESSAGE_BYTES;
 
 const inflate = promisify(gunzip);
 
@@ -35,7 +35,7 @@ export function createBodies(): { read: (request: IncomingMessage) => Promise<Bo
         bytes += part.length;
         held += part.length;
         if (bytes > MAX_MESSAGE_BYTES) end({ is: "too_large" });
-        else if (held > MAX_HELD_BYTES) end({ is: "busy" });
+        else if (held > MAX_BUFFERED_BYTES) end({ is: "busy" });
         else parts.push(part);
       };
       const onEnd = (): void => end({ is: "whole", data: Buffer.concat(parts) });
@@ -45,7 +45,7 @@ export function createBodies(): { read: (request: IncomingMessage) => Promise<Bo
     });
   const unpack = async (data: Buffer): Promise<Body> => {
     // Reserve the maximum size first, in case the body is a decompression bomb.
-    if (held + MAX_MESSAGE_BYTES > MAX_HELD_BYTES) return { is: "busy" };
+    if (held + MAX_MESSAGE_BYTES > MAX_BUFFERED_BYTES) return { is: "busy" };
     held += MAX_MESSAGE_BYTES;
     try {
       return { is: "whole", data: await inflate(data, { maxOutputLength: MAX_MESSAGE_BYTES }) };

@@ -36,7 +36,8 @@ export function createFindEarlierUid({ pool, registry, now }: Deps): FindEarlier
   const isOffline = ({ uid, isConnected, lastSeenMs }: Namesake): boolean => {
     const agent = registry.get(uid);
     // This process knows sooner than the row.
-    const isHeld = agent === undefined ? isConnected : agent.connection !== undefined || agent.heldBy !== undefined;
+    const isHeld =
+      agent === undefined ? isConnected : agent.connection !== undefined || agent.connectedTo !== undefined;
     return !isHeld && (agent?.record?.lastSeenAt.getTime() ?? lastSeenMs) >= (reserved.get(uid) ?? 0);
   };
   return async (connection, message) => {

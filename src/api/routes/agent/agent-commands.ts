@@ -6,7 +6,7 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { CHANNELS } from "../../../domain/channels.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/agent-config.ts";
+import * as schemas from "../../../domain/api-schemas/agent-config.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import {
@@ -53,8 +53,8 @@ export const agentCommandRoutes =
           tags: ["agents"],
           ...DOCS[kind],
           params: z.object({ uid }),
-          body: rest.commandBody,
-          response: { ...problems, 200: rest.commandAnswer },
+          body: schemas.commandBody,
+          response: { ...problems, 200: schemas.commandAnswer },
         },
         handler: async (request) =>
           command(deps, { uid: request.params.uid, kind, reason: request.body?.reason }, principalOf(request)),
@@ -63,7 +63,7 @@ export const agentCommandRoutes =
 
 type Asked = { uid: string; kind: CommandKind; reason: string | undefined };
 
-async function command(deps: Deps, asked: Asked, by: Principal): Promise<z.output<typeof rest.commandAnswer>> {
+async function command(deps: Deps, asked: Asked, by: Principal): Promise<z.output<typeof schemas.commandAnswer>> {
   const { pool, now } = deps;
   const entry = {
     principal: by.name,

@@ -10,7 +10,7 @@ import { EXACT_INTEGERS } from "../../../domain/agents/exact-integers.ts";
 import { redactConfig } from "../../../domain/agents/redact-config.ts";
 import type { Keys } from "../../../domain/config/rotation.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/agent-config.ts";
+import * as schemas from "../../../domain/api-schemas/agent-config.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { readAgentConfig, type AgentConfigRow } from "../../../store/agent/agent-config.ts";
@@ -35,7 +35,7 @@ export const agentConfigRoutes =
         description:
           "Returns the configuration that was sent, the effective configuration and their difference. Secrets are masked.",
         params: z.object({ uid }),
-        response: { ...problems, 200: rest.agentConfig },
+        response: { ...problems, 200: schemas.agentConfig },
       },
       handler: async (request, reply) => {
         const row = await readAgentConfig(pool, request.params.uid);
@@ -46,7 +46,7 @@ export const agentConfigRoutes =
     });
   };
 
-function showConfig(row: AgentConfigRow, seal: ConfigCipher, flows: Flows): z.output<typeof rest.agentConfig> {
+function showConfig(row: AgentConfigRow, seal: ConfigCipher, flows: Flows): z.output<typeof schemas.agentConfig> {
   const { sentHash, sentAt, sentBody } = row;
   const effective = row.effective === null ? undefined : readEffective(seal, row.effective);
   const sent: unknown = sentBody === null ? undefined : parseRendered(sentBody.toString("utf8"), EXACT_INTEGERS);

@@ -8,7 +8,7 @@ import { maskSpec } from "../../../domain/gitops/mask-spec.ts";
 import { BRAND } from "../../../domain/brand.ts";
 import { silenceText } from "../../../domain/delivery/host-silence.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/agent.ts";
+import * as schemas from "../../../domain/api-schemas/agent.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import type { HostAttempt } from "../../../domain/explain/explain-walk.ts";
@@ -50,15 +50,15 @@ export const agentRoutes =
       schema: {
         tags,
         summary: "List agents",
-        querystring: rest.agentQuery,
-        response: { ...problems, 200: rest.agentPage },
+        querystring: schemas.agentQuery,
+        response: { ...problems, 200: schemas.agentPage },
       },
       handler: (request) => list(deps, { ...request.query, visible: visibleFleets(request) }),
     });
     app.route({
       method: "GET",
       url: "/agents/:uid",
-      schema: { tags, summary: "Get an agent", params, response: { ...problems, 200: rest.agentDetail } },
+      schema: { tags, summary: "Get an agent", params, response: { ...problems, 200: schemas.agentDetail } },
       handler: (request) => read(deps, request.params.uid, visibleFleets(request)),
     });
     app.route({
@@ -70,7 +70,7 @@ export const agentRoutes =
         description:
           "Explains why the agent is not updated or what it is waiting for, and traces what it runs back to the artifact, commit and Git object.",
         params,
-        response: { ...problems, 200: rest.explanation },
+        response: { ...problems, 200: schemas.explanation },
       },
       handler: async (request) => {
         const agent = await must(deps.pool, request.params.uid);
@@ -89,8 +89,8 @@ export const agentRoutes =
           "Frees the agent's rollout slot. Requires a reason, and `force` if the host is connected and being " +
           "updated. An agent that reconnects is registered as new.",
         params,
-        body: rest.deleteBody,
-        response: { ...problems, 200: rest.deleted },
+        body: schemas.deleteBody,
+        response: { ...problems, 200: schemas.deleted },
       },
       handler: async (request) => remove(deps, request.params.uid, request.body ?? {}, principalOf(request)),
     });
@@ -105,7 +105,7 @@ const attemptsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): u
       summary: "List an agent's update attempts",
       description: "Covers all rollouts and catch-ups. Open attempts come first, then the newest.",
       params,
-      response: { ...problems, 200: rest.agentAttempts },
+      response: { ...problems, 200: schemas.agentAttempts },
     },
     handler: async (request) => {
       const { uid: host } = await must(pool, request.params.uid);
@@ -115,8 +115,13 @@ const attemptsRoute = (app: Parameters<FastifyPluginAsyncZod>[0], pool: Pool): u
 
 async function list(
   deps: AgentDeps,
-  { cursor, limit, facets: isCounted = false, ...filter }: z.output<typeof rest.agentQuery> & { visible: FleetLimit },
-): Promise<z.output<typeof rest.agentPage>> {
+  {
+    cursor,
+    limit,
+    facets: isCounted = false,
+    ...filter
+  }: z.output<typeof schemas.agentQuery> & { visible: FleetLimit },
+): Promise<z.output<typeof schemas.agentPage>> {
   const [hostName, id] = cursor === undefined ? [] : readCursor(cursor, place);
   const after = hostName === undefined || id === undefined ? undefined : { hostName, uid: id };
   const [rows, matching, facets] = await Promise.all([
@@ -134,9 +139,9 @@ async function list(
   };
 }
 
-async function read(deps: AgentDeps, id: string, visible: FleetLimit): Promise<z.output<typeof rest.agentDetail>> {
+async function read(deps: AgentDeps, id: string, visible: FleetLimit): Promise<z.output<typeof schemas.agentDetail>> {
   const agent = await must(deps.pool, id);
-  const rows = await readRelatedAgents(deps.pool, agent, rest.MAX_RELATED, visible);
+  const rows = await readRelatedAgents(deps.pool, agent, schemas.MAX_RELATED, visible);
   const related = rows.map((row) => ({ ...row, lastSeenAt: row.lastSeenAt.toISOString() }));
   return { ...showDetail(agent, deps), ...(related.length > 0 && { related }) };
 }
@@ -168,7 +173,7 @@ const CONFIG_STATUS = ["unset", "applied", "applying", "failed"] as const;
 function showDelivery({
   stall,
   silence,
-}: AgentView): Pick<z.output<typeof rest.agent>, "notDelivering" | "notReceiving" | "idle"> {
+}: AgentView): Pick<z.output<typeof schemas.agent>, "notDelivering" | "notReceiving" | "idle"> {
   if (stall !== null)
     return { notDelivering: { since: new Date(stall.sinceMs).toISOString(), message: stallOf(stall) } };
   if (silence === null) return {};
@@ -178,7 +183,7 @@ function showDelivery({
     : { idle: { message } };
 }
 
-const showAgent = (it: AgentView, deps: AgentDeps): z.output<typeof rest.agent> => ({
+const showAgent = (it: AgentView, deps: AgentDeps): z.output<typeof schemas.agent> => ({
   uid: it.uid,
   kind: it.kind,
   kindReason: it.kindReason,
@@ -228,7 +233,7 @@ const showAgent = (it: AgentView, deps: AgentDeps): z.output<typeof rest.agent> 
   why: whyNow(it, deps.now()),
 });
 
-function showConfig(it: AgentView, now: Date): z.output<typeof rest.agent>["remoteConfig"] {
+function showConfig(it: AgentView, now: Date): z.output<typeof schemas.agent>["remoteConfig"] {
   const { state, text } = stateOf(it, now);
   return {
     hash: it.configHash,
@@ -254,19 +259,19 @@ function asNewCollector(it: AgentView, now: Date): NewCollector {
   };
 }
 
-function showHealth(it: AgentView): z.output<typeof rest.agent>["health"] {
+function showHealth(it: AgentView): z.output<typeof schemas.agent>["health"] {
   const verdict = healthOf(it);
   return { ok: verdict.ok, because: verdict.ok ? (it.kind === "watched" ? deliveryUnknown(it) : "") : verdict.because };
 }
 
-function showRestarts(it: AgentView, now: Date): z.output<typeof rest.agent>["collectorRestarts"] {
+function showRestarts(it: AgentView, now: Date): z.output<typeof schemas.agent>["collectorRestarts"] {
   const restarts = restartsOf(it, now);
   if (restarts === null) return null;
   const { count, lastAtMs } = restarts;
   return { count, lastAt: lastAtMs === null ? null : new Date(lastAtMs).toISOString() };
 }
 
-function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof rest.agent>["updater"] {
+function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof schemas.agent>["updater"] {
   if (it.updaterAttributes === null) return null;
   const attributes = it.updaterAttributes;
   const text = (key: string): string | null => {
@@ -292,7 +297,7 @@ function showUpdater(it: AgentView, { settings }: AgentDeps): z.output<typeof re
 /** Times that come out of PostgreSQL inside JSON carry an offset. */
 const utc = (text: string): string => new Date(text).toISOString();
 
-const showDetail = (it: AgentDetailView, deps: AgentDeps): z.output<typeof rest.agentDetail> => ({
+const showDetail = (it: AgentDetailView, deps: AgentDeps): z.output<typeof schemas.agentDetail> => ({
   ...showAgent(it, deps),
   attributes: masked(it.attributes),
   labels: it.labels,
@@ -304,7 +309,7 @@ const showDetail = (it: AgentDetailView, deps: AgentDeps): z.output<typeof rest.
 
 const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
 
-const showAttempt = (it: HostAttempt): z.output<typeof rest.agentAttempts>["items"][number] => ({
+const showAttempt = (it: HostAttempt): z.output<typeof schemas.agentAttempts>["items"][number] => ({
   fleet: it.fleet,
   n: it.n,
   kind: it.kind,

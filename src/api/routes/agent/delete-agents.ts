@@ -4,7 +4,7 @@ import { failure } from "../../../domain/errors.ts";
 import { deleteAgent } from "../../../store/agent/forget-agents.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { readAgentFleet } from "../../../store/auth/fleet-limit.ts";
-import { removeMembers } from "../../../store/auth/token-members.ts";
+import { removeTokenMembers } from "../../../store/auth/token-members.ts";
 import { notify, type Db } from "../../../store/database.ts";
 
 export type DeleteRequest = { principal: string; reason: string; force: boolean; now: Date };
@@ -28,7 +28,7 @@ export async function deleteAgents(
       });
     if (row !== undefined) deleted.push({ uid, hostName: row.hostName, fleet: fleets.get(uid) ?? null });
   }
-  await removeMembers(tx, uids);
+  await removeTokenMembers(tx, uids);
   // Last, so that no row is awaited while the audit log is locked.
   for (const { uid, hostName, fleet } of deleted) {
     const detail = { reason, hostName, ...(fleet !== null && { fleet }), ...(force && { force }) };

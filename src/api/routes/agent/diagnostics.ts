@@ -7,7 +7,7 @@ import type { LogLine } from "../../../domain/diagnostics/wire.ts";
 import { failure } from "../../../domain/errors.ts";
 import { commandBody } from "../../../domain/api-schemas/agent-config.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
-import * as rest from "../../../domain/api-schemas/diagnostics.ts";
+import * as schemas from "../../../domain/api-schemas/diagnostics.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { readDiagnosedHost } from "../../../store/diagnostics/diagnosed-host.ts";
@@ -23,7 +23,7 @@ const SCHEMAS = {
     summary: "List the variables and files that a host's configuration needs",
     description:
       "Covers references without a default in the applied and the desired configuration. Values never leave the host.",
-    response: { ...problems, 200: rest.hostReferences },
+    response: { ...problems, 200: schemas.hostReferences },
   },
   reload: {
     ...common,
@@ -31,20 +31,20 @@ const SCHEMAS = {
     description:
       "Restarts supervisor and collector, and waits for their health. Fails while the host is being updated, or if the collector would reject the new values.",
     body: commandBody,
-    response: { ...problems, 200: rest.reloadResult },
+    response: { ...problems, 200: schemas.reloadResult },
   },
   logs: {
     ...common,
     summary: "Read a host's recent log lines",
     description: "Requires `diagnostics.logs` in the updater's configuration. Each read is audited.",
-    querystring: rest.logsQuery,
-    response: { ...problems, 200: rest.hostLogs },
+    querystring: schemas.logsQuery,
+    response: { ...problems, 200: schemas.hostLogs },
   },
   failureLogs: {
     ...common,
     summary: "Read the log lines of a host's failed attempts",
     description: "The host need not be connected. Each read is audited.",
-    response: { ...problems, 200: rest.failureLogs },
+    response: { ...problems, 200: schemas.failureLogs },
   },
 };
 const config = { access: "operator" } as const;
@@ -88,13 +88,13 @@ export const diagnosticsRoutes =
     });
   };
 
-const showLine = ({ source, atMs, text }: LogLine): rest.HostLogs["lines"][number] => ({
+const showLine = ({ source, atMs, text }: LogLine): schemas.HostLogs["lines"][number] => ({
   source,
   at: atMs === null ? null : new Date(atMs).toISOString(),
   text: printable(text),
 });
 
-async function showReferences({ pool }: AskDeps, agent: string): Promise<rest.HostReferences> {
+async function showReferences({ pool }: AskDeps, agent: string): Promise<schemas.HostReferences> {
   const { hostName, report, appliedConfig, desiredConfig } = await requireHost(pool, agent);
   const changes = [
     { fromConfig: null, toConfig: appliedConfig, applied: true },
@@ -108,7 +108,7 @@ async function showReferences({ pool }: AskDeps, agent: string): Promise<rest.Ho
 }
 
 /** The lines outlive a deleted host, such as a replaced pod. */
-async function showFailureLogs({ pool, now }: AskDeps, agent: string, principal: string): Promise<rest.FailureLogs> {
+async function showFailureLogs({ pool, now }: AskDeps, agent: string, principal: string): Promise<schemas.FailureLogs> {
   const host = await readDiagnosedHost(pool, agent);
   const kept = await readFailureLogs(pool, host?.host ?? agent);
   if (host === undefined && kept.length === 0) throw failure("not_found", { what: `agent ${agent}` });

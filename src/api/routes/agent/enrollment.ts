@@ -15,7 +15,7 @@ import { DEFAULT_DISTRIBUTION } from "../../../domain/artifact/asset.ts";
 import { resolveDistribution, type DistributionSettings } from "../../../domain/artifact/distribution.ts";
 import { failure } from "../../../domain/errors.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/access/token.ts";
+import * as schemas from "../../../domain/access/token.ts";
 import { privateCaOf } from "./private-ca.ts";
 import { watchSnippetRoute } from "./watch-snippet.ts";
 
@@ -46,8 +46,8 @@ export const enrollmentRoutes =
         summary: "Get the enrollment files for a host",
         description:
           "Returns the supervisor and updater configuration files, with a placeholder for the enrollment token.",
-        querystring: rest.snippetQuery,
-        response: { ...problems, 200: rest.enrolmentSnippet },
+        querystring: schemas.snippetQuery,
+        response: { ...problems, 200: schemas.enrolmentSnippet },
       },
       handler: async ({ query: { transport, distribution } }) => {
         const { publicUrl } = settings.server;

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { failure, isFailure } from "../../../domain/errors.ts";
 import type { deleteBody } from "../../../domain/api-schemas/agent.ts";
 import { dnsName, uid } from "../../../domain/api-schemas/common.ts";
-import * as rest from "../../../domain/api-schemas/host.ts";
+import * as schemas from "../../../domain/api-schemas/host.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { hasFleet, readHostAgents, readOfflineHosts, type HostAgent } from "../../../store/agent/hosts.ts";
 import {
@@ -35,8 +35,8 @@ export const hostRoutes =
         description:
           "Deletes the collector and its updater together. Requires a reason, and `force` if the host is connected and being updated. A running host registers again unless its credential is revoked.",
         params: z.object({ uid }),
-        body: rest.deleteHostBody,
-        response: { ...problems, 200: rest.hostDeletion },
+        body: schemas.deleteHostBody,
+        response: { ...problems, 200: schemas.hostDeletion },
       },
       handler: async (request) =>
         remove(
@@ -54,8 +54,8 @@ export const hostRoutes =
         summary: "List a fleet's offline hosts",
         description: "A host whose updater is connected is not offline.",
         params: fleetParams,
-        querystring: rest.offlineQuery,
-        response: { ...problems, 200: rest.offlineHosts },
+        querystring: schemas.offlineQuery,
+        response: { ...problems, 200: schemas.offlineHosts },
       },
       handler: ({ params, query }) => listOffline(deps, params.name, query.offlineSeconds),
     });
@@ -69,8 +69,8 @@ export const hostRoutes =
         description:
           "Requires a reason. Keeps a host that is not an offline host of this fleet anymore, or that an executor is updating. Ignores unknown UIDs.",
         params: fleetParams,
-        body: rest.pruneBody,
-        response: { ...problems, 200: rest.pruned },
+        body: schemas.pruneBody,
+        response: { ...problems, 200: schemas.pruned },
       },
       handler: async (request) =>
         prune(deps.pool, request.params.name, request.body, requestOf(deps, request.body, principalOf(request))),
@@ -87,7 +87,7 @@ async function deleteHost(
   tx: Db,
   agents: readonly HostAgent[],
   request: DeleteRequest,
-): Promise<z.output<typeof rest.deletedHost>> {
+): Promise<z.output<typeof schemas.deletedHost>> {
   await deleteAgents(
     tx,
     agents.map((it) => it.uid),
@@ -97,7 +97,7 @@ async function deleteHost(
 }
 
 const remove = (pool: Pool, id: string, request: DeleteRequest, revoke: boolean) =>
-  transaction(pool, async (tx): Promise<z.output<typeof rest.hostDeletion>> => {
+  transaction(pool, async (tx): Promise<z.output<typeof schemas.hostDeletion>> => {
     const agents = await readHostAgents(tx, id);
     if (agents.length === 0) throw failure("not_found", { what: `agent ${id}` });
     const [own] = await findHostCredentials(tx, { id, name: null });
@@ -133,10 +133,10 @@ async function listOffline({ pool, now }: Deps, fleet: string, seconds: number) 
   return { items: hosts.map((it) => ({ ...it, lastSeenAt: it.lastSeenAt.toISOString() })) };
 }
 
-async function prune(pool: Pool, fleet: string, body: z.output<typeof rest.pruneBody>, request: DeleteRequest) {
+async function prune(pool: Pool, fleet: string, body: z.output<typeof schemas.pruneBody>, request: DeleteRequest) {
   await requireFleet(pool, fleet);
   const before = secondsBefore(request.now, body.offlineSeconds);
-  const result: z.output<typeof rest.pruned> = { deleted: [], kept: [] };
+  const result: z.output<typeof schemas.pruned> = { deleted: [], kept: [] };
   for (const id of body.uids) {
     const outcome = await transaction(pool, async (tx) => {
       // The lock keeps a reconnect from being stored between the check and the deletion.

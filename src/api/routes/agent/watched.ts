@@ -6,7 +6,7 @@ import type { Keys } from "../../../domain/config/rotation.ts";
 import { failure } from "../../../domain/errors.ts";
 import { REMOVALS_KNOWN_UP_TO } from "../../../domain/lint/removed-components.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/api-schemas/watched.ts";
+import * as schemas from "../../../domain/api-schemas/watched.ts";
 import { describeGroups, type Group } from "../../../domain/watch/build-report.ts";
 import { placeholdersIn } from "../../../domain/watch/host-values.ts";
 import { maskFiles, sharedFiles } from "../../../domain/watch/reported-config.ts";
@@ -33,8 +33,8 @@ export const watchedRoutes =
         description:
           "Groups the connected watched collectors by build and configuration, compares the groups, and checks each " +
           "for likely mistakes and for what an upgrade would break.",
-        querystring: rest.watchedReportQuery,
-        response: { ...problems, 200: rest.watchedReport },
+        querystring: schemas.watchedReportQuery,
+        response: { ...problems, 200: schemas.watchedReport },
       },
       handler: (request, reply) => {
         reply.header("cache-control", "no-store");
@@ -47,8 +47,8 @@ export const watchedRoutes =
       schema: {
         tags,
         summary: "Get the configuration of a group of watched collectors",
-        params: z.object({ id: rest.groupId }),
-        response: { ...problems, 200: rest.watchedGroup },
+        params: z.object({ id: schemas.groupId }),
+        response: { ...problems, 200: schemas.watchedGroup },
       },
       handler: (request, reply) => {
         reply.header("cache-control", "no-store");
@@ -72,9 +72,9 @@ function groupOf({ sealed, attributes, ...row }: GroupRow, cipher: ConfigCipher,
   return { ...row, files: sharedFiles(maskFiles(effective?.files ?? []), attributes) };
 }
 
-async function readReport(pool: Pool, cipher: ConfigCipher, asked?: string): Promise<rest.WatchedReport> {
+async function readReport(pool: Pool, cipher: ConfigCipher, asked?: string): Promise<schemas.WatchedReport> {
   const [rows, { groups: total, ...hosts }] = await Promise.all([
-    readWatchedGroups(pool, rest.MAX_GROUPS),
+    readWatchedGroups(pool, schemas.MAX_GROUPS),
     countWatched(pool),
   ]);
   const groups = rows.map((row) => groupOf(row, cipher, readJson));
@@ -82,13 +82,13 @@ async function readReport(pool: Pool, cipher: ConfigCipher, asked?: string): Pro
   const listed = rows.reduce((sum, row) => sum + row.hosts, 0);
   // Hosts may come or go between the two queries.
   const omitted =
-    rows.length < rest.MAX_GROUPS
+    rows.length < schemas.MAX_GROUPS
       ? { groups: 0, hosts: 0 }
       : { groups: Math.max(0, total - rows.length), hosts: Math.max(0, hosts.connected - listed) };
   return { hosts, upgradeTo, knownUpTo: REMOVALS_KNOWN_UP_TO, groups: describeGroups(groups, upgradeTo), omitted };
 }
 
-async function readGroup(pool: Pool, cipher: ConfigCipher, id: string): Promise<z.output<typeof rest.watchedGroup>> {
+async function readGroup(pool: Pool, cipher: ConfigCipher, id: string): Promise<z.output<typeof schemas.watchedGroup>> {
   const [row] = await readWatchedGroups(pool, 1, id);
   if (row === undefined) throw failure("not_found", { what: `group ${id} of connected watched hosts` });
   const { serviceName, version, hosts, files: shared } = groupOf(row, cipher, readMap);

@@ -2,9 +2,9 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { platformText } from "../../../domain/artifact/asset.ts";
-import { replicationWord, type CopyCounts } from "../../../domain/artifact/replication-state.ts";
+import { replicationHealthOf, type CopyCounts } from "../../../domain/artifact/replication-state.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/artifact.ts";
+import * as schemas from "../../../domain/api-schemas/artifact.ts";
 import * as depotRest from "../../../domain/api-schemas/depot.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { artifactById, listArtifacts, type ArtifactRow } from "../../../store/artifact/artifacts.ts";
@@ -26,7 +26,7 @@ export const artifactRoutes =
     app.route({
       method: "GET",
       url: "/artifacts",
-      schema: { tags, summary: "List artifacts", response: { ...problems, 200: rest.artifactList } },
+      schema: { tags, summary: "List artifacts", response: { ...problems, 200: schemas.artifactList } },
       handler: async () => ({ items: await showArtifacts(deps, await listArtifacts(deps.pool)) }),
     });
     app.route({
@@ -36,7 +36,7 @@ export const artifactRoutes =
         tags,
         summary: "Get an artifact with its verification record and copies",
         params: z.object({ id: z.uuid() }),
-        response: { ...problems, 200: rest.artifact },
+        response: { ...problems, 200: schemas.artifact },
       },
       handler: async (request) => {
         const row = await artifactById(deps.pool, request.params.id);
@@ -123,7 +123,7 @@ function showArtifact(
   { nodes, staged, since }: CopyRow,
   counts: CopyCounts,
   minCopies: number,
-): z.output<typeof rest.artifact> {
+): z.output<typeof schemas.artifact> {
   const { id, distribution, version, fileName, sha256, sizeBytes, sourceUrl, state, verification } = row;
   return {
     id,
@@ -140,7 +140,7 @@ function showArtifact(
     revoked: row.revokedReason,
     copies: nodes,
     staged,
-    replication: replicationWord(row.wanted, counts, minCopies),
+    replication: replicationHealthOf(row.wanted, counts, minCopies),
     since: row.wanted ? (since?.toISOString() ?? null) : null,
     counts,
   };

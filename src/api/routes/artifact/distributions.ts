@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { Distribution } from "../../../domain/artifact/distribution.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/api-schemas/release.ts";
+import * as schemas from "../../../domain/api-schemas/release.ts";
 
 export const distributionRoutes =
   (distributions: readonly Distribution[]): FastifyPluginAsyncZod =>
@@ -14,7 +14,7 @@ export const distributionRoutes =
         tags: ["artifacts"],
         summary: "List declared distributions",
         description: "Any other distribution uses the default source and signer, in upstream's layout.",
-        response: { ...problems, 200: rest.distributionList },
+        response: { ...problems, 200: schemas.distributionList },
       },
       handler: async () => ({
         items: distributions.map(({ name, sourceBaseUrl, archivePath, binary }) => ({

@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { failure } from "../../../domain/errors.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/api-schemas/release.ts";
+import * as schemas from "../../../domain/api-schemas/release.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import {
@@ -34,7 +34,7 @@ export const releaseRoutes =
       schema: {
         tags,
         summary: "List known releases",
-        response: { ...problems, 200: rest.releaseList },
+        response: { ...problems, 200: schemas.releaseList },
       },
       handler: async () => ({ items: await listReleases(deps.pool) }),
     });
@@ -46,9 +46,9 @@ export const releaseRoutes =
         tags,
         summary: "Delete a release from the depots",
         description: "Requires a reason. Fails while the release is in use.",
-        params: rest.releaseParams,
-        body: rest.deleteBody,
-        response: { ...problems, 200: rest.releaseDeleted },
+        params: schemas.releaseParams,
+        body: schemas.deleteBody,
+        response: { ...problems, 200: schemas.releaseDeleted },
       },
       handler: async (request) => remove(deps, request.params, request.body?.reason ?? "", principalOf(request)),
     });
@@ -63,9 +63,9 @@ export const releaseRoutes =
         schema: {
           tags,
           summary,
-          params: rest.releaseParams,
-          body: rest.revokeBody,
-          response: { ...problems, 200: rest.releaseChange },
+          params: schemas.releaseParams,
+          body: schemas.revokeBody,
+          response: { ...problems, 200: schemas.releaseChange },
         },
         handler: async (request) =>
           change(deps, action, request.params, request.body?.reason ?? "", principalOf(request)),

@@ -6,7 +6,7 @@ import { failure } from "../../../domain/errors.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { releaseParams } from "../../../domain/api-schemas/release.ts";
 import { instantText } from "../../../domain/explain/explain-time.ts";
-import * as rest from "../../../domain/api-schemas/retention.ts";
+import * as schemas from "../../../domain/api-schemas/retention.ts";
 import { transaction } from "../../../store/database.ts";
 import { readGeneration } from "../../../store/depot/depots.ts";
 import { pinRelease, unpinRelease } from "../../../store/artifact/release-pins.ts";
@@ -26,7 +26,7 @@ export function retentionRoutes(deps: ArtifactRouteDeps, app: App): void {
       tags,
       summary: "Preview artifact retention",
       description: "Shows what retention would do now, and why. Changes nothing.",
-      response: { ...problems, 200: rest.retentionList },
+      response: { ...problems, 200: schemas.retentionList },
     },
     handler: () => explainRetention(deps),
   });
@@ -39,8 +39,8 @@ export function retentionRoutes(deps: ArtifactRouteDeps, app: App): void {
       summary: "Pin a release",
       description: "Keeps the release even if it is unused, until the given time or until it is unpinned.",
       params: releaseParams,
-      body: rest.pinBody,
-      response: { ...problems, 200: rest.pinAnswer },
+      body: schemas.pinBody,
+      response: { ...problems, 200: schemas.pinAnswer },
     },
     handler: async (request) => pin(deps, request.params, request.body ?? {}, principalOf(request)),
   });
@@ -53,8 +53,8 @@ export function retentionRoutes(deps: ArtifactRouteDeps, app: App): void {
       summary: "Unpin a release",
       description: "The release is then kept while it is in use, and for `artifacts.keepFor` afterward.",
       params: releaseParams,
-      body: rest.unpinBody,
-      response: { ...problems, 200: rest.pinAnswer },
+      body: schemas.unpinBody,
+      response: { ...problems, 200: schemas.pinAnswer },
     },
     handler: async (request) => unpin(deps, request.params, request.body?.reason ?? "", principalOf(request)),
   });
@@ -66,7 +66,7 @@ async function explainRetention({ pool, now, keepForMs }: ArtifactRouteDeps) {
   return { keepForMs, at: at.toISOString(), generation, items: kept.map((it) => show(it, at, keepForMs)) };
 }
 
-function show(it: KeptRelease, at: Date, keepForMs: number): z.output<typeof rest.retentionItem> {
+function show(it: KeptRelease, at: Date, keepForMs: number): z.output<typeof schemas.retentionItem> {
   const decision = retain(it, at.getTime(), keepForMs);
   return {
     distribution: it.distribution,
@@ -90,9 +90,9 @@ const unknown = ({ distribution, version }: ReleaseName) =>
 async function pin(
   { pool, now }: ArtifactRouteDeps,
   release: ReleaseName,
-  body: NonNullable<z.output<typeof rest.pinBody>>,
+  body: NonNullable<z.output<typeof schemas.pinBody>>,
   principal: Principal,
-): Promise<z.output<typeof rest.pinAnswer>> {
+): Promise<z.output<typeof schemas.pinAnswer>> {
   const at = now();
   const until = body.until === undefined ? null : new Date(body.until);
   if (until !== null && until <= at)
@@ -108,7 +108,7 @@ async function unpin(
   release: ReleaseName,
   reason: string,
   principal: Principal,
-): Promise<z.output<typeof rest.pinAnswer>> {
+): Promise<z.output<typeof schemas.pinAnswer>> {
   const at = now();
   const entry = { at: at.toISOString(), by: principal.name, reason };
   const done = await transaction(pool, (tx) => unpinRelease(tx, release, entry, at));

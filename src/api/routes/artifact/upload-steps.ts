@@ -6,7 +6,7 @@ import type { z } from "zod";
 import { resolveDistribution, type DistributionSettings } from "../../../domain/artifact/distribution.ts";
 import { describeUpload, checkUploadSpace } from "../../../domain/artifact/upload.ts";
 import { failure, isFailure } from "../../../domain/errors.ts";
-import type * as rest from "../../../domain/api-schemas/upload.ts";
+import type * as schemas from "../../../domain/api-schemas/upload.ts";
 import { appendAudit, audit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { listDepots } from "../../../store/depot/depots.ts";
@@ -42,7 +42,7 @@ export type UploadDeps = {
   poke: (cause: string) => Promise<void>;
   log: { warn(fields: object, message: string): void };
 };
-type Opened = z.output<typeof rest.upload>;
+type Opened = z.output<typeof schemas.upload>;
 
 /**
  * Identifies the staging folder that this API shares with a worker. Throws `no_staging_here` without an active worker.
@@ -60,7 +60,7 @@ async function holderHere({ pool, staging }: UploadDeps): Promise<string> {
  * `finish`. Throws what `describeUpload` and `verifyRelease` throw, or `artifact_changed`, `upload_no_room`,
  * `no_staging_here`.
  */
-export async function open(deps: UploadDeps, body: z.output<typeof rest.uploadBody>, by: string): Promise<Opened> {
+export async function open(deps: UploadDeps, body: z.output<typeof schemas.uploadBody>, by: string): Promise<Opened> {
   const { distribution, version } = body;
   const entry = { principal: by, action: "release.upload.open", object: `release/${distribution}/${version}` } as const;
   try {
@@ -89,7 +89,7 @@ export async function open(deps: UploadDeps, body: z.output<typeof rest.uploadBo
 /** Validates names, sizes, checksums and signatures: everything that does not need the archives. */
 async function judge(
   { pool, signing }: UploadDeps,
-  { distribution, version, files }: z.output<typeof rest.uploadBody>,
+  { distribution, version, files }: z.output<typeof schemas.uploadBody>,
 ): Promise<rows.Upload> {
   const described = describeUpload({ distribution, version }, files);
   const signer = resolveDistribution(signing, distribution);
@@ -162,7 +162,7 @@ export async function receive(
  * All or nothing: either every archive ends up verified and desired, or `upload_unfinished` lists what is missing.
  * Replication is triggered even if the release was already known or had been deleted.
  */
-export async function finish(deps: UploadDeps, id: string, by: string): Promise<z.output<typeof rest.uploaded>> {
+export async function finish(deps: UploadDeps, id: string, by: string): Promise<z.output<typeof schemas.uploaded>> {
   const upload = await rows.touchUpload(deps.pool, id, deps.now());
   if (upload === undefined) throw failure("not_found", { what: `upload ${id}` });
   const { distribution, version, files } = upload;

@@ -6,7 +6,7 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { Readable } from "node:stream";
 import { failure, isFailure } from "../../../domain/errors.ts";
 import { problem, problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/api-schemas/upload.ts";
+import * as schemas from "../../../domain/api-schemas/upload.ts";
 import { principalOf } from "../../auth/auth.ts";
 import { finish, open, receive, type UploadDeps } from "./upload-steps.ts";
 
@@ -34,8 +34,8 @@ export const uploadRoutes =
         tags,
         summary: "Start or resume the upload of a release",
         description: "Declares every archive with its checksum and Sigstore bundle.",
-        body: rest.uploadBody,
-        response: { ...refusals, 200: rest.upload },
+        body: schemas.uploadBody,
+        response: { ...refusals, 200: schemas.upload },
       },
       handler: (request) => open(deps, request.body, principalOf(request).name),
     });
@@ -48,9 +48,9 @@ export const uploadRoutes =
         tags,
         summary: "Upload a chunk of an archive",
         description: "Send `application/octet-stream`, starting at the number of bytes already received.",
-        params: rest.pieceParams,
-        querystring: rest.pieceQuery,
-        response: { ...refusals, 200: rest.uploadFile },
+        params: schemas.pieceParams,
+        querystring: schemas.pieceQuery,
+        response: { ...refusals, 200: schemas.uploadFile },
       },
       handler: async (request) => {
         const { id, file } = request.params;
@@ -72,8 +72,8 @@ export const uploadRoutes =
         tags,
         summary: "Complete an upload",
         description: "Publishes all uploaded archives atomically as one release.",
-        params: rest.uploadParams,
-        response: { ...refusals, 200: rest.uploaded },
+        params: schemas.uploadParams,
+        response: { ...refusals, 200: schemas.uploaded },
       },
       handler: (request) => finish(deps, request.params.id, principalOf(request).name),
     });

@@ -3,7 +3,7 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { CHANNELS } from "../../../domain/channels.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/access/token.ts";
+import * as schemas from "../../../domain/access/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import {
   listCertificateLimits,
@@ -34,7 +34,7 @@ function limitRoutes(app: App, deps: Deps): void {
     schema: {
       tags,
       summary: "List the fleet limits of client certificates",
-      response: { ...problems, 200: rest.certificateLimits },
+      response: { ...problems, 200: schemas.certificateLimits },
     },
     handler: async () => ({
       items: (await listCertificateLimits(deps.pool)).map((it) => ({ ...it, setAt: it.setAt.toISOString() })),
@@ -48,8 +48,8 @@ function limitRoutes(app: App, deps: Deps): void {
       tags,
       summary: "Limit client certificates to fleets",
       description: "Replaces an earlier limit with the same `subject`. Hosts leave the fleets that it excludes.",
-      body: rest.newCertificateLimit,
-      response: { ...problems, 200: rest.certificateChanged },
+      body: schemas.newCertificateLimit,
+      response: { ...problems, 200: schemas.certificateChanged },
     },
     handler: async (request) => {
       const by = principalOf(request);
@@ -66,7 +66,7 @@ function limitRoutes(app: App, deps: Deps): void {
       tags,
       summary: "Remove a fleet limit of client certificates",
       params: z.object({ subject: z.string().min(1).max(200) }),
-      response: { ...problems, 200: rest.certificateChanged },
+      response: { ...problems, 200: schemas.certificateChanged },
     },
     handler: async (request) => {
       const { subject } = request.params;
@@ -84,7 +84,7 @@ function denialRoutes(app: App, deps: Deps): void {
     schema: {
       tags,
       summary: "List denied client certificates",
-      response: { ...problems, 200: rest.deniedCertificates },
+      response: { ...problems, 200: schemas.deniedCertificates },
     },
     handler: async () => ({
       items: (await listDenied(deps.pool)).map((it) => ({ ...it, deniedAt: it.deniedAt.toISOString() })),
@@ -98,8 +98,8 @@ function denialRoutes(app: App, deps: Deps): void {
       tags,
       summary: "Deny client certificates by subject",
       description: "Disconnects the agents that use them. Requires a reason.",
-      body: rest.certificateDenial,
-      response: { ...problems, 200: rest.certificateChanged },
+      body: schemas.certificateDenial,
+      response: { ...problems, 200: schemas.certificateChanged },
     },
     handler: async (request) => {
       const by = principalOf(request);
@@ -116,7 +116,7 @@ function denialRoutes(app: App, deps: Deps): void {
       tags,
       summary: "Allow a denied certificate subject again",
       params: z.object({ subject: z.string().min(1).max(200) }),
-      response: { ...problems, 200: rest.certificateChanged },
+      response: { ...problems, 200: schemas.certificateChanged },
     },
     handler: async (request) => {
       const { subject } = request.params;

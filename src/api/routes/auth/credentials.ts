@@ -4,7 +4,7 @@ import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/access/token.ts";
+import * as schemas from "../../../domain/access/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import { setTokenClosed } from "../../../store/auth/token-members.ts";
@@ -39,7 +39,7 @@ const closingRoute = (app: App, { pool, now }: Deps, verb: "close" | "reopen", s
       summary,
       description: "Enrolled hosts are not affected.",
       params: z.object({ id: uid }),
-      response: { ...problems, 200: rest.tokenChanged },
+      response: { ...problems, 200: schemas.tokenChanged },
     },
     handler: (request) =>
       transaction(pool, async (tx) => {
@@ -63,8 +63,8 @@ const rotationRoute = (app: App, deps: Deps): unknown =>
       summary: "Rotate an enrollment token",
       description: "Creates a successor token. Agents of the old token can connect with it and keep their UIDs.",
       params: z.object({ id: uid }),
-      body: rest.rotation,
-      response: { ...problems, 201: rest.createdEnrollmentToken },
+      body: schemas.rotation,
+      response: { ...problems, 201: schemas.createdEnrollmentToken },
     },
     handler: async (request, reply) => {
       const created = await rotate(deps, principalOf(request), request.params.id, request.body ?? {});
@@ -73,7 +73,7 @@ const rotationRoute = (app: App, deps: Deps): unknown =>
     },
   });
 
-function rotate(deps: Deps, by: Principal, id: string, body: NonNullable<z.output<typeof rest.rotation>>) {
+function rotate(deps: Deps, by: Principal, id: string, body: NonNullable<z.output<typeof schemas.rotation>>) {
   return transaction(deps.pool, async (tx) => {
     const at = deps.now();
     const endsAt = body.endsAt === undefined ? null : new Date(body.endsAt);

@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/access/token.ts";
+import * as schemas from "../../../domain/access/token.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
@@ -30,8 +30,8 @@ export const hostCredentialRoutes =
         tags,
         summary: "Find a host's credentials",
         description: "Includes those of deleted hosts. A host that uses a shared token or a certificate has none.",
-        querystring: rest.hostCredentialQuery,
-        response: { ...problems, 200: rest.hostCredentials },
+        querystring: schemas.hostCredentialQuery,
+        response: { ...problems, 200: schemas.hostCredentials },
       },
       handler: async (request) => ({ items: await find(deps.pool, request.query.host, visibleFleets(request)) }),
     });
@@ -43,8 +43,8 @@ export const hostCredentialRoutes =
         summary: "Revoke a host's credential",
         description: "Disconnects the host's supervisor and updater. Its collector keeps running.",
         params: z.object({ id: uid }),
-        body: rest.hostRevocation,
-        response: { ...problems, 200: rest.revokedHost },
+        body: schemas.hostRevocation,
+        response: { ...problems, 200: schemas.revokedHost },
       },
       handler: (request) =>
         revoke(deps, request.params.id.toLowerCase(), principalOf(request).name, request.body.reason),

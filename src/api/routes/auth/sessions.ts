@@ -4,7 +4,7 @@ import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/access/session.ts";
+import * as schemas from "../../../domain/access/session.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
 import {
@@ -49,7 +49,7 @@ const openRoute = (app: App, deps: SessionDeps): unknown =>
       tags,
       summary: "Create a browser session from an API token",
       description: "The session ends when the token does, or after 12 hours at most.",
-      response: { ...problems, 201: rest.openedSession },
+      response: { ...problems, 201: schemas.openedSession },
     },
     handler: async (request, reply) => {
       const by = principalOf(request);
@@ -88,7 +88,7 @@ const endRoute = (app: App, deps: SessionDeps): unknown =>
       tags,
       summary: "Sign out",
       description: "Returns 200 with a URL if the session came from an OIDC provider that has a sign-out endpoint.",
-      response: { ...problems, 200: rest.signedOut, 204: z.null() },
+      response: { ...problems, 200: schemas.signedOut, 204: z.null() },
     },
     handler: async (request, reply) => {
       const by = principalOf(request);
@@ -121,7 +121,7 @@ function adminRoutes(app: App, deps: SessionDeps): void {
     method: "GET",
     url: "/sessions",
     config: { access: "admin" },
-    schema: { tags, summary: "List active sessions", response: { ...problems, 200: rest.sessions } },
+    schema: { tags, summary: "List active sessions", response: { ...problems, 200: schemas.sessions } },
     handler: async (request) => {
       const mine = principalOf(request).session?.id;
       return { items: (await listSessions(deps.pool, deps.now())).map((it) => show(it, mine)) };
@@ -136,7 +136,7 @@ function adminRoutes(app: App, deps: SessionDeps): void {
       summary: "Revoke a session",
       description: "Takes effect on the session's next request.",
       params: z.object({ id: uid }),
-      response: { ...problems, 200: rest.endedSession },
+      response: { ...problems, 200: schemas.endedSession },
     },
     handler: async (request) => {
       const { id } = request.params;
@@ -151,7 +151,7 @@ function adminRoutes(app: App, deps: SessionDeps): void {
   });
 }
 
-const show = (it: ListedSession, mine: string | undefined): z.output<typeof rest.sessions>["items"][number] => ({
+const show = (it: ListedSession, mine: string | undefined): z.output<typeof schemas.sessions>["items"][number] => ({
   id: it.id,
   principal: it.principal,
   ...rightsOf(it),

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/access/token.ts";
+import * as schemas from "../../../domain/access/token.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { countTokenHosts, NO_HOSTS } from "../../../store/auth/token-members.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
@@ -39,7 +39,7 @@ function apiTokenRoutes(app: App, deps: TokenDeps): void {
     method: "GET",
     url: "/tokens/api",
     config,
-    schema: { tags, summary: "List API tokens", response: { ...problems, 200: rest.apiTokens } },
+    schema: { tags, summary: "List API tokens", response: { ...problems, 200: schemas.apiTokens } },
     handler: async () => ({ items: (await listApiTokens(deps.pool)).map(showApiToken) }),
   });
   app.route({
@@ -49,8 +49,8 @@ function apiTokenRoutes(app: App, deps: TokenDeps): void {
     schema: {
       tags,
       summary: "Create an API token",
-      body: rest.newApiToken,
-      response: { ...problems, 201: rest.createdApiToken },
+      body: schemas.newApiToken,
+      response: { ...problems, 201: schemas.createdApiToken },
     },
     handler: async (request, reply) => {
       const by = principalOf(request);
@@ -68,7 +68,7 @@ function enrollmentTokenRoutes(app: App, deps: TokenDeps): void {
     method: "GET",
     url: "/tokens/enrollment",
     config,
-    schema: { tags, summary: "List enrollment tokens", response: { ...problems, 200: rest.enrollmentTokens } },
+    schema: { tags, summary: "List enrollment tokens", response: { ...problems, 200: schemas.enrollmentTokens } },
     handler: async () => {
       const [rows, counts] = await Promise.all([listEnrollmentTokens(deps.pool), countTokenHosts(deps.pool)]);
       return { items: rows.map((row) => ({ ...showEnrollmentToken(row), ...(counts.get(row.id) ?? NO_HOSTS) })) };
@@ -81,8 +81,8 @@ function enrollmentTokenRoutes(app: App, deps: TokenDeps): void {
     schema: {
       tags,
       summary: "Create an enrollment token for agents",
-      body: rest.newEnrollmentToken,
-      response: { ...problems, 201: rest.createdEnrollmentToken },
+      body: schemas.newEnrollmentToken,
+      response: { ...problems, 201: schemas.createdEnrollmentToken },
     },
     handler: async (request, reply) => {
       const created = await newEnrollmentToken(deps, principalOf(request), request.body);
@@ -103,12 +103,12 @@ const revokeRoute = (app: App, deps: TokenDeps): unknown =>
       description:
         "Takes effect on the token's next request. An enrollment token cuts off all its hosts, including those with their own credential.",
       params: z.object({ kind: z.enum(["api", "enrollment"]), id: uid }),
-      response: { ...problems, 200: rest.revoked },
+      response: { ...problems, 200: schemas.revoked },
     },
     handler: async (request) => revoke(deps, principalOf(request), request.params),
   });
 
-function newApiToken(deps: TokenDeps, by: Principal, body: z.output<typeof rest.newApiToken>) {
+function newApiToken(deps: TokenDeps, by: Principal, body: z.output<typeof schemas.newApiToken>) {
   const rights = rightsFrom(body.role, body.fleetRoles);
   if (body.role === undefined && rights.fleetRoles === undefined)
     throw failure("invalid_request", { message: "a token requires role, fleetRoles or both" });
@@ -130,7 +130,7 @@ function newApiToken(deps: TokenDeps, by: Principal, body: z.output<typeof rest.
   });
 }
 
-function newEnrollmentToken(deps: TokenDeps, by: Principal, body: z.output<typeof rest.newEnrollmentToken>) {
+function newEnrollmentToken(deps: TokenDeps, by: Principal, body: z.output<typeof schemas.newEnrollmentToken>) {
   if (body.watchOnly === true && body.fleets !== undefined)
     throw failure("invalid_request", {
       message: "a watch-only token cannot have fleets, because watched hosts join none",

@@ -2,7 +2,7 @@
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/artifact.ts";
+import * as schemas from "../../../domain/api-schemas/artifact.ts";
 import { badGateway, problems } from "../../../domain/api-schemas/problem.ts";
 import type { DepotClient } from "../../../depot/client.ts";
 import type { NodeStatus } from "../../../domain/depot/node-status.ts";
@@ -25,7 +25,7 @@ export function depotCalls(deps: ArtifactRouteDeps, app: Parameters<FastifyPlugi
       summary: "Get a depot's live status",
       description: "Queries the depot for its configuration, disks, transfers and scrub progress.",
       params,
-      response: { ...problems, ...badGateway, 200: rest.depotStatus },
+      response: { ...problems, ...badGateway, 200: schemas.depotStatus },
     },
     handler: async ({ params: { nodeId } }) => ({ nodeId, ...(await statusOf(deps, nodeId)) }),
   });
@@ -38,8 +38,8 @@ export function depotCalls(deps: ArtifactRouteDeps, app: Parameters<FastifyPlugi
       summary: "Start a scrub of a depot",
       description: "A `deep` scrub (the default) verifies every byte of every copy. A `light` scrub checks sizes only.",
       params,
-      body: rest.scrubBody,
-      response: { ...problems, ...badGateway, 202: rest.depotStatus },
+      body: schemas.scrubBody,
+      response: { ...problems, ...badGateway, 202: schemas.depotStatus },
     },
     handler: async (request, reply) => {
       const { nodeId } = request.params;
@@ -61,8 +61,8 @@ export function depotCalls(deps: ArtifactRouteDeps, app: Parameters<FastifyPlugi
       description:
         "Confirms that the files belong to this installation, which lets the depot delete those that are not desired. Requires a reason.",
       params,
-      body: rest.adoptBody,
-      response: { ...problems, ...badGateway, 200: rest.adopted },
+      body: schemas.adoptBody,
+      response: { ...problems, ...badGateway, 200: schemas.adopted },
     },
     handler: async (request) => adopt(deps, request.params.nodeId, request.body?.reason ?? "", principalOf(request)),
   });

@@ -3,7 +3,7 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { explainNode } from "../../../domain/depot/explain-node.ts";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/depot.ts";
+import * as schemas from "../../../domain/api-schemas/depot.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { transaction } from "../../../store/database.ts";
@@ -36,7 +36,7 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
       tags,
       summary: "List depots",
       description: "Includes reachability, stored artifacts, running transfers and recent replication runs.",
-      response: { ...problems, 200: rest.depotList },
+      response: { ...problems, 200: schemas.depotList },
     },
     handler: () => list(deps),
   });
@@ -48,8 +48,8 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
       tags,
       summary: "Register a depot or update its addresses",
       description: "A depot that was removed is registered as new.",
-      body: rest.depotBody,
-      response: { ...problems, 200: rest.depotAdded },
+      body: schemas.depotBody,
+      response: { ...problems, 200: schemas.depotAdded },
     },
     handler: async (request) => addDepot(deps, request.body, principalOf(request)),
   });
@@ -61,7 +61,7 @@ export function depotRoutes(deps: ArtifactRouteDeps, app: App): void {
       summary: "Explain a depot's missing copies",
       description: "Explains why copies are missing, what happens next and when, and the effect of removing the depot.",
       params,
-      response: { ...problems, 200: rest.depotExplanation },
+      response: { ...problems, 200: schemas.depotExplanation },
     },
     handler: async (request) => explain(deps, request.params.nodeId),
   });
@@ -77,7 +77,7 @@ function drainRoutes(deps: ArtifactRouteDeps, app: App): void {
       method: "POST",
       url: `/depots/:nodeId/${action}`,
       config: { access: "admin" },
-      schema: { tags, summary, params, body: rest.drainBody, response: { ...problems, 200: rest.drainAnswer } },
+      schema: { tags, summary, params, body: schemas.drainBody, response: { ...problems, 200: schemas.drainAnswer } },
       handler: async (request) =>
         drain(deps, action, request.params.nodeId, request.body?.reason ?? "", principalOf(request)),
     });
@@ -91,14 +91,14 @@ function drainRoutes(deps: ArtifactRouteDeps, app: App): void {
       description:
         "Requires a reason. Also requires `force` if the depot is unreachable, or if artifacts would be lost or under-replicated.",
       params,
-      body: rest.removeBody,
-      response: { ...problems, 200: rest.depotRemoved },
+      body: schemas.removeBody,
+      response: { ...problems, 200: schemas.depotRemoved },
     },
     handler: async (request) => remove(deps, request.params.nodeId, request.body ?? {}, principalOf(request)),
   });
 }
 
-async function list({ pool, minCopies, now }: ArtifactRouteDeps): Promise<z.output<typeof rest.depotList>> {
+async function list({ pool, minCopies, now }: ArtifactRouteDeps): Promise<z.output<typeof schemas.depotList>> {
   const { generation, artifacts } = await readWantedSet(pool);
   const [depots, executions, stock, running] = await Promise.all([
     listDepots(pool),
@@ -120,7 +120,11 @@ async function list({ pool, minCopies, now }: ArtifactRouteDeps): Promise<z.outp
   };
 }
 
-async function addDepot({ pool, now }: ArtifactRouteDeps, body: z.output<typeof rest.depotBody>, principal: Principal) {
+async function addDepot(
+  { pool, now }: ArtifactRouteDeps,
+  body: z.output<typeof schemas.depotBody>,
+  principal: Principal,
+) {
   const changed = await transaction(pool, async (tx) => {
     if (!(await registerDepot(tx, body))) return false;
     const entry = { principal: principal.name, action: "depot.add", object: body.nodeId, outcome: "accepted" } as const;
@@ -138,7 +142,7 @@ async function drain(
   nodeId: string,
   reason: string,
   principal: Principal,
-): Promise<z.output<typeof rest.drainAnswer>> {
+): Promise<z.output<typeof schemas.drainAnswer>> {
   const change = action === "drain" ? drainDepot : undrainDepot;
   const done = await transaction(pool, (tx) => change(tx, nodeId, { by: principal.name, reason }, now()));
   if (done === "unknown") throw unknown(nodeId);
@@ -164,7 +168,7 @@ async function remove(
   nodeId: string,
   { reason = "", force = false }: { reason?: string | undefined; force?: boolean | undefined },
   principal: Principal,
-): Promise<z.output<typeof rest.depotRemoved>> {
+): Promise<z.output<typeof schemas.depotRemoved>> {
   if (reason === "") throw failure("reason_required", { action: "removing a depot" });
   return transaction(pool, async (tx) => {
     if ((await lockDepot(tx, nodeId)) === undefined) throw unknown(nodeId);

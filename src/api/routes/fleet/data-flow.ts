@@ -7,7 +7,7 @@ import { collectorStartMs, UNAVAILABLE_TEXT, type FlowSample } from "../../../do
 import { fleets as fleetsOf } from "../../../domain/gitops/snapshot.ts";
 import { dnsName, uid } from "../../../domain/api-schemas/common.ts";
 import { flowHistory, flowHistoryQuery } from "../../../domain/api-schemas/delivery.ts";
-import * as rest from "../../../domain/api-schemas/data-flow.ts";
+import * as schemas from "../../../domain/api-schemas/data-flow.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import type { Pool } from "../../../store/database.ts";
 import { readFlowSamples } from "../../../store/data-flow/flow-reports.ts";
@@ -25,7 +25,7 @@ export const flowRoutes =
         tags: ["agents"],
         summary: "Get a collector's data flow and its recent history",
         params: z.object({ uid }),
-        response: { ...problems, 200: rest.agentFlow },
+        response: { ...problems, 200: schemas.agentFlow },
       },
       handler: (request) => showHost(pool, request.params.uid),
     });
@@ -36,7 +36,7 @@ export const flowRoutes =
         tags: ["fleets"],
         summary: "Get a fleet's data flow by signal and component",
         params: z.object({ name: dnsName }),
-        response: { ...problems, 200: rest.fleetFlow },
+        response: { ...problems, 200: schemas.fleetFlow },
       },
       handler: (request) => showFleet(pool, request.params.name),
     });
@@ -68,7 +68,7 @@ const STATE_TEXT: Readonly<Record<FlowState, string>> = {
 
 const hasSample = (state: FlowState): boolean => state === "reporting" || state === "stalled";
 
-async function showHost(pool: Pool, agent: string): Promise<z.output<typeof rest.agentFlow>> {
+async function showHost(pool: Pool, agent: string): Promise<z.output<typeof schemas.agentFlow>> {
   const found = await readHostFlow(pool, agent);
   if (found === undefined) throw failure("not_found", { what: `agent ${agent}` });
   const { host, state, latest } = found;
@@ -86,7 +86,7 @@ async function showHost(pool: Pool, agent: string): Promise<z.output<typeof rest
   };
 }
 
-const showWindow = (sample: FlowSample): z.output<typeof rest.agentFlow>["history"][number] => ({
+const showWindow = (sample: FlowSample): z.output<typeof schemas.agentFlow>["history"][number] => ({
   at: new Date(sample.atMs).toISOString(),
   windowSeconds: sample.windowMs / 1_000,
   collectorStartedAt: new Date(collectorStartMs(sample)).toISOString(),
@@ -98,7 +98,7 @@ const showWindow = (sample: FlowSample): z.output<typeof rest.agentFlow>["histor
 /** Hosts choose their component IDs, so a fleet can have as many as it has hosts. */
 const MAX_COMPONENTS = 500;
 
-async function showFleet(pool: Pool, fleet: string): Promise<z.output<typeof rest.fleetFlow>> {
+async function showFleet(pool: Pool, fleet: string): Promise<z.output<typeof schemas.fleetFlow>> {
   const hosts = await readFleetFlow(pool, fleet);
   if (hosts.length === 0) await mustExist(pool, fleet);
   const samples = hosts.flatMap(({ state, latest }) => (hasSample(state) && latest && "run" in latest ? latest : []));

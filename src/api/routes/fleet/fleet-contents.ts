@@ -7,7 +7,7 @@ import { versionSeries } from "../../../domain/fleet-view/version-history.ts";
 import { maskedText } from "../../../domain/gitops/excerpt.ts";
 import { findObject } from "../../../domain/gitops/snapshot.ts";
 import { dnsName } from "../../../domain/api-schemas/common.ts";
-import * as rest from "../../../domain/api-schemas/fleet.ts";
+import * as schemas from "../../../domain/api-schemas/fleet.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import type { Pool } from "../../../store/database.ts";
 import { countByCommit, hasHosts, readHostConfig } from "../../../store/fleet/applied-configs.ts";
@@ -29,7 +29,7 @@ export const fleetContentRoutes =
         tags,
         summary: "Count a fleet's collectors by the commit of their applied configuration",
         params,
-        response: { ...problems, 200: rest.fleetCommits },
+        response: { ...problems, 200: schemas.fleetCommits },
       },
       handler: async ({ params: { name } }) => {
         await requireFleet(pool, name);
@@ -43,8 +43,8 @@ export const fleetContentRoutes =
         tags,
         summary: "Get the configuration and the pipelines of one of a fleet's collectors",
         params,
-        querystring: rest.pipelinesQuery,
-        response: { ...problems, 200: rest.fleetPipelines },
+        querystring: schemas.pipelinesQuery,
+        response: { ...problems, 200: schemas.fleetPipelines },
       },
       handler: (request) => showPipelines(pool, request.params.name, request.query.agent),
     });
@@ -55,8 +55,8 @@ export const fleetContentRoutes =
         tags,
         summary: "Get the number of a fleet's collectors per version over time",
         params,
-        querystring: rest.versionHistoryQuery,
-        response: { ...problems, 200: rest.versionHistory },
+        querystring: schemas.versionHistoryQuery,
+        response: { ...problems, 200: schemas.versionHistory },
       },
       handler: (request) => showVersionHistory(pool, request.params.name, request.query.hours),
     });
@@ -70,7 +70,7 @@ async function requireFleet(pool: Pool, name: string): Promise<void> {
     throw failure("not_found", { what: `fleet ${name}` });
 }
 
-async function showPipelines(pool: Pool, fleet: string, uid: string): Promise<z.output<typeof rest.fleetPipelines>> {
+async function showPipelines(pool: Pool, fleet: string, uid: string): Promise<z.output<typeof schemas.fleetPipelines>> {
   const found = await readHostConfig(pool, fleet, uid);
   if (found === undefined) throw failure("not_found", { what: `collector ${uid} in fleet ${fleet}` });
   const yaml = found.body?.toString("utf8");
@@ -88,7 +88,7 @@ async function showVersionHistory(
   pool: Pool,
   fleet: string,
   hours: number,
-): Promise<z.output<typeof rest.versionHistory>> {
+): Promise<z.output<typeof schemas.versionHistory>> {
   await requireFleet(pool, fleet);
   const now = new Date();
   const from = new Date(now.getTime() - hours * HOUR_MS);

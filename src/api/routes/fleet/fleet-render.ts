@@ -13,7 +13,7 @@ import { renderConfig } from "../../../domain/fleet/render.ts";
 import { maskedText } from "../../../domain/gitops/excerpt.ts";
 import { findObject, type Snapshot } from "../../../domain/gitops/snapshot.ts";
 import { dnsName, uid } from "../../../domain/api-schemas/common.ts";
-import * as rest from "../../../domain/api-schemas/fleet.ts";
+import * as schemas from "../../../domain/api-schemas/fleet.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { readChoices } from "../../../store/fleet/choices.ts";
 import type { Pool } from "../../../store/database.ts";
@@ -26,9 +26,9 @@ import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
 import { readSecretFlows } from "../../../store/gitops/secret-flows.ts";
 import { withLinesOf } from "../../../domain/changes/config-diff.ts";
 
-type Preview = z.output<typeof rest.renderPreview>;
+type Preview = z.output<typeof schemas.renderPreview>;
 type Side = Preview["rendered"];
-type Query = z.output<typeof rest.renderQuery>;
+type Query = z.output<typeof schemas.renderQuery>;
 
 export const fleetRenderRoutes =
   ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
@@ -42,8 +42,8 @@ export const fleetRenderRoutes =
         description:
           "Renders from the applied snapshot and compares the result with the running or the last known good configuration.",
         params: z.object({ name: dnsName }),
-        querystring: rest.renderQuery,
-        response: { ...problems, 200: rest.renderPreview },
+        querystring: schemas.renderQuery,
+        response: { ...problems, 200: schemas.renderPreview },
       },
       handler: (request) => preview(pool, request.params.name, request.query, visibleFleets(request)),
     });

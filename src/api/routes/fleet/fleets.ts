@@ -11,7 +11,7 @@ import type { Fleet } from "../../../domain/gitops/kinds.ts";
 import { fleets as fleetsOf, policyOf, type Snapshot } from "../../../domain/gitops/snapshot.ts";
 import { placeInChain } from "../../../domain/promotion/follows.ts";
 import { dnsName } from "../../../domain/api-schemas/common.ts";
-import * as rest from "../../../domain/api-schemas/fleet.ts";
+import * as schemas from "../../../domain/api-schemas/fleet.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { deriveStatus } from "../../../domain/explain/rollout-status.ts";
 import { isTargetCode, textOfCode } from "../../../domain/explain/explain-advice.ts";
@@ -54,7 +54,7 @@ import { showLosses } from "../../views/show-losses.ts";
 import { visibleFleets } from "../../auth/authorize.ts";
 import { isWithin } from "../../../domain/fleet/fleet-patterns.ts";
 
-type FleetView = z.output<typeof rest.fleet>;
+type FleetView = z.output<typeof schemas.fleet>;
 const tags = ["fleets"];
 
 export const fleetRoutes =
@@ -66,7 +66,7 @@ export const fleetRoutes =
       schema: {
         tags,
         summary: "List fleets with their desired, offered and running versions",
-        response: { ...problems, 200: rest.fleets },
+        response: { ...problems, 200: schemas.fleets },
       },
       handler: async (request) => {
         const visible = visibleFleets(request);
@@ -84,7 +84,7 @@ export const fleetRoutes =
         tags,
         summary: "Get a fleet",
         params: z.object({ name: dnsName }),
-        response: { ...problems, 200: rest.fleet },
+        response: { ...problems, 200: schemas.fleet },
       },
       handler: async (request) => {
         const { items } = await readOverview(pool, now());
@@ -128,7 +128,7 @@ type Facts = {
   flows: Map<string, FlowTotals>;
 } & ChoiceFacts;
 
-async function readOverview(pool: Pool, now: Date): Promise<z.output<typeof rest.fleets>> {
+async function readOverview(pool: Pool, now: Date): Promise<z.output<typeof schemas.fleets>> {
   const [[snapshot, rows, hosts, offers, newest, left, configs, flows, choices, dropped], troubles] = await Promise.all(
     [
       Promise.all([
@@ -172,7 +172,7 @@ async function readOverview(pool: Pool, now: Date): Promise<z.output<typeof rest
 }
 
 /** Every fleet of Git, and every other one that still has hosts or is broken. */
-function fleetViews(facts: Facts): z.output<typeof rest.fleets> {
+function fleetViews(facts: Facts): z.output<typeof schemas.fleets> {
   const git = facts.snapshot === undefined ? [] : fleetsOf(facts.snapshot);
   const named = new Set([
     ...git.map(({ name }) => name),
@@ -249,7 +249,7 @@ function viewOf(name: string, object: Fleet | undefined, facts: Facts): FleetVie
       "hosts",
     ),
     choice,
-    held: heldView(row, wants?.version, runs, choice),
+    held: blockedView(row, wants?.version, runs, choice),
     proven: { version: row?.baseline?.version ?? row?.provenVersion ?? null, commit: row?.provenCommit ?? null },
     rollout: rolloutView(facts.newest.find(({ fleet }) => fleet === name)),
     flow: facts.flows.get(name) ?? { reporting: 0, stalled: 0, signals: [] },
@@ -294,7 +294,7 @@ function leftView({ code, hosts, note }: LeftCounts): FleetView["leftOut"][numbe
 }
 
 /** Why the fleet is blocked. A version that a user chose is not attributed to Git. */
-function heldView(
+function blockedView(
   row: FleetRow | undefined,
   wanted: string | undefined,
   runs: FleetView["runs"],

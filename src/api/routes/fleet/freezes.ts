@@ -3,7 +3,7 @@ import type { FastifyBaseLogger } from "fastify";
 import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
-import * as rest from "../../../domain/api-schemas/freeze.ts";
+import * as schemas from "../../../domain/api-schemas/freeze.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { isActive } from "../../../domain/rollout/freeze.ts";
 import { transaction, type Db, type Pool } from "../../../store/database.ts";
@@ -25,7 +25,11 @@ export const freezeRoutes =
     app.route({
       method: "GET",
       url: "/freezes",
-      schema: { tags, summary: "List active and scheduled freezes", response: { ...problems, 200: rest.freezeList } },
+      schema: {
+        tags,
+        summary: "List active and scheduled freezes",
+        response: { ...problems, 200: schemas.freezeList },
+      },
       handler: async (request) => {
         const visible = visibleFleets(request);
         const at = deps.now();
@@ -42,8 +46,8 @@ export const freezeRoutes =
         summary: "Freeze one fleet or all fleets",
         description:
           "No new update starts after the response. Updates in progress finish. Rollbacks, reverts and first configurations are still sent.",
-        body: rest.freezeBody,
-        response: { ...problems, 200: rest.freezeSet },
+        body: schemas.freezeBody,
+        response: { ...problems, 200: schemas.freezeSet },
       },
       handler: async (request) => {
         const answer = await freeze(deps, request.body, principalOf(request).name);
@@ -59,8 +63,8 @@ export const freezeRoutes =
         summary: "Lift the freezes of one fleet, or the freezes of all fleets",
         description:
           "Freezes with a different scope and freezes scheduled by a policy stay active. The response lists them.",
-        body: rest.liftBody,
-        response: { ...problems, 200: rest.freezesLifted },
+        body: schemas.liftBody,
+        response: { ...problems, 200: schemas.freezesLifted },
       },
       handler: async (request) => {
         const answer = await lift(deps, request.body, principalOf(request).name);
@@ -72,9 +76,9 @@ export const freezeRoutes =
 
 async function freeze(
   { pool, now }: Deps,
-  body: z.output<typeof rest.freezeBody>,
+  body: z.output<typeof schemas.freezeBody>,
   by: string,
-): Promise<z.output<typeof rest.freezeSet>> {
+): Promise<z.output<typeof schemas.freezeSet>> {
   const at = now();
   const fleet = body.fleet ?? null;
   const until = body.until === undefined ? null : new Date(body.until);
@@ -89,9 +93,9 @@ async function freeze(
 
 async function lift(
   { pool, now }: Deps,
-  body: z.output<typeof rest.liftBody>,
+  body: z.output<typeof schemas.liftBody>,
   by: string,
-): Promise<z.output<typeof rest.freezesLifted>> {
+): Promise<z.output<typeof schemas.freezesLifted>> {
   const at = now();
   const fleet = body.fleet ?? null;
   return transaction(pool, async (tx) => {

@@ -5,7 +5,7 @@ import { frameText } from "../../../domain/version-choice/choice.ts";
 import { failure } from "../../../domain/errors.ts";
 import { findObject } from "../../../domain/gitops/snapshot.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
-import * as rest from "../../../domain/api-schemas/version-choice.ts";
+import * as schemas from "../../../domain/api-schemas/version-choice.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { chooseVersion, unchooseVersion, type ChoiceChange } from "../../../store/fleet/choices-change.ts";
 import { choosableVersions } from "../../../store/fleet/choices-read.ts";
@@ -33,8 +33,8 @@ export const versionChoiceRoutes =
         tags,
         summary: "List the versions that can be chosen for a fleet",
         description: "Includes the stored archives and the revocation status of each version.",
-        params: rest.choiceParams,
-        response: { ...problems, 200: rest.choosableList },
+        params: schemas.choiceParams,
+        response: { ...problems, 200: schemas.choosableList },
       },
       handler: async (request) => listVersions(deps.pool, request.params.name),
     });
@@ -47,9 +47,9 @@ export const versionChoiceRoutes =
         description:
           "The version must be one that Git allows. Requires a reason. Choosing the same version with a " +
           "different reason unblocks a blocked fleet. An identical request has no effect.",
-        params: rest.choiceParams,
-        body: rest.chooseBody,
-        response: { ...problems, 200: rest.choiceChange },
+        params: schemas.choiceParams,
+        body: schemas.chooseBody,
+        response: { ...problems, 200: schemas.choiceChange },
       },
       handler: async (request) => {
         const { version, reason = "" } = request.body;
@@ -64,9 +64,9 @@ export const versionChoiceRoutes =
         tags,
         summary: "Clear a fleet's version choice",
         description: "The fleet returns to the default version in Git. Requires a reason.",
-        params: rest.choiceParams,
-        body: rest.unchooseBody,
-        response: { ...problems, 200: rest.choiceChange },
+        params: schemas.choiceParams,
+        body: schemas.unchooseBody,
+        response: { ...problems, 200: schemas.choiceChange },
       },
       handler: async (request) => {
         const reason = request.body?.reason ?? "";
@@ -84,7 +84,7 @@ async function change(
   asked: { fleet: string; by: string; reason: string },
   version: string | null,
   log: Log,
-): Promise<z.output<typeof rest.choiceChange>> {
+): Promise<z.output<typeof schemas.choiceChange>> {
   const { fleet, by, reason } = asked;
   const at = now();
   if (reason === "") {
@@ -111,7 +111,7 @@ const show = ({ changed, choice, gitVersion }: ChoiceChange) => ({
   choice: choice === null ? null : showChosen(choice),
 });
 
-async function listVersions(pool: Pool, name: string): Promise<z.output<typeof rest.choosableList>> {
+async function listVersions(pool: Pool, name: string): Promise<z.output<typeof schemas.choosableList>> {
   const snapshot = await readSnapshot(pool);
   const fleet = snapshot && findObject(snapshot, "Fleet", name);
   if (fleet === undefined) throw failure("not_found", { what: `fleet ${name}` });

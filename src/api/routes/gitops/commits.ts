@@ -7,7 +7,7 @@ import { withRolloutRef } from "../../../domain/commit/fleet-progress.ts";
 import { failure } from "../../../domain/errors.ts";
 import { isWithin } from "../../../domain/fleet/fleet-patterns.ts";
 import { fleetsWith } from "../../../domain/access/rights.ts";
-import * as rest from "../../../domain/api-schemas/commit.ts";
+import * as schemas from "../../../domain/api-schemas/commit.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { audit } from "../../../store/auth/audit.ts";
 import { readCommitStatus } from "../../../store/commit/commit-status.ts";
@@ -27,9 +27,9 @@ export const commitRoutes =
         tags,
         summary: "Get the status of a commit across fleets",
         description: "A commit that the server has not fetched has the state `unknown`.",
-        params: rest.commitParams,
-        querystring: rest.commitQuery,
-        response: { ...problems, 200: rest.commitStatus },
+        params: schemas.commitParams,
+        querystring: schemas.commitQuery,
+        response: { ...problems, 200: schemas.commitStatus },
       },
       handler: async (request) => {
         const status = withVisible(
@@ -51,10 +51,10 @@ export const commitRoutes =
         tags,
         summary: "Pause, abort or roll back a commit in every fleet",
         description: "One fleet's refusal does not affect the others, so check `complete`. It is safe to repeat.",
-        params: rest.commitControlParams,
+        params: schemas.commitControlParams,
         headers: z.object({ "idempotency-key": z.string().min(1).max(200).optional() }),
-        body: rest.commitControlBody,
-        response: { ...problems, 200: rest.commitControlAnswer },
+        body: schemas.commitControlBody,
+        response: { ...problems, 200: schemas.commitControlAnswer },
       },
       handler: async (request) => {
         const { reason = "", dryRun = false } = request.body;

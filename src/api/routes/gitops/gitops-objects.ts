@@ -6,7 +6,7 @@ import { KINDS, type GitObject } from "../../../domain/gitops/kinds.ts";
 import { maskSpec } from "../../../domain/gitops/mask-spec.ts";
 import { objectsOfFleets, usersOf, usesOf } from "../../../domain/gitops/references.ts";
 import { findObject, type Snapshot } from "../../../domain/gitops/snapshot.ts";
-import * as rest from "../../../domain/api-schemas/gitops-objects.ts";
+import * as schemas from "../../../domain/api-schemas/gitops-objects.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import type { Pool } from "../../../store/database.ts";
 import { readSnapshot } from "../../../store/gitops/gitops.ts";
@@ -16,7 +16,7 @@ import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
 import { readSecretFlows } from "../../../store/gitops/secret-flows.ts";
 
 const tags = ["gitops"];
-type Listed = z.output<typeof rest.gitObjects>;
+type Listed = z.output<typeof schemas.gitObjects>;
 
 export const gitopsObjectRoutes =
   ({ pool }: { pool: Pool }): FastifyPluginAsyncZod =>
@@ -28,8 +28,8 @@ export const gitopsObjectRoutes =
         tags,
         summary: "List the applied Git objects",
         description: "Sorted by kind and name, each with its commit, file and line.",
-        querystring: rest.gitObjectsQuery,
-        response: { ...problems, 200: rest.gitObjects },
+        querystring: schemas.gitObjectsQuery,
+        response: { ...problems, 200: schemas.gitObjects },
       },
       handler: async (request) => list(await readVisible(pool, visibleFleets(request)), request.query),
     });
@@ -39,8 +39,8 @@ export const gitopsObjectRoutes =
       schema: {
         tags,
         summary: "Get a Git object with its spec and references",
-        params: rest.gitObjectParams,
-        response: { ...problems, 200: rest.gitObjectDetail },
+        params: schemas.gitObjectParams,
+        response: { ...problems, 200: schemas.gitObjectDetail },
       },
       handler: async (request) => {
         const { kind, name } = request.params;
@@ -71,7 +71,7 @@ const comesAfter = (object: GitObject, [kind, name]: [number, string]): boolean 
   return at > kind || (at === kind && called > name);
 };
 
-function list(snapshot: Snapshot | undefined, asked: z.output<typeof rest.gitObjectsQuery>): Listed {
+function list(snapshot: Snapshot | undefined, asked: z.output<typeof schemas.gitObjectsQuery>): Listed {
   const after = asked.cursor === undefined ? undefined : readCursor(asked.cursor, place);
   const named = (snapshot?.objects ?? []).filter(({ name }) => name.includes(asked.name?.toLowerCase() ?? ""));
   const fitting = named
@@ -91,7 +91,7 @@ function list(snapshot: Snapshot | undefined, asked: z.output<typeof rest.gitObj
 }
 
 const showReference = ({ kind, name, source }: GitObject) => ({ kind, name, file: source.file, line: source.line });
-const showObject = (object: GitObject, commit: string): z.output<typeof rest.gitObject> => ({
+const showObject = (object: GitObject, commit: string): z.output<typeof schemas.gitObject> => ({
   ...showReference(object),
   commit,
   description: object.metadata.description ?? null,

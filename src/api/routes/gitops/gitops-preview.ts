@@ -7,7 +7,7 @@ import type { Issue } from "../../../domain/gitops/issue-codes.ts";
 import type { GitObject } from "../../../domain/gitops/kinds.ts";
 import type { RepositoryFile } from "../../../domain/gitops/repository-files.ts";
 import { isBlocking } from "../../../domain/gitops/validate.ts";
-import * as rest from "../../../domain/api-schemas/plan.ts";
+import * as schemas from "../../../domain/api-schemas/plan.ts";
 import { badGateway, problems } from "../../../domain/api-schemas/problem.ts";
 import type { PreviewedFleet } from "../../../domain/diagnostics/previewed-fleet.ts";
 import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
@@ -34,7 +34,7 @@ export type PreviewDeps = {
   /** Runs the planner without writing anything. */
   plan: (revision: { commit: string | null; objects: GitObject[]; diff: boolean; visible: FleetLimit }) => Promise<{
     baseCommit: string | null;
-    risks: rest.PlanRisks;
+    risks: schemas.PlanRisks;
     agents: number;
     unassigned: number;
     hostNames: ReadonlyMap<string, string>;
@@ -64,8 +64,8 @@ export const gitopsPreviewRoutes =
         summary: "Preview the rollout plan for a revision",
         description:
           "Shows which hosts a revision, or a set of files, would update and in which waves. Changes nothing.",
-        body: rest.previewBody,
-        response: { ...problems, ...badGateway, 200: rest.planPreview },
+        body: schemas.previewBody,
+        response: { ...problems, ...badGateway, 200: schemas.planPreview },
       },
       handler: (request) => preview(deps, request.body ?? {}, visibleFleets(request)),
     });
@@ -73,9 +73,9 @@ export const gitopsPreviewRoutes =
 
 async function preview(
   deps: PreviewDeps,
-  { revision, files, diff = false }: NonNullable<z.output<typeof rest.previewBody>>,
+  { revision, files, diff = false }: NonNullable<z.output<typeof schemas.previewBody>>,
   visible: FleetLimit,
-): Promise<rest.PlanPreview> {
+): Promise<schemas.PlanPreview> {
   if (revision !== undefined && files !== undefined)
     throw failure("invalid_request", { message: "send a revision or files, not both" });
   const validated = await (files === undefined
@@ -125,7 +125,7 @@ const toFile = ({ path, content }: { path: string; content: string }): Repositor
 
 const timeOf = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
 
-function showFleet(it: PreviewedFleet, hostNames: ReadonlyMap<string, string>): z.output<typeof rest.fleetPreview> {
+function showFleet(it: PreviewedFleet, hostNames: ReadonlyMap<string, string>): z.output<typeof schemas.fleetPreview> {
   const named = (host: string) => ({ host, hostName: hostNames.get(host) ?? "" });
   return {
     fleet: it.fleet,

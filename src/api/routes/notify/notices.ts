@@ -3,7 +3,7 @@ import type { FastifyPluginAsyncZod } from "fastify-type-provider-zod";
 import type { z } from "zod";
 import { failure } from "../../../domain/errors.ts";
 import { evaluateNotice, noticeState, type NoticeFacts, type NoticeKind } from "../../../domain/notices.ts";
-import * as rest from "../../../domain/api-schemas/notice.ts";
+import * as schemas from "../../../domain/api-schemas/notice.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit } from "../../../store/auth/audit.ts";
 import { listDiscoveries } from "../../../store/artifact/release-discovery.ts";
@@ -18,7 +18,7 @@ import {
 import { principalOf } from "../../auth/auth.ts";
 
 type NoticeDeps = { pool: Pool; now: () => Date };
-type NoticeShown = z.output<typeof rest.notice>;
+type NoticeShown = z.output<typeof schemas.notice>;
 const tags = ["notices"];
 
 export const noticeRoutes =
@@ -34,8 +34,8 @@ export const noticeRoutes =
           "Notices cover new, revoked and unusable releases, and expiring certificates and tokens, newest " +
           "first. They are evaluated on request: one that no longer applies is `settled`. Without `state`, only " +
           "open notices are returned.",
-        querystring: rest.noticeQuery,
-        response: { ...problems, 200: rest.noticePage },
+        querystring: schemas.noticeQuery,
+        response: { ...problems, 200: schemas.noticePage },
       },
       handler: async (request) => ({ ...(await list(deps, request.query)), ...(await lastChecks(deps.pool)) }),
     });
@@ -46,16 +46,16 @@ export const noticeRoutes =
         tags,
         summary: "Acknowledge a notice",
         description: "Repeating the request has no effect.",
-        params: rest.noticeParams,
-        body: rest.acknowledgeBody,
-        response: { ...problems, 200: rest.noticeChange },
+        params: schemas.noticeParams,
+        body: schemas.acknowledgeBody,
+        response: { ...problems, 200: schemas.noticeChange },
       },
       handler: async (request) =>
         acknowledge(deps, BigInt(request.params.id), principalOf(request).name, request.body?.comment ?? null),
     });
   };
 
-type Filters = z.output<typeof rest.noticeQuery>;
+type Filters = z.output<typeof schemas.noticeQuery>;
 
 /** One page of matches. States are computed, so rows are read until the page is full. */
 async function list({ pool, now }: NoticeDeps, { cursor, kind, state, limit }: Filters) {
@@ -115,7 +115,7 @@ function show(row: NoticeRow, facts: NoticeFacts): NoticeShown {
   };
 }
 
-async function lastChecks(pool: Pool): Promise<Pick<z.output<typeof rest.noticePage>, "discovery" | "discoveries">> {
+async function lastChecks(pool: Pool): Promise<Pick<z.output<typeof schemas.noticePage>, "discovery" | "discoveries">> {
   const discoveries = (await listDiscoveries(pool)).map((row) => ({
     source: row.source,
     distributions: row.distributions,

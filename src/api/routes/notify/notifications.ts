@@ -7,7 +7,7 @@ import { failure } from "../../../domain/errors.ts";
 import type { FleetLimit } from "../../../domain/fleet/fleet-patterns.ts";
 import { describeNotification } from "../../../domain/notify/describe.ts";
 import { visibleData } from "../../../domain/notify/visible-data.ts";
-import * as rest from "../../../domain/api-schemas/notification.ts";
+import * as schemas from "../../../domain/api-schemas/notification.ts";
 import { badGateway, problems } from "../../../domain/api-schemas/problem.ts";
 import { appendAudit, audit } from "../../../store/auth/audit.ts";
 import { transaction, type Pool } from "../../../store/database.ts";
@@ -27,7 +27,7 @@ type NotificationDeps = {
   now: () => Date;
   settings: { server: { publicUrl: string }; notifications?: readonly NotifyTarget[] };
 };
-type Shown = z.output<typeof rest.notification>;
+type Shown = z.output<typeof schemas.notification>;
 const tags = ["notifications"];
 
 export const notificationRoutes =
@@ -41,8 +41,8 @@ export const notificationRoutes =
         summary: "List notifications",
         description:
           "Newest first, with the delivery status for each target. A fleet role gets those of its fleets, without `deliveries`.",
-        querystring: rest.notificationQuery,
-        response: { ...problems, ...badGateway, 200: rest.notificationPage },
+        querystring: schemas.notificationQuery,
+        response: { ...problems, ...badGateway, 200: schemas.notificationPage },
       },
       handler: async (request) => list(deps, request.query, visibleFleets(request)),
     });
@@ -52,8 +52,8 @@ export const notificationRoutes =
       schema: {
         tags,
         summary: "Get a notification",
-        params: rest.notificationParams,
-        response: { ...problems, ...badGateway, 200: rest.notification },
+        params: schemas.notificationParams,
+        response: { ...problems, ...badGateway, 200: schemas.notification },
       },
       handler: async (request) => one(deps, request.params.id, visibleFleets(request)),
     });
@@ -65,8 +65,8 @@ export const notificationRoutes =
         tags,
         summary: "Resend a notification",
         description: "Retries only the targets for which delivery failed.",
-        params: rest.notificationParams,
-        response: { ...problems, ...badGateway, 202: rest.resendStarted },
+        params: schemas.notificationParams,
+        response: { ...problems, ...badGateway, 202: schemas.resendStarted },
       },
       handler: async (request, reply) =>
         reply.code(202).send(await resend(deps, request.params.id, principalOf(request).name)),
@@ -81,7 +81,7 @@ function targetRoutes(app: Parameters<FastifyPluginAsyncZod>[0], deps: Notificat
     schema: {
       tags,
       summary: "List the configured notification targets",
-      response: { ...problems, ...badGateway, 200: rest.notificationTargets },
+      response: { ...problems, ...badGateway, 200: schemas.notificationTargets },
     },
     handler: async () => ({
       items: targetsOf(deps).map(({ name, type, events }) => ({ name, type, events: [...events] })),
@@ -94,8 +94,8 @@ function targetRoutes(app: Parameters<FastifyPluginAsyncZod>[0], deps: Notificat
     schema: {
       tags,
       summary: "Send a test notification to a target",
-      params: rest.targetParams,
-      response: { ...problems, ...badGateway, 202: rest.testStarted },
+      params: schemas.targetParams,
+      response: { ...problems, ...badGateway, 202: schemas.testStarted },
     },
     handler: async (request, reply) =>
       reply.code(202).send(await sendTest(deps, request.params.name, principalOf(request).name)),
@@ -106,7 +106,7 @@ const targetsOf = ({ settings }: NotificationDeps): readonly NotifyTarget[] => s
 
 async function list(
   deps: NotificationDeps,
-  { cursor, kind, limit }: z.output<typeof rest.notificationQuery>,
+  { cursor, kind, limit }: z.output<typeof schemas.notificationQuery>,
   visible: FleetLimit,
 ) {
   const before = cursor === undefined ? undefined : BigInt(cursor);
@@ -131,7 +131,7 @@ async function sendTest(
   deps: NotificationDeps,
   target: string,
   by: string,
-): Promise<z.output<typeof rest.testStarted>> {
+): Promise<z.output<typeof schemas.testStarted>> {
   const { pool, now } = deps;
   const entry = { principal: by, action: "notification.test", object: `notification-target/${target}` } as const;
   if (!targetsOf(deps).some(({ name }) => name === target)) {
@@ -150,7 +150,7 @@ async function resend(
   { pool, now }: NotificationDeps,
   id: string,
   by: string,
-): Promise<z.output<typeof rest.resendStarted>> {
+): Promise<z.output<typeof schemas.resendStarted>> {
   const entry = { principal: by, action: "notification.resend", object: `notification/${id}` } as const;
   const row = await readNotification(pool, BigInt(id));
   const targets = await transaction(pool, async (tx) => {

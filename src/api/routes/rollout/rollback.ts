@@ -19,11 +19,11 @@ import type { RolloutName } from "../../../store/rollout/rollout-name.ts";
 import { principalOf } from "../../auth/auth.ts";
 import { showSiblings } from "../../views/show-siblings.ts";
 import type { RolloutRouteDeps } from "./rollouts.ts";
-import * as rest from "../../../domain/api-schemas/rollback.ts";
+import * as schemas from "../../../domain/api-schemas/rollback.ts";
 
-type Preview = z.output<typeof rest.rollbackPreview>;
+type Preview = z.output<typeof schemas.rollbackPreview>;
 const tags = ["rollouts"];
-const previewed = { ...problems, 200: rest.rollbackPreview };
+const previewed = { ...problems, 200: schemas.rollbackPreview };
 
 export const rollbackRoutes =
   (deps: RolloutRouteDeps): FastifyPluginAsyncZod =>
@@ -41,8 +41,8 @@ export const rollbackRoutes =
       schema: {
         tags,
         summary: "Preview the rollback of a fleet",
-        params: rest.rollbackParams,
-        querystring: rest.rollbackQuery,
+        params: schemas.rollbackParams,
+        querystring: schemas.rollbackQuery,
         response: previewed,
       },
       handler: async (request) => {
@@ -62,10 +62,10 @@ export const rollbackRoutes =
         summary: "Roll back a fleet",
         description:
           "Offers of the change have stopped when it responds. Without Temporal or a worker it returns 202, and hosts return later.",
-        params: rest.rollbackParams,
+        params: schemas.rollbackParams,
         headers: z.object({ "idempotency-key": z.string().min(1).max(200).optional() }),
-        body: rest.rollbackBody,
-        response: { ...problems, 200: rest.rollbackAnswer, 202: rest.rollbackAnswer },
+        body: schemas.rollbackBody,
+        response: { ...problems, 200: schemas.rollbackAnswer, 202: schemas.rollbackAnswer },
       },
       handler: async (request, reply) => {
         const { body, params, headers } = request;
@@ -96,7 +96,7 @@ async function choose(pool: Pool, fleet: string, to: number | undefined): Promis
 async function mustChoose(
   { pool, now }: RolloutRouteDeps,
   fleet: string,
-  { to, rollout }: z.output<typeof rest.rollbackBody>,
+  { to, rollout }: z.output<typeof schemas.rollbackBody>,
   { principal, key }: { principal: string; key: string },
 ): Promise<RolloutName> {
   const earlier = await recallRollback(pool, fleet, principal, key);

@@ -6,7 +6,7 @@ import { FAILURE_CLASSES, STEPS } from "../../../domain/brand.ts";
 import { failure } from "../../../domain/errors.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { rolloutParams } from "../../../domain/api-schemas/rollout.ts";
-import * as rest from "../../../domain/api-schemas/rollout-pages.ts";
+import * as schemas from "../../../domain/api-schemas/rollout-pages.ts";
 import { describeLog, LOG_KINDS } from "../../../domain/explain/describe-log.ts";
 import {
   groupFailures,
@@ -40,7 +40,7 @@ export const rolloutPageRoutes =
         tags,
         summary: "List a rollout's failures, grouped by class and message",
         params: rolloutParams,
-        response: { ...problems, 200: rest.failures },
+        response: { ...problems, 200: schemas.failures },
       },
       handler: async (request) => {
         const control = await readControlView(pool, await must(pool, request.params));
@@ -62,7 +62,7 @@ const nextWaveRoute = (app: App, pool: Pool, now: () => Date): unknown =>
       summary: "List the hosts of a rollout's next wave",
       description: "A preview. The wave's hosts are fixed only when it starts.",
       params: rolloutParams,
-      response: { ...problems, 200: rest.nextWave },
+      response: { ...problems, 200: schemas.nextWave },
     },
     handler: async (request) => readNextWave(pool, await must(pool, request.params), now()),
   });
@@ -79,8 +79,8 @@ const rowsRoute = (app: App, pool: Pool): unknown =>
         "targets take less than 1 MB. Each facet counts rows per value with the other filters applied. " +
         "Without filters, the facets equal the rollout's counts.",
       params: rolloutParams,
-      querystring: rest.shortQuery,
-      response: { ...problems, 200: rest.shortRows },
+      querystring: schemas.shortQuery,
+      response: { ...problems, 200: schemas.shortRows },
     },
     handler: async (request, reply) => {
       await must(pool, request.params);
@@ -113,7 +113,7 @@ const PHASE_AT = indexes(PHASES);
 const CLASS_AT = indexes(FAILURE_CLASSES);
 const STEP_AT = indexes(STEPS);
 
-const showRow = (it: ShortRow): z.output<typeof rest.shortRows>["rows"][number] => [
+const showRow = (it: ShortRow): z.output<typeof schemas.shortRows>["rows"][number] => [
   it.id,
   it.host,
   it.wave,
@@ -121,10 +121,10 @@ const showRow = (it: ShortRow): z.output<typeof rest.shortRows>["rows"][number] 
   it.sinceMs,
   CLASS_AT.get(it.failureClass) ?? null,
   STEP_AT.get(it.step) ?? null,
-  (it.offline ? rest.MARKS.offline : 0) + (it.failure ? rest.MARKS.failure : 0),
+  (it.offline ? schemas.MARKS.offline : 0) + (it.failure ? schemas.MARKS.failure : 0),
 ];
 
-const showFacets = ({ failureClass, ...facets }: Facets): z.output<typeof rest.shortRows>["facets"] => ({
+const showFacets = ({ failureClass, ...facets }: Facets): z.output<typeof schemas.shortRows>["facets"] => ({
   ...facets,
   class: failureClass,
 });
@@ -161,8 +161,8 @@ const logRoute = (app: App, pool: Pool): unknown =>
       summary: "List a rollout's history",
       description: "State changes, holds, waves and controls, newest first. Host events are included on request.",
       params: rolloutParams,
-      querystring: rest.logQuery,
-      response: { ...problems, 200: rest.rolloutLog },
+      querystring: schemas.logQuery,
+      response: { ...problems, 200: schemas.rolloutLog },
     },
     handler: async (request) => {
       await must(pool, request.params);

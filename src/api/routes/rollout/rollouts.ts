@@ -6,7 +6,7 @@ import { failure } from "../../../domain/errors.ts";
 import type { SignInRules } from "../../../domain/users/evaluate-sign-in.ts";
 import { problems } from "../../../domain/api-schemas/problem.ts";
 import { uid } from "../../../domain/api-schemas/common.ts";
-import * as rest from "../../../domain/api-schemas/rollout.ts";
+import * as schemas from "../../../domain/api-schemas/rollout.ts";
 import type { SignIn } from "../../../domain/rollout/check-control.ts";
 import type { Pool } from "../../../store/database.ts";
 import { getRollout, listRollouts, listTargets, type RolloutDetail } from "../../../store/rollout/rollouts.ts";
@@ -46,8 +46,8 @@ export const rolloutRoutes =
       schema: {
         tags,
         summary: "List rollouts, newest first",
-        querystring: rest.rolloutQuery,
-        response: { ...problems, 200: rest.rolloutPage },
+        querystring: schemas.rolloutQuery,
+        response: { ...problems, 200: schemas.rolloutPage },
       },
       handler: async (request) => {
         const { fleet, state, kind, limit, cursor } = request.query;
@@ -69,8 +69,8 @@ export const rolloutRoutes =
       schema: {
         tags,
         summary: "Get a rollout with its waves and controls",
-        params: rest.rolloutParams,
-        response: { ...problems, 200: rest.rolloutDetail },
+        params: schemas.rolloutParams,
+        response: { ...problems, 200: schemas.rolloutDetail },
       },
       handler: async (request) => {
         const it = await must(deps.pool, request.params);
@@ -92,9 +92,9 @@ const targetsRoute = (app: App, deps: RolloutRouteDeps): unknown =>
     schema: {
       tags,
       summary: "List a rollout's targets in plan order",
-      params: rest.rolloutParams,
-      querystring: rest.targetQuery,
-      response: { ...problems, 200: rest.targetPage },
+      params: schemas.rolloutParams,
+      querystring: schemas.targetQuery,
+      response: { ...problems, 200: schemas.targetPage },
     },
     handler: async (request) => {
       const { fleet, n } = request.params;
@@ -119,8 +119,8 @@ const targetRoute = (app: App, deps: RolloutRouteDeps): unknown =>
       tags,
       summary: "Get a rollout target",
       description: "Explains the target's phase and next step, and lists all of its attempts and offers.",
-      params: rest.targetParams,
-      response: { ...problems, 200: rest.targetDetail },
+      params: schemas.targetParams,
+      response: { ...problems, 200: schemas.targetDetail },
     },
     handler: async (request) => {
       const { fleet, n, host } = request.params;
@@ -151,10 +151,10 @@ const controlRoute = (app: App, deps: RolloutRouteDeps): unknown =>
         "Responds after the workflow accepts the control, or rejects it (409 with the reason). If no worker " +
         "is available, pause, abort and rollback return 202 and new offers are already stopped; other controls return " +
         "503 `control_unanswered`. It is safe to retry with the same Idempotency-Key.",
-      params: rest.rolloutParams.extend({ control: z.enum(rest.CONTROL_NAMES) }),
+      params: schemas.rolloutParams.extend({ control: z.enum(schemas.CONTROL_NAMES) }),
       headers: z.object({ "idempotency-key": KEY.optional() }),
-      body: rest.controlBody,
-      response: { ...problems, 200: rest.controlAnswer, 202: rest.controlAnswer },
+      body: schemas.controlBody,
+      response: { ...problems, 200: schemas.controlAnswer, 202: schemas.controlAnswer },
     },
     handler: async (request, reply) => {
       const { fleet, n, control } = request.params;

@@ -7,7 +7,7 @@ import { countHosts } from "../../../domain/explain/rollout-status.ts";
 import { noCounts, type PhaseCounts, type RolloutState } from "../../../domain/rollout/phases.ts";
 import { countsText } from "../../output/rollout-text.ts";
 import { widthOf } from "../../output/terminal.ts";
-import { bar, frame, logLine, outcomeText, type Live, type Look, type Rollout } from "../../output/watch-text.ts";
+import { bar, frame, logLine, outcomeText, type Freshness, type Look, type Rollout } from "../../output/watch-text.ts";
 import { waitForRollout } from "./wait-for-rollout.ts";
 import { lines, screen, watch, type View } from "./watch.ts";
 
@@ -128,7 +128,7 @@ const rollout = (over: Partial<Rollout> = {}): Rollout => ({
   ...over,
 });
 
-const LIVE: Live = { is: true, at: "2026-11-29T02:14:07.000Z" };
+const LIVE: Freshness = { is: true, at: "2026-11-29T02:14:07.000Z" };
 const look = (over: Partial<Look> = {}): Look => ({
   columns: 100,
   rows: 40,
@@ -142,7 +142,7 @@ test("a paused rollout on a wide terminal", async () => {
   await golden("watch-wide", frame(rollout(), LIVE, look()).join("\n"));
 });
 test("the same at 60 columns without Unicode, while the server is unreachable", async () => {
-  const away: Live = { is: false, since: "2026-11-29T02:14:07.000Z", why: "the server ended the stream" };
+  const away: Freshness = { is: false, since: "2026-11-29T02:14:07.000Z", why: "the server ended the stream" };
   await golden("watch-narrow", frame(rollout(), away, look({ columns: 60, isUnicode: false })).join("\n"));
 });
 test("lines of a log", async () => {

@@ -14,7 +14,7 @@ import {
   OUTCOME_EXIT,
   outcomeText,
   stepOf,
-  type Live,
+  type Freshness,
   type Look,
   type Rollout,
 } from "../../output/watch-text.ts";
@@ -56,9 +56,9 @@ export function addWatch(rollouts: Command, program: Command, context: Context):
 }
 
 export type View = {
-  show: (it: Rollout, live: Live) => void;
+  show: (it: Rollout, live: Freshness) => void;
   /** Called when the connection is lost or restored. */
-  away: (live: Live) => void;
+  away: (live: Freshness) => void;
   end: (it: Rollout) => void;
 };
 
@@ -162,7 +162,7 @@ export function lines(out: (text: string) => void, err: (text: string) => void):
 export function screen(out: (text: string) => void, look: () => Look): View {
   let height = 0;
   let last: Rollout | undefined;
-  const draw = (it: Rollout, live: Live): void => {
+  const draw = (it: Rollout, live: Freshness): void => {
     const drawn = frame(it, live, look());
     const over = height === 0 ? "" : `\u001b[${height}A\r\u001b[J`;
     out(over + drawn.join("\n"));

@@ -98,7 +98,7 @@ function undeclaredReads(blueprint: Blueprint, declared: readonly string[]): Fin
 }
 
 /** Names that templates read as `inventory.parameters.<name>`: an entry may hold them without a declaration. */
-export const inventoryReads = (revision: Revision): Set<string> =>
+export const inventoryParametersRead = (revision: Revision): Set<string> =>
   new Set(
     objectsOf(revision, "Blueprint").flatMap((blueprint) =>
       templatesOf(blueprint)

@@ -11,22 +11,22 @@ import { mapOf, type Path, type SourceDocument, type Spellings } from "./yaml-co
 const ANY = Symbol("any member");
 type Pattern = readonly (string | typeof ANY)[];
 /** `parameter`: one parameter's value. If that is a string it stays one, because its declaration gives the type. */
-type Area = { pattern: Pattern; holds: "config" | "parameter" };
+type Area = { pattern: Pattern; contains: "config" | "parameter" };
 
 const AREAS = new Map<string, Area[]>([
   [
     "Blueprint",
     [
-      { pattern: ["spec", "config"], holds: "config" },
-      { pattern: ["spec", "fragments", ANY, "config"], holds: "config" },
-      { pattern: ["spec", "parameters", ANY, "default"], holds: "parameter" },
-      { pattern: ["spec", "parameters", ANY, "enum", ANY], holds: "parameter" },
-      { pattern: ["spec", "parameters", ANY, "minimum"], holds: "parameter" },
-      { pattern: ["spec", "parameters", ANY, "maximum"], holds: "parameter" },
+      { pattern: ["spec", "config"], contains: "config" },
+      { pattern: ["spec", "fragments", ANY, "config"], contains: "config" },
+      { pattern: ["spec", "parameters", ANY, "default"], contains: "parameter" },
+      { pattern: ["spec", "parameters", ANY, "enum", ANY], contains: "parameter" },
+      { pattern: ["spec", "parameters", ANY, "minimum"], contains: "parameter" },
+      { pattern: ["spec", "parameters", ANY, "maximum"], contains: "parameter" },
     ],
   ],
-  ["Fleet", [{ pattern: ["spec", "parameters", ANY], holds: "parameter" }]],
-  ["Inventory", [{ pattern: ["spec", "entries", ANY, "parameters", ANY], holds: "parameter" }]],
+  ["Fleet", [{ pattern: ["spec", "parameters", ANY], contains: "parameter" }]],
+  ["Inventory", [{ pattern: ["spec", "entries", ANY, "parameters", ANY], contains: "parameter" }]],
 ]);
 
 export type CollectorValues = { data: Plain; errors: Finding[]; warnings: Finding[] };
@@ -48,11 +48,11 @@ function rewrite(value: Plain, areas: readonly Area[], walk: Walk): Plain {
     const below = areas.filter(({ pattern }) => [undefined, ANY, member].includes(pattern[depth]));
     const area = below.find(({ pattern }) => pattern.length <= depth + 1);
     const number = spellings?.get(member)?.number;
-    const staysText = area?.holds === "parameter" && area.pattern.length > depth && typeof inner === "string";
+    const staysText = area?.contains === "parameter" && area.pattern.length > depth && typeof inner === "string";
     walk.path.push(member);
     const isNumber = area !== undefined && number !== undefined && !staysText;
     const result = isNumber
-      ? numberOf(number, inner, area.holds === "config", "value", walk)
+      ? numberOf(number, inner, area.contains === "config", "value", walk)
       : rewrite(inner, below, walk);
     walk.path.pop();
     return result;

@@ -13,7 +13,7 @@ import type { Place, Problem } from "./yaml-convert.ts";
 
 /** A document's identity, as far as it could be read. `at` is its index in the file. */
 export type Declared = { at: number; line: number; column: number; kind?: string; name?: string };
-export type FileReading = {
+export type ParsedFile = {
   file: string;
   issues: Issue[];
   /** Also set for invalid files, so that references to their objects cause no follow-on errors. */
@@ -22,16 +22,16 @@ export type FileReading = {
   samples: Sample[];
 };
 /** Objects of myriarchd, or sample agents. */
-export type Holds = "objects" | "samples";
-export type ReadTask = { file: string; holds: Holds; bytes: Uint8Array };
+export type FileContent = "objects" | "samples";
+export type ReadTask = { file: string; contains: FileContent; bytes: Uint8Array };
 
 /** Reads one file; `file` is its path in the repository. Never throws on what a file can hold. */
-export function readFile({ file, holds, bytes }: ReadTask): FileReading {
+export function readFile({ file, contains, bytes }: ReadTask): ParsedFile {
   const yaml = readYaml(bytes);
   const { documents, problems, isParsed } = yaml;
   const issues = problems.map((problem) => issueOf(file, problem, documents));
-  const reading: FileReading = { file, issues, declared: [], objects: [], samples: [] };
-  if (holds === "samples") {
+  const reading: ParsedFile = { file, issues, declared: [], objects: [], samples: [] };
+  if (contains === "samples") {
     if (!isParsed) return reading;
     const read = documents.map((document) => readSample(file, document));
     const samples = issues.length > 0 ? [] : read.flatMap(({ sample }) => (sample === undefined ? [] : [sample]));
@@ -58,7 +58,7 @@ export function readFile({ file, holds, bytes }: ReadTask): FileReading {
 }
 
 /** The reading of a file that has nothing to read, or could not be read within its limits. */
-export const unreadable = (issue: Issue): FileReading => ({
+export const unreadable = (issue: Issue): ParsedFile => ({
   file: issue.file,
   issues: [issue],
   declared: [],
@@ -76,7 +76,7 @@ const withoutConsequences = (read: readonly { issues: Issue[] }[], causes: reado
 const reopen = (bytes: Uint8Array): readonly Place[] => readYaml(bytes).documents;
 
 /** The sources of a reading. The file is read again when the first place in it is asked for, and not before. */
-export function sourcesOf({ file, declared }: FileReading, bytes: () => Uint8Array): Source[] {
+export function sourcesOf({ file, declared }: ParsedFile, bytes: () => Uint8Array): Source[] {
   let places: readonly Place[] | undefined;
   return declared.map(({ at, line, column, ...names }) => {
     const open = (): Place => {

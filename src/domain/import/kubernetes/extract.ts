@@ -74,7 +74,7 @@ function nothingFound(files: readonly Manifests[]): ImportRefused {
     `found no collector configuration in ${files.map(({ file }) => file).join(", ")} (kinds: ${[...kinds].join(", ") || "none"}).`,
     "Pass the OpenTelemetryCollector, or the ConfigMap whose configuration has service.pipelines.",
     ...(kinds.has("Secret")
-      ? ["Secrets are never read. If one holds the configuration, save that as a file and import it."]
+      ? ["Secrets are never read. If one contains the configuration, save that as a file and import it."]
       : []),
     `For a Helm chart, run: ${HELM_ROUTE}`,
   ];

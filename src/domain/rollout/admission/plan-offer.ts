@@ -5,7 +5,7 @@ import { CONFIG_STATUS, goalOf, partsOf, type Goal, type TargetChange } from "..
 import { refuseOffer, type OfferHost } from "../attempt/check-offer.ts";
 import { acceptsHandover, isPaired, isStaleHalf } from "../attempt/config-handover.ts";
 import type { CancelCode } from "../attempt/transition.ts";
-import type { Direction, Part } from "../phases.ts";
+import type { Direction, OfferPart } from "../phases.ts";
 import { stepBackOf, type GoodVersion, type StepBack } from "../rollback-target.ts";
 
 export type OfferedHost = OfferHost & {
@@ -28,7 +28,7 @@ export type Refusal = { code: ErrorCode | CancelCode; message: string };
 export type PlannedOffer = {
   target: TargetChange;
   /** Null: the host is at the desired state. */
-  part: Part | null;
+  part: OfferPart | null;
   stepBack: StepBack | undefined;
   refusal: Refusal | undefined;
   isReady: boolean;
@@ -72,8 +72,8 @@ function refusalOf(host: OfferedHost, { direction, distribution, carrier }: Offe
 }
 
 /** The first part of the change that the host lacks. */
-function nextPart(host: OfferedHost, direction: Direction, goal: Goal): Part | null {
-  const isAt: Record<Part, boolean> = {
+function nextPart(host: OfferedHost, direction: Direction, goal: Goal): OfferPart | null {
+  const isAt: Record<OfferPart, boolean> = {
     package: goal.version === null || host.version === goal.version,
     config: goal.config === null || (host.config === goal.config && host.configStatus === CONFIG_STATUS.applied),
   };

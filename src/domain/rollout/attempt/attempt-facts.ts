@@ -2,7 +2,7 @@
 import type { FailureClass } from "../../brand.ts";
 import type { StepReport, UpdateAttempt } from "../../updater/health-report.ts";
 import { compareVersions } from "../../updater/version.ts";
-import type { Direction, InFlightPhase, Part, Phase } from "../phases.ts";
+import type { Direction, InFlightPhase, OfferPart, Phase } from "../phases.ts";
 
 /** RemoteConfigStatuses of OpAMP. */
 export const CONFIG_STATUS = { unset: 0, applied: 1, applying: 2, failed: 3 } as const;
@@ -22,7 +22,7 @@ export type AttemptFlow = { is: "checking" } | { is: "regressed"; error: string 
 export type AttemptFacts = {
   phase: InFlightPhase;
   direction: Direction;
-  part: Part;
+  part: OfferPart;
   sinceMs: number;
   deadlineMs: number | null;
   offeredMs: number;
@@ -127,7 +127,7 @@ export type Evidence = {
 };
 
 export type Opening = {
-  kind: Part;
+  kind: OfferPart;
   direction: "forward" | "back" | "take_back";
   version: string | null;
   config: string | null;
@@ -135,7 +135,7 @@ export type Opening = {
 /** The attempt's next row. Omitted fields stay. Written by compare-and-set on the evaluated phase. */
 export type Transition = {
   phase: Phase;
-  part?: Part;
+  part?: OfferPart;
   /** Something moved: the deadline starts again. */
   progress?: boolean;
   deadlineMs?: number | null;
@@ -169,7 +169,7 @@ export const goalOf = (target: TargetChange, direction: Direction): Goal => {
  * Order of the parts. Paired, the package comes first and carries the configuration; the second part only confirms it.
  * Otherwise an upgrade starts with the package, a downgrade with the configuration.
  */
-export function partsOf(target: TargetChange, direction: Direction): Part[] {
+export function partsOf(target: TargetChange, direction: Direction): OfferPart[] {
   const goal = goalOf(target, direction);
   if (goal.version === null) return goal.config === null ? [] : ["config"];
   if (goal.config === null) return ["package"];
@@ -186,7 +186,7 @@ export function configPairedWith(target: TargetChange, version: string | null): 
   return version === target.fromVersion ? target.fromConfig : null;
 }
 
-export const openingOf = (target: TargetChange, direction: Direction, part: Part): Opening => {
+export const openingOf = (target: TargetChange, direction: Direction, part: OfferPart): Opening => {
   const goal = goalOf(target, direction);
   return part === "package"
     ? { kind: "package", direction, version: goal.version, config: target.paired === true ? goal.config : null }

@@ -27,7 +27,7 @@ import { evaluateAlreadyUnhealthy, wasUnhealthy } from "./already-unhealthy.ts";
 import { hasConfig } from "./applied-config.ts";
 import { handoverDeadlineMs, evaluateHandover, whyHandoverLate } from "./evaluate-handover.ts";
 import { healthOf, evaluateHealthWait, newlyUnhealthy } from "./evaluate-health-wait.ts";
-import { BEFORE_STOP, type Part } from "../phases.ts";
+import { BEFORE_STOP, type OfferPart } from "../phases.ts";
 import { failOrRevert, evaluateRevert } from "./revert.ts";
 
 /** The next state of an attempt that is in flight, or undefined when nothing changes. */
@@ -234,7 +234,7 @@ function evaluateOtherConfig(at: Evidence, collector: CollectorFacts, wanted: st
 }
 
 /** A part is done: the next one is offered, after the last one the health wait begins. */
-function partDone(at: Evidence, part: Part): Transition | undefined {
+function partDone(at: Evidence, part: OfferPart): Transition | undefined {
   const { target, attempt, collector, nowMs } = at;
   const parts = partsOf(target, attempt.direction);
   const next = parts[parts.indexOf(part) + 1];

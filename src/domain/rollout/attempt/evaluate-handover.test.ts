@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { CONFIG_STATUS, type CollectorFacts, type Evidence, type HandoverFacts } from "./attempt-facts.ts";
 import { evaluateAttempt } from "./evaluate-attempt.ts";
 import { isWithdrawable } from "./evaluate-handover.ts";
-import type { Part } from "../phases.ts";
+import type { OfferPart } from "../phases.ts";
 
 const NOW = 1_000_000_000;
 const timing = { healthWaitMs: 10_000, targetTimeoutMs: 60_000, targetMaxTimeMs: null };
@@ -51,7 +51,7 @@ const evidence = (change: Change = {}): Evidence => ({
   attempt: {
     phase: change.direction === "take_back" ? "rolling_back" : "offered",
     direction: "forward",
-    part: "package" satisfies Part,
+    part: "package" satisfies OfferPart,
     sinceMs: NOW - 20_000,
     deadlineMs: change.deadlineMs ?? NOW + 40_000,
     offeredMs: NOW - 20_000,

@@ -19,7 +19,7 @@ import {
   type TargetChange,
   type Transition,
 } from "./attempt-facts.ts";
-import type { Direction, Part } from "../phases.ts";
+import type { Direction, OfferPart } from "../phases.ts";
 
 /** `lastApplied`: the configuration of ours that the host reported APPLIED last, whatever it reports now. */
 type HostConfigs = { config: string | null; configStatus: number; lastApplied: string | null; lacksNop?: boolean };
@@ -85,7 +85,7 @@ function hasStoppedCollector({ collector, target }: Evidence): boolean {
 }
 
 /** Undefined when no configuration is among the parts that were begun, or there is none to return to. */
-function firstToRevert(at: Evidence): Part | undefined {
+function firstToRevert(at: Evidence): OfferPart | undefined {
   const { target, attempt } = at;
   const parts = partsOf(target, "forward");
   const isAfterAll = attempt.phase === "health_wait";
@@ -102,13 +102,13 @@ function isFirstUnanswered({ target, attempt, collector }: Evidence): boolean {
 }
 
 /** Parts are reverted in reverse order. A paired version and configuration are reverted together. */
-function revertOrder(target: TargetChange): Part[] {
+function revertOrder(target: TargetChange): OfferPart[] {
   if (target.fromVersion === null) return ["config"];
   const parts = partsOf(target, "forward");
   return target.paired === true ? parts : parts.toReversed();
 }
 
-function revert({ target, nowMs, timing }: Evidence, part: Part, config = target.fromConfig): Transition {
+function revert({ target, nowMs, timing }: Evidence, part: OfferPart, config = target.fromConfig): Transition {
   const version = target.fromVersion;
   const open: Opening =
     part === "package"
@@ -198,7 +198,7 @@ function whyRevertFailed(at: Evidence): string | undefined {
   return target.paired === true && answer?.status === "install_failed" && !isInstalled(at) ? answer.error : undefined;
 }
 
-function nextToRevert({ attempt, target, collector }: Evidence): Part | undefined {
+function nextToRevert({ attempt, target, collector }: Evidence): OfferPart | undefined {
   const order = revertOrder(target);
   const next = order[order.indexOf(attempt.part) + 1];
   if (next === undefined || target.paired === true) return next;

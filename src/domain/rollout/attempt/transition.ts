@@ -1,7 +1,7 @@
 /** Everything that can happen to an attempt, and the fields that each event changes. `src/store/attempts` writes the result. */
 import type { ErrorCode } from "../../errors.ts";
 import type { Intent } from "../blockers.ts";
-import { isFinalPhase, isInFlight, type Direction, type Part, type Phase } from "../phases.ts";
+import { isFinalPhase, isInFlight, type Direction, type OfferPart, type Phase } from "../phases.ts";
 import type { StepBack } from "../rollback-target.ts";
 import type { AttemptFacts, AttemptFlow, Transition } from "./attempt-facts.ts";
 
@@ -34,7 +34,7 @@ export type AttemptFields = Pick<
   direction: Direction;
   intent: Intent | null;
   wave: number | null;
-  part: Part | null;
+  part: OfferPart | null;
   code: string | null;
   progressMs: number;
   offeredMs: number | null;
@@ -76,7 +76,7 @@ type Offer = Pick<
 
 export type AttemptEvent =
   /** `part` null: the host has the state already, and needs only the health wait. */
-  | ({ is: "offered"; part: Part | null } & Offer)
+  | ({ is: "offered"; part: OfferPart | null } & Offer)
   /** The result of `evaluateAttempt`, for the facts that it was given. */
   | { is: "evaluated"; from: Pick<AttemptFacts, "phase" | "healthFromMs" | "silentFromMs">; to: Transition }
   /** `only`: attempts in other phases continue. Without `error`, the attempt keeps its own. */

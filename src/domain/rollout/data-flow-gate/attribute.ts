@@ -1,14 +1,20 @@
 /** Decides whether the change caused a symptom that has lasted. */
 import { SIGNALS } from "../../data-flow/summary.ts";
 import { listText, plural } from "../../plural.ts";
-import { isShared, MAX_CONTROLS, pollControls, type Control, type Poll } from "./comparison-hosts.ts";
+import {
+  isSymptomShared,
+  MAX_COMPARISON_HOSTS,
+  pollComparisonHosts,
+  type ComparisonSamples,
+  type Poll,
+} from "./comparison-hosts.ts";
 import { largest, type Allowance } from "./flow-policy.ts";
 import { settle, type FlowCheck, type FlowState } from "./flow-check.ts";
 import type { Setting, Symptom } from "./probe.ts";
 
 export type Context = Setting & {
   check: FlowCheck;
-  controls: readonly Control[];
+  comparisonHosts: readonly ComparisonSamples[];
   /** A person has overridden this wave's hold. */
   isWaived: boolean;
   /** The host has run the change for a while. */
@@ -67,25 +73,25 @@ function withOthers(symptom: Symptom, all: readonly Symptom[]): Named {
 }
 
 /** Controls with sparse traffic get this many windows to answer. */
-const CONTROL_WINDOWS = 4;
+const COMPARISON_WINDOWS = 4;
 
 function attribute(given: Context, symptom: Named): FlowCheck {
   const facts = { ...given, check: { ...given.check, error: symptom.error } };
   const { check, policy, nowMs } = facts;
   if (symptom.isOrdered === true || symptom.probe.isHoldOnly === true)
     return doubt(facts, symptom.says, acceptable(symptom));
-  const poll = pollControls(symptom, facts.controls, facts, nowMs);
+  const poll = pollComparisonHosts(symptom, facts.comparisonHosts, facts, nowMs);
   // Traffic may end for the night on all hosts.
-  if (facts.isLate && symptom.allowance !== null && isShared(poll) && poll.clearsChange)
+  if (facts.isLate && symptom.allowance !== null && isSymptomShared(poll) && poll.clearsChange)
     return settle(check, "no_evidence", `${symptom.says}; the same on unchanged hosts`);
-  if (isShared(poll)) return blameBackend(facts, symptom, poll);
+  if (isSymptomShared(poll)) return blameBackend(facts, symptom, poll);
   const sustainedMs = check.sustainedMs ?? nowMs;
   const isAnswered = (poll.affected + poll.unaffected) * 2 >= poll.asked;
   if (check.state === "backend") {
     if (poll.unaffected === 0) return check;
     // The outage is over. Exporters retry with a delay, so the host gets a whole new window.
     if (check.sustainedMs === null) return { ...check, fromMs: nowMs, waitsFromMs: nowMs, sustainedMs };
-  } else if (!isAnswered && !isLastingDoubt(check) && nowMs - sustainedMs < CONTROL_WINDOWS * policy.windowMs) {
+  } else if (!isAnswered && !isLastingDoubt(check) && nowMs - sustainedMs < COMPARISON_WINDOWS * policy.windowMs) {
     const state = check.state === "passed" ? "suspect" : check.state;
     const says = state === "unconfirmed" ? check.says : symptom.says;
     return { ...check, state, says, waitsFromMs: check.waitsFromMs ?? nowMs, sustainedMs };
@@ -115,7 +121,10 @@ function blameChange(facts: Context, symptom: Named, poll: Poll): FlowCheck {
   const mayBeSenders = probe.of === "rate" && (facts.isLate || (facts.hasRestarted && check.state !== "checking"));
   // The controls of a large pool are too few to show where the senders went.
   const mayHaveMoved =
-    probe.of === "rate" && !isChanged && change.isComplete === true && facts.controls.length >= MAX_CONTROLS;
+    probe.of === "rate" &&
+    !isChanged &&
+    change.isComplete === true &&
+    facts.comparisonHosts.length >= MAX_COMPARISON_HOSTS;
   // A host that was idle until now has never shown that the change works.
   const hasNeverDelivered =
     probe.of === "delivery" && isTotal && !check.delivered?.some((key) => key.startsWith(`out ${probe.signal} `));

@@ -82,7 +82,7 @@ function mustBaseline(script: Script, minutes = 20): Baseline {
 type Case = {
   before?: Script;
   after: Script;
-  control?: Script;
+  comparison?: Script;
   /** A control that had no traffic before. */
   idle?: Script;
   policy?: object;
@@ -95,7 +95,7 @@ type Case = {
 function run({
   before = WELL,
   after,
-  control,
+  comparison,
   idle,
   policy = {},
   minutes,
@@ -117,11 +117,11 @@ function run({
   while (s < untilS && check.state !== "regressed") {
     s += 5;
     const recent = (script: Script): FlowSample[] => samplesOf(script, Math.max(0, s - 240), s, 5);
-    const controls = [
-      ...(control === undefined ? [] : [{ baseline, isChanged: false, samples: recent(control) }]),
+    const comparisonHosts = [
+      ...(comparison === undefined ? [] : [{ baseline, isChanged: false, samples: recent(comparison) }]),
       ...(idle === undefined ? [] : [{ baseline: mustBaseline(at(0)), isChanged: false, samples: recent(idle) }]),
     ];
-    ({ check } = checkHost({ ...fixed, check, samples: recent(after), controls, nowMs: s * 1000 }));
+    ({ check } = checkHost({ ...fixed, check, samples: recent(after), comparisonHosts, nowMs: s * 1000 }));
   }
   return { ...check, s };
 }
@@ -172,13 +172,13 @@ const expects = (logs: string) => ({ expectedDrops: { logs } });
 test.each<[string, Case, FlowState, number?]>([
   ["nothing changes", { after: WELL, untilS: 30 }, "passed"],
   ["the window is not over", { after: WELL, untilS: 25 }, "checking"],
-  ["a closed port", { after: closedPort, control: WELL }, "regressed", 30],
-  ["a 401", { after: rejected, control: WELL }, "regressed", 30],
+  ["a closed port", { after: closedPort, comparison: WELL }, "regressed", 30],
+  ["a 401", { after: rejected, comparison: WELL }, "regressed", 30],
   ["the first traffic gets a 401", { before: at(0), after: rejected, untilS: 5 }, "unconfirmed"],
   ["the first traffic meets a closed port", { before: at(0), after: closedPort }, "regressed", 30],
   [
     "the same on unchanged hosts that get traffic",
-    { before: at(0), after: closedPort, control: closedPort },
+    { before: at(0), after: closedPort, comparison: closedPort },
     "backend",
   ],
   [
@@ -199,14 +199,14 @@ test.each<[string, Case, FlowState, number?]>([
     { before: at(0), after: (s) => (s < 20 ? rejected : WELL)(s) },
     "no_evidence",
   ],
-  ["a filter drops all", { after: keeps(0), control: WELL }, "regressed", 30],
+  ["a filter drops all", { after: keeps(0), comparison: WELL }, "regressed", 30],
   ["a filter drops a fifth", { after: keeps(64) }, "regressed", 30],
   ["a loss within the tolerance", { after: keeps(75) }, "passed"],
   ["a loss that no counter explains takes two windows", { after: to({ otlp: [0, 0, 0] }) }, "regressed", 60],
   ["a tail sampler holds the first 30 s back", { after: (s) => to({ otlp: [s > 30 ? 80 : 0, 0, 0] })(s) }, "passed"],
   [
     "a failure that starts in the bake",
-    { after: (s) => (s > 200 ? rejected : WELL)(s), control: WELL },
+    { after: (s) => (s > 200 ? rejected : WELL)(s), comparison: WELL },
     "regressed",
     225,
   ],
@@ -233,7 +233,7 @@ test.each<[string, Case, FlowState, number?]>([
     "passed",
   ],
   ["a pipeline is removed", { before: withMetrics(WELL), after: withMetrics(() => ({})) }, "regressed", 30],
-  ["nothing is received any more", { after: at(0), control: WELL }, "regressed", 90],
+  ["nothing is received any more", { after: at(0), comparison: WELL }, "regressed", 90],
   ["the same after a short baseline", { after: at(0), minutes: 4 }, "unconfirmed"],
   ["the rate falls by a third", { after: at(54) }, "passed"],
   ["the same at an edited receiver", { after: at(54), change: MOVED, untilS: 120 }, "unconfirmed"],
@@ -256,7 +256,7 @@ test.each<[string, Case, FlowState, number?]>([
   ],
   ["an edited receiver loses 5%", { after: at(76), change: MOVED }, "passed"],
   ["an edited receiver gains a quarter", { after: at(100), change: MOVED }, "unconfirmed"],
-  ["unchanged hosts show the same step", { after: at(54), control: at(54), change: MOVED }, "passed"],
+  ["unchanged hosts show the same step", { after: at(54), comparison: at(54), change: MOVED }, "passed"],
   ["a step within maxStep", { after: at(54), change: MOVED, policy: { maxStep: "40%" } }, "passed"],
   [
     "a step after an idle period",
@@ -300,7 +300,7 @@ test.each<[string, Case, FlowState, number?]>([
   ["the rate falls at night, in a long bake", { after: (s) => at(s > 900 ? 10 : 80)(s), untilS: 1100 }, "passed"],
   ["the rate check is off", { after: at(5), policy: { maxRateDrop: "100%" } }, "passed"],
   ["a scrape once a minute", { before: eachMinute, after: eachMinute, untilS: 175 }, "passed"],
-  ["a gateway's clients move to a peer", { after: at(0), control: at(160) }, "unconfirmed"],
+  ["a gateway's clients move to a peer", { after: at(0), comparison: at(160) }, "unconfirmed"],
   [
     "a gateway gets a peer's load and queues it",
     { after: (s) => ({ accepted: 160, to: { otlp: [100, 0, s * 0.002] } }) },
@@ -345,26 +345,26 @@ test.each<[string, Case, FlowState, number?]>([
   ["exports fail a quarter of the time", { after: (s) => (s % 60 < 15 ? rejected : WELL)(s) }, "unconfirmed"],
   [
     "nothing arrives late in the rollout",
-    { after: (s) => at(s > 1000 ? 0 : 80)(s), control: WELL, untilS: 1200 },
+    { after: (s) => at(s > 1000 ? 0 : 80)(s), comparison: WELL, untilS: 1200 },
     "unconfirmed",
   ],
   [
     "the same on all hosts",
-    { after: (s) => at(s > 1000 ? 0 : 80)(s), control: (s) => at(s > 1000 ? 0 : 80)(s), untilS: 1200 },
+    { after: (s) => at(s > 1000 ? 0 : 80)(s), comparison: (s) => at(s > 1000 ? 0 : 80)(s), untilS: 1200 },
     "no_evidence",
   ],
-  ["late errors", { after: (s) => (s > 1000 ? rejected : WELL)(s), control: WELL, untilS: 1200 }, "regressed"],
+  ["late errors", { after: (s) => (s > 1000 ? rejected : WELL)(s), comparison: WELL, untilS: 1200 }, "regressed"],
   ["late errors without a control", { after: (s) => (s > 1000 ? rejected : WELL)(s), untilS: 1200 }, "unconfirmed"],
-  ["the backend is down", { after: closedPort, control: closedPort }, "backend"],
-  ["the sources are down", { after: at(0), control: at(0) }, "backend"],
+  ["the backend is down", { after: closedPort, comparison: closedPort }, "backend"],
+  ["the sources are down", { after: at(0), comparison: at(0) }, "backend"],
   [
     "the host retries later than the control",
-    { after: (s) => (s > 140 ? WELL : closedPort)(s), control: (s) => (s > 100 ? WELL : closedPort)(s) },
+    { after: (s) => (s > 140 ? WELL : closedPort)(s), comparison: (s) => (s > 100 ? WELL : closedPort)(s) },
     "passed",
   ],
   [
     "it was failing before",
-    { before: (s) => (s > -120 ? rejected : WELL)(s), after: rejected, control: WELL },
+    { before: (s) => (s > -120 ? rejected : WELL)(s), after: rejected, comparison: WELL },
     "no_evidence",
   ],
   [
@@ -378,7 +378,7 @@ test.each<[string, Case, FlowState, number?]>([
     {
       before: (s) => (s > -240 ? rejected : WELL)(s),
       after: closedPort,
-      control: (s) => (s > 100 ? WELL : rejected)(s),
+      comparison: (s) => (s > 100 ? WELL : rejected)(s),
     },
     "regressed",
   ],
@@ -402,10 +402,10 @@ test.each<[string, Case, FlowState, number?]>([
 
 test("a finding has the numbers, and only a drop without errors can be accepted", () => {
   const findings = [closedPort, rejected, keeps(8), keeps(0), to({ otlp_grpc: [0, 80, 0] }), at(0)].map((after) => {
-    const { says, allowances } = run({ after, control: WELL });
+    const { says, allowances } = run({ after, comparison: WELL });
     return [says, ...allowances.map(({ of, drop }) => `${of} ${drop}`)].join(" | ");
   });
-  expect([...findings, run({ after: closedPort, control: closedPort }).says]).toMatchInlineSnapshot(`
+  expect([...findings, run({ after: closedPort, comparison: closedPort }).says]).toMatchInlineSnapshot(`
     [
       "logs sent by otlp fell from 80/s to 0/s; queue at 12% and growing (1 other host unaffected)",
       "logs sent by otlp fell from 80/s to 0/s; 80/s fail (1 other host unaffected)",
@@ -435,7 +435,7 @@ test("a stop names all signals of the exporter, and keeps its error out of the t
     changedMs: 0,
     nowMs: 30_000,
     samples: samplesOf(failing, 0, 30, 5).map(withTraces),
-    controls: [],
+    comparisonHosts: [],
     isWaived: false,
   });
   expect(check).toMatchObject({
@@ -480,7 +480,7 @@ test.each<[FlowState, number]>([
     offeredMs: 0,
     changedMs: 0,
     samples: [],
-    controls: [],
+    comparisonHosts: [],
     isWaived: false,
   };
   expect(checkHost({ ...facts, nowMs: 600_000 }).nextMs).toBe(600_000 + afterMs);
@@ -533,5 +533,5 @@ test.each([
     isWaived: false,
   };
   const times = { offeredMs: 0, changedMs: 0, nowMs: 600_000, dueMs };
-  expect(checkHost({ ...facts, ...times, samples: [], controls: [] }).check.state).toBe(state);
+  expect(checkHost({ ...facts, ...times, samples: [], comparisonHosts: [] }).check.state).toBe(state);
 });

@@ -4,7 +4,7 @@ import { acceptable, attributeAll, blameBackend, doubt, type Context } from "./a
 import { hadTraffic, enoughItems, MIN_ITEMS, type Baseline } from "./baseline.ts";
 import { CURRENT_FOR_MS } from "./choose-baseline.ts";
 import { compare, type Comparison } from "./compare.ts";
-import { isShared, pollControls, type Control } from "./comparison-hosts.ts";
+import { isSymptomShared, pollComparisonHosts, type ComparisonSamples } from "./comparison-hosts.ts";
 import { SELECTION_WINDOW_MS } from "./delivery-probes.ts";
 import { figuresOf, type Figures } from "./figures.ts";
 import { UNKNOWN_CHANGE, type FlowChange } from "./flow-change.ts";
@@ -56,7 +56,7 @@ export type HostFacts = {
   /** When this check should have run. */
   dueMs?: number;
   samples: readonly FlowSample[];
-  controls: readonly Control[];
+  comparisonHosts: readonly ComparisonSamples[];
   /** A person has overridden this wave's hold. */
   isWaived: boolean;
   wave?: number;
@@ -126,8 +126,8 @@ function withCounts(check: FlowCheck, counts: readonly ForecastCounts[]): FlowCh
 function withoutShared(compared: Comparison, at: Context): Comparison {
   const isOwn = (symptom: Symptom): boolean => {
     if (symptom.probe.isHoldOnly !== true) return true;
-    const poll = pollControls(symptom, at.controls, at, at.nowMs);
-    return !(poll.clearsChange && isShared(poll));
+    const poll = pollComparisonHosts(symptom, at.comparisonHosts, at, at.nowMs);
+    return !(poll.clearsChange && isSymptomShared(poll));
   };
   return { ...compared, symptoms: compared.symptoms.filter(isOwn) };
 }
@@ -229,9 +229,9 @@ function decideOnSymptom(at: Context, symptom: Symptom): FlowCheck {
   if (check.state === "no_evidence" && isExcused) return settle(check, "no_evidence", check.says);
   const waiting = keepWaiting(at, symptom.says, waitMsOf(at));
   if (waiting !== undefined) return reopen(at, waiting, symptom);
-  const poll = pollControls(symptom, at.controls, at, nowMs);
+  const poll = pollComparisonHosts(symptom, at.comparisonHosts, at, nowMs);
   const named = { ...at, check: { ...check, error: symptom.error } };
-  if (isShared(poll) && symptom.probe.isHoldOnly !== true) return blameBackend(named, symptom, poll);
+  if (isSymptomShared(poll) && symptom.probe.isHoldOnly !== true) return blameBackend(named, symptom, poll);
   if (isExcused) return settle(check, "no_evidence", `inconclusive: ${symptom.says}`);
   return doubt(named, symptom.says, acceptable(symptom));
 }

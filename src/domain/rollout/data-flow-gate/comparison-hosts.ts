@@ -8,8 +8,13 @@ import { PERIODS, type Probe, type Setting, type Symptom } from "./probe.ts";
 import { covers, sumOf, totalsOf, type Totals } from "./totals.ts";
 
 /** `isChanged`: it has the change already. Such hosts are used when no others are left. `isPeer`: its baseline is older than the change. */
-export type Control = { isChanged: boolean; isPeer?: boolean; baseline: Baseline; samples: readonly FlowSample[] };
-export const MAX_CONTROLS = 10;
+export type ComparisonSamples = {
+  isChanged: boolean;
+  isPeer?: boolean;
+  baseline: Baseline;
+  samples: readonly FlowSample[];
+};
+export const MAX_COMPARISON_HOSTS = 10;
 
 export type Poll = {
   /** Controls that report and have this kind of traffic. */
@@ -22,10 +27,15 @@ export type Poll = {
   gainedRate: number;
 };
 
-export function pollControls(symptom: Symptom, controls: readonly Control[], setting: Setting, nowMs: number): Poll {
-  const answers = controls.flatMap((control) => {
-    const answer = ask(control, symptom, setting, nowMs);
-    return answer === undefined ? [] : [{ ...answer, isChanged: control.isChanged }];
+export function pollComparisonHosts(
+  symptom: Symptom,
+  comparisonHosts: readonly ComparisonSamples[],
+  setting: Setting,
+  nowMs: number,
+): Poll {
+  const answers = comparisonHosts.flatMap((comparison) => {
+    const answer = ask(comparison, symptom, setting, nowMs);
+    return answer === undefined ? [] : [{ ...answer, isChanged: comparison.isChanged }];
   });
   return {
     asked: answers.length,
@@ -37,13 +47,13 @@ export function pollControls(symptom: Symptom, controls: readonly Control[], set
 }
 
 /** A third is enough, because a fleet may send to several backends and holding is the safe mistake. */
-export const isShared = ({ affected, unaffected }: Poll): boolean => affected > 0 && affected * 2 >= unaffected;
+export const isSymptomShared = ({ affected, unaffected }: Poll): boolean => affected > 0 && affected * 2 >= unaffected;
 
 type Answer = { is: "affected" | "unaffected" | "unknown"; gainedRate: number };
 
 /** Undefined: this control cannot tell, however long we wait. */
 function ask(
-  { baseline, samples, isChanged, isPeer }: Control,
+  { baseline, samples, isChanged, isPeer }: ComparisonSamples,
   { probe, sinceMs }: Symptom,
   { change, policy, isDated }: Setting,
   nowMs: number,
@@ -51,7 +61,7 @@ function ask(
   if (nowMs - (samples.at(-1)?.atMs ?? -Infinity) > FLOW_TIMING.staleAfterMs) return undefined;
   // Hosts of a fleet have similar configurations, so that of the checked host stands for the control's.
   const own = isPeer === true ? change : withoutChange(change, isChanged ? "after" : "before");
-  const alike = probesOf({ baseline, change: own, policy, isDated, isControl: true }, totalsOf(samples)).filter(
+  const alike = probesOf({ baseline, change: own, policy, isDated, isComparison: true }, totalsOf(samples)).filter(
     (it) => it.of === probe.of && it.signal === probe.signal && it.isExtra !== true,
   );
   const same = alike.filter(({ component }) => component === probe.component);

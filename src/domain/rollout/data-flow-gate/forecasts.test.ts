@@ -78,7 +78,7 @@ function run(forecast: object, it: Case, more = {}): FlowCheck {
   const baseline = baselineOf(samplesOf({ passes: passed }, "old", -1200, 20, 60), 0) ?? NO_BASELINE;
   const own = policyOf([entry(forecast, more)]);
   const policy = { ...own, allowances, forecasts: (own.forecasts ?? []).map((one) => ({ ...one, canaryWave: 0 })) };
-  const facts = { baseline, change, policy, wave, offeredMs: 0, changedMs: 0, isWaived: false, controls: [] };
+  const facts = { baseline, change, policy, wave, offeredMs: 0, changedMs: 0, isWaived: false, comparisonHosts: [] };
   let check = startCheck(baseline, undefined);
   for (let count = 1; count <= 30 && check.state !== "regressed"; count += 1)
     ({ check } = checkHost({ ...facts, check, samples: samplesOf(it, "new", 0, count, 10), nowMs: count * 10_000 }));

@@ -61,7 +61,7 @@ export type Setting = {
   /** The baseline is too old to compare volumes with, because traffic varies with the time of day. */
   isDated: boolean;
   /** A control host is asked about components that the change has left alone there. */
-  isControl?: boolean;
+  isComparison?: boolean;
   /** The number of the host's wave. */
   wave?: number;
 };

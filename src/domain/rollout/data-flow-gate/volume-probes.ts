@@ -64,9 +64,9 @@ export function stepProbes(source: Source, setting: Setting): Probe[] {
     isChanged,
     otherRate,
   } = source;
-  const { policy, isDated, isControl = false } = setting;
+  const { policy, isDated, isComparison = false } = setting;
   const level = levelOf(source, setting);
-  const isEdited = isChanged || isControl || source.everyMs < source.wasEveryMs;
+  const isEdited = isChanged || isComparison || source.everyMs < source.wasEveryMs;
   if (level === undefined || ids === null || ids.length === 0 || isDated || !isEdited) return [];
   const { mean, deviation, windowMs, rangeOf } = level;
   if (windowMs > LONGEST_WAIT_MS || (mean * windowMs) / 1000 < MIN_ITEMS) return [];
@@ -105,9 +105,9 @@ export function stepProbes(source: Source, setting: Setting): Probe[] {
 const SURE_FALL = 2.5;
 
 /** An edited receiver whose mean over several minutes falls by more than its variation explains. The traffic may be uneven. */
-export function meanStepProbes(source: Source, { policy, isDated, isControl = false }: Setting): Probe[] {
+export function meanStepProbes(source: Source, { policy, isDated, isComparison = false }: Setting): Probe[] {
   const { of, before, ids, isChanged, otherRate, everyMs } = source;
-  if (before.overall === undefined || ids === null || everyMs > 0 || isDated || !(isChanged || isControl)) return [];
+  if (before.overall === undefined || ids === null || everyMs > 0 || isDated || !(isChanged || isComparison)) return [];
   const { signal } = of;
   const { deviation, minutes } = before.overall;
   const mean = Math.min(before.overall.mean, before.steady?.mean ?? Infinity);

@@ -1,6 +1,6 @@
 /** What a host should run now, and how it gets there. Rollouts, catch-up and the plan preview all follow this answer. */
 import { compareVersions, isSemver } from "../../updater/version.ts";
-import { closesWayBack, describeObstacle, wayBackTo, type Downgrades } from "../rollback-target.ts";
+import { losesRollbackTarget, describeObstacle, rollbackTargetFor, type Downgrades } from "../rollback-target.ts";
 import { targetOf, type OwedReturn, type PlanHost, type PlanTarget, type WantedState } from "./plan-target.ts";
 
 /** What became of the fleet's desired state. */
@@ -75,7 +75,7 @@ function returnOf(owed: OwedReturn, host: PlanHost): WantedState | null {
   const { version: good, config, isOpen, wasRefused } = owed;
   const failures = failuresOf(owed);
   if (isOpen || failures > (good === null ? 0 : 1)) return null;
-  const way = good === null || failures > 0 ? null : wayBackTo(good, host.is.version, host);
+  const way = good === null || failures > 0 ? null : rollbackTargetFor(good, host.is.version, host);
   const version = way === null || way.obstacle !== null || (way.isUncertain && wasRefused) ? null : way.version;
   return version === null && config === null ? null : { version, config };
 }
@@ -86,7 +86,7 @@ export function whyNotReturned(
   host: Downgrades & Pick<PlanHost, "is" | "hasArchive">,
 ): { because: string; todo: string } | null {
   const { fleet, n, version, wasRefused, failure = null, isNewest = false } = owed;
-  const way = version === null ? null : wayBackTo(version, host.is.version, host);
+  const way = version === null ? null : rollbackTargetFor(version, host.is.version, host);
   const obstacle = way?.obstacle ?? (way?.isUncertain === true && wasRefused ? "downgrade_refused" : null);
   if (obstacle === null)
     return failuresOf(owed) === 0
@@ -112,7 +112,7 @@ function beforeCatchUp(host: PlanHost): HostGoal | null {
     return host.hasFailed ? afterFailedRevert(host) : { state: want, by: "rollback" };
   if (host.hasFailed) return null;
   if (state.version === null || want.version === null || host.hasArchive?.(state.version) === false) return null;
-  return closesWayBack(state.version, is.version, want.version, host) ? { state, by: "catch_up" } : null;
+  return losesRollbackTarget(state.version, is.version, want.version, host) ? { state, by: "catch_up" } : null;
 }
 
 /** As after a rollback, a version that failed does not keep the configuration from returning. */

@@ -26,7 +26,7 @@ import {
   type WantedState,
 } from "./plan-target.ts";
 
-export type Stragglers = {
+export type OtherHosts = {
   joiners: PlanTarget[];
   catchUp: PlanTarget[];
   followers: number;
@@ -43,8 +43,8 @@ type Context = {
   isAborted: boolean;
 };
 
-export function planStragglers(input: PlanInput, context: Context): Stragglers {
-  const found: Stragglers = { joiners: [], catchUp: [], followers: 0, obsolete: [], leftOut: [] };
+export function planOtherHosts(input: PlanInput, context: Context): OtherHosts {
+  const found: OtherHosts = { joiners: [], catchUp: [], followers: 0, obsolete: [], leftOut: [] };
   for (const host of input.hosts) {
     const goal = goalOfHost(context.fleet, host);
     if (isObsolete(context, host, goal)) found.obsolete.push(host.uid);
@@ -108,7 +108,7 @@ function isObsolete({ fleet, allowDowngrade, planned }: Context, host: PlanHost,
   return goal.by !== "rollback" && !isDowngradeAllowed(allowDowngrade, host, waiting);
 }
 
-function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, found: Stragglers): void {
+function placeHost(context: Context, host: PlanHost, goal: HostGoal | null, found: OtherHosts): void {
   const { supersededBy = null } = host;
   const differs = targetOf(host, host.want) !== undefined;
   if (supersededBy !== null) {
@@ -153,7 +153,7 @@ function placeReturn(
   { isAborted, planned, fleet }: Context,
   host: PlanHost,
   state: WantedState,
-  found: Stragglers,
+  found: OtherHosts,
 ): void {
   const target = targetOf(host, state);
   // A revert that cannot bring the version must not keep the configuration from returning.

@@ -8,7 +8,7 @@ import { isHeld } from "../holds.ts";
 import { runsConfig, type FleetGoal, type KnownGood, type Stage } from "./host-goal.ts";
 import { HELD_STATES } from "../phases.ts";
 import { desiredOf, leftOutOf, planChange, type Change } from "./plan-change.ts";
-import { planStragglers } from "./plan-other-hosts.ts";
+import { planOtherHosts } from "./plan-other-hosts.ts";
 import { targetOf, withoutDeparted, type LeftOut, type PlanHost, type PlanTarget } from "./plan-target.ts";
 import { markStop, type Compared, type Stop } from "./stops.ts";
 import { canProveNow, lacksWitness, wantsUnproven } from "./unproven.ts";
@@ -55,7 +55,7 @@ export function planFleet(read: PlanInput): FleetPlan {
   const isNew = changeKey !== input.state.plannedKey;
   const change = isNew ? planChange(input, baseline, stops) : undefined;
   const isFree = input.active === null && (input.awaits ?? null) === null;
-  const hold = change !== undefined && isFree ? whyDropHolds(input, changeKey, change.leftOut) : null;
+  const hold = change !== undefined && isFree ? whyDropBlocks(input, changeKey, change.leftOut) : null;
   const action: FleetPlan["action"] =
     hold === null ? decideAction(input, changeKey, change) : { do: "nothing", because: hold };
   const settles = isNew && action.do === "nothing" && isFree && hold === null;
@@ -68,7 +68,7 @@ export function planFleet(read: PlanInput): FleetPlan {
   const stage = isWaiting ? "queued" : reached;
   const config = isWaiting ? "changed" : configOf(input, stage, change);
   const planned = action.do === "create" ? new Set(action.targets.map(({ host }) => host)) : undefined;
-  const rest = planStragglers(input, {
+  const rest = planOtherHosts(input, {
     fleet: { ...baseline, stage, config },
     allowDowngrade: input.allowDowngrade,
     planned,
@@ -155,7 +155,7 @@ function stageOfPlanned({ active, newest }: PlanInput, changeKey: string): Stage
   if (active?.ending === "rollback") return "rolled_back";
   if (active !== null && active.ending !== null) return active.ending === "abort" ? "stopped" : "queued";
   if (active !== null) return active.isRevert === true ? "good" : "rolling_out";
-  if (!isHeldChange(newest, changeKey)) return "good";
+  if (!isBlockedChange(newest, changeKey)) return "good";
   return newest?.state === "rolled_back" ? "rolled_back" : "stopped";
 }
 
@@ -188,11 +188,11 @@ function goodOf(
 }
 
 /** A change is blocked when its rollout ended without success and has not been retried or replaced. */
-export const isHeldChange = (newest: PlanInput["newest"], changeKey: string | null): boolean =>
+export const isBlockedChange = (newest: PlanInput["newest"], changeKey: string | null): boolean =>
   newest !== null && newest.wantedKey === changeKey && (HELD_STATES as readonly string[]).includes(newest.state);
 
 function isChosenAgain({ choice = null, newest, state }: PlanInput): boolean {
-  const isBlocked = isHeldChange(newest, state.changeKey) || (state.held ?? null)?.wantedKey === state.changeKey;
+  const isBlocked = isBlockedChange(newest, state.changeKey) || (state.held ?? null)?.wantedKey === state.changeKey;
   return choice !== null && choice !== (state.seenChoice ?? null) && isBlocked;
 }
 
@@ -213,7 +213,7 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
     (host.before !== null && (host.before.version !== host.want.version || host.before.config !== host.want.config)) ||
     (host.isAdmitted === true && isBehind(host));
   // No known host differs, but new hosts would get a stopped change.
-  const isBlocked = active !== null || isHeldChange(newest, state.changeKey);
+  const isBlocked = active !== null || isBlockedChange(newest, state.changeKey);
   const revivesStop = !isBlocked && stops.some(({ isCarried }) => isCarried === true);
   // The hosts that an unfinished rollout was moving in have all left again.
   const isMoveUndone =
@@ -251,7 +251,7 @@ function nameChange(input: PlanInput, stops: readonly Stop[]): string {
  * Dropping a choice plans no downgrade that the fleet does not allow: the change is held as
  * long as it needs one. The next change, by a commit or a choice, is planned like any other.
  */
-function whyDropHolds({ dropped = null, hosts, state }: PlanInput, changeKey: string, left: LeftOut[]): string | null {
+function whyDropBlocks({ dropped = null, hosts, state }: PlanInput, changeKey: string, left: LeftOut[]): string | null {
   const forbidden = left.filter(({ code }) => code === "downgrade_not_allowed").length;
   if (dropped === null || forbidden === 0) return null;
   const { held = null } = state;

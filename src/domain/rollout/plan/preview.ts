@@ -13,7 +13,7 @@ import { analysisMs, checksOf } from "../analysis/checks.ts";
 import { estimateWaves } from "./estimate.ts";
 import { isHeld, withoutHold, type HoldEntry, type Holds } from "../holds.ts";
 import { refuseOffer, type OfferHost, type Refusal } from "../attempt/check-offer.ts";
-import { isHeldChange, planFleet, type FleetPlan, type LeftOut, type PlanTarget } from "./plan.ts";
+import { isBlockedChange, planFleet, type FleetPlan, type LeftOut, type PlanTarget } from "./plan.ts";
 import type { PlanInput } from "./plan-input.ts";
 import { withoutDeparted } from "./plan-target.ts";
 import { passGates, revertPolicy, type Approval, type FrozenPolicy } from "../policy.ts";
@@ -187,7 +187,7 @@ function evaluateOutcome(
   }
   const because = action.do === "nothing" ? action.because : "";
   if (now.hold !== null) return { outcome: "held", because, follows: now };
-  if (!isNew && isHeldChange(plan.newest, now.changeKey))
+  if (!isNew && isBlockedChange(plan.newest, now.changeKey))
     return { outcome: "held", because: held?.because ?? because, follows: now };
   return { outcome: "nothing", because, follows: now };
 }

@@ -44,7 +44,7 @@ export function shareStream(ports: FollowPorts, emit: Listener): SharedStream {
     last = message;
     emit(message);
   };
-  const hold = async (): Promise<void> => {
+  const lead = async (): Promise<void> => {
     await navigator.locks.request(LOCK, { signal: stop.signal }, async () => {
       const released = new Promise<void>((resolve) => (releaseLock = resolve));
       const broadcast: Listener = (message) => {
@@ -57,7 +57,7 @@ export function shareStream(ports: FollowPorts, emit: Listener): SharedStream {
       following = undefined;
       releaseLock = undefined;
     });
-    if (!stop.signal.aborted) await hold();
+    if (!stop.signal.aborted) await lead();
   };
   channel.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
     if (data.from === "holder") return note(data.message);
@@ -73,7 +73,7 @@ export function shareStream(ports: FollowPorts, emit: Listener): SharedStream {
   const watch = watchSilence(ports, () => (following === undefined ? last : undefined), emit);
   post({ from: "new" });
   seen();
-  void untilStopped(hold, stop.signal);
+  void untilStopped(lead, stop.signal);
   return {
     now: () => (following === undefined ? post({ from: "impatient" }) : following.now()),
     stop: () => {
@@ -87,9 +87,9 @@ export function shareStream(ports: FollowPorts, emit: Listener): SharedStream {
 }
 
 /** Stopping this tab rejects its wait for the lock. Any other error is unexpected. */
-async function untilStopped(hold: () => Promise<void>, stop: AbortSignal): Promise<void> {
+async function untilStopped(lead: () => Promise<void>, stop: AbortSignal): Promise<void> {
   try {
-    await hold();
+    await lead();
   } catch (error) {
     if (!stop.aborted) throw error;
   }

@@ -15,7 +15,7 @@ const VERBS = {
   pause: "Pause",
   abort: "Abort",
   rollback: "Roll back",
-  hold: "Hold",
+  hold: "Block",
   none: "No action",
   refused: "Not covered",
 };

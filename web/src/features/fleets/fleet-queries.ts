@@ -2,7 +2,7 @@
 import { keepPreviousData, queryOptions } from "@tanstack/react-query";
 import type { z } from "zod";
 import type { flowHistory } from "../../../../src/domain/api-schemas/delivery.ts";
-import type * as rest from "../../../../src/domain/api-schemas/fleet.ts";
+import type * as schemas from "../../../../src/domain/api-schemas/fleet.ts";
 import type { fleetFlow } from "../../../../src/domain/api-schemas/data-flow.ts";
 import type { choiceChange, choosableList } from "../../../../src/domain/api-schemas/version-choice.ts";
 import { get } from "../../api/api.ts";
@@ -10,10 +10,10 @@ import type { AgentPage, Fleet } from "../../api/api-types.ts";
 import { readFleets } from "../../api/reads.ts";
 import { fleetPath } from "./fleet-links.ts";
 
-export type RenderPreview = z.output<typeof rest.renderPreview>;
-export type CommitGroup = z.output<typeof rest.fleetCommits>["items"][number];
-export type Pipelines = z.output<typeof rest.fleetPipelines>;
-export type VersionHistory = z.output<typeof rest.versionHistory>;
+export type RenderPreview = z.output<typeof schemas.renderPreview>;
+export type CommitGroup = z.output<typeof schemas.fleetCommits>["items"][number];
+export type Pipelines = z.output<typeof schemas.fleetPipelines>;
+export type VersionHistory = z.output<typeof schemas.versionHistory>;
 export type FleetFlow = z.output<typeof fleetFlow>;
 export type FlowHistory = z.output<typeof flowHistory>;
 export type Versions = z.output<typeof choosableList>;
@@ -46,7 +46,7 @@ export const readCommits = ({ name, commit, configPending }: Fleet) =>
     ...SLOW_TIMER,
     staleTime: 0,
     placeholderData: keepPreviousData,
-    queryFn: ({ signal }) => get<z.output<typeof rest.fleetCommits>>(`${fleetPath(name)}/commits`, signal),
+    queryFn: ({ signal }) => get<z.output<typeof schemas.fleetCommits>>(`${fleetPath(name)}/commits`, signal),
   });
 
 /** The key changes with the host's configuration, so no event needs to refresh it. */

@@ -2,7 +2,7 @@
 import { queryOptions, useQuery } from "@tanstack/react-query";
 import { Snowflake } from "lucide-react";
 import type { z } from "zod";
-import type * as rest from "../../../../src/domain/api-schemas/freeze.ts";
+import type * as schemas from "../../../../src/domain/api-schemas/freeze.ts";
 import { get, sendChange } from "../../api/api.ts";
 import { readFleets } from "../../api/reads.ts";
 import { useNow } from "../../app/clock.ts";
@@ -15,11 +15,11 @@ import { At } from "../../ui/time.tsx";
 import css from "./freezes.module.css";
 import { refusalOf } from "../../app/permissions.ts";
 
-type Freeze = z.output<typeof rest.freeze>;
+type Freeze = z.output<typeof schemas.freeze>;
 
 const readFreezes = queryOptions({
   queryKey: ["freezes"],
-  queryFn: ({ signal }) => get<z.output<typeof rest.freezeList>>("/freezes", signal),
+  queryFn: ({ signal }) => get<z.output<typeof schemas.freezeList>>("/freezes", signal),
 });
 
 /** The active freezes and the next scheduled one. Periods start and end by the clock, even if no event announces it. */

@@ -11,9 +11,9 @@ import type { SetFilters } from "./url-filters.ts";
 import grid from "./host-grid.module.css";
 import css from "./list.module.css";
 
-type Controls = { params: URLSearchParams; set: SetFilters<FilterName> };
+type FilterProps = { params: URLSearchParams; set: SetFilters<FilterName> };
 
-export function Legend({ rows, params, set }: Controls & { rows: readonly Row[] }) {
+export function Legend({ rows, params, set }: FilterProps & { rows: readonly Row[] }) {
   const counts = useMemo(() => countKinds(rows), [rows]);
   const hasRollbacks = counts.some(({ kind }) => kind.direction === "back");
   return (
@@ -43,7 +43,7 @@ export function Legend({ rows, params, set }: Controls & { rows: readonly Row[] 
 }
 
 /** `all`: the unfiltered rows. `isLocal`: filtering needs no request. */
-type Props = Controls & { rollout: Rollout; all: Rows; causes: ReadonlyMap<string, string>; isLocal: boolean };
+type Props = FilterProps & { rollout: Rollout; all: Rows; causes: ReadonlyMap<string, string>; isLocal: boolean };
 const MAX_CAUSE_LENGTH = 48;
 
 export function TargetFilters({ rollout, all: { facets }, causes, isLocal, params, set }: Props) {

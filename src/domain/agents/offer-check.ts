@@ -3,7 +3,7 @@ import { admit } from "../rollout/admission/admit.ts";
 import type { Blocker, Intent } from "../rollout/blockers.ts";
 
 export type OfferDirection = "forward" | "back" | "take_back" | "withdraw";
-export type GateFacts = {
+export type OfferFacts = {
   direction: OfferDirection;
   intent: Intent;
   awaitsRestoreCheck: boolean;
@@ -18,7 +18,7 @@ export type GateFacts = {
 
 /** Whether a forward offer never arrived and is blocked now. `isKnown`: the reconnected host reports it. */
 export const isLost = (
-  { direction, sentBefore, blockedBy, awaitsRestoreCheck }: GateFacts,
+  { direction, sentBefore, blockedBy, awaitsRestoreCheck }: OfferFacts,
   isKnown: boolean,
 ): boolean => !awaitsRestoreCheck && direction === "forward" && sentBefore && !isKnown && blockedBy.length > 0;
 
@@ -29,7 +29,7 @@ export function mayLeave({
   isSecondPart = false,
   blockedBy,
   ...sending
-}: GateFacts): boolean {
+}: OfferFacts): boolean {
   const isUnderWay = direction === "take_back" || direction === "withdraw" || sentBefore || isSecondPart;
   return admit({ intent, blockers: blockedBy, isUnderWay, sending, nowMs: 0 }).is === "admitted";
 }

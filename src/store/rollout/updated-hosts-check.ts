@@ -2,16 +2,16 @@
 import { analysisVerdict } from "../../domain/rollout/analysis/progress.ts";
 import { decideAttrition, hasStreak } from "../../domain/rollout/attrition.ts";
 import { strictest, type GateVerdict } from "../../domain/rollout/verdict.ts";
-import { decideHostGate } from "../../domain/rollout/host-watch.ts";
+import { decideOnUnwellHosts } from "../../domain/rollout/host-watch.ts";
 import type { Db } from "../database.ts";
 import { countRemaining } from "./departed-targets.ts";
 import { readUnwellHosts } from "./host-watches.ts";
 import { readWaves, type RolloutRow } from "./rollouts.ts";
 
 /** No further host gets the change unless this passes. */
-export async function readUpdatedHostsGate(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
+export async function checkUpdatedHosts(db: Db, row: RolloutRow, now: Date): Promise<GateVerdict> {
   const verdicts = (await readUnwellHosts(db, row, now)).map((it) =>
-    decideHostGate(it, row.policy.threshold, now.getTime()),
+    decideOnUnwellHosts(it, row.policy.threshold, now.getTime()),
   );
   const waves = row.policy.waves.some(({ analysis }) => analysis !== undefined)
     ? await readWaves(db, row.fleet, row.n)
@@ -22,12 +22,12 @@ export async function readUpdatedHostsGate(db: Db, row: RolloutRow, now: Date): 
   );
   return strictest([
     ...verdicts,
-    await readAttritionGate(db, row),
+    await checkAttrition(db, row),
     isMeasuring ? { is: "wait", untilMs: null } : { is: "pass" },
   ]);
 }
 
-async function readAttritionGate(db: Db, row: RolloutRow): Promise<GateVerdict> {
+async function checkAttrition(db: Db, row: RolloutRow): Promise<GateVerdict> {
   const { attrition } = row;
   if (attrition === null) return { is: "pass" };
   return decideAttrition(attrition, hasStreak(attrition) ? await countRemaining(db, row, attrition.streak) : 0);

@@ -7,16 +7,16 @@ import { isFailure } from "../../domain/errors.ts";
 import { carrierOf, secretNameOf, type FleetExecutor, type JobSpec } from "../../domain/executor/executors.ts";
 import { whySecretRefused, type SecretRules } from "../../domain/gitops/checks/check-secret-names.ts";
 
-export type GateDeps = { rules: SecretRules; secretOf: (secret: Secret) => Promise<string> };
-export type ExecutorGate = {
+export type ExecutorCheckDeps = { rules: SecretRules; secretOf: (secret: Secret) => Promise<string> };
+export type ExecutorCheck = {
   /** Why the executor is unusable, or null. The message names the secret and the fix, never the value. */
   whyUnusable: (executor: FleetExecutor) => Promise<string | null>;
   /** The secret of a job, only if it may go to the URL of that job. Else the reason. */
   readJobSecret: (job: JobSpec) => Promise<{ secret: string } | { because: string }>;
 };
 
-export function createExecutorGate({ rules, secretOf }: GateDeps): ExecutorGate {
-  const readJobSecret: ExecutorGate["readJobSecret"] = async (job) => {
+export function createExecutorCheck({ rules, secretOf }: ExecutorCheckDeps): ExecutorCheck {
+  const readJobSecret: ExecutorCheck["readJobSecret"] = async (job) => {
     const refused = whySecretRefused(job, rules);
     if (refused !== undefined) return { because: refused };
     const { kind, name } = secretNameOf(job);
@@ -40,7 +40,7 @@ export function createExecutorGate({ rules, secretOf }: GateDeps): ExecutorGate 
 }
 
 /** The gate of a worker without configured secrets, which can use only the updater. */
-export const CLOSED_GATE: ExecutorGate = createExecutorGate({
+export const NO_SECRETS_ALLOWED: ExecutorCheck = createExecutorCheck({
   rules: [],
   secretOf: () => Promise.reject(new Error("no rule allows a secret")),
 });

@@ -6,7 +6,7 @@ import type { Fallback } from "./fallback.ts";
 import type { Readiness } from "./readiness.ts";
 import type { Delivery } from "./relay.ts";
 
-export type RestartGateDeps = {
+export type RestartWaitDeps = {
   drain: Readiness["drain"];
   fallback: Fallback | undefined;
   /** Merges a remote configuration with the local files. The supervisor restarts the collector if the result differs. */
@@ -14,11 +14,11 @@ export type RestartGateDeps = {
   signal: AbortSignal;
 };
 
-export class RestartGate {
-  private readonly deps: RestartGateDeps;
+export class RestartWait {
+  private readonly deps: RestartWaitDeps;
   private running: unknown;
 
-  constructor(deps: RestartGateDeps) {
+  constructor(deps: RestartWaitDeps) {
     this.deps = deps;
   }
 
