@@ -12,8 +12,8 @@ import { SAMPLES } from "../../test/support/rows/notification-samples.ts";
 
 const page = readFileSync(new URL("../../docs/guides/notifications.md", import.meta.url), "utf8");
 const kinds = readFileSync(new URL("../../docs/reference/notification-kinds.md", import.meta.url), "utf8");
-/** Its YAML block is a complete server configuration. */
-const airGap = readFileSync(new URL("../../docs/guides/air-gap.md", import.meta.url), "utf8");
+/** Its first YAML block is a complete server configuration. */
+const airGap = readFileSync(new URL("../../docs/guides/releases.md", import.meta.url), "utf8");
 const block = (language: string, of = page): string =>
   new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(of)?.[1] ?? "";
 

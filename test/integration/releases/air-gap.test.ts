@@ -1,4 +1,4 @@
-/** docs/guides/air-gap.md: its commands are run as they stand, with a folder in the place of the internet. */
+/** Runs the air-gap commands of docs/guides/releases.md as they stand, with a folder in the place of the internet. */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -10,12 +10,15 @@ import { assetUrls } from "../../../src/domain/artifact/asset.ts";
 import { parseServerConfig } from "../../../src/domain/config/server-config.ts";
 import { createUploadWorld, type UploadWorld } from "../../support/worlds/uploads.ts";
 import { mentioning } from "../../support/mentioning.ts";
+import { blockOf } from "../../support/page-commands.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
-const page = await readFile(join(ROOT, "docs/guides/air-gap.md"), "utf8");
-const blocks = (language: string): string[] =>
-  Array.from(page.matchAll(new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "gs")), ([, text = ""]) => text);
-const [fill = "", look = "", upload = ""] = blocks("sh");
+const PAGE = "docs/guides/releases.md";
+const page = await readFile(join(ROOT, PAGE), "utf8");
+const [, mirrorConfig = ""] = /```yaml\n(.*?)```/s.exec(page) ?? [];
+const download = blockOf(PAGE, "curl -fsSL");
+const check = blockOf(PAGE, "sha256sum --check");
+const upload = blockOf(PAGE, "artifacts upload");
 
 let world: UploadWorld;
 let inside: string;
@@ -44,9 +47,9 @@ const sh = (commands: string, env: Record<string, string> = {}) =>
   });
 
 test("a release is downloaded to a folder, verified and uploaded", async () => {
-  await sh(fill);
+  await sh(download);
   expect(await readdir(join(inside, "mirror", "v0.162.0"))).toHaveLength(6);
-  await sh(look);
+  await sh(check);
   const [, ...rest] = upload.trim().split("\n");
   expect(rest).toEqual(["myrctl artifacts list"]);
   const { stdout } = await sh(upload.split("\n")[0] ?? "");
@@ -59,20 +62,20 @@ test("a release is downloaded to a folder, verified and uploaded", async () => {
 });
 
 test("verification detects an archive damaged in transit", async () => {
-  await sh(fill);
+  await sh(download);
   await writeFile(join(inside, "mirror/v0.162.0/otelcol-contrib_0.162.0_linux_arm64.tar.gz"), "x");
-  await expect(sh(look)).rejects.toMatchObject({ code: 1 });
+  await expect(sh(check)).rejects.toMatchObject({ code: 1 });
 });
 
 test("the download stops at a release that is too old", async () => {
-  await expect(sh(fill, { VERSION: "0.1.0" })).rejects.toMatchObject({
+  await expect(sh(download, { VERSION: "0.1.0" })).rejects.toMatchObject({
     stderr: expect.stringContaining("curl") as string,
   });
 });
 
 test("the folder works as the configured source, with a bundle beside each archive", async () => {
-  await sh(fill);
-  const config = parseServerConfig(blocks("yaml")[0] ?? "", "server.yaml", {});
+  await sh(download);
+  const config = parseServerConfig(mirrorConfig, "server.yaml", {});
   expect(config).toMatchObject({ ok: true, warnings: [] });
   expect(config.ok && config.settings.artifacts.sourceBaseUrl).toBe("file:///srv/mirror");
   const source = createArtifactSource();

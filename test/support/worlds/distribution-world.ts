@@ -25,7 +25,7 @@ export const NAMES = { upstream: "otelcol-contrib", gitlab: "vendor", key: "otel
 export type Signer = keyof typeof NAMES;
 export const SIGNERS = ["upstream", "gitlab", "key"] as const;
 export const MIRROR_TOKEN = "glpat-mirror-token";
-export const GUIDE = "docs/guides/custom-distributions.md";
+export const GUIDE = "docs/guides/releases.md";
 const FIRST_VERSION = "0.1.0";
 const BINARIES = { ...NAMES, gitlab: "otelcol" };
 
