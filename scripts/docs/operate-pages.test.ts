@@ -20,7 +20,7 @@ test("the minimal server configuration is valid, without a warning", () => {
 
 test.each([
   ["operate/authentication", { auth: { oidc: { roleClaim: "groups" } } }],
-  ["operate/monitoring", { telemetry: { workerMetricsListen: { port: 9466 } } }],
+  ["operate/server", { telemetry: { workerMetricsListen: { port: 9466 } } }],
 ])("it stays valid with the settings of %s", (page, settings) => {
   expect(parseServer(yamlOf("install") + yamlOf(page))).toMatchObject({ ok: true, warnings: [], settings });
 });
@@ -32,8 +32,10 @@ test.each([
   ["Okta", { email: EMAIL, email_verified: true, groups: ["Everyone", "sre"] }],
   ["Google", { email: EMAIL, email_verified: true, hd: "example.com" }],
 ])("the example for %s is valid, and gives that provider's claims a role", (provider, claims) => {
-  const example = new RegExp(`## ${provider}\\n.*?\`\`\`yaml\\n(.*?)\`\`\``, "s").exec(
-    read("docs/operate/identity-providers.md"),
+  // Keycloak's example is the page's first.
+  const heading = provider === "Keycloak" ? "Sign-in with OIDC" : provider;
+  const example = new RegExp(`## ${heading}\\n.*?\`\`\`yaml\\n(.*?)\`\`\``, "s").exec(
+    read("docs/operate/authentication.md"),
   );
   const parsed = parseServer(yamlOf("install") + (example?.[1] ?? ""));
   const oidc = parsed.ok ? parsed.settings.auth.oidc : undefined;
@@ -49,7 +51,7 @@ test.each([
   ["operate/enrollment", "file that enrollment writes", files.map(({ path }) => basename(path))],
   ["operate/troubleshooting", "failure class", FAILURE_CLASSES],
   ["operate/collector-status", "verdict", VERDICTS],
-  ["internals/updater-protocol", "attribute and step", [...attributes, ...STEPS]],
+  ["internals/protocols", "attribute and step", [...attributes, ...STEPS]],
 ])("%s names every %s", (page, _what, names) => {
   const text = read(`docs/${page}.md`);
   expect(names.filter((name) => !text.includes(`${name}\``))).toEqual([]);

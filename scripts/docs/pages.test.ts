@@ -77,7 +77,7 @@ test.each(pages.toSorted())("%s", (page) => {
 });
 
 /** These pages say that their commands run in a clone, or in the folder of a local install. */
-const IN_A_CLONE = /^README\.md$|^docs\/(?:tutorial|install|install-npm|guides\/validate|reference\/myrctl)\.md$/;
+const IN_A_CLONE = /^README\.md$|^docs\/(?:tutorial|install|guides\/validate|reference\/myrctl)\.md$/;
 
 test("no other page starts our programs with npx, which would download whatever has that name on npm", () => {
   expect(pages.filter((page) => !IN_A_CLONE.test(page) && /\bnpx myr/.test(read(page)))).toEqual([]);

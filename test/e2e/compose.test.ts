@@ -60,7 +60,7 @@ describe("the compose file (skipped without Linux, nginx, curl and openssl)", op
   });
 
   it("hosts that connect to the one address are spread over both replicas", async () => {
-    await follow(INSTALL, "An enrollment token");
+    await follow("docs/operate/enrollment.md", "Create a token");
     expect(secret("token").trim()).toMatch(/^myr_\S+$/);
     await untilPrinted(await machine.start("hosts", FLEET_STEPS.simulate), '{"ready":true');
     for (const replica of REPLICAS) expect(await connectionsOf(replica)).toBeGreaterThan(0);

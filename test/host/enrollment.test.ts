@@ -14,8 +14,8 @@ import { operator, until } from "./support/server.ts";
 import { cannotBoot, site } from "./support/site.ts";
 
 const step = (heading: string): string => stepOf("docs/operate/enrollment.md", heading).trim();
-const ADOPT = stepOf("docs/operate/adoption.md", "Upstream's package").trim();
-const HOST_COMMANDS = stepOf("docs/install.md", "A host").trim().split("\n");
+const ADOPT = step("Adopt a collector");
+const HOST_COMMANDS = step("Enroll").split("\n");
 const [INSTALL_SUPERVISOR = "", INSTALL_UPDATER = "", ENROLL = ""] = HOST_COMMANDS;
 const VARIABLES = "/etc/opampsupervisor/myriarch.env";
 const UPDATER_CONFIG = "/etc/myriarch/updater.yaml";
@@ -29,7 +29,7 @@ const marked = (value: string): object =>
 async function giveToken(host: Host): Promise<string> {
   const home = join(site().folder, `operator-${host.name}`);
   await mkdir(home);
-  await operator(stepOf("docs/install.md", "An enrollment token").replace(" web ", ` ${host.name} `), home);
+  await operator(step("Create a token").replace(" web ", ` ${host.name} `), home);
   const file = await readFile(join(home, "token"), "utf8");
   await host.write("/root/token", file);
   return /myr_enroll_\S+/.exec(file)?.[0] ?? "";

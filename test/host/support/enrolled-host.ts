@@ -91,5 +91,5 @@ async function enroll(host: Host): Promise<void> {
   await host.write("/root/token", token);
   await host.run(`install -D -m 0644 trusted_root.json /etc/myriarch/trusted_root.json
 dpkg --install opampsupervisor_*.deb myriarch-updater_*.deb
-${stepOf("docs/install.md", "A host").trim().split("\n").at(-1)}`);
+${stepOf("docs/operate/enrollment.md", "Enroll").trim().split("\n").at(-1)}`);
 }

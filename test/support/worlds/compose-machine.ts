@@ -37,6 +37,7 @@ export type ComposeMachine = {
 const FUNCTIONS = `
 docker() { curl -sS --fail-with-body --data-raw "$*" "$ENGINE"; }
 npx() { node "$CLONE/src/bin/$1.ts" "\${@:2}"; }
+myrctl() { npx myrctl "$@"; }
 `;
 
 /** Nothing of Myriarch runs yet; PostgreSQL and Temporal do. */
