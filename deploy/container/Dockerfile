@@ -1,5 +1,5 @@
 # A managed collector in a container: the updater as the main process, the upstream supervisor as its child, and the
-# collector that seeds an empty volume. See docs/operate/containers.md.
+# collector that seeds an empty volume. See deploy/container/README.md.
 #
 #   docker build -f deploy/container/Dockerfile -t otelcol-managed:0.161.0 .
 #

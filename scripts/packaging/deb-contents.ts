@@ -32,7 +32,8 @@ const SERVER_FILES = {
 export async function fillUpdater(tree: string, build = buildExecutable, machine = MACHINE): Promise<void> {
   const program = join(tree, "usr/bin/myriarch-updater");
   renameSync(await build(dirname(program)), program);
-  copy("deploy/systemd", join(tree, UNITS));
+  for (const name of ["myriarch-updater.service", "opampsupervisor.service.d"])
+    copy(`deploy/systemd/${name}`, join(tree, UNITS, name));
   for (const name of ["myriarch-updater.service", "opampsupervisor.service.d/60-myriarch-prepare.conf"]) {
     const unit = join(tree, UNITS, name);
     put(unit, readFileSync(unit, "utf8").replace("/usr/local/bin/", "/usr/bin/"));

@@ -28,7 +28,7 @@ import {
 } from "../support/worlds/updater-host.ts";
 import { demoArchive, ProcessHost } from "../support/processes/updater-process.ts";
 
-const readPage = (name: string): string => readFileSync(join(import.meta.dirname, "../../docs/operate", name), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../deploy/systemd/README.md"), "utf8");
 let executable: string;
 let authority: SigningAuthority;
 let good: Archive;
@@ -81,7 +81,7 @@ describe("the executable, on a host without Node", () => {
 });
 
 /** The page's shell commands, in order. */
-const blocksOf = (page: string): string[] => Array.from(page.matchAll(/^```sh\n(.*?)^```/gms), ([, text = ""]) => text);
+const blocks = Array.from(page.matchAll(/^```sh\n(.*?)^```/gms), ([, text = ""]) => text);
 
 /** Where the page's host is not this folder: paths, addresses, and the supervisor's service, of which there is none here. */
 function onFolder(block: string, folder: string): string {
@@ -138,7 +138,6 @@ describe("the page for operators", () => {
       return ran.stdout;
     };
 
-    const blocks = blocksOf(readPage("updater-setup.md"));
     expect(blocks).toHaveLength(5);
     const [program = "", files = "", service = "", status = "", newVersion = ""] = blocks;
     runBlock(program);
@@ -169,7 +168,6 @@ describe("the page for operators", () => {
       expect(after).toContain("last attempt: v0.161.0 succeeded");
       await host.opamp.until("collector 0.161.0", () => host.reportedVersion === "0.161.0");
       expect(host.journalExists).toBe(false);
-      const page = readPage("updater.md");
       for (const name of readdirSync(host.stateDir)) expect(page).toContain(name.replace(/-\d+-\d+\.sock$/, ".…sock"));
       expect(runBlock(newVersion)).toContain("updater.yaml: ok");
       expect(readFileSync(asked, "utf8")).toContain("restart myriarch-updater\n");

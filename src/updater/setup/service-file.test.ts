@@ -113,7 +113,7 @@ describe("the files in deploy/systemd", () => {
     supervisor: { ...asService().supervisor, storageDir: "/var/lib/opampsupervisor" },
   });
 
-  it("are what install-service writes on the host of docs/operate/updater.md, for whoever makes packages or images", async () => {
+  it("are what install-service writes on the host of deploy/systemd/README.md, for whoever makes packages or images", async () => {
     const { text } = systemdUnit(settings(), ["/usr/local/bin/myriarch-updater"], "/etc/myriarch/updater.yaml");
     await expect(text).toMatchFileSnapshot(deploy("myriarch-updater.service"));
     await expect(supervisorDropIn(settings())?.text).toMatchFileSnapshot(

@@ -1,4 +1,4 @@
-/** The Compose example of docs/operate/containers.md. */
+/** The Compose example of deploy/container/README.md. */
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { editYaml } from "../../../src/demo/stage/repository.ts";
@@ -6,7 +6,7 @@ import { blockOf } from "../../support/page-commands.ts";
 import { yamlOf } from "./guide.ts";
 import { sh, writeFiles } from "./shell.ts";
 
-const PAGE = "docs/operate/containers.md";
+const PAGE = "deploy/container/README.md";
 
 /** Edits for `fleetFile`, for one container outside Kubernetes. */
 export const forContainer = (host: string): Record<string, unknown> => ({

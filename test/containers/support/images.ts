@@ -85,7 +85,7 @@ export async function buildCollectorImage(version = FIRST, binary = releaseOf(ve
   await baseImages();
   await importUpstreamImage(version, binary);
   await importProgram(`${SUPERVISOR_IMAGE}:${FIRST}`, box().supervisor, "usr/local/bin/opampsupervisor");
-  const printed = stepOf("docs/operate/containers.md", "Image").replaceAll(FIRST, version);
+  const printed = stepOf("docs/guides/kubernetes.md", "Build the image").replaceAll(FIRST, version);
   await build(printed.replace("docker build", "").trim().split(" "));
   const name = `otelcol-managed:${version}`;
   await podman("tag", `localhost/${name}`, `docker.io/library/${name}`, `${COLLECTOR_IMAGE}:${version}`);

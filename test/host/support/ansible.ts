@@ -8,7 +8,7 @@ import type { Host } from "./host.ts";
 import { site } from "./site.ts";
 import { allowSsh } from "./ssh.ts";
 
-const PAGE = "docs/operate/ansible.md";
+const PAGE = "docs/operate/enrollment.md";
 
 /** `changed` is the number of changed tasks, for each host in the recap. */
 type Played = { code: number | null; output: string; changed: Record<string, number> };
@@ -35,7 +35,7 @@ export async function openControlNode(hosts: readonly Host[], common: object): P
   let runs = 0;
   return async (variables = {}, options = "") => {
     await writeFile(join(home, "variables.json"), JSON.stringify({ ...common, ...variables }));
-    const command = `${stepOf(PAGE, "Run the playbook").trim()} -e @variables.json ${options}`;
+    const command = `${stepOf(PAGE, "Ansible").trim()} -e @variables.json ${options}`;
     const child = await startScript({ cwd: home, logs: home, env }, `play-${++runs}`, command);
     const { code } = await child.exited;
     const output = logTail(child, Infinity);

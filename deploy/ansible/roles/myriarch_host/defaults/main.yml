@@ -1,4 +1,4 @@
-# docs/operate/ansible.md describes each variable.
+# deploy/ansible/README.md describes each variable.
 myriarch_server: ""
 myriarch_enrollment_token: ""
 myriarch_ca_file: ""
