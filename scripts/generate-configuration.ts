@@ -15,8 +15,11 @@ const MIB = 1024 ** 2;
 /** Each key below `path` with its default; `absent` is what the wrappers around `schema` say about leaving it out. */
 function keysOf(schema: z.core.$ZodType, path: string[] = [], absent = "*required*"): [string, string][] {
   if (schema instanceof z.ZodOptional) return keysOf(schema.unwrap(), path, "*none*");
-  if (schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault)
-    return keysOf(schema.unwrap(), path, `\`${asWritten(schema.def.defaultValue)}\``);
+  if (schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
+    const value = schema.def.defaultValue;
+    const isMs = typeof value === "number" && z.safeParse(schema, "1s").data === 1000;
+    return keysOf(schema.unwrap(), path, `\`${isMs ? `${value / 1000}s` : asWritten(value)}\``);
+  }
   if (schema instanceof z.ZodObject)
     return Object.entries<z.core.$ZodType>(schema.shape).flatMap(([key, it]) => keysOf(it, [...path, key], absent));
   const key = path.join(".");
@@ -29,18 +32,22 @@ function asWritten(value: unknown): string {
   return typeof value === "string" ? value || "''" : JSON.stringify(value);
 }
 
-/** The page with the table below each program's heading replaced. Fails for a key that has no meaning. */
-export function withTables(page: string): string {
+/** A table row for each key of `schema`. Fails for a key that has no meaning under `name`. */
+export function keyRows(name: string, schema: z.core.$ZodType): string {
   const meanings = z.record(z.string(), z.record(z.string(), z.string())).parse(parse(readFileSync(MEANINGS, "utf8")));
-  return Object.entries(SCHEMAS).reduce((text, [program, schema]) => {
-    const rows = keysOf(schema).map(([key, absent]) => {
-      const meaning = meanings[program]?.[key];
-      if (meaning === undefined) throw new Error(`describe ${key} of ${program} in configuration-meanings.yaml`);
-      return `| \`${key}\` | ${absent} | ${meaning} |\n`;
-    });
-    const table = new RegExp(`(^## ${program}\\n[^]*?^\\|---.*\\n)(?:\\|.*\\n)*`, "m");
-    return text.replace(table, (_, head: string) => head + rows.join(""));
-  }, page);
+  const rows = keysOf(schema).map(([key, absent]) => {
+    const meaning = meanings[name]?.[key];
+    if (meaning === undefined) throw new Error(`describe ${key} of ${name} in configuration-meanings.yaml`);
+    return `| \`${key}\` | ${absent} | ${meaning} |\n`;
+  });
+  return rows.join("");
 }
+
+/** The page with the table below each program's heading replaced. */
+export const withTables = (page: string): string =>
+  Object.entries(SCHEMAS).reduce((text, [program, schema]) => {
+    const table = new RegExp(`(^## ${program}\\n[^]*?^\\|---.*\\n)(?:\\|.*\\n)*`, "m");
+    return text.replace(table, (_, head: string) => head + keyRows(program, schema));
+  }, page);
 
 if (import.meta.main) writeFileSync(PAGE, withTables(readFileSync(PAGE, "utf8")));

@@ -39,7 +39,8 @@ function files(program: string, required: Record<string, unknown>): { least: str
   const whole = structuredClone(least);
   for (const { key, fallback } of rowsOf(program)) {
     const text = /^`(.+)`$/.exec(fallback)?.[1];
-    if (text !== undefined) put(whole, key, parse(text));
+    // Any key in these sections turns a feature on.
+    if (text !== undefined && !/^(?:container|ownership)\./.test(key)) put(whole, key, parse(text));
   }
   return { least: stringify(least), withDefaults: stringify(whole) };
 }

@@ -146,6 +146,8 @@ const schema = z.strictObject({
   events: z.array(event).default([]),
 });
 type ScenarioFile = z.output<typeof schema>;
+/** The objects of a scenario, for the tables of docs/reference/simulator.md. */
+export const SCENARIO_SCHEMAS = { scenario: schema, group, traffic: traffic.in, fault, event };
 
 /** What happens to a part of the fleet; times count from when all hosts have been connected. */
 export type FleetEvent = {
