@@ -1,4 +1,4 @@
-# Installs, enrolls and upgrades hosts in batches. See docs/operate/ansible.md.
+# Installs, enrolls and upgrades hosts in batches. See docs/operate/enrollment.md#ansible.
 - name: Manage Myriarch hosts
   hosts: "{{ myriarch_hosts | default('collectors') }}"
   become: true

@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: "{{ $value }} workflows keep failing: commits or rollouts may be stalled"
           description: "The System page and the worker's log name each workflow and its error. `pause` and `abort` still work."
-          page: docs/operate/temporal.md#failing-workflows
+          page: docs/operate/server.md#failing-workflows
       - alert: MyriarchFleetBroken
         expr: max by (fleet) (myriarch_fleet_broken) > 0
         for: 2m
@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: "Fleet {{ $labels.fleet }} receives {{ $labels.signal }} but has stopped delivering them"
           description: "Run `myrctl describe fleet NAME` to see which component loses the data. Check the backend and the last rollout."
-          page: docs/operate/delivery.md#finding-the-cause
+          page: docs/operate/data-flow.md#finding-the-cause
       - alert: MyriarchCollectorsStalled
         expr: |
           max by (fleet) (myriarch_flow_collectors{state="stalled"})
@@ -72,7 +72,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the reporting collectors in {{ $labels.fleet }} have an exporter that sends nothing"
           description: "Run `myrctl describe fleet NAME` to see the exporter's failures and queue. Check its endpoint and credentials."
-          page: docs/operate/delivery.md#finding-the-cause
+          page: docs/operate/data-flow.md#finding-the-cause
   - name: myriarch-git
     rules:
       - alert: MyriarchGitNotFetched
@@ -163,7 +163,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of API responses are server errors"
           description: "The API log has each error's `requestId` and cause. For 503 with `database_unavailable` or `control_unanswered`, check the database, Temporal and the workers."
-          page: docs/operate/monitoring.md#logs
+          page: docs/operate/server.md#logs
       - alert: MyriarchNotificationsFail
         expr: max(myriarch_notifications_undelivered{state="failed"}) > 0
         labels: { severity: warning }
@@ -186,7 +186,7 @@ groups:
         annotations:
           summary: "Workflow tasks wait more than 5 s for a worker"
           description: "Rollouts and controls are slow. Check the CPU of the workers and of Temporal; add a worker if they are busy."
-          page: docs/operate/monitoring.md#metrics
+          page: docs/operate/server.md#metrics
       - alert: MyriarchNotScraped
         expr: up{job=~"myriarch|myriarch-worker|myriarch-depot"} == 0
         for: 5m

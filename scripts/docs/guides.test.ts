@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { SPECS } from "../../src/domain/gitops/kinds.ts";
 import { CONTROLS, WORKFLOW_IDS } from "../../src/temporal/messages.ts";
-import { linksOf } from "./page-text.ts";
+import { anchorsOf, linksOf } from "./page-text.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -36,7 +36,7 @@ test.each([
   ["docs/adr/README.md", "docs/adr/0*.md"],
 ])("%s links to every page in %s", (index, pattern) => {
   const linked = linksOf(read(index)).map(({ file }) => join(index, "..", file));
-  const pages = globSync(pattern, { cwd: root });
+  const pages = globSync(pattern, { cwd: root }).filter((page) => !read(page).startsWith("# Moved\n"));
   expect(pages.length).toBeGreaterThan(10);
   expect(pages.filter((page) => page !== index && !linked.includes(page))).toEqual([]);
 });
@@ -52,4 +52,16 @@ test("the source files that the architecture page and the decision records name 
   const named = pages.flatMap((page) => read(page).match(/(?<=`)(?:src|test|scripts)\/[\w./-]+(?=`)/g) ?? []);
   expect(named.length).toBeGreaterThan(40);
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+});
+
+test("every page and heading that a release prints, or that today's sources name, exists", () => {
+  const sources = globSync("{src,web/src,deploy,examples}/**/*.{ts,tsx,yaml,json,service,conf}", { cwd: root });
+  const text = ["scripts/docs/released-addresses.txt", ...sources.filter((file) => !file.endsWith(".test.ts"))]
+    .map(read)
+    .join("\n");
+  const addresses = new Set(text.match(/(?<![\w/-])docs\/[a-z/-]+\.md(?:#[a-z\d-]+)?/g));
+  expect(addresses.size).toBeGreaterThan(50);
+  const exists = ([page = "", anchor]: string[]): boolean =>
+    existsSync(join(root, page)) && (anchor === undefined || anchorsOf(read(page)).includes(anchor));
+  expect([...addresses].filter((address) => !exists(address.split("#")))).toEqual([]);
 });
