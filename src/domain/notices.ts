@@ -3,7 +3,6 @@
  * row stores only the subject, and the text is computed from current facts, so an old notice is never out of date.
  */
 import { fleetsBehind, type FleetUse } from "./artifact/discovery.ts";
-import { endsSoon } from "./expiry.ts";
 import { formatTime } from "./format-time.ts";
 
 export const NOTICE_KINDS = [
@@ -217,4 +216,13 @@ function whoRunsIt(hosts: NoticeView["hosts"]): string {
   const rest = most.length - NAMED;
   const listed = most.slice(0, NAMED).map(({ fleet, hosts: count }) => `${fleet ?? "unassigned"} ${count}`);
   return `${total} ${total === 1 ? "host runs" : "hosts run"} it: ${listed.join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
+}
+
+/** Expiry warnings start two weeks ahead, or in the last quarter of a shorter lifetime. */
+const EARLIEST_MS = 14 * 86_400_000;
+const LAST_PART = 4;
+
+/** Whether the period has expired or expires soon. */
+function endsSoon({ fromMs, toMs }: { fromMs: number; toMs: number }, nowMs: number): boolean {
+  return toMs - nowMs <= Math.min(EARLIEST_MS, Math.max(0, toMs - fromMs) / LAST_PART);
 }

@@ -1,6 +1,6 @@
 /** The environment for git processes: no user configuration, no prompts, and a short list of allowed transports. */
-import { proxyOverrides } from "./proxy.ts";
 import type { GitCredentials, GitPeer } from "./settings.ts";
+import { hasProxy, hostOf, isProxied, readVariable, type Environment } from "../net/proxy-settings.ts";
 
 export type GitAccess = {
   env: Record<string, string>;
@@ -108,3 +108,18 @@ const sshPath = (path: string): string => `"${path.replaceAll("%", "%%")}"`;
 
 /** git hands the command to a shell. */
 const quote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
+
+/** Git reads the proxy variables itself, by curl's rules. These overrides make it take the same route as we do. */
+function proxyOverrides(remote: URL, env: Environment = process.env): Record<string, string> {
+  if (!hasProxy(env)) return {};
+  const valueOf = (name: Parameters<typeof readVariable>[1]): string => readVariable(env, name)?.value ?? "";
+  const exceptions = valueOf("no_proxy");
+  // curl makes no exception for loopback, and understands neither ports nor `*.` in NO_PROXY.
+  const needsException = !isProxied(remote, env) && exceptions !== "*";
+  return {
+    https_proxy: valueOf("https_proxy"),
+    // curl ignores HTTP_PROXY in upper case.
+    http_proxy: valueOf("http_proxy"),
+    no_proxy: needsException ? `${hostOf(remote)},${exceptions}` : exceptions,
+  };
+}

@@ -24,8 +24,8 @@ test("only these files build an HTTP client; all others use createDispatcher or 
     "protocol/agent-client.ts", // is given its agent
     "updater/container/relay.ts", // calls createProxyAgent
     "updater/credential/call-server.ts", // calls createProxyAgent
-    "updater/enroll/probe-server.ts", // calls createProxyAgent
     "updater/data-flow/scrape.ts", // reads this host's collector
+    "updater/enroll/probe-server.ts", // calls createProxyAgent
     "updater/install/health.ts", // probes this host
   ]);
 });

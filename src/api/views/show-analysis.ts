@@ -18,20 +18,10 @@ export function showAnalysis(wave: WaveRow, it: RolloutDetail): { analysis?: Sho
     isFinalState(it.state) ||
     it.ending !== null;
   const analysis = checks.map(({ state, dueMs, ...check }): Shown => {
-    const { name, provider, query, condition, intervalMs, count, failureLimit, passed, failed, measurements } = check;
     const open = wave.analysis === null ? "pending" : state;
     const isDue = dueMs !== null && !isStopped && wave.analysis !== null;
     return {
-      name,
-      provider,
-      query,
-      condition,
-      intervalMs,
-      count,
-      failureLimit,
-      passed,
-      failed,
-      measurements,
+      ...check,
       state: dueMs !== null && isStopped && state !== "passed" ? "cancelled" : open,
       nextAt: isDue ? new Date(dueMs).toISOString() : null,
     };

@@ -13,19 +13,10 @@ export function leastFree({ disks }: Pick<DepotRow, "disks">): number | null {
 }
 
 export const showDepot = (depot: DepotRow, stock: Stock | undefined): z.output<typeof schemas.depot> => ({
-  nodeId: depot.nodeId,
-  zone: depot.zone,
-  controlUrl: depot.controlUrl,
-  readUrl: depot.readUrl,
-  state: depot.state,
-  drain: depot.drain,
+  ...depot,
   answering: isAnswering(depot),
   answeredAt: depot.answeredAt?.toISOString() ?? null,
   unansweredSince: depot.unansweredSince?.toISOString() ?? null,
-  error: depot.error,
-  generation: depot.generation,
-  disks: depot.disks,
-  copies: depot.copies,
   have: stock?.have ?? 0,
   whole: stock?.whole ?? 0,
   want: stock?.want ?? 0,

@@ -13,7 +13,7 @@ import { readChoices, readDropped } from "../../../store/fleet/choices.ts";
 import type { Pool } from "../../../store/database.ts";
 import { readSnapshot } from "../../../store/gitops/gitops.ts";
 import { principalOf } from "../../auth/auth.ts";
-import { showChoice, showChosen } from "../../views/show-choice.ts";
+import { showChoice } from "../../views/show-choice.ts";
 
 export type VersionChoiceDeps = {
   pool: Pool;
@@ -108,7 +108,7 @@ const show = ({ changed, choice, gitVersion }: ChoiceChange) => ({
   changed,
   version: choice?.version ?? gitVersion,
   gitVersion,
-  choice: choice === null ? null : showChosen(choice),
+  choice,
 });
 
 async function listVersions(pool: Pool, name: string): Promise<z.output<typeof schemas.choosableList>> {

@@ -2,10 +2,12 @@
 import { Option, type Command } from "commander";
 import { CONTROL_NAMES, type ControlName } from "../../../domain/api-schemas/rollout.ts";
 import type { Context } from "../../command.ts";
-import { approve } from "./approve.ts";
 import { COMMIT_OPTION, sendCommitControl } from "./commit-control.ts";
 import { asRollback } from "./rollback.ts";
 import { sendControl, type ControlOptions } from "./send-control.ts";
+import { answered } from "../../../client/client.ts";
+import { plain } from "../../output/print.ts";
+import { rolloutPath } from "../../rollout-name.ts";
 
 export function addControls(parent: Command, context: Context): void {
   for (const control of CONTROL_NAMES) {
@@ -70,3 +72,18 @@ const DETAILS: Partial<Record<ControlName, string>> = {
   abort:
     "Pending hosts are cancelled and offers are withdrawn where possible. The change stays blocked until a retry or a new commit.",
 };
+
+/** Says whether the updated hosts deliver data and match the forecast, and approves the wave. */
+async function approve(context: Context, name: string, options: ControlOptions): Promise<void> {
+  const path = rolloutPath(name);
+  const api = await context.api();
+  // If this fails, the control fails too, and with the better message.
+  const rollout = await answered(api.GET("/api/v1/rollouts/{fleet}/{n}", { params: { path } })).catch(() => undefined);
+  const say = (line: string): void => context.io[context.format() === "table" ? "out" : "err"](plain(line));
+  const delivery = rollout?.delivery;
+  if (delivery?.verdict === "losing")
+    context.io.err(`Warning: ${plain(delivery.message)}. To stop the rollout, run: myrctl pause ${name}`);
+  else if (delivery !== undefined) say(`Delivery: ${delivery.message}`);
+  for (const { message } of rollout?.forecasts ?? []) say(`Effect on ${message}`);
+  await sendControl(context, "approve", name, options);
+}

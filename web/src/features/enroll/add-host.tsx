@@ -7,7 +7,7 @@ import { lazy, Suspense, useEffect, useId } from "react";
 import { useIsLive, useMe } from "../../app/me.ts";
 import { createStore, useStore } from "../../app/store.ts";
 import { disabledReasonOf } from "../../ui/actions.tsx";
-import { LoadFailed } from "./load-failed.tsx";
+import { Dialog, DialogButtons } from "../../ui/dialog.tsx";
 
 const AddHostDialog = lazy(() =>
   import("./add-host-dialog.tsx").then(
@@ -51,3 +51,15 @@ export function AddHostDialogSlot() {
   useEffect(() => close, []);
   return <Suspense>{open !== null && <AddHostDialog fleet={open.fleet} onClose={close} />}</Suspense>;
 }
+
+/** Replaces the dialog if its code cannot be downloaded, for example after a server upgrade. */
+const LoadFailed = ({ onClose }: { fleet: string; onClose: () => void }) => (
+  <Dialog title="Add a host" onClose={onClose}>
+    <p role="alert">Could not load this dialog. Reload the page and try again.</p>
+    <DialogButtons>
+      <button type="button" className="primary" onClick={() => location.reload()}>
+        Reload
+      </button>
+    </DialogButtons>
+  </Dialog>
+);
