@@ -12,7 +12,7 @@ This page lists every endpoint under \`/api/v1\` and who can call it. An *anonym
 columns are API tokens or sessions with that role. Each role includes the permissions of the one before it.
 
 * *own* marks an endpoint with its own credential, regardless of role: the webhook secret, or an offer's download token.
-* The last column says where a [fleet role](../operate/fleet-roles.md) counts: for its *fleets* only, or for *all* of
+* The last column says where a [fleet role](../operate/authentication.md#fleet-roles) counts: for its *fleets* only, or for *all* of
   the endpoint. An empty cell means that the role must be global.
 * A caller without the role gets 403 \`forbidden\`, and the request is audited. The response's \`missing\` names the role, and
   whether it must be global or on a fleet.

@@ -79,7 +79,7 @@ export async function metricsPage(): Promise<string> {
   await depot.remove();
   return `# Metrics and alerts
 
-Myriarch serves Prometheus metrics at \`/metrics\`. For traces and logs, see [Monitoring](../operate/monitoring.md).
+Myriarch serves Prometheus metrics at \`/metrics\`. For traces and logs, see [Monitoring](../operate/server.md#metrics).
 
 | process | listen address |
 |---|---|

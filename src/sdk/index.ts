@@ -1,4 +1,4 @@
-/** `import "myriarch"`: the public client (docs/guides/client.md). Everything exported here is a promise to users. */
+/** `import "myriarch"`: the public client (docs/guides/automation.md#the-typed-client). Everything exported here is a promise to users. */
 import { createAuthorizedApi } from "../client/authorized.ts";
 import type { Api } from "../client/client.ts";
 import { followEvents, type StreamNews } from "../client/events.ts";

@@ -1,4 +1,4 @@
-/** The state of a simulated updater, as the real one reports it (docs/internals/updater-protocol.md). */
+/** The state of a simulated updater, as the real one reports it (docs/internals/protocols.md). */
 import { BRAND } from "../domain/brand.ts";
 import { serverEndpointAttribute } from "../domain/updater/allowed-url.ts";
 import { toComponentHealth } from "../domain/updater/health-report.ts";

@@ -1,5 +1,5 @@
 /**
- * Keeps every desired artifact on every depot (docs/internals/replication.md). A singleton decides when to run. Each
+ * Keeps every desired artifact on every depot (docs/internals/architecture.md#replication). A singleton decides when to run. Each
  * execution is a child workflow that does all six steps, and its history is the record.
  */
 import {

@@ -1,6 +1,6 @@
 /**
  * The Git sync loop: fetch, validate the whole revision, apply it or keep the previous one, and wake the planner
- * (docs/internals/gitops.md). One workflow per installation. It polls, and a webhook wakes it early.
+ * (docs/internals/architecture.md#git-sync). One workflow per installation. It polls, and a webhook wakes it early.
  */
 import {
   ActivityFailure,

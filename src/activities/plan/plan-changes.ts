@@ -1,4 +1,4 @@
-/** Plans the fleets whose inputs changed, and tells whether a change needs a plan now (docs/internals/planner.md). */
+/** Plans the fleets whose inputs changed, and tells whether a change needs a plan now (docs/internals/rollout-engine.md#the-planner). */
 import { assignAgents } from "../../domain/fleet/assign.ts";
 import type { Snapshot } from "../../domain/gitops/snapshot.ts";
 import { deferMsFor, needsFullPass, scopeOf, type Mark } from "../../domain/rollout/plan/plan-scope.ts";

@@ -83,7 +83,7 @@ async function readStartable(db: Db, { fleet, n, k }: WaveRef): Promise<RolloutR
 }
 
 /**
- * A wave starts only if its artifacts still have enough copies (docs/internals/replication.md). If copies were lost,
+ * A wave starts only if its artifacts still have enough copies (docs/internals/architecture.md#replication). If copies were lost,
  * the rollout is prepared again and records what it waits for.
  */
 async function lacksArtifacts(deps: RolloutDeps, row: RolloutRow, now: Date): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** The states of a commit, in one fleet and across all of them (docs/guides/commits.md). */
+/** The states of a commit, in one fleet and across all of them (docs/guides/rollouts.md#wait-for-a-commit). */
 export const COMMIT_STATES = [
   "unknown",
   "pending",

@@ -1,4 +1,4 @@
-/** Which fleet follows which (docs/guides/promotion.md). */
+/** Which fleet follows which (docs/guides/policies.md#promotion). */
 import { durationMs } from "../gitops/duration.ts";
 import type { Fleet } from "../gitops/kinds.ts";
 import { shareOf, type Share } from "../gitops/share.ts";

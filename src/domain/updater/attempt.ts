@@ -1,5 +1,5 @@
 /**
- * The attempt as a state machine (docs/internals/updater-protocol.md).
+ * The attempt as a state machine (docs/internals/protocols.md).
  *
  *   downloading → verifying → installing → restarting → health_check → succeeded
  *        │            │           │ stop        │             │

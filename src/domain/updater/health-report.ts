@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes an attempt as the component `dev.myriarch.update` of the updater's health
- * (docs/internals/updater-protocol.md). Each report contains every step, so a lost report does no harm.
+ * (docs/internals/protocols.md). Each report contains every step, so a lost report does no harm.
  */
 import { BRAND, STEPS, type Step } from "../brand.ts";
 import { OUTCOMES, type Attempt, type AttemptOutcome, type Versions } from "./attempt.ts";

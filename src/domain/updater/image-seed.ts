@@ -1,5 +1,5 @@
 /**
- * Whether a container installs the collector of its image (docs/operate/containers.md). An empty volume does, and a
+ * Whether a container installs the collector of its image (deploy/container/README.md). An empty volume does, and a
  * newer image replaces an older active version. A restart never undoes a later decision by a user or the server.
  */
 import { compareVersions } from "./version.ts";

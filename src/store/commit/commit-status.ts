@@ -1,4 +1,4 @@
-/** A commit's status across fleets, from the database alone (docs/guides/commits.md). */
+/** A commit's status across fleets, from the database alone (docs/guides/rollouts.md#wait-for-a-commit). */
 import { isDone } from "../../domain/commit/commit-state.ts";
 import { progressOf, type FleetFacts } from "../../domain/commit/fleet-progress.ts";
 import { companionsText, doubtText } from "../../domain/commit/own-change.ts";

@@ -1,4 +1,4 @@
-/** History retention (docs/operate/postgresql.md). It never touches the audit log. */
+/** History retention (docs/operate/server.md#postgresql). It never touches the audit log. */
 import { pruneCommits } from "../commit/git-history.ts";
 import { transaction, type Db, type Pool } from "../database.ts";
 import { tryLockConfigs } from "../fleet/desired-state.ts";

@@ -63,7 +63,7 @@ export async function enroll(request: EnrollRequest, context: EnrollContext): Pr
   if (plan.usesProxy)
     say(
       "The updater uses a proxy. The supervisor needs it too, and enroll does not set it there, because the collector " +
-        "would inherit it. See docs/operate/outbound-proxy.md.",
+        "would inherit it. See docs/install.md#outbound-proxy.",
     );
   if (plan.adoption !== undefined)
     say(

@@ -1,4 +1,4 @@
-/** Checks the SQL in src against the migrated schema (docs/internals/data-model.md). */
+/** Checks the SQL in src against the migrated schema (docs/internals/architecture.md). */
 import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { API, type Project } from "typescript/unstable/sync";

@@ -1,4 +1,4 @@
-/** Checks docs/operate/proxy.md with `deploy/proxy/nginx.conf` in a real nginx, in front of two replicas. */
+/** Checks docs/install.md#reverse-proxy with `deploy/proxy/nginx.conf` in a real nginx, in front of two replicas. */
 import { spawnSync } from "node:child_process";
 import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { connect, type ClientHttp2Session } from "node:http2";

@@ -1,4 +1,4 @@
-/** docs/operate/monitoring.md and docs/operate/secrets.md, on one installation of real processes that is never restarted. */
+/** Monitoring and the rotation of secrets, on one installation of real processes that is never restarted. */
 import { createHmac, randomBytes, randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Guarantees 1 and 3 for a host without a collector, by docs/guides/first-install.md. */
+/** Guarantees 1 and 3 for a host without a collector, by docs/operate/enrollment.md#the-first-collector. */
 import type { Host } from "../support/hosts.ts";
 import { isInWindow } from "../support/repository.ts";
 import { isHeld, isOpen } from "../support/screen.ts";

@@ -1,4 +1,4 @@
-/** Decides which fleets a round of the planner plans, from the marks that changes have left (docs/internals/planner.md). */
+/** Decides which fleets a round of the planner plans, from the marks that changes have left (docs/internals/rollout-engine.md#the-planner). */
 import type { FleetPlan } from "./plan.ts";
 import type { PlanInput } from "./plan-input.ts";
 
