@@ -5,6 +5,7 @@ import { runValidation } from "../../git/reader/run-validation.ts";
 import { createGitRemote } from "../../git/remote.ts";
 import { isFailure } from "../errors.ts";
 import { readCollectorErrors } from "../lint/collector-errors.ts";
+import { RULE_CODES } from "../teams/violation.ts";
 import { ISSUE_CODES, type Issue, type IssueCode } from "./issue-codes.ts";
 import {
   CONFIGURATIONS,
@@ -113,6 +114,8 @@ test("every code of the catalogue has a case", () => {
   const cases = [
     ...Object.values(TABLES).flatMap((table) => table.flatMap(({ codes }) => codes)),
     ...STAGES.map(({ code }) => code),
+    // Validation never reports these. Their cases are in teams/admit-revision.test.ts.
+    ...Object.values(RULE_CODES),
   ];
   expect(Object.keys(ISSUE_CODES).filter((code) => !cases.includes(code as IssueCode))).toEqual([]);
 });

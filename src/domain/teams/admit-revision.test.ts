@@ -50,6 +50,10 @@ test.each([
     fleet("a-x", { x: "y" }, { follows: { fleet: "b-web", soak: "1h" } }),
     "reference_not_allowed a a-x spec.follows.fleet",
   ],
+  [
+    inFolder("a", "Executor", "x", { type: "webhook", webhook: { url: "https://example.com/", secretEnv: "S" } }),
+    "executor_not_allowed a x spec.type",
+  ],
   [TAKER, "host_of_other_team a a-db spec.selector"],
   [
     inFolder("a", "Inventory", "i", { entries: [{ host: "a1" }, { host: "B1" }] }),
